@@ -167,8 +167,10 @@ static enum status read_it(const struct method_call *call, const struct session 
 {
     struct method_call asked = *call;
     OWNED_JSON json_t *tokens = NULL, *state = NULL;
+    OWNED_JSON json_t *params = json_pack("{s:b}", "index", false); /* that is for pg_amcheck */
 
     asked.session = session;
+    asked.params = params;
     enum status status = postgres_tokens(&asked, &tokens, err);
     if (status == STATUS_NOT_FOUND) { /* the archive ends before this run's tables were made */
         error_clear(err);

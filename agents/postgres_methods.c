@@ -26,6 +26,8 @@ static const struct method_param restore_params[] = {{"run", 's', true},
                                                      {"restore_command", 's', true},
                                                      {"timeout_ms", 'i', false},
                                                      {0}};
+static const struct method_param tokens_params[] = {
+    {"run", 's', true}, {"index", 'b', false}, {"timeout_ms", 'i', false}, {0}};
 static const struct method_param checksums_params[] = {
     {"run", 's', true}, {"scope", 's', false}, {"timeout_ms", 'i', false}, {0}};
 static const struct method_param amcheck_params[] = {
@@ -57,7 +59,7 @@ const struct method postgres_methods[] = {
 
 const struct method postgres_check_methods[] = {
     JOB("postgres.preflight", 30 * SECOND, none, postgres_preflight),
-    JOB("postgres.tokens", 10 * MINUTE, timed, postgres_tokens),
+    JOB("postgres.tokens", 10 * MINUTE, tokens_params, postgres_tokens),
     JOB("postgres.checksums", HOUR, checksums_params, postgres_checksums),
     JOB("postgres.verify", HOUR, timed, postgres_verify),
     JOB("postgres.amcheck", HOUR, amcheck_params, postgres_amcheck),

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agents/row_map.h"
 #include "lib/ledger.h"
 
 enum { ROWS_MAX = SHRT_MAX, LINE_SIZE = 160 };
@@ -22,7 +23,8 @@ struct token {
 struct present_fold {
     bool (*write)(void *argument, const char *text);
     void *argument;
-    bool open, range_open, failed;
+    bool open, range_open, failed, gave_up;
+    struct row_map *unsorted; /* NULL: rows come sorted */
     struct token token;
     uint64_t range_client, range_first, range_last;
     uint64_t tokens, rows, odd, sum, foreign;
@@ -40,8 +42,18 @@ struct present_fold *present_fold_new(bool (*write)(void *argument, const char *
     return fold;
 }
 
+struct present_fold *present_fold_new_unsorted(bool (*write)(void *argument, const char *text),
+                                               void *argument)
+{
+    struct present_fold *fold = present_fold_new(write, argument);
+
+    fold->unsorted = row_map_new();
+    return fold;
+}
+
 void present_fold_free(struct present_fold *fold)
 {
+    row_map_free(fold->unsorted);
     free(fold);
 }
 
@@ -63,17 +75,19 @@ static void close_range(struct present_fold *fold)
     fold->range_open = false;
 }
 
-static void add_whole(struct present_fold *fold, const struct token *token)
+static void add_whole(void *argument, uint64_t client, uint64_t seq)
 {
-    if (fold->range_open && fold->range_client == token->client &&
-        fold->range_last + 1 == token->seq) {
-        fold->range_last = token->seq;
+    struct present_fold *fold = argument;
+
+    fold->tokens++;
+    if (fold->range_open && fold->range_client == client && fold->range_last + 1 == seq) {
+        fold->range_last = seq;
         return;
     }
     close_range(fold);
     fold->range_open = true;
-    fold->range_client = token->client;
-    fold->range_first = fold->range_last = token->seq;
+    fold->range_client = client;
+    fold->range_first = fold->range_last = seq;
 }
 
 /* Rows that repeat are told by the count, unless others are missing: then they are bad ones. */
@@ -89,6 +103,7 @@ static void add_odd(struct present_fold *fold, const struct token *token)
              token->client, token->seq, token->rows, expected, bad);
     put(fold, line);
     fold->odd++;
+    fold->tokens++;
 }
 
 static void close_token(struct present_fold *fold)
@@ -100,10 +115,9 @@ static void close_token(struct present_fold *fold)
     bool whole = token->bad == 0 && token->repeated == 0 && token->expected > 0 &&
                  token->rows == (uint64_t) token->expected;
     if (whole)
-        add_whole(fold, token);
+        add_whole(fold, token->client, token->seq);
     else
         add_odd(fold, token);
-    fold->tokens++;
     memset(token->seen, 0, (size_t) (token->highest / 64 + 1) * sizeof token->seen[0]);
     fold->open = false;
 }
@@ -120,10 +134,9 @@ static void open_token(struct present_fold *fold, const struct journal_row *row)
     fold->open = true;
 }
 
-static bool right(const struct token *token, const struct journal_row *row)
+static bool right(const struct journal_row *row)
 {
-    return row->row >= 1 && row->row <= ROWS_MAX && row->row <= row->rows &&
-           row->rows == token->expected && row->payload != NULL &&
+    return row->row >= 1 && row->row <= ROWS_MAX && row->row <= row->rows && row->payload != NULL &&
            row->digest ==
                ledger_digest(row->client, row->seq, (unsigned) row->row, row->payload, row->length);
 }
@@ -131,7 +144,7 @@ static bool right(const struct token *token, const struct journal_row *row)
 static void count_row(struct token *token, const struct journal_row *row)
 {
     token->rows++;
-    if (!right(token, row)) {
+    if (row->rows != token->expected || !right(row)) {
         token->bad++;
         return;
     }
@@ -175,6 +188,10 @@ bool present_fold_row(struct present_fold *fold, const struct journal_row *row)
         fold->foreign++;
         return !fold->failed;
     }
+    if (fold->unsorted != NULL) {
+        fold->gave_up = fold->gave_up || !right(row) || !row_map_add(fold->unsorted, row);
+        return true;
+    }
     if (fold->open && (row->client != token->client || row->seq != token->seq)) {
         if (row->client < token->client || (row->client == token->client && row->seq < token->seq))
             return false;
@@ -190,14 +207,24 @@ bool present_fold_end(struct present_fold *fold)
 {
     struct token foreign = {.client = UINT32_MAX, .seq = 1};
 
+    if (fold->unsorted != NULL) {
+        fold->gave_up = fold->gave_up || !row_map_is_whole(fold->unsorted);
+        if (fold->gave_up)
+            return true;
+        row_map_each(fold->unsorted, add_whole, fold);
+    }
     close_token(fold);
     if (fold->foreign > 0) {
         foreign.rows = foreign.bad = fold->foreign;
         add_odd(fold, &foreign);
-        fold->tokens++;
     }
     close_range(fold);
     return !fold->failed;
+}
+
+bool present_fold_gave_up(const struct present_fold *fold)
+{
+    return fold->gave_up;
 }
 
 uint64_t present_fold_tokens(const struct present_fold *fold)

@@ -28,6 +28,13 @@ struct present_fold; /* counts and sum may be read at any time */
 /* Text is written through `write`, which returns false when it cannot; NULL: only counted. */
 struct present_fold *present_fold_new(bool (*write)(void *argument, const char *text),
                                       void *argument);
+/*
+ * The same for rows in any order, as long as every token is whole. Else it writes nothing and gives
+ * up: what is wrong with a token is told by one whose rows are sorted.
+ */
+struct present_fold *present_fold_new_unsorted(bool (*write)(void *argument, const char *text),
+                                               void *argument);
+bool present_fold_gave_up(const struct present_fold *fold); /* after its end */
 void present_fold_free(struct present_fold *fold);
 /* False: out of order, or the text could not be written. */
 bool present_fold_row(struct present_fold *fold, const struct journal_row *row);

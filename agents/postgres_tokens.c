@@ -4,7 +4,8 @@
  * snapshot, by sequential scan and through its index, since a table and an index that disagree are
  * corruption that either one alone would hide. The sequential scan makes the present set.
  *
- * Rows come as binary COPY: nothing has to be unescaped, and memory does not grow with the table.
+ * Rows come as binary COPY, so that nothing has to be unescaped, and as they lie: the server sorts
+ * them only when some token is not whole.
  */
 #include <endian.h>
 #include <errno.h>
@@ -157,19 +158,19 @@ static enum status take_message(void *argument, const char *data, size_t length,
 
 /* --- scans ------------------------------------------------------------------------------------ */
 
-#define JOURNAL_QUERY                                                                              \
-    "SELECT client, seq, row, rows, digest, payload FROM journal ORDER BY client, seq"
+#define JOURNAL "SELECT client, seq, row, rows, digest, payload FROM journal"
+#define IN_ORDER " ORDER BY client, seq"
 
 struct scan {
-    const char *settings, *node_type; /* node_type: what the plan must contain */
+    const char *query, *settings, *node_type; /* node_type: what the plan must contain */
 };
 
-static const struct scan sequential = {
-    "SET LOCAL enable_seqscan = on; SET LOCAL enable_indexscan = off;"
-    "SET LOCAL enable_bitmapscan = off; SET LOCAL enable_sort = on",
-    "Seq Scan on journal",
-};
+static const char no_index[] = "SET LOCAL enable_seqscan = on; SET LOCAL enable_indexscan = off;"
+                               "SET LOCAL enable_bitmapscan = off; SET LOCAL enable_sort = on";
+static const struct scan sequential = {JOURNAL, no_index, "Seq Scan on journal"};
+static const struct scan sorted = {JOURNAL IN_ORDER, no_index, "Seq Scan on journal"};
 static const struct scan by_index = {
+    JOURNAL IN_ORDER,
     "SET LOCAL enable_seqscan = off; SET LOCAL enable_indexscan = on;"
     "SET LOCAL enable_bitmapscan = off; SET LOCAL enable_sort = off",
     "Index Scan using journal_client_seq",
@@ -179,9 +180,11 @@ static const struct scan by_index = {
 static enum status require_plan(PGconn *connection, const struct scan *scan, int64_t deadline_ns,
                                 struct error *err)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     OWNED_PG_RESULT PGresult *result = NULL;
     enum status status =
-        pg_query(connection, "EXPLAIN (COSTS off) " JOURNAL_QUERY, deadline_ns, &result, err);
+        pg_query(connection, arena_printf(arena, "EXPLAIN (COSTS off) %s", scan->query),
+                 deadline_ns, &result, err);
 
     for (int i = 0; status == STATUS_OK && i < PQntuples(result); i++)
         if (strstr(PQgetvalue(result, i, 0), scan->node_type) != NULL)
@@ -194,14 +197,16 @@ static enum status require_plan(PGconn *connection, const struct scan *scan, int
 static enum status run_scan(PGconn *connection, const struct scan *scan, int64_t deadline_ns,
                             struct present_fold *fold, struct error *err)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     struct reader reader = {.fold = fold};
     enum status status = pg_query(connection, scan->settings, deadline_ns, NULL, err);
 
     if (status == STATUS_OK)
         status = require_plan(connection, scan, deadline_ns, err);
     if (status == STATUS_OK)
-        status = pg_copy_out(connection, "COPY (" JOURNAL_QUERY ") TO STDOUT (FORMAT binary)",
-                             deadline_ns, take_message, &reader, err);
+        status = pg_copy_out(
+            connection, arena_printf(arena, "COPY (%s) TO STDOUT (FORMAT binary)", scan->query),
+            deadline_ns, take_message, &reader, err);
     if (status == STATUS_OK && !reader.ended)
         status = error_set(err, STATUS_PROTOCOL, "the copy of the journal has no end");
     if (status == STATUS_OK && !present_fold_end(fold))
@@ -260,10 +265,29 @@ struct outcome {
     bool agree;
 };
 
-static enum status read_both(PGconn *connection, const char *run, FILE *file, int64_t deadline_ns,
+static enum status read_heap(PGconn *connection, FILE *file, int64_t deadline_ns,
+                             struct present_fold **ret_fold, struct error *err)
+{
+    *ret_fold = present_fold_new_unsorted(write_text, file);
+    enum status status = run_scan(connection, &sequential, deadline_ns, *ret_fold, err);
+
+    if (status != STATUS_OK || !present_fold_gave_up(*ret_fold))
+        return status;
+    present_fold_free(*ret_fold);
+    *ret_fold = present_fold_new(write_text, file);
+    return run_scan(connection, &sorted, deadline_ns, *ret_fold, err);
+}
+
+static bool wants_index(const struct method_call *call)
+{
+    return json_flag(call->params, "index", true);
+}
+
+static enum status read_both(PGconn *connection, const struct method_call *call, FILE *file,
                              struct outcome *ret_outcome, struct error *err)
 {
-    OWNED_FOLD struct present_fold *heap = present_fold_new(write_text, file);
+    int64_t deadline_ns = call->deadline_ns;
+    OWNED_FOLD struct present_fold *heap = NULL;
     OWNED_FOLD struct present_fold *index = present_fold_new(NULL, NULL);
     enum status status = pg_query(connection,
                                   "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;"
@@ -272,10 +296,10 @@ static enum status read_both(PGconn *connection, const char *run, FILE *file, in
                                   deadline_ns, NULL, err);
 
     if (status == STATUS_OK)
-        status = enter_schema(connection, run, deadline_ns, err);
+        status = enter_schema(connection, call->session->run, deadline_ns, err);
     if (status == STATUS_OK)
-        status = run_scan(connection, &sequential, deadline_ns, heap, err);
-    if (status == STATUS_OK)
+        status = read_heap(connection, file, deadline_ns, &heap, err);
+    if (status == STATUS_OK && wants_index(call))
         status = run_scan(connection, &by_index, deadline_ns, index, err);
     if (status == STATUS_OK)
         status = pg_query(connection, "COMMIT", deadline_ns, NULL, err);
@@ -305,7 +329,7 @@ static enum status write_present(const struct method_call *call, const json_t *s
     if (status == STATUS_OK)
         status = write_header(file, session, state, err);
     if (status == STATUS_OK)
-        status = read_both(connection, session->run, file, call->deadline_ns, ret_outcome, err);
+        status = read_both(connection, call, file, ret_outcome, err);
     if (status == STATUS_OK)
         status = finish_file(file, ret_outcome->tokens, err);
     return status;
@@ -347,8 +371,10 @@ enum status postgres_tokens(const struct method_call *call, json_t **ret_result,
         unlink(begun);
         return error_context(err, "reading the journal of %s", session->node);
     }
-    *ret_result = json_pack("{s:s, s:I, s:I, s:I, s:b}", "file", name, "tokens",
-                            (json_int_t) outcome.tokens, "rows", (json_int_t) outcome.rows, "odd",
-                            (json_int_t) outcome.odd, "agree", outcome.agree);
+    *ret_result =
+        json_pack("{s:s, s:I, s:I, s:I}", "file", name, "tokens", (json_int_t) outcome.tokens,
+                  "rows", (json_int_t) outcome.rows, "odd", (json_int_t) outcome.odd);
+    if (wants_index(call))
+        json_object_set_new(*ret_result, "agree", json_boolean(outcome.agree));
     return STATUS_OK;
 }

@@ -27,6 +27,19 @@ static struct journal_row row(uint64_t client, uint64_t seq, int number, int row
         "abc",  3};
 }
 
+/* In another order the same is told, or nothing at all where a token of a client is not whole. */
+static void check_backwards(const struct journal_row *rows, size_t count, const char *expected)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(65536);
+    struct present_fold *fold = present_fold_new_unsorted(collect, &text);
+
+    for (size_t i = count; i > 0; i--)
+        ck_assert(present_fold_row(fold, &rows[i - 1]));
+    ck_assert(present_fold_end(fold));
+    ck_assert_str_eq(buffer_text(&text), present_fold_gave_up(fold) ? "" : expected);
+    present_fold_free(fold);
+}
+
 static void check_fold(const struct journal_row *rows, size_t count, const char *expected,
                        uint64_t tokens)
 {
@@ -40,6 +53,7 @@ static void check_fold(const struct journal_row *rows, size_t count, const char 
     ck_assert_uint_eq(present_fold_tokens(fold), tokens);
     ck_assert_uint_eq(present_fold_rows(fold), count);
     present_fold_free(fold);
+    check_backwards(rows, count, expected);
 }
 
 START_TEST(test_fold_ranges)
@@ -102,6 +116,41 @@ START_TEST(test_fold_sum_sees_every_difference)
     }
     ck_assert_uint_eq(sums[0], sums[1]);
     ck_assert_uint_ne(sums[0], sums[2]);
+}
+END_TEST
+
+/* Three rows of 1000 tokens of 40 clients, all mixed; `without` is the index of one of them. */
+static struct present_fold *fold_mixed(struct buffer *text, uint64_t without)
+{
+    enum { ALL = 40 * 1000 * 3, STRIDE = 7919 };
+    struct present_fold *fold = present_fold_new_unsorted(collect, text);
+    bool taken = true;
+
+    for (uint64_t i = 0; i < ALL; i++) {
+        uint64_t at = i * STRIDE % ALL;
+        struct journal_row one = row(at / 3000 + 1, at / 3 % 1000 + 1, (int) (at % 3) + 1, 3);
+        if (at != without && !(one.client == 2 && one.seq == 64))
+            taken = taken && present_fold_row(fold, &one);
+    }
+    ck_assert(taken && present_fold_end(fold));
+    return fold;
+}
+
+START_TEST(test_fold_in_any_order)
+{
+    static const char begin[] = "range 1 1 1000\nrange 2 1 63\nrange 2 65 1000\nrange 3 1 1000\n";
+    OWNED_BUFFER struct buffer text = BUFFER(65536), none = BUFFER(65536);
+    struct present_fold *whole = fold_mixed(&text, UINT64_MAX), *torn = fold_mixed(&none, 5000);
+    const struct journal_row far[] = {row(1, INT64_MAX, 1, 1)};
+
+    ck_assert(!present_fold_gave_up(whole));
+    ck_assert_uint_eq(present_fold_tokens(whole), 39999);
+    ck_assert_mem_eq(buffer_text(&text), begin, strlen(begin));
+    ck_assert(present_fold_gave_up(torn));
+    ck_assert_uint_eq(none.length, 0);
+    present_fold_free(whole);
+    present_fold_free(torn);
+    check_fold(far, 1, "range 1 9223372036854775807 9223372036854775807\n", 1);
 }
 END_TEST
 
@@ -345,6 +394,7 @@ int main(void)
     tcase_add_test(folding, test_fold_odd_tokens);
     tcase_add_test(folding, test_fold_foreign_rows);
     tcase_add_test(folding, test_fold_sum_sees_every_difference);
+    tcase_add_test(folding, test_fold_in_any_order);
     tcase_add_test(folding, test_fold_refuses_disorder);
     suite_add_tcase(suite, folding);
     tcase_add_unchecked_fixture(servers, up, down);
