@@ -2,14 +2,14 @@
 # SPDX-License-Identifier: MIT
 # Two servers in turn: which runs there are and in which order, what counts, what is refused. A single round says nothing, and
 # the command says so; what many rounds say is tested without servers (test_paired, test_comparison).
-# May run beside others.
+# It has the host to itself: a pause is measured only with a hundred commits in it.
 . tests/support/lab.sh "$1" "t-compare-$$"
 
 cat >"$work/quick.yaml" <<END
 schema: ordeal/scenario-1
 title: Clients write
 workload: { clients: 4, rate: 500/s, drain: 1s }
-probes: { interval: 20ms, direct-interval: 100ms } # other tests have the machine, too
+probes: { interval: 20ms, direct-interval: 100ms }
 baseline: { for: 1s }
 method:
   - { name: calm, pause: 1s }

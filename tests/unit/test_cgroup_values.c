@@ -145,12 +145,12 @@ END_TEST
 START_TEST(a_setting_goes_back_as_it_was)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const char *file = cgroup_version() == CGROUP_V1 ? "memory.soft_limit_in_bytes" : "memory.high";
+    const char *file = cgroup_version() == CGROUP_V1 ? "memory.limit_in_bytes" : "memory.high";
     const char *before = NULL, *now = NULL;
     struct error err;
 
     ck_assert_int_eq(cgroup_get(arena, "memory", group, file, &before, NULL), STATUS_OK);
-    ck_assert_int_eq(cgroup_set("memory", group, file, "8192", NULL), STATUS_OK);
+    ck_assert_int_eq(cgroup_set("memory", group, file, "8388608", NULL), STATUS_OK);
     ck_assert_int_eq(cgroup_get(arena, "memory", group, file, &now, NULL), STATUS_OK);
     ck_assert_str_ne(before, now);
     ck_assert_int_eq(cgroup_set("memory", group, file, before, NULL), STATUS_OK);

@@ -240,9 +240,10 @@ START_TEST(a_disk_with_a_rate)
     drive_expect(fault, &context, idle, EFFECT_PARTIAL);
     drive_undo(fault, &context, idle);
     ck_assert_str_eq(limited_reads(arena), before);
-    ck_assert_int_eq(process_fork(read_on, (void *) (uintptr_t) group, &reader, NULL), STATUS_OK);
     OWNED_JSON json_t *busy = drive_prepare(fault, &context, given);
     drive_inject(fault, &context, busy);
+    /* not before: the count begins with the record, when nothing holds a reader back yet */
+    ck_assert_int_eq(process_fork(read_on, (void *) (uintptr_t) group, &reader, NULL), STATUS_OK);
     drive_expect(fault, &context, busy, EFFECT_ACTIVE);
     ck_assert_int_le(drive_number("reads_per_second"), 100);
     drive_undo(fault, &context, busy);

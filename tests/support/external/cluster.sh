@@ -69,7 +69,9 @@ switch_up() {
 node_init='
 mount --bind "$1/data" /var/lib/postgresql
 mount -t tmpfs none /sys/fs/cgroup # what others of this host make there
+cd "$5"
 mount -t tmpfs none /tmp
+[ -d "$5" ] || mount --mkdir --no-canonicalize --bind . "$5" # the tree may lie there
 mount --bind "$1/boot-id" /proc/sys/kernel/random/boot_id
 hostname "$2"
 echo "$4" >/proc/sys/kernel/ns_last_pid # a process id of the boot before must not name another process now
@@ -97,7 +99,7 @@ boot() {
     rm -f "$folder/up"
     cat /proc/sys/kernel/random/uuid >"$folder/boot-id"
     setsid unshare --net --mount --uts --ipc --pid --fork --kill-child --mount-proc \
-        bash -c "$node_init" node-init "$folder" "$node" "$(address_of "$node")" $((RANDOM % 20 * 1000 + 1000)) \
+        bash -c "$node_init" node-init "$folder" "$node" "$(address_of "$node")" $((RANDOM % 20 * 1000 + 1000)) "${here%/tests/*}" \
         </dev/null >"$folder/log" 2>&1 &
     launcher=$!
     echo "$launcher" >"$folder/launcher"
