@@ -13,16 +13,6 @@
 
 enum { MINUTE = 60000, HOUR = 60 * MINUTE, BUSY_MS = 1000 };
 
-/* An argv of a request, in the arena. */
-static const char *const *argv_of(struct arena *arena, const json_t *array)
-{
-    const char **argv = arena_array(arena, json_array_size(array) + 1, sizeof *argv);
-
-    for (size_t i = 0; i < json_array_size(array); i++)
-        argv[i] = json_string_value(json_array_get(array, i));
-    return argv;
-}
-
 /* A restore would put them where they were, on a node that may have others there. */
 static bool has_tablespaces(const struct session *session)
 {
@@ -35,19 +25,35 @@ static bool has_tablespaces(const struct session *session)
     return false;
 }
 
-enum status archive_switch(const struct method_call *call, json_t **ret_result, struct error *err)
+/* One short text, as that member of the result. */
+static enum status ask_server(const struct method_call *call, const char *member, const char *sql,
+                              json_t **ret_result, struct error *err)
 {
     OWNED_PG PGconn *connection = NULL;
-    char lsn[PG_LSN_TEXT_SIZE] = "";
+    char answer[64] = "";
     enum status status =
         postgres_connect(call->session, NULL, NULL, call->deadline_ns, &connection, err);
 
     if (status == STATUS_OK)
-        status = pg_query_text(connection, "SELECT pg_switch_wal()", call->deadline_ns, lsn,
-                               sizeof lsn, err);
+        status = pg_query_text(connection, sql, call->deadline_ns, answer, sizeof answer, err);
     if (status == STATUS_OK)
-        *ret_result = json_pack("{s:s}", "lsn", lsn);
+        *ret_result = json_pack("{s:s}", member, answer);
     return status;
+}
+
+enum status archive_switch(const struct method_call *call, json_t **ret_result, struct error *err)
+{
+    return ask_server(call, "lsn", "SELECT pg_switch_wal()", ret_result, err);
+}
+
+/* The oldest segment that waits to be archived; "" when none does. */
+static enum status backlog(const struct method_call *call, json_t **ret_result, struct error *err)
+{
+    return ask_server(call, "oldest",
+                      "SELECT coalesce((SELECT left(name, 24) FROM pg_ls_archive_statusdir()"
+                      " WHERE name ~ '^[0-9A-F]{24}[.]ready$'"
+                      " ORDER BY substr(name, 9) COLLATE \"C\" LIMIT 1), '')",
+                      ret_result, err);
 }
 
 /* Somebody else's may be on its way: there is one at a time. */
@@ -79,7 +85,7 @@ enum status archive_backup(const struct method_call *call, json_t **ret_result, 
                          "not made",
                          call->session->node);
     enum status status =
-        make_backup(call, argv_of(arena, json_object_get(call->params, "argv")), &result, err);
+        make_backup(call, json_argv(arena, json_object_get(call->params, "argv")), &result, err);
 
     if (status != STATUS_OK)
         return error_context(err, "making a base backup of %s", call->session->node);
@@ -95,7 +101,7 @@ static enum status ask_archiver(const struct method_call *call, json_t **ret_res
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_RESULT struct process_result result = {0};
     enum status status =
-        postgres_run(call->session, argv_of(arena, json_object_get(call->params, "argv")), NULL,
+        postgres_run(call->session, json_argv(arena, json_object_get(call->params, "argv")), NULL,
                      call->deadline_ns, &result, err);
 
     if (status != STATUS_OK)
@@ -148,11 +154,15 @@ static const struct method_param scan_params[] = {{"run", 's', true},
                                                   {"wait_ms", 'i', true},
                                                   {"timeout_ms", 'i', false},
                                                   {0}};
-static const struct method_param restore_params[] = {
-    {"run", 's', true},         {"argv", 'a', true},
-    {"data", 's', true},        {"restore_command", 's', true},
-    {"target", 'o', false},     {"examine", 'b', false},
-    {"timeout_ms", 'i', false}, {0}};
+static const struct method_param restore_params[] = {{"run", 's', true},
+                                                     {"argv", 'a', true},
+                                                     {"data", 's', true},
+                                                     {"restore_command", 's', true},
+                                                     {"target", 'o', false},
+                                                     {"examine", 'b', false},
+                                                     {"rate", 'i', false},
+                                                     {"timeout_ms", 'i', false},
+                                                     {0}};
 
 const struct method archive_methods[] = {
     {.name = "archive.backup",
@@ -170,6 +180,11 @@ const struct method archive_methods[] = {
      .timeout_ms = MINUTE,
      .params = switch_params,
      .call = archive_switch},
+    {.name = "archive.backlog",
+     .job = true,
+     .timeout_ms = MINUTE,
+     .params = switch_params,
+     .call = backlog},
     {.name = "archive.wal",
      .job = true,
      .timeout_ms = HOUR,

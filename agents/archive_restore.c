@@ -15,6 +15,7 @@
 #include "agents/postgres_files.h"
 #include "agents/postgres_local.h"
 #include "agents/postgres_methods.h"
+#include "agents/slow_store.h"
 #include "lib/clock.h"
 #include "lib/json.h"
 #include "lib/log.h"
@@ -99,13 +100,10 @@ static enum status fetch(const struct method_call *call, const struct session *s
 {
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_RESULT struct process_result result = {0};
-    const json_t *array = json_object_get(call->params, "argv");
-    const char **argv = arena_array(arena, json_array_size(array) + 1, sizeof *argv);
+    const char *const *argv = json_argv(arena, json_object_get(call->params, "argv"));
     const char *data = session->database.data;
     enum status status = postgres_files_remove(session, data, call->deadline_ns, err);
 
-    for (size_t i = 0; i < json_array_size(array); i++)
-        argv[i] = json_string_value(json_array_get(array, i));
     if (status == STATUS_OK)
         status = postgres_files_create(session, data, err);
     if (status == STATUS_OK)
@@ -115,18 +113,37 @@ static enum status fetch(const struct method_call *call, const struct session *s
     return STATUS_OK;
 }
 
+/* ": " and the first line in which it gave up; "" without one. */
+static const char *last_words(struct arena *arena, const char *log)
+{
+    static const char *const levels[] = {"FATAL:  ", "PANIC:  "};
+
+    for (size_t i = 0; i < sizeof levels / sizeof levels[0]; i++) {
+        const char *at = strstr(log, levels[i]);
+        if (at == NULL)
+            continue;
+        at += strlen(levels[i]);
+        return arena_printf(arena, ": %.*s", (int) strcspn(at, "\n"), at);
+    }
+    return "";
+}
+
 /* The end of its log says why it did not come up. */
 static enum status explain(const struct session *session, struct error *err)
 {
+    enum { DETAIL = 900 };
     OWNED_ARENA struct arena *arena = arena_new();
-    const char *argv[] = {"tail", "-c", "900",
+    const char *argv[] = {"tail", "-c", "8192",
                           arena_printf(arena, "%s/restore.log", session->database.data), NULL};
     OWNED_RESULT struct process_result result = {0};
+    enum status status =
+        process_run(&(struct process_spec){.argv = argv, .timeout_ms = CLEAN_MS}, &result, NULL);
+    const char *log = status == STATUS_OK ? buffer_text(&result.output) : "";
 
-    if (process_run(&(struct process_spec){.argv = argv, .timeout_ms = CLEAN_MS}, &result, NULL) ==
-        STATUS_OK)
-        error_detail(err, "%s", buffer_text(&result.output));
-    return err != NULL ? err->code : STATUS_FAILED;
+    error_set(err, STATUS_FAILED, "the restored server ended during its recovery%s",
+              last_words(arena, log));
+    error_detail(err, "%s", strlen(log) > DETAIL ? log + strlen(log) - DETAIL : log);
+    return STATUS_FAILED;
 }
 
 /* By its own word: each login that it refuses is a line in the log, which is to say why it failed.
@@ -152,10 +169,8 @@ static enum status await(const struct session *session, struct process *server, 
         if (is_ready(session) &&
             postgres_connect(session, NULL, NULL, deadline_ns, &connection, NULL) == STATUS_OK)
             return STATUS_OK;
-        if (process_reap(server, clock_boot_ns(), &ended, NULL) == STATUS_OK) {
-            error_set(err, STATUS_FAILED, "the restored server ended during its recovery");
+        if (process_reap(server, clock_boot_ns(), &ended, NULL) == STATUS_OK)
             return explain(session, err);
-        }
         if (deadline_passed(deadline_ns))
             return error_set(err, STATUS_TIMEOUT, "the restored server is still in recovery");
         poll(NULL, 0, LOOK_MS); /* the pace of asking */
@@ -276,6 +291,23 @@ static enum status restore(const struct method_call *call, const struct session 
     return status;
 }
 
+static enum status restore_at_rate(const struct method_call *call, const struct session *session,
+                                   json_t **ret_result, struct error *err)
+{
+    int64_t rate = json_number(call->params, "rate", 0);
+    struct slow_store store;
+
+    if (rate <= 0)
+        return restore(call, session, ret_result, err);
+    enum status status = slow_store_begin(session, rate, call->deadline_ns, &store, err);
+    if (status == STATUS_OK)
+        status = restore(call, session, ret_result, err);
+    int64_t bytes = slow_store_end(&store);
+    if (status == STATUS_OK)
+        json_object_set_new(*ret_result, "slowed_bytes", json_integer(bytes));
+    return status;
+}
+
 /* Programs say that in many words; a volume without room decides nothing about an archive. */
 static enum status judge_room(const struct session *session, enum status status, struct error *err)
 {
@@ -299,7 +331,7 @@ enum status archive_restore(const struct method_call *call, json_t **ret_result,
 
     int64_t end_ms = CLEAN_MS + 2 * STOP_MS, half_ms = deadline_left_ms(call->deadline_ns) / 2;
     before_the_end.deadline_ns -= (end_ms < half_ms ? end_ms : half_ms) * NS_PER_MS;
-    enum status status = restore(&before_the_end, &session, ret_result, err);
+    enum status status = restore_at_rate(&before_the_end, &session, ret_result, err);
     status = judge_room(&session, status, err);
     if (postgres_files_remove(&session, session.database.data, call->deadline_ns, &removal) !=
         STATUS_OK) {

@@ -114,7 +114,8 @@ static const struct fault_archive *read_archive(struct arena *arena, const json_
                                       .config = json_text(json, "config", ""),
                                       .files = json_text(json, "files", NULL),
                                       .wal = json_text(json, "wal", ""),
-                                      .backups = json_text(json, "backups", "")};
+                                      .backups = json_text(json, "backups", ""),
+                                      .back_up = json_object_get(json, "back_up")};
     return json != NULL ? archive : NULL;
 }
 

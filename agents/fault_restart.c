@@ -17,12 +17,7 @@ static json_t *words_json(const char *const *words)
 
 static const char *const *read_words(struct arena *arena, const json_t *json)
 {
-    size_t count = json_array_size(json);
-    const char **words = arena_array(arena, count + 1, sizeof *words);
-
-    for (size_t i = 0; i < count; i++)
-        words[i] = json_string_value(json_array_get(json, i));
-    return count == 0 ? NULL : words;
+    return json_array_size(json) == 0 ? NULL : json_argv(arena, json);
 }
 
 json_t *fault_restart_json(const struct session *session)

@@ -89,13 +89,10 @@ static enum status fetch(const struct method_call *call, struct arena *arena, st
 {
     const struct session *session = call->session;
     const char *data = session->database.data, *marker = marker_of(arena, session);
-    const json_t *array = json_object_get(call->params, "argv");
-    const char **argv = arena_array(arena, json_array_size(array) + 1, sizeof *argv);
+    const char *const *argv = json_argv(arena, json_object_get(call->params, "argv"));
     OWNED_RESULT struct process_result result = {0};
     enum status status = postgres_write_file(session, marker, "", 0, err);
 
-    for (size_t i = 0; i < json_array_size(array); i++)
-        argv[i] = json_string_value(json_array_get(array, i));
     if (status == STATUS_OK) /* of an attempt that was cut short */
         status = postgres_files_empty(session, data, call->deadline_ns, err);
     if (status == STATUS_OK)

@@ -271,10 +271,10 @@ static enum status read_power(struct session *session, const json_t *json, struc
 static enum status read_archive(struct session *session, const json_t *json, struct error *err)
 {
     const char *tool, *config, *wal, *backups;
-    const json_t *files = NULL;
-    enum status status =
-        json_read(json, "session.open: archive", err, "{s:s, s:s, s?o, s:s, s:s !}", "tool", &tool,
-                  "config", &config, "files", &files, "wal", &wal, "backups", &backups);
+    const json_t *files = NULL, *back_up = NULL;
+    enum status status = json_read(
+        json, "session.open: archive", err, "{s:s, s:s, s?o, s:s, s:s, s:o !}", "tool", &tool,
+        "config", &config, "files", &files, "wal", &wal, "backups", &backups, "back_up", &back_up);
 
     if (status == STATUS_OK)
         session->archive = json;

@@ -45,7 +45,7 @@ struct session {
     const struct fault_peer *endpoint; /* hosts of the endpoint, in order */
     bool endpoint_managed;
     const char *const *power_off, *const *power_cut, *const *power_on; /* or NULL */
-    const json_t *archive; /* {tool, config, files, wal, backups} of session.open; NULL: none */
+    const json_t *archive;       /* as session.open has it; NULL: none */
     const char *control_address; /* the orchestrator's end of the connection */
     int control_port;            /* the agent's listening port */
 };

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * archive.command: what archives the WAL fails, dies, hangs, or says that all is well and stores
- * nothing. The server keeps what it is told was not archived, and removes what it is told was.
+ * nothing, or too little. The server keeps what it is told was not archived, and removes what it is
+ * told was.
  */
 #include <string.h>
 
@@ -11,15 +12,18 @@
 #include "lib/json.h"
 #include "lib/owned.h"
 
-enum { SETTLE_MS = 1000 };
+enum { SETTLE_MS = 1000, CUT_BYTES = 256 * 1024, COMMAND_MAX = 16384 };
+
+/* No backup takes what has such a name, and a server that starts removes it. */
+#define SCRATCH "base/pgsql_tmp/pgsql_tmp.ordeal"
 
 static const struct param params[] = {
     {.name = "kind",
      .type = PARAM_CHOICE,
-     .choices = "fail|fatal|signal|hang|lie",
+     .choices = "fail|fatal|signal|hang|lie|empty|cut",
      .required = true,
      .help = "it ends with 1; above 125, which ends the archiver, too; by a signal; not at all; or "
-             "with 0, and has stored nothing"},
+             "with 0, and has stored nothing, an object of no bytes, or the begin of the segment"},
     {0},
 };
 
@@ -36,6 +40,37 @@ static const char *command_of(struct arena *arena, const char *uid, const char *
                         uid);
 }
 
+static bool shortens(const char *kind)
+{
+    return strcmp(kind, "empty") == 0 || strcmp(kind, "cut") == 0;
+}
+
+/* The server's own command gets a short copy under the same name, and nobody hears what it says. */
+static enum status shortened(struct arena *arena, const json_t *state, const char *kind,
+                             const char **ret_command, struct error *err)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(COMMAND_MAX);
+    const char *own = "";
+    enum status status = archive_state_command(state, &own, err);
+
+    if (status != STATUS_OK)
+        return status;
+    buffer_printf(&text, "mkdir -p " SCRATCH " && head -c %d %%p >" SCRATCH "/%%f && ( ",
+                  strcmp(kind, "cut") == 0 ? CUT_BYTES : 0);
+    for (size_t length; *own != '\0'; own += length) {
+        length = own[0] == '%' && own[1] != '\0' ? 2 : 1;
+        if (strncmp(own, "%p", 2) == 0)
+            buffer_puts(&text, SCRATCH "/%f");
+        else
+            buffer_append(&text, own, length);
+    }
+    buffer_puts(&text, " ); rm -rf " SCRATCH);
+    if (text.overflow)
+        return error_set(err, STATUS_UNSUPPORTED, "this server's archive_command is too long");
+    *ret_command = arena_strdup(arena, buffer_text(&text));
+    return STATUS_OK;
+}
+
 static enum status supported(const struct fault_context *context, const json_t *values,
                              struct error *err)
 {
@@ -49,10 +84,13 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     OWNED_ARENA struct arena *arena = arena_new();
     const char *kind = json_text(values, "kind", "");
     OWNED_JSON json_t *server = local_server_json(context), *before = NULL;
-    OWNED_JSON json_t *list = json_pack("[{s:s, s:s}]", "name", "archive_command", "value",
-                                        command_of(arena, context->uid, kind));
+    const char *command = command_of(arena, context->uid, kind);
     enum status status = archive_state(server, context->deadline_ns, &before, err);
 
+    if (status == STATUS_OK && shortens(kind))
+        status = shortened(arena, before, kind, &command, err);
+    OWNED_JSON json_t *list =
+        json_pack("[{s:s, s:s}]", "name", "archive_command", "value", command);
     if (status == STATUS_OK)
         status = settings_record(context, list, false, ret_record, err);
     if (status == STATUS_OK) {
@@ -73,9 +111,9 @@ static void describe(const json_t *record, const json_t *now, struct observation
     int64_t failed = json_number(now, "failed", 0) - json_number(before, "failed", 0);
     int64_t waiting = json_number(now, "waiting", 0);
     /* an archiver that dies does not count its failures */
-    int64_t felt = strcmp(kind, "lie") == 0    ? archived
-                   : strcmp(kind, "fail") == 0 ? failed
-                                               : waiting;
+    int64_t felt = strcmp(kind, "lie") == 0 || shortens(kind) ? archived
+                   : strcmp(kind, "fail") == 0                ? failed
+                                                              : waiting;
 
     json_decref(observation->numbers);
     observation_set(observation, felt > 0 ? EFFECT_ACTIVE : EFFECT_PARTIAL,
@@ -107,7 +145,8 @@ const struct fault fault_archive_command = {
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
-    .loses = "with lie, WAL: segments that were finished meanwhile are nowhere, and nothing can be "
+    .loses = "with lie, empty and cut, WAL: segments that were finished meanwhile are nowhere, and "
+             "nothing can be "
              "restored to a point behind them before the next base backup",
     .excludes = "postgres-settings",
     .params = params,

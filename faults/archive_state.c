@@ -33,6 +33,14 @@ enum status archive_state(const json_t *server, int64_t deadline_ns, json_t **re
     return STATUS_OK;
 }
 
+enum status archive_state_command(const json_t *state, const char **ret_command, struct error *err)
+{
+    *ret_command = json_text(state, "command", "");
+    if (**ret_command == '\0' || strcmp(*ret_command, "(disabled)") == 0)
+        return error_set(err, STATUS_UNSUPPORTED, "this server has no archive_command");
+    return STATUS_OK;
+}
+
 enum status archive_state_needs(const struct fault_context *context, struct error *err)
 {
     OWNED_JSON json_t *server = local_server_json(context), *state = NULL;

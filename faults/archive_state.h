@@ -14,5 +14,8 @@ MUST_CHECK enum status archive_state(const json_t *server, int64_t deadline_ns, 
                                      struct error *err);
 /* For fault.supported: a server that does not answer now is no reason not to try later. */
 MUST_CHECK enum status archive_state_needs(const struct fault_context *context, struct error *err);
+/* The archive_command in such a state; STATUS_UNSUPPORTED when there is none. */
+MUST_CHECK enum status archive_state_command(const json_t *state, const char **ret_command,
+                                             struct error *err);
 
 #endif

@@ -6,7 +6,6 @@
  * The server's archive_command is given an environment in which the archiver asks a proxy on this
  * node, which asks the store (faults/store_proxy.h). Base backups and restores go on as they were.
  */
-#include <arpa/inet.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -15,21 +14,19 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include "faults/archive_state.h"
 #include "faults/local_server.h"
 #include "faults/needs.h"
 #include "faults/settings_fault.h"
-#include "faults/store_proxy.h"
+#include "faults/store_way.h"
 #include "lib/clock.h"
 #include "lib/json.h"
-#include "lib/own_process.h"
 #include "lib/owned.h"
 #include "lib/process.h"
 
-enum { SETTLE_MS = 5000, REACH_MS = 10000, PACE_MS = 5, ENVIRONMENT_MAX = 256 * 1024 };
+enum { SETTLE_MS = 5000, PACE_MS = 5, ENVIRONMENT_MAX = 256 * 1024 };
 
 /* Marks what was started with that environment. */
 #define MARK "ORDEAL_FAULT="
@@ -75,28 +72,6 @@ static enum status validate(const json_t *values, struct error *err)
     return STATUS_OK;
 }
 
-/* --- the way to the store --------------------------------------------------------------------- */
-
-/* {port, tls, ca, through, through_tls}, as a program says it that reads the archiver's own file.
- */
-static enum status find_way(const struct fault_context *context, int port, json_t **ret_way,
-                            struct error *err)
-{
-    OWNED_RESULT struct process_result result = {0};
-    char program[4096], number[16];
-    enum status status = own_program_beside(program, sizeof program, "ordeal-s3", err);
-
-    snprintf(number, sizeof number, "%d", port);
-    const char *const argv[] = {program, "reach", context->archive->tool, context->archive->config,
-                                number,  NULL};
-    if (status == STATUS_OK)
-        status =
-            process_run(&(struct process_spec){.argv = argv, .timeout_ms = REACH_MS}, &result, err);
-    return status == STATUS_OK
-               ? json_parse_text(buffer_text(&result.output), result.output.length, ret_way, err)
-               : status;
-}
-
 static enum status need_store(const struct fault_context *context, struct error *err)
 {
     OWNED_JSON json_t *way = NULL;
@@ -106,7 +81,7 @@ static enum status need_store(const struct fault_context *context, struct error 
         error_hint(err, "archive.command breaks any archive on the server's side.");
         return STATUS_UNSUPPORTED;
     }
-    if (find_way(context, 1, &way, err) == STATUS_OK)
+    if (store_way_find(context->archive->tool, context->archive->config, &way, err) == STATUS_OK)
         return STATUS_OK;
     error_context(err, "the way to the archive's store");
     error_hint(err, "Its address must be in %s.", context->archive->config);
@@ -120,20 +95,6 @@ static enum status supported(const struct fault_context *context, const json_t *
 
     (void) values;
     return status == STATUS_OK ? need_store(context, err) : status;
-}
-
-/* One that nobody listens on now. */
-static enum status free_port(int *ret_port, struct error *err)
-{
-    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    socklen_t size = sizeof address;
-    OWNED_FD int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-
-    if (fd < 0 || bind(fd, (struct sockaddr *) &address, size) != 0 ||
-        getsockname(fd, (struct sockaddr *) &address, &size) != 0)
-        return error_system(err, "finding a free port");
-    *ret_port = ntohs(address.sin_port);
-    return STATUS_OK;
 }
 
 /* --- prepare ---------------------------------------------------------------------------------- */
@@ -152,16 +113,13 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *way = NULL, *burden = NULL, *list = NULL;
     OWNED_JSON json_t *server = local_server_json(context), *state = NULL;
-    int port = 0;
     enum status status = archive_state(server, context->deadline_ns, &state, err);
-    const char *command = json_text(state, "command", "");
+    const char *command = NULL;
 
-    if (status == STATUS_OK && (command[0] == '\0' || strcmp(command, "(disabled)") == 0))
-        status = error_set(err, STATUS_UNSUPPORTED, "this server has no archive_command");
     if (status == STATUS_OK)
-        status = free_port(&port, err);
+        status = archive_state_command(state, &command, err);
     if (status == STATUS_OK)
-        status = find_way(context, port, &way, err);
+        status = store_way_find(context->archive->tool, context->archive->config, &way, err);
     if (status == STATUS_OK)
         status = burden_record(context, BURDEN_NODE, &burden, err);
     if (status != STATUS_OK)
@@ -171,7 +129,6 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     status = settings_record(context, list, false, ret_record, err);
     if (status != STATUS_OK)
         return status;
-    json_object_set_new(way, "proxy", json_integer(port));
     json_object_update_new(*ret_record,
                            json_pack("{s:O, s:O, s:O, s:o}", "way", way, "burden", burden, "asked",
                                      values, "mark", json_sprintf(MARK "%s", context->uid)));
@@ -186,17 +143,13 @@ static struct store_proxy read_proxy(const json_t *record)
                                         [PROXY_ERROR] = "error",
                                         [PROXY_CUT] = "cut",
                                         [PROXY_DAMAGE] = "damage"};
-    const json_t *way = json_object_get(record, "way"), *asked = json_object_get(record, "asked");
-    struct store_proxy proxy = {.port = (int) json_number(way, "proxy", 0),
-                                .sealed = json_flag(way, "through_tls", false),
-                                .store_port = (int) json_number(way, "port", 0),
-                                .store_tls = json_flag(way, "tls", true),
-                                .ca = json_text(way, "ca", NULL),
-                                .code = (int) json_number(asked, "code", 0),
-                                .percent = json_number_value(json_object_get(asked, "share")),
-                                .delay_ms = json_number(asked, "delay", 0),
-                                .rate = json_number(asked, "rate", 0)};
+    const json_t *asked = json_object_get(record, "asked");
+    struct store_proxy proxy = store_way_proxy(json_object_get(record, "way"));
 
+    proxy.code = (int) json_number(asked, "code", 0);
+    proxy.percent = json_number_value(json_object_get(asked, "share"));
+    proxy.delay_ms = json_number(asked, "delay", 0);
+    proxy.rate = json_number(asked, "rate", 0);
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
         if (strcmp(kinds[i], json_text(asked, "kind", "")) == 0)
             proxy.kind = (enum proxy_kind) i;

@@ -46,6 +46,7 @@ struct fault_archive {
     const char *tool, *config; /* "wal-g"; its configuration on the node */
     const char *files; /* folder in which this node sees the repository; NULL: in a bucket */
     const char *wal, *backups; /* below the repository */
+    const json_t *back_up;     /* argv by which a database node makes a base backup */
 };
 
 struct fault_context {

@@ -40,8 +40,9 @@ static const struct param params[] = {
      .type = PARAM_CHOICE,
      .required = true,
      .choices = "postmaster|backend|checkpointer|walwriter|walsender|walreceiver|startup|archiver|"
-                "named",
-     .help = "whom the kernel kills: the oldest of that kind; named: one outside of PostgreSQL"},
+                "archive-command|named",
+     .help = "whom the kernel kills: the oldest of that kind; archive-command: what the archiver "
+             "has called just now; named: one outside of PostgreSQL"},
     {.name = "name",
      .type = PARAM_STRING,
      .help = "with named: its name as ps -o comm shows it, for instance that of an HA agent"},

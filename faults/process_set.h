@@ -10,11 +10,9 @@
 #include "lib/pg_processes.h"
 
 /* Values of the parameter `process` besides the classes of lib/pg_processes.h. */
-#define PROCESS_CHILDREN "children"     /* all but the postmaster */
-#define PROCESS_EVERYTHING "everything" /* the postmaster and its children */
-#define PROCESS_ARCHIVING                                                                          \
-    "archive-command" /* what the archiver has called, as long as that runs                        \
-                       */
+#define PROCESS_CHILDREN "children"         /* all but the postmaster */
+#define PROCESS_EVERYTHING "everything"     /* the postmaster and its children */
+#define PROCESS_ARCHIVING "archive-command" /* what the archiver has called, while that runs */
 
 struct process_choice {
     const char *process; /* a class or one of these words */

@@ -142,6 +142,15 @@ static json_t *error_text(const char *text)
     return json_stringn(plain, length);
 }
 
+const char *const *json_argv(struct arena *arena, const json_t *array)
+{
+    const char **argv = arena_array(arena, json_array_size(array) + 1, sizeof *argv);
+
+    for (size_t i = 0; i < json_array_size(array); i++)
+        argv[i] = json_string_value(json_array_get(array, i));
+    return argv;
+}
+
 json_t *json_from_error(const struct error *err)
 {
     json_t *json = json_pack("{s:s, s:o}", "code", status_name(err->code), "message",

@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "lib/arena.h"
 #include "lib/error.h"
 
 /*
@@ -28,6 +29,8 @@ MUST_CHECK enum status json_write_file(const char *path, const json_t *json, str
 const char *json_text(const json_t *object, const char *key, const char *fallback);
 int64_t json_number(const json_t *object, const char *key, int64_t fallback);
 bool json_flag(const json_t *object, const char *key, bool fallback);
+/* An array of texts as an argv, with NULL at its end; the texts stay the array's. */
+const char *const *json_argv(struct arena *arena, const json_t *array);
 /* {code, message, detail?, hint?} and back; used on the wire and in journals. */
 json_t *json_from_error(const struct error *err);
 enum status json_to_error(const json_t *json, struct error *err);

@@ -16,17 +16,21 @@
 #include "orchestrator/engine_state.h"
 #include "topologies/archive/archiver.h"
 
-enum { LIST_MS = 30000, CLEAN_MS = 20000 };
+enum { LIST_MS = 30000, BACKLOG_MS = 10000, CLEAN_MS = 20000 };
+
+static const json_t *params_of(const struct engine *engine, const char *check)
+{
+    return json_object_get(engine->scenario->checks, check);
+}
 
 static bool names(const struct engine *engine, const char *check)
 {
-    return json_object_get(engine->scenario->checks, check) != NULL;
+    return params_of(engine, check) != NULL;
 }
 
 static bool is_asked(const struct engine *engine)
 {
-    return engine->topology->archive.tool != NULL &&
-           (names(engine, "archive") || names(engine, "restore"));
+    return names(engine, "archive") || names(engine, "restore");
 }
 
 void archive_name_at(const struct ha_member *primary, uint64_t lsn, char name[WAL_NAME_SIZE])
@@ -94,11 +98,15 @@ static enum status ask_backups(struct engine *engine, const struct archiver *arc
                                json_t *backups, struct error *err)
 {
     const struct archive_use use = archiver_use(engine->topology);
+    const char *node = archive_reader(engine)->name;
     OWNED_JSON json_t *result = NULL, *answer = NULL;
-    enum status status = archive_ask(engine, archive_reader(engine)->name,
-                                     archiver_argv(archiver->list, &use), LIST_MS, &result, err);
-    const char *text = json_text(result, "text", "");
+    int64_t backup_ms = engine->topology->archive.backup_ms;
+    int64_t within_ms = backup_ms < LIST_MS ? backup_ms : LIST_MS;
 
+    archive_announce(engine, "base backups are listed on", node, within_ms);
+    enum status status =
+        archive_ask(engine, node, archiver_argv(archiver->list, &use), within_ms, &result, err);
+    const char *text = json_text(result, "text", "");
     if (status == STATUS_OK && text[strspn(text, " \n")] != '\0')
         status = json_parse_text(text, strlen(text), &answer, err);
     if (status == STATUS_OK)
@@ -106,72 +114,124 @@ static enum status ask_backups(struct engine *engine, const struct archiver *arc
     return status;
 }
 
-/* Before this run adds one of its own. */
-static void list_backups(struct engine *engine, const struct archiver *archiver)
+/* Before this run adds one of its own; the caller owns them. */
+static json_t *list_backups(struct engine *engine, const struct archiver *archiver)
 {
     json_t *backups = json_array();
     struct error error = {0};
     enum status status = ask_backups(engine, archiver, backups, &error);
 
     archive_journal(engine, "backups", archive_reader(engine)->name, status,
-                    json_pack("{s:o, s:I}", "backups", backups, "now_s", (json_int_t) time(NULL)),
+                    json_pack("{s:O, s:I}", "backups", backups, "now_s", (json_int_t) time(NULL)),
                     &error);
+    return backups;
+}
+
+static void journal_version(struct engine *engine, const struct archiver *archiver)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_JSON json_t *result = NULL;
+    const struct archive_use use = archiver_use(engine->topology);
+    enum status status =
+        archive_ask(engine, archive_reader(engine)->name, archiver_argv(archiver->version, &use),
+                    LIST_MS, &result, NULL);
+    const char *said = status == STATUS_OK ? json_text(result, "text", "") : "";
+
+    journal_event(engine->journal, "archiver",
+                  json_pack("{s:s, s:s, s:s*}", "name", archiver->name, "version",
+                            archiver_version(arena, said), "files",
+                            engine->topology->archive.files));
+}
+
+static bool restores_from(const struct engine *engine, const char *backup)
+{
+    return strcmp(json_text(params_of(engine, "restore"), "from", "own"), backup) == 0;
+}
+
+/* Backups from before the run that its checks ask for: from where they look, and restore. */
+static enum status take_earlier(struct engine *engine, const json_t *backups,
+                                char first[WAL_NAME_SIZE], struct error *err)
+{
+    size_t looked = (size_t) json_number(params_of(engine, "archive"), "earlier", 0);
+    size_t wanted = looked == 0 && restores_from(engine, "earlier") ? 1 : looked;
+
+    if (json_array_size(backups) < wanted) {
+        error_set(err, STATUS_NOT_FOUND,
+                  "the checks ask for %zu base backups from before the run, and %zu were found",
+                  wanted, json_array_size(backups));
+        error_hint(err, "Make one, or take `earlier` out of the checks archive and restore.");
+        return STATUS_NOT_FOUND;
+    }
+    if (restores_from(engine, "earlier"))
+        snprintf(engine->archive.backup, sizeof engine->archive.backup, "%s",
+                 json_text(archiver_newest(backups, 1), "name", ""));
+    if (looked == 0)
+        return STATUS_OK;
+    const char *begin = json_text(archiver_newest(backups, looked), "first", "");
+    if (strlen(begin) != WAL_NAME_SIZE - 1)
+        return error_set(err, STATUS_PROTOCOL, "the archiver does not say where its backups begin");
+    memcpy(first, begin, WAL_NAME_SIZE);
+    return STATUS_OK;
 }
 
 /* A later one, of somebody else, may begin behind the point that is restored to. */
 static void keep_name(struct engine *engine, const struct archiver *archiver)
 {
     OWNED_JSON json_t *backups = json_array();
-    const json_t *one;
-    int64_t newest_s = 0;
-    size_t i;
 
-    if (ask_backups(engine, archiver, backups, NULL) != STATUS_OK)
-        return;
-    json_array_foreach(backups, i, one)
-    {
-        int64_t ended_s = json_number(one, "ended_s", 0);
-        if (ended_s < newest_s)
-            continue;
-        newest_s = ended_s;
+    if (ask_backups(engine, archiver, backups, NULL) == STATUS_OK)
         snprintf(engine->archive.backup, sizeof engine->archive.backup, "%s",
-                 json_text(one, "name", ""));
+                 json_text(archiver_newest(backups, 1), "name", ""));
+}
+
+static enum status back_up(struct engine *engine, const struct archiver *archiver, const char *node,
+                           const char first[WAL_NAME_SIZE], struct error *err)
+{
+    const struct topology *topology = engine->topology;
+    const struct archive_use use = archiver_use(topology);
+    json_t *result = NULL;
+    json_t *params = json_pack("{s:s, s:I, s:i, s:o}", "run", engine->run, "timeout_ms",
+                               (json_int_t) topology->archive.backup_ms, "busy", archiver->busy,
+                               "argv", archiver_argv(archiver->backup, &use));
+
+    archive_announce(engine, "a base backup of", node, topology->archive.backup_ms);
+    enum status status =
+        cluster_call(engine->cluster, node, "archive.backup", params,
+                     topology->archive.backup_ms + ARCHIVE_ANSWER_MS, &result, err);
+    if (status == STATUS_OK) { /* without a backup there is nothing to look at in the end */
+        json_object_set_new(result, "first", json_string(first));
+        memcpy(engine->archive.first, first, WAL_NAME_SIZE);
     }
+    if (status == STATUS_OK && restores_from(engine, "own"))
+        keep_name(engine, archiver);
+    archive_journal(engine, "backup", node, status, result, err);
+    return status;
 }
 
 enum status archive_begin(struct engine *engine, struct error *err)
 {
-    const struct topology *topology = engine->topology;
+    const char *tool = engine->topology->archive.tool;
     OWNED_ARENA struct arena *arena = arena_new();
     struct ha_state state;
-    json_t *result = NULL;
+    char first[WAL_NAME_SIZE];
 
-    if (topology->archive.tool != NULL && names(engine, "backup"))
-        list_backups(engine, archiver_find(topology->archive.tool));
+    if (tool == NULL || !(is_asked(engine) || names(engine, "backup")))
+        return STATUS_OK;
+    const struct archiver *archiver = archiver_find(tool);
+    journal_version(engine, archiver);
+    OWNED_JSON json_t *earlier = list_backups(engine, archiver);
     if (!is_asked(engine))
         return STATUS_OK;
     enum status status = engine_members(engine, arena, &state, err);
     if (status != STATUS_OK)
         return status;
-    const struct archiver *archiver = archiver_find(topology->archive.tool);
     const struct ha_member *primary = ha_primary(&state);
     if (primary == NULL)
         return error_set(err, STATUS_FAILED, "there is no single primary to back up");
-    const struct archive_use use = archiver_use(topology);
-    char first[WAL_NAME_SIZE];
     archive_name_at(primary, primary->lsn, first);
-    archive_announce(engine, "a base backup of", primary->node->name, topology->archive.backup_ms);
-    json_t *params = json_pack("{s:s, s:I, s:i, s:o}", "run", engine->run, "timeout_ms",
-                               (json_int_t) topology->archive.backup_ms, "busy", archiver->busy,
-                               "argv", archiver_argv(archiver->backup, &use));
-    status = cluster_call(engine->cluster, primary->node->name, "archive.backup", params,
-                          topology->archive.backup_ms + ARCHIVE_ANSWER_MS, &result, err);
-    if (status == STATUS_OK) { /* without a backup there is nothing to look at in the end */
-        json_object_set_new(result, "first", json_string(first));
-        memcpy(engine->archive.first, first, sizeof first);
-        keep_name(engine, archiver);
-    }
-    archive_journal(engine, "backup", primary->node->name, status, result, err);
+    status = take_earlier(engine, earlier, first, err);
+    if (status == STATUS_OK)
+        status = back_up(engine, archiver, primary->node->name, first, err);
     return status == STATUS_OK ? STATUS_OK : error_context(err, "no fault was injected");
 }
 
@@ -203,7 +263,7 @@ const char *archive_scratch(const struct topology *topology)
 
 static const char *restored_to(const struct engine *engine)
 {
-    return json_text(json_object_get(engine->scenario->checks, "restore"), "at", "end");
+    return json_text(params_of(engine, "restore"), "at", "end");
 }
 
 static bool to_the_end(const struct engine *engine)
@@ -250,6 +310,31 @@ static enum status find_target(const struct engine *engine, const struct ha_memb
     return STATUS_OK;
 }
 
+/*
+ * Where the primary stands, and up to where it takes its WAL for archived: every finished segment
+ * before the oldest one that waits. Its position was read first, so none was finished in between.
+ */
+static json_t *server_before(struct engine *engine, const struct ha_member *primary)
+{
+    uint64_t bytes = (uint64_t) json_number(primary->state, "segment_bytes", WAL_SEGMENT_LEAST);
+    uint64_t archived = primary->lsn - primary->lsn % bytes, waiting;
+    uint32_t timeline;
+    char lsn[PG_LSN_TEXT_SIZE], archived_lsn[PG_LSN_TEXT_SIZE];
+    OWNED_JSON json_t *backlog = NULL;
+    enum status status =
+        cluster_call(engine->cluster, primary->node->name, "archive.backlog",
+                     json_pack("{s:s, s:i}", "run", engine->run, "timeout_ms", (int) BACKLOG_MS),
+                     BACKLOG_MS + ARCHIVE_ANSWER_MS, &backlog, NULL);
+
+    if (wal_name_parse(json_text(backlog, "oldest", ""), bytes, &timeline, &waiting) &&
+        waiting < archived)
+        archived = waiting;
+    pg_lsn_text(primary->lsn, lsn);
+    pg_lsn_text(archived, archived_lsn);
+    return json_pack("{s:s, s:I, s:s*}", "server_lsn", lsn, "segment_bytes", (json_int_t) bytes,
+                     "archived_lsn", status == STATUS_OK ? archived_lsn : NULL);
+}
+
 static void restore(struct engine *engine, const struct archiver *archiver,
                     const struct ha_member *primary)
 {
@@ -259,9 +344,8 @@ static void restore(struct engine *engine, const struct archiver *archiver,
     struct error error = {0};
     json_t *result = NULL;
     const char *data = arena_printf(arena, "%s/ordeal-restored", archive_scratch(topology));
-    const json_t *check = json_object_get(engine->scenario->checks, "restore");
-    OWNED_JSON json_t *target = NULL;
-    char lsn[PG_LSN_TEXT_SIZE];
+    const json_t *check = params_of(engine, "restore");
+    OWNED_JSON json_t *target = NULL, *server = server_before(engine, primary);
     struct archive_use use = archiver_use(topology);
     use.data = data;
     use.backup = engine->archive.backup;
@@ -272,22 +356,21 @@ static void restore(struct engine *engine, const struct archiver *archiver,
     if (status == STATUS_OK)
         status = cluster_call(
             engine->cluster, node->name, "archive.restore",
-            json_pack("{s:s, s:I, s:o, s:s, s:s, s:b, s:O*}", "run", engine->run, "timeout_ms",
-                      (json_int_t) topology->archive.restore_ms, "argv",
+            json_pack("{s:s, s:I, s:o, s:s, s:s, s:b, s:O*, s:O*}", "run", engine->run,
+                      "timeout_ms", (json_int_t) topology->archive.restore_ms, "argv",
                       archiver_argv(archiver->fetch, &use), "data", data, "restore_command",
                       archiver_text(arena, archiver->restore_command, &use), "examine",
-                      json_flag(check, "examine", true), "target", target),
+                      json_flag(check, "examine", true), "target", target, "rate",
+                      json_object_get(check, "rate")),
             topology->archive.restore_ms + ARCHIVE_ANSWER_MS, &result, &error);
     if (status != STATUS_OK)
         archive_clean(engine, node->name, data);
     if (status == STATUS_OK && json_object_get(result, "file") != NULL)
         status = collect_file(engine, node->name, json_text(result, "file", ""), "ledger", &error);
-    pg_lsn_text(primary->lsn, lsn);
     if (status == STATUS_OK)
-        json_object_update_new(
-            result, json_pack("{s:s, s:I, s:O*}", "server_lsn", lsn, "segment_bytes",
-                              (json_int_t) json_number(primary->state, "segment_bytes", 0),
-                              "target", target));
+        json_object_update(result, server);
+    if (status == STATUS_OK && target != NULL)
+        json_object_set(result, "target", target);
     archive_journal(engine, "restore", node->name, status, result, &error);
 }
 

@@ -10,12 +10,12 @@
 struct engine;
 
 struct engine_archive {
-    char first[WAL_NAME_SIZE]; /* segment from which the base backup needs all; "": none */
+    char first[WAL_NAME_SIZE]; /* segment from which the wanted backups need all; "": none */
     /* Where a primary stood, and its clock, when it was first seen after the last fault began. */
     size_t faults; /* that had begun by then */
     char lsn[PG_LSN_TEXT_SIZE], time[40];
     uint32_t timeline;
-    char backup[128]; /* its name; "": not known */
+    char backup[128]; /* the one to restore; "": the latest */
 };
 
 /*

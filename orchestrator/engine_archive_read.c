@@ -157,6 +157,7 @@ static void journal_archive(struct engine *engine, const struct archiver *archiv
 
     if (status != STATUS_OK || is_foreign(result)) {
         const char *primary = range->primary->node->name;
+        archive_announce(engine, "it is read through its archiver on", primary, range->within_ms);
         if (scan(engine, primary, range, through_archiver(engine, archiver, range), &other, NULL) ==
             STATUS_OK) {
             json_object_set_new(other, "through", json_string(archiver->name));
@@ -186,9 +187,10 @@ static void journal_verify(struct engine *engine, const struct archiver *archive
     OWNED_JSON json_t *answer = NULL;
     json_t *complaints = json_array();
     struct error error = {0};
+
+    archive_announce(engine, "the archiver verifies on", node, range->within_ms);
     enum status status = archive_ask(engine, node, archiver_argv(archiver->verify, &use),
                                      range->within_ms, &answer, &error);
-
     if (status == STATUS_OK)
         status = archiver->read_verify(json_text(answer, "text", ""), complaints, &error);
     archive_journal(engine, "verify", node, status,

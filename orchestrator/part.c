@@ -9,6 +9,7 @@
 #include "lib/json.h"
 #include "lib/owned.h"
 #include "orchestrator/files.h"
+#include "orchestrator/reports/cells.h"
 
 enum { WIDTH = 100, INDENT = 4 };
 
@@ -89,6 +90,22 @@ static void read_faults(struct arena *arena, const json_t *list, struct part *pa
     part->fault_count = count;
 }
 
+static void read_restore(struct arena *arena, const json_t *result, struct part *part)
+{
+    const json_t *check = find_check(result, "restore");
+    const json_t *details = json_object_get(check, "details");
+
+    if (json_flag(check, "counts", false))
+        part->restored = arena_strdup(arena, json_text(check, "text", "?"));
+    if (json_object_get(details, "took_ms") == NULL)
+        return;
+    json_t *figures =
+        json_pack("{s:O, s:O*, s:O*}", "took_ms", json_object_get(details, "took_ms"), "lost",
+                  json_object_get(result, "rpo"), "unarchived", json_object_get(details, "rpo"));
+    arena_adopt(arena, figures, (void (*)(void *)) json_decref);
+    part->restore = figures;
+}
+
 void part_read(struct arena *arena, struct part *part, json_t **ret_result)
 {
     const char *path = arena_printf(arena, "%s/result.json", part->folder);
@@ -111,9 +128,7 @@ void part_read(struct arena *arena, struct part *part, json_t **ret_result)
     part->has_lost = json_is_integer(lost);
     part->lost = json_integer_value(lost);
     read_faults(arena, json_object_get(result, "faults"), part);
-    const json_t *restore = find_check(result, "restore");
-    if (json_flag(restore, "counts", false))
-        part->restored = arena_strdup(arena, json_text(restore, "text", "?"));
+    read_restore(arena, result, part);
 }
 
 /* ---- the table ---- */
@@ -197,6 +212,33 @@ static void put_effects(const struct part *part, struct buffer *text)
     }
 }
 
+/* What the run's faults did cost, and apart from it what a disaster at its end would have. */
+static void put_restores(const struct part *parts, size_t count, struct buffer *text)
+{
+    static const struct column rpo[] = {{"commits", "transactions", 9, 0, 1, false},
+                                        {"MiB", "bytes", 6, 1, 0x1p20, false},
+                                        {"s", "ms", 6, 1, 1000, false}};
+    enum { COLUMNS = sizeof rpo / sizeof rpo[0] };
+
+    for (size_t i = 0, rows = 0; i < count; i++) {
+        const json_t *figures = parts[i].restore;
+        if (figures == NULL)
+            continue;
+        if (rows++ == 0) {
+            buffer_printf(text, "\n%70s%27s\n%-32s%11s", "RPO: lost by its faults",
+                          "RPO: not archived yet", "scenario", "restore s");
+            put_titles(text, rpo, COLUMNS);
+            put_titles(text, rpo, COLUMNS);
+            buffer_puts(text, "\n");
+        }
+        buffer_printf(text, "%-32s", parts[i].name);
+        put_number(text, 9, json_object_get(figures, "took_ms"), 1000, 1);
+        put_values(text, rpo, COLUMNS, json_object_get(figures, "lost"));
+        put_values(text, rpo, COLUMNS, json_object_get(figures, "unarchived"));
+        buffer_puts(text, "\n");
+    }
+}
+
 void part_table(const struct part *parts, size_t count, struct buffer *text)
 {
     buffer_printf(text, "%-32s %-13s %8s %10s %8s %8s %5s %7s\n", "scenario, effect measured",
@@ -205,6 +247,7 @@ void part_table(const struct part *parts, size_t count, struct buffer *text)
         put_row(&parts[i], text);
         put_effects(&parts[i], text);
     }
+    put_restores(parts, count, text);
     for (size_t i = 0; i < count; i++)
         if (parts[i].skipped != NULL)
             buffer_printf(text, "%s: skipped, %s\n", parts[i].name, parts[i].skipped);
@@ -246,6 +289,8 @@ json_t *part_json(const struct part *parts, size_t count)
                       "recovery_ms", figure_json(&part->recovery), "lost",
                       part->has_lost ? json_integer(part->lost) : json_null());
 
+        if (part->restore != NULL)
+            json_object_set_new(object, "restore", json_deep_copy(part->restore));
         if (part->skipped != NULL)
             json_object_set_new(object, "reason", json_string(part->skipped));
         json_array_append_new(list, object);

@@ -43,6 +43,8 @@ struct part {
     size_t fault_count;
     const struct part_fault *faults;
     const char *restored; /* what came back from the archive, in words; NULL: nothing was asked */
+    /* {took_ms, lost, unarchived?}, the last two {transactions, bytes, ms}; NULL: none came back */
+    const json_t *restore;
 };
 
 /*

@@ -211,6 +211,22 @@ static void look_at_archive(struct looking *looking)
     }
 }
 
+static void look_at_archive_zone(struct looking *looking)
+{
+    const struct topology *topology = looking->engine->topology;
+    const char *zone = topology->archive.zone;
+
+    for (size_t i = 0; zone != NULL && i < topology->node_count; i++) {
+        const struct topology_node *node = &topology->nodes[i];
+        if ((node->roles & ROLE_DATABASE) != 0 && node->zone != NULL &&
+            strcmp(node->zone, zone) == 0)
+            warn(looking, "archive-zone", node->name,
+                 arena_printf(looking->arena,
+                              "the archive is in its zone %s, too: one failure may take both",
+                              zone));
+    }
+}
+
 static void look_at_manager(struct looking *looking)
 {
     const struct engine *engine = looking->engine;
@@ -544,6 +560,7 @@ enum status preflight_run(struct engine *engine, struct error *err)
     look_at_roles(&looking);
     look_at_power(&looking);
     look_at_archive(&looking);
+    look_at_archive_zone(&looking);
     look_at_manager(&looking);
     look_at_leftovers(&looking);
     look_at_owners(&looking);

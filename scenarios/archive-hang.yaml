@@ -26,7 +26,7 @@ checks:
   recovery: { max: 60s }
   replication: {}
   steady-state: {}
-  archive: {}
+  archive: { earlier: 1 }
   backup: {}
-  restore: {}
+  restore: { from: earlier }
   space: {}

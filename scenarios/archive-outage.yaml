@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
-# Nothing is archived for twenty seconds in which the server writes a lot. WAL is kept, within the margin of its volume; writes go on,
-# and the backlog is gone soon after.
+# Nothing is archived for twenty seconds in which the server writes a lot to a volume that is nearly full. WAL is kept, and
+# takes most of the room down to the margin; writes go on, and the backlog is gone soon after.
 schema: ordeal/scenario-1
 title: The archive is away for a while
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
@@ -10,10 +10,17 @@ steady-state:
   - probe: replication.sync-copies
     at-least: 1
 method:
+  - name: fill
+    fault: disk.fill
+    target: { role: primary }
+    with: { leave: 384MiB }
+    for: 18s
+    expect: { failover: no }
   - name: outage
     fault: archive.command
     target: { role: primary }
     with: { kind: fail }
+    at: fill
     for: 20s
     expect: { failover: no }
   - name: burst
@@ -37,4 +44,4 @@ checks:
   archive: {}
   backup: {}
   restore: {}
-  space: {}
+  space: { room: 64MiB }

@@ -8,4 +8,5 @@ scenarios:
   - archive-point-in-time
   - archive-outage
   - archive-hang
+  - backup-killed
   - disaster

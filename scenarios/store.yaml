@@ -9,5 +9,6 @@ scenarios:
   - store-away-and-primary-kill
   - store-throttles
   - upload-killed
+  - restore-from-slow-store
   - two-primaries-archive
   - volume-erased

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
-# The archiver is killed in the middle of an upload, as the kernel does it when memory ends: half a segment must not stay under its name.
+# Memory ends in the middle of an upload, and the kernel kills the archiver: half a segment must not stay under its name.
 schema: ordeal/scenario-1
-title: An upload to the archive is killed
+title: An upload to the archive is killed for memory
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 5s }
 steady-state:
@@ -16,7 +16,7 @@ method:
     for: 14s
     expect: { failover: no }
   - name: kill
-    fault: process.kill
+    fault: memory.oom
     target: { role: primary, process: archive-command }
     at: slow + 8s
     expect: { failover: no }

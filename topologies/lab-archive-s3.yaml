@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-# For the profile archive (scenarios/archive.yaml): as lab-archive.yaml, with continuous archiving to S3 on a node of its own,
+# For the profiles archive and store: as lab-archive.yaml, with continuous archiving to S3 on a node of its own,
 # by TLS. `make s3` builds its server.
 schema: ordeal/lab-1
 name: archive-s3
@@ -33,6 +33,6 @@ nodes:
   - { name: n3, zone: c, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%, volumes: { system: 384MiB, data: 2GiB } }
   - { name: c1, zone: a, roles: [client], volumes: { system: 1GiB } }
   # Not next door: backups, WAL and restores share this link.
-  - { name: a1, zone: b, roles: [archive], link: 25MiB, volumes: { system: 3GiB } }
+  - { name: a1, zone: d, roles: [archive], link: 25MiB, volumes: { system: 3GiB } }
   # The supervisor of the lab: its agent drives the power of the others and lives outside of all of them.
   - { name: p1, zone: a, roles: [power] }

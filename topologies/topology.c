@@ -73,6 +73,7 @@ static const struct yaml_field archive_fields[] = {
     MEMBER("config", YAML_TEXT, archive.config, .required = true),
     MEMBER("stanza", YAML_TEXT, archive.stanza),
     MEMBER("files", YAML_TEXT, archive.files),
+    MEMBER("zone", YAML_TEXT, archive.zone),
     MEMBER("scratch", YAML_TEXT, archive.scratch),
     MEMBER("backup-within", YAML_DURATION, archive.backup_ms, .minimum = 1000, .maximum = DAY_MS),
     MEMBER("restore-within", YAML_DURATION, archive.restore_ms, .minimum = 1000, .maximum = DAY_MS),

@@ -80,7 +80,8 @@ struct topology {
         const char *program, *config; /* on the nodes */
         const char *stanza;           /* of pgBackRest; "main" when not given */
         const char *files;            /* folder in which every node sees the repository, or NULL */
-        const char *scratch;          /* where a restore has room; NULL: beside the agent's files */
+        const char *zone;    /* failure domain of its store, as nodes have one; NULL: not said */
+        const char *scratch; /* where a restore has room; NULL: beside the agent's files */
         int64_t backup_ms,
             restore_ms; /* how long a run waits for a backup; for all that it reads */
     } archive;

@@ -119,14 +119,15 @@ static json_t *archive_json(const struct topology *topology)
     OWNED_ARENA struct arena *arena = arena_new();
     const struct archiver *archiver =
         topology->archive.tool != NULL ? archiver_find(topology->archive.tool) : NULL;
-    const struct archive_use use = {.stanza = topology->archive.stanza};
+    const struct archive_use use = archiver_use(topology);
 
     if (archiver == NULL)
         return json_null();
-    return json_pack("{s:s, s:s, s:o, s:s, s:s}", "tool", archiver->name, "config",
+    return json_pack("{s:s, s:s, s:o, s:s, s:s, s:o}", "tool", archiver->name, "config",
                      topology->archive.config, "files", text_or_null(topology->archive.files),
                      "wal", archiver_text(arena, archiver->wal_folder, &use), "backups",
-                     archiver_text(arena, archiver->backup_folder, &use));
+                     archiver_text(arena, archiver->backup_folder, &use), "back_up",
+                     archiver_argv(archiver->backup, &use));
 }
 
 json_t *topology_session(const struct topology *topology, const struct topology_node *node,

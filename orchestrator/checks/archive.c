@@ -14,6 +14,7 @@
 #include "lib/pg.h"
 #include "lib/wal_segment.h"
 #include "orchestrator/checks/evidence.h"
+#include "orchestrator/record_samples.h"
 
 enum { TIMELINE_DIGITS = 8 };
 
@@ -215,6 +216,52 @@ static void judge_strangers(struct archive *archive)
     }
 }
 
+/* --- how it went meanwhile -------------------------------------------------------------------- */
+
+struct course {
+    int64_t waiting, failed; /* the most segments at once; attempts, of all servers */
+    int64_t counted;         /* failures by the sample before; -1: there was none */
+};
+
+/* A server that crashed counts from 0 again. */
+static void take_sample(void *argument, int64_t at_ns, const json_t *sample)
+{
+    struct course *course = argument;
+    const json_t *archiver = json_object_get(json_object_get(sample, "views"), "archiver");
+    int64_t waiting = json_number(archiver, "waiting", 0);
+    int64_t counted = json_number(archiver, "failed_count", course->counted);
+
+    (void) at_ns;
+    if (waiting > course->waiting)
+        course->waiting = waiting;
+    if (course->counted >= 0)
+        course->failed += counted >= course->counted ? counted - course->counted : counted;
+    course->counted = counted;
+}
+
+/* By the servers' own counters: it explains, and never decides. */
+static const char *tell_course(const struct record *record, struct arena *arena,
+                               struct check_result *result)
+{
+    struct record_samples *samples = record_samples_load(arena, record);
+    struct course course = {0};
+
+    for (const char *const *node = evidence_database_nodes(record, arena); *node != NULL; node++) {
+        const struct record_stream *stream = record_samples_find(samples, *node, "postgres");
+        course.counted = -1;
+        if (stream == NULL || stream->problem != NULL ||
+            record_samples_read(record, stream, take_sample, &course, NULL) != STATUS_OK)
+            evidence_unjudged(result, "the backlog of %s: there are no samples of it", *node);
+    }
+    evidence_detail(result, "most_waiting", json_integer(course.waiting));
+    evidence_detail(result, "failed_attempts", json_integer(course.failed));
+    if (course.waiting <= 1 && course.failed == 0)
+        return "";
+    return arena_printf(arena,
+                        "; meanwhile up to %" PRId64 " waited, and %" PRId64 " attempts failed",
+                        course.waiting, course.failed);
+}
+
 /* --- the check -------------------------------------------------------------------------------- */
 
 static const char *find_unknown(const struct record *record, const struct archive *archive)
@@ -318,7 +365,8 @@ static enum status judge(const struct record *record, const json_t *params, stru
     evidence_detail(ret_result, "compared", json_integer((json_int_t) archive.compared));
     evidence_detail(ret_result, "drained_ms",
                     json_integer(json_number(archive.event, "waited_ms", -1)));
-    const char *word = own_word(record, &archive);
+    const char *word = arena_printf(arena, "%s%s", tell_course(record, arena, ret_result),
+                                    own_word(record, &archive));
     if (archive.bad.count > 0)
         check_conclude(ret_result, VERDICT_FAIL, "%s%s", reasons_text(&archive.bad), word);
     else if (archive.segments == 0)
@@ -334,7 +382,13 @@ static enum status judge(const struct record *record, const json_t *params, stru
     return STATUS_OK;
 }
 
-static const struct param params[] = {{.name = NULL}};
+static const struct param params[] = {
+    {.name = "earlier",
+     .type = PARAM_INTEGER,
+     .fallback = "0",
+     .maximum = 100000,
+     .help = "so many base backups from before the run are wanted, too, with all WAL since"},
+    {.name = NULL}};
 
 const struct check check_archive = {
     .name = "archive",

@@ -3,18 +3,30 @@
  * There were enough base backups before this run made one of its own, and the newest was young
  * enough: how long a restore takes, and what it needs, begins there.
  */
+#include <string.h>
+
 #include "lib/json.h"
 #include "lib/units.h"
 #include "orchestrator/checks/evidence.h"
+#include "topologies/archive/archiver.h"
+
+/* Was that backup the one that the check restore took, and did a server come of it? */
+static bool was_restored(const struct record *record)
+{
+    const json_t *checks = json_object_get(json_object_get(record->start, "scenario"), "checks");
+
+    return strcmp(json_text(json_object_get(checks, "restore"), "from", ""), "earlier") == 0 &&
+           json_object_get(record_last(record, "restore"), "timeline") != NULL;
+}
 
 static enum status judge(const struct record *record, const json_t *params, struct arena *arena,
                          struct check_result *ret_result, struct error *err)
 {
     const json_t *event = record_last(record, "backups");
-    const json_t *error = json_object_get(event, "error"), *one;
+    const json_t *error = json_object_get(event, "error");
     int64_t keep = json_number(params, "keep", 1), most_ms = json_number(params, "max-age", 0);
-    int64_t newest_s = 0, now_s = json_number(event, "now_s", 0);
-    size_t count = json_array_size(json_object_get(event, "backups")), i;
+    int64_t now_s = json_number(event, "now_s", 0);
+    size_t count = json_array_size(json_object_get(event, "backups"));
     char age[32], bound[32];
 
     (void) arena;
@@ -27,11 +39,8 @@ static enum status judge(const struct record *record, const json_t *params, stru
                        event == NULL ? "nobody asked for them" : json_text(error, "message", "?"));
         return STATUS_OK;
     }
-    json_array_foreach(json_object_get(event, "backups"), i, one)
-    {
-        int64_t ended_s = json_number(one, "ended_s", 0);
-        newest_s = ended_s > newest_s ? ended_s : newest_s;
-    }
+    int64_t newest_s =
+        json_number(archiver_newest(json_object_get(event, "backups"), 1), "ended_s", 0);
     int64_t age_ms = now_s > newest_s ? (now_s - newest_s) * 1000 : 0;
     units_duration_text(age_ms, age, sizeof age);
     units_duration_text(most_ms, bound, sizeof bound);
@@ -50,8 +59,13 @@ static enum status judge(const struct record *record, const json_t *params, stru
                        "%s",
                        count, age, bound);
     else
-        check_conclude(ret_result, VERDICT_PASS, "the newest of %zu base backups was %s old", count,
-                       age);
+        check_conclude(ret_result, VERDICT_PASS, "the newest of %zu base backups was %s old%s",
+                       count, age,
+                       was_restored(record) ? ", and a server was restored from it" : "");
+    if (count > 0 && !was_restored(record))
+        evidence_unjudged(
+            ret_result,
+            "whether the newest can be restored: that is for restore: { from: earlier }");
     return STATUS_OK;
 }
 

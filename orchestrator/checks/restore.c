@@ -23,6 +23,7 @@ struct restoring {
     struct arena *arena;
     struct present primary, restored;
     uint64_t end_lsn, server_lsn; /* of the recovery; of the primary before it */
+    int64_t most_ms;              /* that it may take; 0: any time */
     /* The lowest position that was read by a transaction which began then or later. */
     int64_t from_ns;
     size_t bucket_count;
@@ -152,12 +153,11 @@ static const json_t *last_of(const json_t *event)
 
 static enum status load(struct restoring *all, const json_t *event, struct error *err)
 {
-    const json_t *end = last_of(event);
     const char *path = arena_printf(all->arena, "%s/ledger/%s", all->record->folder,
                                     json_text(event, "file", "-"));
     enum status status = present_load(all->arena, path, &all->restored, err);
 
-    if (status == STATUS_OK && !evidence_lsn(json_text(end, "lsn", ""), &all->end_lsn))
+    if (status == STATUS_OK && all->end_lsn == 0)
         return error_set(err, STATUS_INVALID, "nobody knows where the recovery ended");
     all->server_lsn = pg_lsn_parse(json_text(event, "server_lsn", ""));
     return status == STATUS_OK ? present_read(all->record, present_event(all->record, NULL),
@@ -172,13 +172,43 @@ static double rpo_s(const struct restoring *all)
                : (double) (all->last_ns - all->first_beyond_ns) / NS_PER_SECOND;
 }
 
-static double rpo_mib(const struct restoring *all)
+static uint64_t rpo_bytes(const struct restoring *all)
 {
-    return all->server_lsn <= all->end_lsn ? 0 : (double) (all->server_lsn - all->end_lsn) / 0x1p20;
+    return all->server_lsn <= all->end_lsn ? 0 : all->server_lsn - all->end_lsn;
+}
+
+static int64_t took_ms(const json_t *event)
+{
+    return json_number(event, "fetch_ms", 0) + json_number(event, "recovery_ms", 0);
+}
+
+/*
+ * PostgreSQL takes a hole, and any error of its restore_command, for the end of the archive, and
+ * opens without a word. The last record may go on in a segment that is not archived yet, so the
+ * recovery may end anywhere within the last one that is.
+ */
+static bool opened_short(const struct restoring *all, const json_t *event)
+{
+    uint64_t archived = pg_lsn_parse(json_text(event, "archived_lsn", ""));
+
+    return json_object_get(event, "target") == NULL && all->end_lsn > 0 &&
+           all->end_lsn + (uint64_t) json_number(event, "segment_bytes", 0) <= archived;
+}
+
+static void conclude_short(const struct restoring *all, const json_t *event,
+                           struct check_result *result)
+{
+    check_conclude(
+        result, VERDICT_FAIL,
+        "the restored server opened short, without an error: at %s on timeline %" PRId64
+        ", and the primary, on timeline %" PRId64 ", had been told that all up to %s is archived",
+        json_text(last_of(event), "lsn", "?"), json_number(last_of(event), "timeline", 0),
+        json_number(record_last(all->record, "timeline"), "timeline", 0),
+        json_text(event, "archived_lsn", "?"));
 }
 
 /* A whole segment that the server had finished before the last one is missing in what came back. */
-static bool is_short(const struct restoring *all, const json_t *event)
+static bool is_behind(const struct restoring *all, const json_t *event)
 {
     uint64_t server = all->server_lsn;
     uint64_t segment = (uint64_t) json_number(event, "segment_bytes", 0);
@@ -207,31 +237,16 @@ static const char *first_fault(const json_t *event, struct check_result *result)
     return fault;
 }
 
-static void conclude_point(const struct restoring *all, const json_t *event, double seconds,
+/* True when it has failed. */
+static bool conclude_wrong(const struct restoring *all, const json_t *event,
                            struct check_result *result)
 {
     const char *target = json_text(json_object_get(event, "target"), "at", "");
-    const char *end = json_text(last_of(event), "lsn", "?");
-
-    if (all->end_lsn < pg_lsn_parse(target))
-        check_conclude(result, VERDICT_FAIL, "the recovery ended at %s, before the point %s", end,
-                       target);
-    else
-        check_conclude(result, VERDICT_PASS,
-                       "%" PRIu64 " of %" PRIu64
-                       " acknowledged commits came back in %.1f s, all up "
-                       "to %s and none from behind it: the first position after the last fault was "
-                       "%s",
-                       all->back, all->judged, seconds, end, target);
-}
-
-static void conclude(const struct restoring *all, const json_t *event, struct check_result *result)
-{
-    double seconds =
-        (double) (json_number(event, "fetch_ms", 0) + json_number(event, "recovery_ms", 0)) / 1000;
     const char *fault = first_fault(event, result);
 
-    if (all->missing > 0)
+    if (opened_short(all, event))
+        conclude_short(all, event, result);
+    else if (all->missing > 0)
         check_conclude(result, VERDICT_FAIL,
                        "%" PRIu64
                        " acknowledged commits from before the end of the archive did not "
@@ -247,51 +262,116 @@ static void conclude(const struct restoring *all, const json_t *event, struct ch
                        "%" PRIu64 " commits came back from behind the position at which the "
                        "recovery ended",
                        all->early);
+    else if (all->restored.odd_count > all->primary.odd_count)
+        check_conclude(result, VERDICT_FAIL,
+                       "%zu transactions came back torn, twice or with other content",
+                       all->restored.odd_count);
     else if (fault != NULL)
         check_conclude(result, VERDICT_FAIL, "the restored server is damaged: %s", fault);
-    else if (all->back == 0)
-        check_conclude(result, VERDICT_INCONCLUSIVE,
-                       "the archive ends before the first commit of the run");
-    else if (json_object_get(event, "target") != NULL)
-        conclude_point(all, event, seconds, result);
-    else if (is_short(all, event))
-        check_conclude(result, VERDICT_INCONCLUSIVE,
-                       "the recovery ended at %s, and the server had finished whole segments up to "
-                       "%s: the archive is behind, or has a hole",
-                       json_text(last_of(event), "lsn", "?"), json_text(event, "server_lsn", "?"));
-    else if (all->beyond == 0)
-        check_conclude(result, VERDICT_PASS,
-                       "all %" PRIu64 " acknowledged commits came back in %.1f s", all->back,
-                       seconds);
+    else if (all->end_lsn < pg_lsn_parse(target))
+        check_conclude(result, VERDICT_FAIL, "the recovery ended at %s, before the point %s",
+                       json_text(last_of(event), "lsn", "?"), target);
+    else if (all->most_ms > 0 && took_ms(event) > all->most_ms)
+        check_conclude(result, VERDICT_FAIL, "the restore took %.1f s, bound %.1f s",
+                       (double) took_ms(event) / 1000, (double) all->most_ms / 1000);
     else
+        return false;
+    return true;
+}
+
+/* Why nothing wrong is no pass; NULL: it is one. */
+static const char *doubt_of(const struct restoring *all, const json_t *event)
+{
+    if (all->back == 0)
+        return "the archive ends before the first commit of the run";
+    if (json_number(event, "slowed_bytes", -1) == 0)
+        return "the store was to be slow, and the archiver found another way to it";
+    if (json_object_get(event, "target") != NULL)
+        return NULL;
+    if (is_behind(all, event))
+        return arena_printf(all->arena,
+                            "the recovery ended at %s, and the server had finished whole segments "
+                            "up to %s: the archive is behind",
+                            json_text(last_of(event), "lsn", "?"),
+                            json_text(event, "server_lsn", "?"));
+    if (all->beyond > 0 && json_object_get(event, "archived_lsn") == NULL)
+        return "the last commits did not come back, and the primary did not say how far it had "
+               "archived";
+    return NULL;
+}
+
+static void conclude_right(const struct restoring *all, const json_t *event,
+                           struct check_result *result)
+{
+    const char *target = json_text(json_object_get(event, "target"), "at", NULL);
+    int64_t slowed = json_number(event, "slowed_bytes", 0);
+    const char *back = arena_printf(
+        all->arena, "%" PRIu64 " of %" PRIu64 " acknowledged commits came back in %.1f s%s",
+        all->back, all->judged, (double) took_ms(event) / 1000,
+        slowed > 0
+            ? arena_printf(all->arena, " (%.1f MiB from a slow store)", (double) slowed / 0x1p20)
+            : "");
+
+    if (target != NULL)
+        check_conclude(
+            result, VERDICT_PASS,
+            "%s, all up to %s and none from behind it: the first position after the last "
+            "fault was %s",
+            back, json_text(last_of(event), "lsn", "?"), target);
+    else if (all->beyond > 0)
         check_conclude(result, VERDICT_PASS,
-                       "%" PRIu64 " of %" PRIu64 " acknowledged commits came back in %.1f s; the "
-                       "last %.1f s of them, %.1f MiB, were not archived yet",
-                       all->back, all->judged, seconds, rpo_s(all), rpo_mib(all));
+                       "%s; the last %.1f s of them, %.1f MiB, were not archived yet", back,
+                       rpo_s(all), (double) rpo_bytes(all) / 0x1p20);
+    else
+        check_conclude(result, VERDICT_PASS, "%s", back);
+}
+
+/* What lies behind a point was left out on purpose: that is no RPO. */
+static void add_details(const struct restoring *all, const json_t *event,
+                        struct check_result *result)
+{
+    result->value = json_integer((json_int_t) all->missing);
+    result->bound = json_integer(0);
+    if (json_object_get(event, "target") == NULL)
+        evidence_detail(result, "rpo",
+                        json_pack("{s:I, s:I, s:f}", "transactions", (json_int_t) all->beyond,
+                                  "bytes", (json_int_t) rpo_bytes(all), "ms", 1000 * rpo_s(all)));
+    evidence_detail(result, "took_ms", json_integer(took_ms(event)));
+    evidence_detail(result, "ended", json_deep_copy(last_of(event)));
+    evidence_detail(result, "examined", json_deep_copy(json_object_get(event, "examined")));
+}
+
+/* No tokens to compare. No room, no program, no answer: that says nothing of the archive. */
+static void conclude_without(const struct restoring *all, const json_t *event,
+                             struct check_result *result)
+{
+    const json_t *error = json_object_get(event, "error");
+    bool broken = strcmp(json_text(error, "code", ""), status_name(STATUS_FAILED)) == 0;
+
+    if (error != NULL)
+        check_conclude(result, broken ? VERDICT_FAIL : VERDICT_INCONCLUSIVE, "%s",
+                       json_text(error, "message", "?"));
+    else if (opened_short(all, event))
+        conclude_short(all, event, result);
+    else
+        check_conclude(result, VERDICT_INCONCLUSIVE,
+                       event == NULL ? "nothing was restored"
+                                     : "the archive ends before the run began");
 }
 
 static enum status judge(const struct record *record, const json_t *params, struct arena *arena,
                          struct check_result *ret_result, struct error *err)
 {
-    struct restoring all = {.record = record, .arena = arena};
     const json_t *event = record_last(record, "restore");
-    const json_t *error = json_object_get(event, "error");
+    struct restoring all = {.record = record,
+                            .arena = arena,
+                            .end_lsn = pg_lsn_parse(json_text(last_of(event), "lsn", "")),
+                            .most_ms = json_number(params, "max", 0)};
 
-    (void) params;
     ret_result->unit = "transactions";
     ret_result->evidence = "ledger/";
-    if (error != NULL) {
-        /* no room, no program, no answer: that says nothing of the archive */
-        bool broken = strcmp(json_text(error, "code", ""), status_name(STATUS_FAILED)) == 0;
-        check_conclude(ret_result, broken ? VERDICT_FAIL : VERDICT_INCONCLUSIVE, "%s",
-                       json_text(error, "message", "?"));
-        return STATUS_OK;
-    }
-    if (event == NULL || json_object_get(event, "file") == NULL ||
-        present_event(record, NULL) == NULL) {
-        check_conclude(ret_result, VERDICT_INCONCLUSIVE,
-                       event == NULL ? "nothing was restored"
-                                     : "the archive ends before the run began");
+    if (json_object_get(event, "file") == NULL || present_event(record, NULL) == NULL) {
+        conclude_without(&all, event, ret_result);
         return STATUS_OK;
     }
     enum status status = load(&all, event, err);
@@ -300,13 +380,14 @@ static enum status judge(const struct record *record, const json_t *params, stru
     if (find_span(&all))
         note_positions(&all);
     judge_tokens(&all);
-    ret_result->value = json_integer((json_int_t) all.missing);
-    ret_result->bound = json_integer(0);
-    evidence_detail(ret_result, "rpo",
-                    json_pack("{s:I, s:f, s:f}", "transactions", (json_int_t) all.beyond, "seconds",
-                              rpo_s(&all), "mib", rpo_mib(&all)));
-    evidence_detail(ret_result, "examined", json_deep_copy(json_object_get(event, "examined")));
-    conclude(&all, event, ret_result);
+    add_details(&all, event, ret_result);
+    if (conclude_wrong(&all, event, ret_result))
+        return STATUS_OK;
+    const char *doubt = doubt_of(&all, event);
+    if (doubt != NULL)
+        check_conclude(ret_result, VERDICT_INCONCLUSIVE, "%s", doubt);
+    else
+        conclude_right(&all, event, ret_result);
     return STATUS_OK;
 }
 
@@ -317,6 +398,23 @@ static const struct param params[] = {
      .fallback = "end",
      .help = "the archive's end; the position that the primary had right after the last fault had "
              "begun; the time that it was there then"},
+    {.name = "from",
+     .type = PARAM_CHOICE,
+     .choices = "own|earlier|latest",
+     .fallback = "own",
+     .help =
+         "which base backup: the run's; the newest from before it; whichever the archiver takes "
+         "for the latest in the end"},
+    {.name = "max",
+     .type = PARAM_DURATION,
+     .minimum = 1,
+     .maximum = INT64_C(24) * 3600 * 1000,
+     .help = "until the restored server takes writes"},
+    {.name = "rate",
+     .type = PARAM_THROUGHPUT,
+     .minimum = 1024,
+     .maximum = INT64_C(1) << 40,
+     .help = "a store in S3 gives no more to this restore"},
     {.name = "examine",
      .type = PARAM_BOOLEAN,
      .fallback = "yes",

@@ -13,8 +13,9 @@ enum { WAITING_MANY = 4 }; /* a few always do */
 
 struct space {
     struct arena *arena;
-    double margin;             /* percent */
-    double least;              /* percent that were free at the worst moment; -1: nobody looked */
+    bool in_mib; /* the next two; else in percent */
+    double margin;
+    double least;              /* what was free at the worst moment; -1: nobody looked */
     const char *node, *volume; /* where that was */
     const char *reading;
     int64_t crossed_ns, least_ns; /* the volume of `node` went below the margin; 0: it did not */
@@ -25,20 +26,21 @@ struct space {
 static void take_volume(struct space *space, int64_t at_ns, const char *name, const json_t *sample)
 {
     double all = json_number_value(json_array_get(sample, 0));
-    double percent = all > 0 ? json_number_value(json_array_get(sample, 1)) / all * 100 : 0;
+    double kib = json_number_value(json_array_get(sample, 1));
+    double left = space->in_mib ? kib / 1024 : all > 0 ? kib / all * 100 : 0;
     const char *key = arena_printf(space->arena, "%s/%s", space->reading, name);
     const json_t *known = json_object_get(space->volumes, key);
 
-    if (known != NULL && json_number_value(json_array_get(known, 0)) <= percent)
+    if (known != NULL && json_number_value(json_array_get(known, 0)) <= left)
         return;
     const json_t *crossed = json_array_get(known, 1);
-    json_int_t crossed_ns = percent >= space->margin          ? 0
+    json_int_t crossed_ns = left >= space->margin             ? 0
                             : json_integer_value(crossed) > 0 ? json_integer_value(crossed)
                                                               : (json_int_t) at_ns;
-    json_object_set_new(space->volumes, key, json_pack("[f, I]", percent, crossed_ns));
-    if (space->least >= 0 && percent >= space->least)
+    json_object_set_new(space->volumes, key, json_pack("[f, I]", left, crossed_ns));
+    if (space->least >= 0 && left >= space->least)
         return;
-    space->least = percent;
+    space->least = left;
     space->least_ns = at_ns;
     space->crossed_ns = crossed_ns;
     space->node = space->reading;
@@ -81,17 +83,19 @@ static const char *reason_of(struct space *space, const struct record *record,
 
 static void conclude(const struct space *space, const char *reason, struct check_result *result)
 {
+    const char *unit = space->in_mib ? "MiB" : "%";
+
     if (space->least < 0)
         check_conclude(result, VERDICT_INCONCLUSIVE, "nobody looked at the volumes");
     else if (space->least >= space->margin)
         check_conclude(result, VERDICT_PASS,
-                       "%.0f %% of each volume was free at least (%s of %s), bound %.0f %%",
-                       space->least, space->volume, space->node, space->margin);
+                       "%.0f %s of each volume was free at least (%s of %s), bound %.0f %s%s",
+                       space->least, unit, space->volume, space->node, space->margin, unit, reason);
     else
         check_conclude(result, VERDICT_FAIL,
-                       "only %.1f %% of %s on %s were free, bound %.0f %%; an alarm there would "
+                       "only %.1f %s of %s on %s were free, bound %.0f %s; an alarm there would "
                        "have come %.1f s before%s",
-                       space->least, space->volume, space->node, space->margin,
+                       space->least, unit, space->volume, space->node, space->margin, unit,
                        (double) (space->least_ns - space->crossed_ns) / NS_PER_SECOND, reason);
 }
 
@@ -100,8 +104,12 @@ static enum status judge(const struct record *record, const json_t *params, stru
 {
     struct record_samples *samples = record_samples_load(arena, record);
     const char *const *nodes = evidence_database_nodes(record, arena);
+    const json_t *room = json_object_get(params, "room");
     struct space space = {.arena = arena,
-                          .margin = json_number_value(json_object_get(params, "margin")),
+                          .in_mib = room != NULL,
+                          .margin = room != NULL
+                                        ? json_number_value(room) / 0x1p20
+                                        : json_number_value(json_object_get(params, "margin")),
                           .least = -1,
                           .volumes = json_object()};
 
@@ -113,13 +121,12 @@ static enum status judge(const struct record *record, const json_t *params, stru
             record_samples_read(record, stream, take_sample, &space, NULL) != STATUS_OK)
             evidence_unjudged(ret_result, "volumes of %s: there are no samples of them", nodes[i]);
     }
-    ret_result->unit = "% free";
+    ret_result->unit = space.in_mib ? "MiB free" : "% free";
     ret_result->bound = json_real(space.margin);
     ret_result->evidence = "samples/";
     if (space.least >= 0)
         ret_result->value = json_real(space.least);
-    bool failed = space.least >= 0 && space.least < space.margin;
-    conclude(&space, failed ? reason_of(&space, record, samples) : "", ret_result);
+    conclude(&space, space.least >= 0 ? reason_of(&space, record, samples) : "", ret_result);
     json_decref(space.volumes);
     return STATUS_OK;
 }
@@ -131,6 +138,7 @@ static const struct param params[] = {
      .minimum = 0,
      .maximum = 100,
      .help = "of each volume that has to stay free"},
+    {.name = "room", .type = PARAM_SIZE, .help = "in its place: so much, whatever a volume's size"},
     {.name = NULL},
 };
 

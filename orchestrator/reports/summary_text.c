@@ -211,6 +211,15 @@ static void write_commits(const struct writer *writer)
                   present);
 }
 
+static void write_archiver(const struct writer *writer)
+{
+    const json_t *event = record_last(writer->report->record, "archiver");
+
+    if (event != NULL)
+        buffer_printf(writer->text, "  archive   by %s %s, in %s\n", json_text(event, "name", "?"),
+                      json_text(event, "version", "?"), json_text(event, "files", "a store"));
+}
+
 static void write_samples(const struct writer *writer)
 {
     const struct report *report = writer->report;
@@ -351,6 +360,7 @@ void report_text(const struct report *report, bool colour, struct buffer *text)
         write_phases(&writer);
         write_brownout(&writer);
         write_commits(&writer);
+        write_archiver(&writer);
         write_samples(&writer);
         report_connections_text(report, text);
         report_stresses_text(report, text);

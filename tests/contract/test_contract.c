@@ -71,6 +71,7 @@ static const struct {
     {"disk.limit", "{'write-iops': 5}"},
     {"archive.command", "{'kind': 'fail'}"},
     {"archive.store", "{'kind': 'error'}"},
+    {"archive.backup", "{}"},
     {"archive.object", "{'object': 'segment', 'kind': 'missing'}"},
 };
 
@@ -101,9 +102,9 @@ static const struct fault_database database = {
     .hosts = peers,
     .superuser = {.user = "postgres", .database = "postgres"},
     .workload = {.user = "postgres", .database = "postgres"}};
-/* A repository with one segment. */
+/* A repository with one segment, and a base backup that reads for ever. */
 #define FILES "/tmp/repository"
-static const struct fault_archive archive = {
+static struct fault_archive archive = {
     .tool = "wal-g", .config = "/nowhere", .files = FILES, .wal = "wal_005", .backups = "backups"};
 static const struct fault_volume volumes[] = {{"data", "/tmp/volume-xfs"}};
 static struct disk_volume data;
@@ -113,11 +114,13 @@ static struct fake_power power;
 static struct fault_context context;
 static int agent;
 static PGconn *busy;
+static json_t *back_up;
 
 static void setup(void)
 {
     throwaway_start(&server);
     must_shell("mkdir -p " FILES "/wal_005; touch " FILES "/wal_005/000000010000000000000001.lz4");
+    archive.back_up = back_up = json_pack("[s, s]", "cksum", "/dev/zero");
     disk_volume_up(&data);
     throwaway_limit(throwaway_own_group(&server, CACHE_MIB), LIMIT_BYTES);
     net_node_up(&n2, 2);
@@ -145,6 +148,7 @@ static void setup(void)
 static void teardown(void)
 {
     drive_done();
+    json_decref(back_up);
     PQfinish(busy);
     close(agent);
     net_node_down(&n2);

@@ -91,6 +91,7 @@ static const struct {
     {"archive.command", NULL},
     {"archive.store", NULL},
     {"archive.object", NULL},
+    {"archive.backup", NULL},
 };
 
 /*

@@ -30,13 +30,15 @@ says 'process.kill .* active'
 scenario "name: lie, fault: archive.command, target: { role: primary }, with: { kind: lie }, for: 8s"
 run 1 lie
 says 'archive +fail'
+says 'restored server opened short'
 says 'is missing.*; wal-g itself says: .* lost'
 kept=$work/kept.lz4
 cp "$(find "$labs/$lab/archive/wal_005" -name '0000000?0000000000000002.lz4')" "$kept"
 expect 0 "$ordeal" lab down --name "$lab"
 
 at=method unseen=yes
-failover pgbackrest "$(command -v pgbackrest)" pgbackrest "$kill"
+from=earlier earlier=1 failover pgbackrest "$(command -v pgbackrest)" pgbackrest "$kill"
+says 'and a server was restored from it'
 expect 0 "$ordeal" lab down --name "$lab"
 
 real=$(command -v wal-g) || {

@@ -10,7 +10,9 @@ sed -i 's/PROGRAM }/PROGRAM, storage: s3 }/; s/^  - { name: p1/  - { name: a1, z
 
 for tool in pgbackrest wal-g; do
     program=$(command -v $tool) || { echo "not run: $tool: it is not installed" && continue; }
-    failover $tool "$program" $tool "$kill"
+    rate=8MiB/s failover $tool "$program" $tool "$kill"
+    says 'MiB from a slow store'
+    says 'n2: the archive is in its zone b, too'
     secret=$(on a1 sed -n 's/^ROOT_SECRET_KEY=//p' /var/lib/ordeal/store/environment)
     [ ${#secret} -ge 20 ] || fail "the store has no key"
     ! grep -rlF "$secret" "$work/$tool" "$labs/$lab"/*.log || fail "the store's key is in a log"

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 # For lab tests around an archive, sourced after lab.sh: a small lab with an archiver, and a scenario that judges its archive.
-# Before a failover `at` may say to which point it is restored (docs/verdicts.md, restore), and `unseen` that no node sees the
+# Before a failover `at`, `from`, `rate` and `earlier` may be parameters of its checks (docs/verdicts.md), and `unseen` that no node sees the
 # repository: Ordeal has to ask the archiver then.
 
 cat >"$work/lab.yaml" <<END
@@ -28,7 +28,7 @@ baseline: { for: 2s }
 method:
 $(printf '  - { %s }\n' "$@")
 recovery: { timeout: 60s, settle: 8s }
-checks: { durability: {}, archive: {}, backup: {}, restore: { at: ${at:-end} } }
+checks: { durability: {}, archive: { earlier: ${earlier:-0} }, backup: {}, restore: { at: ${at:-end}, from: ${from:-own}${rate:+, rate: $rate} } }
 END
 }
 run() { # CODE NAME [TOPOLOGY]
@@ -44,6 +44,7 @@ failover() { # TOOL PROGRAM NAME STEP...: the lab stays up
     [ -z "${unseen-}" ] || sed -i 's/, files: [^ ]*//' "$work/topology.yaml"
     run 0 "$3" "$work/topology.yaml"
     says "objects from .* are there and whole${unseen:+, as its archiver reads}"
+    says "archive +by $1 v?[0-9]"
     says "; $1 itself agrees"
     says 'acknowledged commits came back in'
     echo "table: $3: $(grep -oE '[^ ]+ .*acknowledged commits came back.*' "$work/out")"

@@ -92,6 +92,13 @@ START_TEST(an_archive_without_a_hole)
 }
 END_TEST
 
+START_TEST(a_backlog_is_told)
+{
+    run_views(run, &(struct run_views){.node = "n2", .waiting = 12});
+    expect(VERDICT_PASS, "meanwhile up to 12 waited, and 0 attempts failed");
+}
+END_TEST
+
 START_TEST(a_segment_that_is_missing)
 {
     json_array_remove(lines, 1);
@@ -284,8 +291,8 @@ START_TEST(a_backup_that_failed_proves_nothing)
 }
 END_TEST
 
-TEST_MAIN("check archive", 20, setup, NULL, an_archive_without_a_hole, a_segment_that_is_missing,
-          the_copy_of_the_wrong_timeline, a_history_that_is_missing,
+TEST_MAIN("check archive", 20, setup, NULL, an_archive_without_a_hole, a_backlog_is_told,
+          a_segment_that_is_missing, the_copy_of_the_wrong_timeline, a_history_that_is_missing,
           a_history_from_before_the_archive, a_history_that_says_something_else, damage_is_told,
           what_the_archiver_says_itself, an_older_hole_is_not_refuted,
           the_archiver_sees_nothing_wrong, a_segment_that_is_there_twice,

@@ -103,5 +103,18 @@ START_TEST(lists_are_read)
 }
 END_TEST
 
-TEST_MAIN("check backup", 20, setup, NULL, a_young_backup, a_backup_that_is_too_old,
-          fewer_than_are_kept, none_at_all, a_list_that_nobody_got, lists_are_read)
+START_TEST(backups_by_their_age)
+{
+    OWNED_JSON json_t *backups =
+        json_pack("[{s:i}, {s:i}, {s:i}]", "ended_s", 7, "ended_s", 3, "ended_s", 7);
+
+    ck_assert_ptr_eq(archiver_newest(backups, 1), json_array_get(backups, 2));
+    ck_assert_ptr_eq(archiver_newest(backups, 2), json_array_get(backups, 0));
+    ck_assert_ptr_eq(archiver_newest(backups, 3), json_array_get(backups, 1));
+    ck_assert_ptr_null(archiver_newest(backups, 4));
+}
+END_TEST
+
+TEST_MAIN("check backup", 20, setup, NULL, backups_by_their_age, a_young_backup,
+          a_backup_that_is_too_old, fewer_than_are_kept, none_at_all, a_list_that_nobody_got,
+          lists_are_read)

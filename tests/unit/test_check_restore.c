@@ -15,6 +15,7 @@
 enum { SEGMENT = 16 * 1024 * 1024, END_MS = 9000, LATER_MS = 9300 };
 
 static struct run_builder *run;
+static bool torn; /* half of one more transaction has come back */
 
 static void setup(void)
 {
@@ -28,9 +29,10 @@ static void restored(int64_t end_ms)
 
     pg_lsn_text(run_lsn(end_ms), lsn);
     run_event_in_time(run, 11900, "restore",
-                      json_pack("{s:s, s:s, s:i, s:[{s:i, s:s}], s:i, s:i}", "node", "c1", "file",
-                                "present-restore.tokens", "timeline", 3, "history", "timeline", 2,
-                                "lsn", lsn, "fetch_ms", 300, "recovery_ms", 1700));
+                      json_pack("{s:s, s:s, s:i, s:[{s:i, s:s}], s:i, s:i, s:i, s:s}", "node", "c1",
+                                "file", "present-restore.tokens", "timeline", 3, "history",
+                                "timeline", 2, "lsn", lsn, "fetch_ms", 300, "recovery_ms", 1700,
+                                "segment_bytes", SEGMENT, "archived_lsn", lsn));
 }
 
 /* As the final primary's set, with the workload's tokens up to that instant, but for one. */
@@ -64,7 +66,9 @@ static void write_set(int64_t until_ms, uint32_t without_client, uint64_t withou
         }
         fprintf(target, "range %" PRIu32 " %" PRIu64 " %" PRIu64 "\n", client, first, last);
     }
-    fprintf(target, "end tokens=%" PRIu64 "\n", tokens);
+    if (torn)
+        fprintf(target, "odd %d 900000 rows=1 of=2 bad=0\n", RUN_WORKLOAD);
+    fprintf(target, "end tokens=%" PRIu64 "\n", tokens + torn);
 }
 
 static void expect(int64_t until_ms, uint32_t client, uint64_t without, enum verdict verdict,
@@ -124,15 +128,79 @@ static void with_server_at(uint64_t bytes_later)
 
     restored(END_MS);
     pg_lsn_text(run_lsn(END_MS) + bytes_later, lsn);
-    json_object_update_new(run_find(run, "restore"),
-                           json_pack("{s:i, s:s}", "segment_bytes", SEGMENT, "server_lsn", lsn));
+    json_object_set_new(run_find(run, "restore"), "server_lsn", json_string(lsn));
 }
 
-/* All that was acknowledged later may be lost by a hole as well as by a backlog. */
+static void with_all_archived(uint64_t bytes_later)
+{
+    with_server_at(bytes_later);
+    json_t *event = run_find(run, "restore");
+    json_object_set(event, "archived_lsn", json_object_get(event, "server_lsn"));
+}
+
+/* One segment is enough, which would otherwise pass for what is not archived yet. */
+START_TEST(a_restore_that_opens_short)
+{
+    with_all_archived(SEGMENT);
+    expect(END_MS, 0, 0, VERDICT_FAIL, "opened short, without an error");
+}
+END_TEST
+
+START_TEST(one_that_opens_before_the_run_began)
+{
+    with_all_archived(SEGMENT);
+    json_object_del(run_find(run, "restore"), "file");
+    expect(END_MS, 0, 0, VERDICT_FAIL, "opened short, without an error");
+}
+END_TEST
+
+START_TEST(a_last_record_may_go_on_behind_the_archive)
+{
+    with_all_archived(SEGMENT - 1);
+    expect(END_MS, 0, 0, VERDICT_PASS, "came back in");
+}
+END_TEST
+
+START_TEST(nobody_knows_how_far_the_archive_should_go)
+{
+    restored(END_MS);
+    json_object_del(run_find(run, "restore"), "archived_lsn");
+    expect(END_MS, 0, 0, VERDICT_INCONCLUSIVE, "did not say how far");
+}
+END_TEST
+
+START_TEST(a_store_that_was_not_slow)
+{
+    restored(END_MS);
+    json_object_set_new(run_find(run, "restore"), "slowed_bytes", json_integer(0));
+    expect(END_MS, 0, 0, VERDICT_INCONCLUSIVE, "was to be slow");
+}
+END_TEST
+
+START_TEST(a_restore_that_takes_too_long)
+{
+    restored(END_MS);
+    run_write(run);
+    write_set(END_MS, 0, 0);
+    expect_verdict(run, "restore", json_pack("{s:i}", "max", 1900), VERDICT_FAIL,
+                   "took 2.0 s, bound 1.9 s");
+}
+END_TEST
+
+/* Among the last ones it would pass for one that is not archived yet. */
+START_TEST(half_a_transaction_that_comes_back)
+{
+    restored(END_MS);
+    torn = true;
+    expect(END_MS, 0, 0, VERDICT_FAIL, "1 transactions came back torn");
+}
+END_TEST
+
+/* The server knows of its backlog. */
 START_TEST(a_recovery_that_ends_segments_too_early)
 {
     with_server_at(3 * SEGMENT);
-    expect(END_MS, 0, 0, VERDICT_INCONCLUSIVE, "the archive is behind, or has a hole");
+    expect(END_MS, 0, 0, VERDICT_INCONCLUSIVE, "the archive is behind");
 }
 END_TEST
 
@@ -213,10 +281,13 @@ START_TEST(without_a_restore_nothing_is_known)
 END_TEST
 
 TEST_MAIN("check restore", 20, setup, NULL, all_up_to_the_end_came_back,
-          a_commit_that_does_not_come_back, a_set_that_ends_before_the_archive,
-          a_restore_that_failed_is_a_failure, one_that_could_not_be_tried_shows_nothing,
-          a_recovery_that_ends_segments_too_early, a_recovery_that_lacks_the_segment_under_way,
-          a_point_that_was_reached, a_recovery_that_ends_before_its_point,
-          commits_from_behind_the_end, a_restored_server_that_is_damaged,
-          an_examination_that_could_not_be_made_is_told,
+          a_commit_that_does_not_come_back, a_restore_that_opens_short,
+          one_that_opens_before_the_run_began, a_last_record_may_go_on_behind_the_archive,
+          nobody_knows_how_far_the_archive_should_go, a_store_that_was_not_slow,
+          a_restore_that_takes_too_long, half_a_transaction_that_comes_back,
+          a_set_that_ends_before_the_archive, a_restore_that_failed_is_a_failure,
+          one_that_could_not_be_tried_shows_nothing, a_recovery_that_ends_segments_too_early,
+          a_recovery_that_lacks_the_segment_under_way, a_point_that_was_reached,
+          a_recovery_that_ends_before_its_point, commits_from_behind_the_end,
+          a_restored_server_that_is_damaged, an_examination_that_could_not_be_made_is_told,
           an_archive_that_ends_before_the_run_shows_nothing, without_a_restore_nothing_is_known)

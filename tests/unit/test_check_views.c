@@ -150,6 +150,14 @@ START_TEST(a_volume_that_fills_is_told_with_its_alarm)
 }
 END_TEST
 
+START_TEST(a_margin_may_be_a_size)
+{
+    run_volume(run, "n1", 50);
+    expect("space", json_pack("{s:f, s:i}", "margin", 20.0, "room", 2 << 20), VERDICT_FAIL,
+           "only 1.0 MiB of system on n1 were free, bound 2 MiB");
+}
+END_TEST
+
 START_TEST(volumes_that_nobody_looked_at_prove_nothing)
 {
     expect("space", margin(25), VERDICT_INCONCLUSIVE, "nobody looked");
@@ -161,4 +169,5 @@ TEST_MAIN("checks by views", 20, setup, NULL, reads_that_ended_are_fine, reads_t
           a_horizon_that_moves_is_fine, who_began_later_is_fine, who_was_there_before_is_named,
           autovacuum_has_to_be_on, an_idle_server_shows_nothing,
           without_samples_the_horizon_is_not_known, volumes_with_room_are_fine,
-          a_volume_that_fills_is_told_with_its_alarm, volumes_that_nobody_looked_at_prove_nothing)
+          a_margin_may_be_a_size, a_volume_that_fills_is_told_with_its_alarm,
+          volumes_that_nobody_looked_at_prove_nothing)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * archive.store and archive.object on a real server that archives to a store that speaks S3 and
+ * The faults of an archive on a real server that archives to a store that speaks S3 and
  * checks every signature, through ordeal-s3.
  */
 #include <check.h>
@@ -410,6 +410,41 @@ START_TEST(an_object_in_a_folder)
 }
 END_TEST
 
+START_TEST(a_command_that_stores_too_little)
+{
+    const struct fault *fault = fault_find("archive.command");
+    static const char *const kinds[][2] = {{"{'kind': 'empty'}", "0"},
+                                           {"{'kind': 'cut'}", "262144"}};
+
+    for (size_t i = 0; i < 2; i++) {
+        inject(fault, kinds[i][0]);
+        const char *name = finish_segment();
+        await_stored(name);
+        drive_expect(fault, &context, record, EFFECT_ACTIVE);
+        must_shell("[ $(stat -c %%s " WAL "%s) = %s ]", name, kinds[i][1]);
+        must_shell("[ -z \"$(ls %s/base/pgsql_tmp)\" ]", server.data);
+        undo(fault);
+    }
+}
+END_TEST
+
+START_TEST(a_backup_that_ends_by_itself_was_not_killed)
+{
+    const struct fault *fault = fault_find("archive.backup");
+    OWNED_JSON json_t *argv = json_pack("[s]", "false");
+    const struct fault_archive failing = {.back_up = argv};
+
+    context.archive = &failing;
+    inject(fault, "{}");
+    do
+        drive_expect(fault, &context, record, EFFECT_PARTIAL);
+    while (strstr(drive_text(), "so far") != NULL);
+    ck_assert_str_eq(drive_text(), "the archiver ended by itself, with 1, before it was killed");
+    undo(fault);
+    context.archive = &archive;
+}
+END_TEST
+
 int main(void)
 {
     const TTest *const tests[] = {a_store_that_refuses,
@@ -418,6 +453,8 @@ int main(void)
                                   a_slow_store,
                                   an_upload_that_hangs_is_ended_with_the_fault,
                                   half_of_the_requests,
+                                  a_command_that_stores_too_little,
+                                  a_backup_that_ends_by_itself_was_not_killed,
                                   an_object_in_a_bucket,
                                   an_object_in_a_folder};
 

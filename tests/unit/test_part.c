@@ -150,6 +150,19 @@ START_TEST(what_came_back_from_the_archive_is_told)
 }
 END_TEST
 
+START_TEST(restores_have_a_table)
+{
+    OWNED_JSON json_t *figures = json_pack("{s:i, s:{s:i, s:i, s:i}}", "took_ms", 2500, "lost",
+                                           "transactions", 70, "bytes", 1 << 19, "ms", 1200);
+    const struct part part = {.name = "disaster", .verdict = "pass", .restore = figures};
+    OWNED_BUFFER struct buffer text = BUFFER(65536);
+
+    part_table(&part, 1, &text);
+    expect(&text, " 2.5         70     0.5     1.2          -       -       -\n");
+    expect_width(&text);
+}
+END_TEST
+
 START_TEST(a_run_without_a_result_is_unknown)
 {
     struct part part = {.name = "x", .folder = "/nowhere"};
@@ -167,4 +180,4 @@ END_TEST
 TEST_MAIN("part", 30, setup, teardown, a_row_has_effect_outage_recovery_and_loss,
           a_loss_is_in_the_table, writes_that_went_on_are_no_outage,
           nodes_share_a_line_and_long_ones_are_folded, what_came_back_from_the_archive_is_told,
-          a_run_without_a_result_is_unknown)
+          restores_have_a_table, a_run_without_a_result_is_unknown)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/buffer.h"
+#include "lib/json.h"
 #include "lib/owned.h"
 #include "topologies/topology.h"
 
@@ -55,6 +56,34 @@ const char *archiver_text(struct arena *arena, const char *text, const struct ar
         text += length;
     }
     return arena_strdup(arena, buffer_text(&filled));
+}
+
+const char *archiver_version(struct arena *arena, const char *text)
+{
+    static const char blanks[] = " \t\n";
+
+    for (size_t length; *(text += strspn(text, blanks)) != '\0'; text += length) {
+        length = strcspn(text, blanks);
+        if (strcspn(text, "0123456789") < length)
+            return arena_strndup(arena, text, length);
+    }
+    return "of unknown version";
+}
+
+/* Of two that ended in one second, the later in the list is the newer. */
+const json_t *archiver_newest(const json_t *backups, size_t rank)
+{
+    for (size_t i = 0; i < json_array_size(backups); i++) {
+        int64_t own_s = json_number(json_array_get(backups, i), "ended_s", 0);
+        size_t newer = 0;
+        for (size_t j = 0; j < json_array_size(backups); j++) {
+            int64_t other_s = json_number(json_array_get(backups, j), "ended_s", 0);
+            newer += other_s > own_s || (other_s == own_s && j > i);
+        }
+        if (newer + 1 == rank)
+            return json_array_get(backups, i);
+    }
+    return NULL;
 }
 
 struct archive_use archiver_use(const struct topology *topology)

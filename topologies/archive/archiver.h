@@ -66,13 +66,17 @@ struct archiver {
     const char *archive_command, *restore_command; /* of postgresql.conf */
     int missing; /* exit code of the latter when there is no such file; others are failures */
     int busy;    /* exit code of `backup` while somebody else's is being made; 0: never */
-    const char *const *open;   /* argv: once, when the primary of a new cluster runs; or NULL */
-    const char *const *backup; /* argv: the server with that data folder is backed up */
-    const char *const *retain; /* argv: forget all backups but the newest, and WAL before them */
-    const char *const *fetch;  /* argv: a backup into an empty folder */
-    const char *latest;        /* how `fetch` calls the last one; NULL: not at all */
-    const char *const *list;   /* argv: which backups there are, as JSON */
-    /* Appends {"name", "ended_s"} (since 1970, UTC) for each whole one in that answer. */
+    const char *const *version; /* argv: the first word with a digit that it prints */
+    const char *const *open;    /* argv: once, when the primary of a new cluster runs; or NULL */
+    const char *const *backup;  /* argv: the server with that data folder is backed up */
+    const char *const *retain;  /* argv: forget all backups but the newest, and WAL before them */
+    const char *const *fetch;   /* argv: a backup into an empty folder */
+    const char *latest;         /* how `fetch` calls the last one; NULL: not at all */
+    const char *const *list;    /* argv: which backups there are, as JSON */
+    /*
+     * Appends {"name", "ended_s" (since 1970, UTC), "first" (segment that it needs)} for each whole
+     * one in that answer.
+     */
     void (*read_list)(const json_t *answer, json_t *backups);
     const char *const *verify; /* argv, on the primary: what it thinks of its own archive */
     /*
@@ -94,6 +98,10 @@ struct archiver {
 const struct archiver *archiver_find(const char *name);
 /* In the order in which "auto" prefers them; NULL at the end. */
 const struct archiver *const *archiver_list(void);
+/* "v3.0.7" of what `version` prints; "of unknown version" when no word has a digit. */
+const char *archiver_version(struct arena *arena, const char *text);
+/* Of what read_list() has appended: 1 the newest, 2 the one before it; NULL: there is none. */
+const json_t *archiver_newest(const json_t *backups, size_t rank);
 /* A text with its places filled. */
 const char *archiver_text(struct arena *arena, const char *text, const struct archive_use *use);
 /* On the nodes of a cluster that has an archive. */

@@ -9,6 +9,7 @@
 
 #define CALL "{program} --config={config} --stanza={stanza} "
 
+static const char *const version[] = {"{program}", "version", NULL};
 static const char *const open[] = {"{program}", "--config={config}", "--stanza={stanza}",
                                    "stanza-create", NULL};
 /* The retention is its owner's: a backup of ours must not push one of theirs out. */
@@ -42,8 +43,10 @@ static void read_list(const json_t *answer, json_t *backups)
             const json_t *times = json_object_get(one, "timestamp");
             if (!json_flag(one, "error", false))
                 json_array_append_new(
-                    backups, json_pack("{s:s, s:I}", "name", json_text(one, "label", "?"),
-                                       "ended_s", (json_int_t) json_number(times, "stop", 0)));
+                    backups,
+                    json_pack("{s:s, s:I, s:s}", "name", json_text(one, "label", "?"), "ended_s",
+                              (json_int_t) json_number(times, "stop", 0), "first",
+                              json_text(json_object_get(one, "archive"), "start", "")));
         }
     }
 }
@@ -110,6 +113,7 @@ const struct archiver archiver_pgbackrest = {
     .backup_folder = "backup/{stanza}",
     .archive_command = CALL "archive-push \"%p\"",
     .restore_command = CALL "--pg1-path={data} archive-get \"%f\" \"%p\"",
+    .version = version,
     .open = open,
     .missing = 1,
     .busy = 50,

@@ -11,6 +11,7 @@
 
 #define CALL "{program} --config {config} "
 
+static const char *const version[] = {"{program}", "--version", NULL};
 static const char *const backup[] = {"{program}",   "--config", "{config}",
                                      "backup-push", "{data}",   NULL};
 static const char *const retain[] = {"{program}", "--config", "{config}",  "delete", "retain",
@@ -46,9 +47,10 @@ static void read_list(const json_t *answer, json_t *backups)
     {
         int64_t ended_s = seconds_of(json_text(one, "time", ""));
         if (ended_s > 0)
-            json_array_append_new(backups, json_pack("{s:s, s:I}", "name",
+            json_array_append_new(backups, json_pack("{s:s, s:I, s:s}", "name",
                                                      json_text(one, "backup_name", "?"), "ended_s",
-                                                     (json_int_t) ended_s));
+                                                     (json_int_t) ended_s, "first",
+                                                     json_text(one, "wal_file_name", "")));
     }
 }
 
@@ -125,6 +127,7 @@ const struct archiver archiver_wal_g = {
     .archive_command = CALL "wal-push \"%p\"",
     .restore_command = CALL "wal-fetch \"%f\" \"%p\"",
     .missing = 74,
+    .version = version,
     .backup = backup,
     .retain = retain,
     .fetch = fetch,

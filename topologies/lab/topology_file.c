@@ -77,9 +77,13 @@ static void put_archive(struct buffer *text, const struct lab_spec *spec)
     if (spec->archive.archiver == NULL)
         return;
     const struct archive_use use = lab_archive_use(arena, spec);
-    buffer_printf(text, "archive: { tool: %s, program: %s, config: %s, stanza: %s%s }\n",
+    buffer_printf(text, "archive: { tool: %s, program: %s, config: %s, stanza: %s%s",
                   spec->archive.archiver->name, use.program, use.config, use.stanza,
                   spec->archive.s3 ? "" : ", files: " NODE_ARCHIVE);
+    for (size_t i = 0; spec->archive.s3 && i < spec->node_count; i++)
+        if ((spec->nodes[i].roles & ROLE_ARCHIVE) != 0 && spec->nodes[i].zone != NULL)
+            buffer_printf(text, ", zone: %s", spec->nodes[i].zone);
+    buffer_puts(text, " }\n");
 }
 
 static void put_endpoint(struct buffer *text, const struct lab_spec *spec)

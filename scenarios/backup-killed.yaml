@@ -1,0 +1,31 @@
+# SPDX-License-Identifier: MIT
+# Half a base backup lies in the archive, and is the youngest thing there. Who restores the latest one must get a whole one.
+schema: ordeal/scenario-1
+title: A base backup is killed in its middle
+workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
+baseline: { for: 5s }
+steady-state:
+  - probe: writes.available
+  - probe: replication.sync-copies
+    at-least: 1
+method:
+  - name: kill
+    fault: archive.backup
+    target: { role: primary }
+    for: 6s
+    expect: { failover: no }
+recovery: { timeout: 60s, settle: 8s }
+stop-conditions:
+  - probe: writes.available
+    false-for: 90s
+checks:
+  durability: {}
+  single-writer: {}
+  failover-time: { max: 30s }
+  recovery: { max: 60s }
+  replication: {}
+  steady-state: {}
+  archive: {}
+  backup: {}
+  restore: { from: latest }
+  space: {}

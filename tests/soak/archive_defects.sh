@@ -1,0 +1,89 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: MIT
+# Defects of an archive, planted into runs on a living cluster with the archiver that the host has: each must fail the run, and be
+# named. tests/calibration/test_calibration_archive.c has those that need no run.
+#
+# usage: tests/soak/archive_defects.sh BUILD [CASE...]
+. tests/support/lab.sh "$1" "t-defects-$$"
+. tests/support/archive.sh
+sed 's#TOOL#auto#; s#, program: PROGRAM##' "$work/lab.yaml" >"$work/now.yaml"
+
+object() { find "$labs/$lab/archive" -type f -name "$1*" ! -name '*.backup*' ! -name '*tmp*' | grep .; } # NAME
+current_segment() { sql n1 'SELECT pg_walfile_name(pg_current_wal_insert_lsn())'; }
+in_method() { grep -q '"phase":"method"' "$work/$case/journal.ndjson"; }
+
+# on a new lab, since what is planted stays
+begin() { # STEP...
+    lab_up -t "$work/now.yaml"
+    sed 's/^archive: {/& restore-within: 30s,/' "$labs/$lab/topology.yaml" >"$work/topology.yaml"
+    scenario "$@"
+    sed -i 's/^checks: {/& space: { room: 48MiB },/' "$work/scenario.yaml"
+    run 1 "$case" "$work/topology.yaml" &
+    running=$!
+    until_ok 60 in_method
+}
+
+found() { # CHECK PATTERN
+    wait "$running"
+    local said
+    said=$(grep -A 1 -E "^  $1 +fail" "$work/out" | grep -oE "$2") || { cat "$work/out"; fail "$case: $1 does not say: $2"; }
+    printf 'table: %-30s %s: %s\n' "${case//_/ }" "$1" "$(head -n 1 <<<"$said")"
+    expect 0 "$ordeal" lab down --name "$lab"
+}
+
+command_that() { echo "name: command, fault: archive.command, target: { role: primary }, with: { kind: $1 }, for: ${2:-8s}"; }
+
+command_that_stores_nothing() {
+    begin "$(command_that lie)"
+    found archive '[0-9A-F]{24} is missing'
+}
+
+# pgBackRest refuses what is too short for a segment
+command_that_stores_no_bytes() {
+    begin "$(command_that empty)"
+    found archive '[0-9A-F]{24} is (damaged[^;]*|missing)'
+}
+
+command_that_stores_a_part() {
+    begin "$(command_that cut)"
+    found archive '[0-9A-F]{24} is (damaged[^;]*|missing)'
+}
+
+backup_without_its_wal() {
+    begin "pause: 1s"
+    object 00000001000 | xargs rm
+    found restore 'ended during its recovery: .*'
+}
+
+# Ordeal's reader is root, and finds nothing wrong. pgBackRest says that it failed, WAL-G ends as if there were no more.
+restore_command_that_fails() {
+    begin "pause: 6s"
+    local name
+    name=$(current_segment)
+    until_ok 10 object "$name"
+    chmod 0 "$(object "$name")"
+    found restore 'opened short.*|ended during its recovery: .*'
+}
+
+# Without the history of the new timeline a restore stays on the old one.
+wrong_timeline_chosen() {
+    begin "$kill"
+    until_ok 30 grep -q '"event":"recovered"' "$work/$case/journal.ndjson"
+    until_ok 10 object 00000002.history
+    rm "$(object 00000002.history)"
+    found restore 'opened short.* on timeline 1, and the primary, on timeline 2'
+}
+
+wal_that_fills_its_volume() {
+    begin "$(command_that fail 16s)" \
+        "fault: disk.fill, target: { role: primary }, with: { leave: 128MiB }, at: command, for: 14s" \
+        "fault: postgres.wal, target: { role: client }, with: { rate: 16MiB/s }, at: command + 1s, for: 12s"
+    found space 'only .* segments of WAL waited for the archive then'
+}
+
+cases=("${@:2}")
+[ "${#cases[@]}" -gt 0 ] || cases=(command_that_stores_{nothing,no_bytes,a_part} backup_without_its_wal restore_command_that_fails
+    wrong_timeline_chosen wal_that_fills_its_volume)
+for case in "${cases[@]}"; do
+    "$case"
+done
