@@ -65,7 +65,9 @@ enum status archive_examine_running(const struct method_call *call, json_t *list
     note(list, "amcheck", status, json_object_get(relations, "problems"),
          json_number(relations, "relations", 0), &error);
     error_clear(&error);
-    asked.deadline_ns -= REMOVAL_MS * NS_PER_MS; /* its copy goes afterwards, however it ends */
+    /* its copy goes afterwards, however it ends */
+    int64_t half_ms = deadline_left_ms(asked.deadline_ns) / 2;
+    asked.deadline_ns -= (half_ms < REMOVAL_MS ? half_ms : REMOVAL_MS) * NS_PER_MS;
     status = postgres_verify(&asked, &backup, &error);
     note(list, "backup", status, json_object_get(backup, "problems"),
          json_number(backup, "files", 0), &error);

@@ -17,14 +17,17 @@ static int serve(void *argument)
     return store_proxy_run(&store->proxy, store->board);
 }
 
-static enum status export(const char *variables, struct error *err) {
-    OWNED_ARENA struct arena *arena = arena_new(); char *rest = arena_strdup(arena, variables);
+static enum status set_variables(const char *variables, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    char *rest = arena_strdup(arena, variables);
 
-    for (char *value; (value = strsep(&rest, " ")) != NULL;){
+    for (char *value; (value = strsep(&rest, " ")) != NULL;) {
         const char *name = strsep(&value, "=");
-        if (value != NULL && setenv(name, value, 1) != 0) return error_system(err, "setting %s",
-                                                                              name);}
-return STATUS_OK;
+        if (value != NULL && setenv(name, value, 1) != 0)
+            return error_system(err, "setting %s", name);
+    }
+    return STATUS_OK;
 }
 
 static enum status start(struct slow_store *store, int64_t deadline_ns, struct error *err)
@@ -58,7 +61,7 @@ enum status slow_store_begin(const struct session *session, int64_t bytes_per_se
     store->proxy = store_way_proxy(way);
     store->proxy.rate = bytes_per_second;
     enum status status = start(store, deadline_ns, err);
-    return status == STATUS_OK ? export(json_text(way, "through", ""), err) : status;
+    return status == STATUS_OK ? set_variables(json_text(way, "through", ""), err) : status;
 }
 
 int64_t slow_store_end(struct slow_store *store)

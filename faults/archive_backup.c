@@ -29,6 +29,8 @@ static const struct param params[] = {
     {.name = "after",
      .type = PARAM_SIZE,
      .fallback = "8MiB",
+     .minimum = 4 << 20, /* a program reads some before it does anything */
+     .maximum = INT64_MAX,
      .help = "that the archiver has read when it is killed"},
     {0},
 };

@@ -55,6 +55,9 @@ static enum status shortened(struct arena *arena, const json_t *state, const cha
 
     if (status != STATUS_OK)
         return status;
+    if (strstr(own, "%p") == NULL)
+        return error_set(err, STATUS_UNSUPPORTED,
+                         "an archive_command without %%p cannot be given another file");
     buffer_printf(&text, "mkdir -p " SCRATCH " && head -c %d %%p >" SCRATCH "/%%f && ( ",
                   strcmp(kind, "cut") == 0 ? CUT_BYTES : 0);
     for (size_t length; *own != '\0'; own += length) {
@@ -102,13 +105,21 @@ static enum status prepare(const struct fault_context *context, const json_t *va
 
 /* --- observe --------------------------------------------------------------------------------- */
 
+/* A server that crashed counts from 0 again. */
+static int64_t grown(const json_t *before, const json_t *now, const char *counter)
+{
+    int64_t from = json_number(before, counter, 0), to = json_number(now, counter, 0);
+
+    return to >= from ? to - from : to;
+}
+
 /* What a server tells of it: each kind shows in another number. */
 static void describe(const json_t *record, const json_t *now, struct observation *observation)
 {
     const char *kind = json_text(record, "kind", "");
     const json_t *before = json_object_get(record, "before");
-    int64_t archived = json_number(now, "archived", 0) - json_number(before, "archived", 0);
-    int64_t failed = json_number(now, "failed", 0) - json_number(before, "failed", 0);
+    int64_t archived = grown(before, now, "archived");
+    int64_t failed = grown(before, now, "failed");
     int64_t waiting = json_number(now, "waiting", 0);
     /* an archiver that dies does not count its failures */
     int64_t felt = strcmp(kind, "lie") == 0 || shortens(kind) ? archived

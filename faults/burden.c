@@ -25,6 +25,8 @@
 #include "lib/title.h"
 
 /* The board is at this descriptor in each of its processes: /proc/PID/fd/3. */
+#define BOARD_NAME "ordeal-board"
+
 enum { BOARD_FD = 3, REPORT_FD = 4, FAR_FD = 10 };
 
 /* The first is the one by which members are found and killed. On version 2 it is the only one. */
@@ -297,7 +299,7 @@ enum status burden_start(const json_t *burden, const char *title,
                          int64_t deadline_ns, struct error *err)
 {
     const char *group = NULL;
-    OWNED_FD int board = (int) syscall(SYS_memfd_create, "ordeal-board", 1U /* MFD_CLOEXEC */);
+    OWNED_FD int board = (int) syscall(SYS_memfd_create, BOARD_NAME, 1U /* MFD_CLOEXEC */);
     struct start start = {.groups = json_object_get(burden, "groups"),
                           .joined = json_object_get(burden, "joined"),
                           .title = title,
@@ -352,6 +354,18 @@ const char *burden_group_in_server(const json_t *burden)
                : NULL;
 }
 
+/* A program that a burden has started has a file of its own there. */
+static int open_board(struct arena *arena, pid_t pid)
+{
+    static const char wanted[] = "/memfd:" BOARD_NAME;
+    const char *path = arena_printf(arena, "/proc/%d/fd/%d", (int) pid, BOARD_FD);
+    char target[sizeof wanted] = "";
+
+    if (readlink(path, target, sizeof target - 1) < 0 || strcmp(target, wanted) != 0)
+        return -1;
+    return open(path, O_RDONLY | O_CLOEXEC);
+}
+
 enum status burden_look(const json_t *burden, int64_t ret_numbers[BURDEN_NUMBERS],
                         struct error *err)
 {
@@ -361,8 +375,7 @@ enum status burden_look(const json_t *burden, int64_t ret_numbers[BURDEN_NUMBERS
     enum status status = burden_members(arena, burden, &pids, &count, err);
 
     for (size_t i = 0; i < count && status == STATUS_OK; i++) {
-        OWNED_FD int fd = open(arena_printf(arena, "/proc/%d/fd/%d", (int) pids[i], BOARD_FD),
-                               O_RDONLY | O_CLOEXEC);
+        OWNED_FD int fd = open_board(arena, pids[i]);
         const struct burden_board *board =
             fd < 0 ? MAP_FAILED : mmap(NULL, sizeof *board, PROT_READ, MAP_SHARED, fd, 0);
         if (board == MAP_FAILED)

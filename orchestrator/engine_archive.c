@@ -114,7 +114,7 @@ static enum status ask_backups(struct engine *engine, const struct archiver *arc
     return status;
 }
 
-/* Before this run adds one of its own; the caller owns them. */
+/* Before this run adds one of its own; the caller owns them. NULL: nobody knows. */
 static json_t *list_backups(struct engine *engine, const struct archiver *archiver)
 {
     json_t *backups = json_array();
@@ -124,7 +124,11 @@ static json_t *list_backups(struct engine *engine, const struct archiver *archiv
     archive_journal(engine, "backups", archive_reader(engine)->name, status,
                     json_pack("{s:O, s:I}", "backups", backups, "now_s", (json_int_t) time(NULL)),
                     &error);
-    return backups;
+    if (status == STATUS_OK)
+        return backups;
+    journal_note(engine->journal, "%s", error.message);
+    json_decref(backups);
+    return NULL;
 }
 
 static void journal_version(struct engine *engine, const struct archiver *archiver)
@@ -155,6 +159,10 @@ static enum status take_earlier(struct engine *engine, const json_t *backups,
     size_t looked = (size_t) json_number(params_of(engine, "archive"), "earlier", 0);
     size_t wanted = looked == 0 && restores_from(engine, "earlier") ? 1 : looked;
 
+    if (wanted == 0)
+        return STATUS_OK;
+    if (backups == NULL)
+        return error_set(err, STATUS_UNREACHABLE, "the earlier base backups could not be listed");
     if (json_array_size(backups) < wanted) {
         error_set(err, STATUS_NOT_FOUND,
                   "the checks ask for %zu base backups from before the run, and %zu were found",
@@ -162,6 +170,8 @@ static enum status take_earlier(struct engine *engine, const json_t *backups,
         error_hint(err, "Make one, or take `earlier` out of the checks archive and restore.");
         return STATUS_NOT_FOUND;
     }
+    snprintf(engine->archive.oldest, sizeof engine->archive.oldest, "%s",
+             json_text(archiver_newest(backups, wanted), "name", ""));
     if (restores_from(engine, "earlier"))
         snprintf(engine->archive.backup, sizeof engine->archive.backup, "%s",
                  json_text(archiver_newest(backups, 1), "name", ""));
@@ -374,6 +384,24 @@ static void restore(struct engine *engine, const struct archiver *archiver,
     archive_journal(engine, "restore", node->name, status, result, &error);
 }
 
+/* The owner's retention goes on during a run: what it has removed by right is no hole. */
+static bool has_expired(struct engine *engine, const struct archiver *archiver)
+{
+    const char *oldest = engine->archive.oldest, *node = archive_reader(engine)->name;
+    OWNED_JSON json_t *backups = json_array();
+    struct error error = {0};
+
+    if (oldest[0] == '\0' || ask_backups(engine, archiver, backups, NULL) != STATUS_OK)
+        return false;
+    for (size_t i = 0; i < json_array_size(backups); i++)
+        if (strcmp(json_text(json_array_get(backups, i), "name", ""), oldest) == 0)
+            return false;
+    error_set(&error, STATUS_NOT_FOUND, "base backup %s was removed during the run", oldest);
+    archive_journal(engine, "archive", node, error.code, NULL, &error);
+    archive_journal(engine, "restore", node, error.code, NULL, &error);
+    return true;
+}
+
 void archive_collect(struct engine *engine, const struct ha_member *primary)
 {
     const char *first = engine->archive.first;
@@ -381,6 +409,8 @@ void archive_collect(struct engine *engine, const struct ha_member *primary)
     if (first[0] == '\0' || archive_reader(engine) == NULL)
         return;
     const struct archiver *archiver = archiver_find(engine->topology->archive.tool);
+    if (has_expired(engine, archiver))
+        return;
     bool to_a_point = names(engine, "restore") && !to_the_end(engine);
     /* To its end: as it is at that moment. What the archive lacks then is what a disaster costs. */
     if (names(engine, "restore") && !to_a_point)

@@ -16,6 +16,7 @@ struct engine_archive {
     char lsn[PG_LSN_TEXT_SIZE], time[40];
     uint32_t timeline;
     char backup[128]; /* the one to restore; "": the latest */
+    char oldest[128]; /* of those from before the run that are wanted; "": none is */
 };
 
 /*

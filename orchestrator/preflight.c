@@ -211,6 +211,22 @@ static void look_at_archive(struct looking *looking)
     }
 }
 
+static void look_at_restore(struct looking *looking)
+{
+    const json_t *check = json_object_get(looking->engine->scenario->checks, "restore");
+
+    if (json_object_get(check, "rate") != NULL &&
+        looking->engine->topology->archive.files != NULL) {
+        looking->refusals_lack++;
+        refuse(looking, "no-archive", NULL, "Take rate out of the check restore.",
+               "only a store in S3 can be made slow, and this archive is a folder");
+    }
+    if (strcmp(json_text(check, "from", ""), "latest") == 0 &&
+        strcmp(json_text(check, "at", "end"), "end") != 0)
+        refuse(looking, "restore-point", NULL, "Say from: own, or at: end.",
+               "the latest base backup may be younger than the point to restore to");
+}
+
 static void look_at_archive_zone(struct looking *looking)
 {
     const struct topology *topology = looking->engine->topology;
@@ -560,6 +576,7 @@ enum status preflight_run(struct engine *engine, struct error *err)
     look_at_roles(&looking);
     look_at_power(&looking);
     look_at_archive(&looking);
+    look_at_restore(&looking);
     look_at_archive_zone(&looking);
     look_at_manager(&looking);
     look_at_leftovers(&looking);

@@ -23,6 +23,7 @@ struct restoring {
     struct arena *arena;
     struct present primary, restored;
     uint64_t end_lsn, server_lsn; /* of the recovery; of the primary before it */
+    uint64_t due_lsn;             /* all before it must have come back */
     int64_t most_ms;              /* that it may take; 0: any time */
     /* The lowest position that was read by a transaction which began then or later. */
     int64_t from_ns;
@@ -120,7 +121,7 @@ static void judge_token(struct restoring *all, const struct ledger_record *at)
         all->last_ns = at->done_ns;
     if (back)
         return;
-    if (bound_of(all, at->done_ns) <= all->end_lsn) {
+    if (bound_of(all, at->done_ns) <= all->due_lsn) {
         if (all->missing++ == 0)
             snprintf(all->example, sizeof all->example, "client %" PRIu32 ", %" PRIu64, at->client,
                      at->seq);
@@ -151,6 +152,14 @@ static const json_t *last_of(const json_t *event)
     return json_array_get(history, json_array_size(history) - 1);
 }
 
+/* Up to where the primary had been told that all is archived; 0 of a restore to a point. */
+static uint64_t archived_lsn(const json_t *event)
+{
+    return json_object_get(event, "target") == NULL
+               ? pg_lsn_parse(json_text(event, "archived_lsn", ""))
+               : 0;
+}
+
 static enum status load(struct restoring *all, const json_t *event, struct error *err)
 {
     const char *path = arena_printf(all->arena, "%s/ledger/%s", all->record->folder,
@@ -159,6 +168,7 @@ static enum status load(struct restoring *all, const json_t *event, struct error
 
     if (status == STATUS_OK && all->end_lsn == 0)
         return error_set(err, STATUS_INVALID, "nobody knows where the recovery ended");
+    all->due_lsn = archived_lsn(event) > all->end_lsn ? archived_lsn(event) : all->end_lsn;
     all->server_lsn = pg_lsn_parse(json_text(event, "server_lsn", ""));
     return status == STATUS_OK ? present_read(all->record, present_event(all->record, NULL),
                                               all->arena, &all->primary, err)
@@ -185,14 +195,12 @@ static int64_t took_ms(const json_t *event)
 /*
  * PostgreSQL takes a hole, and any error of its restore_command, for the end of the archive, and
  * opens without a word. The last record may go on in a segment that is not archived yet, so the
- * recovery may end anywhere within the last one that is.
+ * recovery may end within the last one that is: there the tokens decide.
  */
 static bool opened_short(const struct restoring *all, const json_t *event)
 {
-    uint64_t archived = pg_lsn_parse(json_text(event, "archived_lsn", ""));
-
-    return json_object_get(event, "target") == NULL && all->end_lsn > 0 &&
-           all->end_lsn + (uint64_t) json_number(event, "segment_bytes", 0) <= archived;
+    return all->end_lsn > 0 &&
+           all->end_lsn + (uint64_t) json_number(event, "segment_bytes", 0) <= archived_lsn(event);
 }
 
 static void conclude_short(const struct restoring *all, const json_t *event,
@@ -213,7 +221,7 @@ static bool is_behind(const struct restoring *all, const json_t *event)
     uint64_t server = all->server_lsn;
     uint64_t segment = (uint64_t) json_number(event, "segment_bytes", 0);
 
-    return segment > 0 && all->end_lsn + segment < server - server % segment;
+    return segment > 0 && all->end_lsn + 2 * segment <= server - server % segment;
 }
 
 /* The first thing that was wrong with the restored server, by its examination; NULL: nothing. */

@@ -64,7 +64,7 @@ START_TEST(bench_tokens)
     struct series scans = {.arena = fixture->arena}, reads = {.arena = fixture->arena};
     OWNED_PG PGconn *session = postgres_fixture_connect(fixture, 0);
 
-    json_decref(postgres_fixture_call(fixture, 0, "postgres.prepare", NULL));
+    json_decref(postgres_fixture_call(fixture, 0, "load.prepare", NULL));
     PQsetnonblocking(session, 0);
     fill(session);
     for (int i = 0; i < ROUNDS; i++) {

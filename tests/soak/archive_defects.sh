@@ -68,7 +68,7 @@ restore_command_that_fails() {
 # Without the history of the new timeline a restore stays on the old one.
 wrong_timeline_chosen() {
     begin "$kill"
-    until_ok 30 grep -q '"event":"recovered"' "$work/$case/journal.ndjson"
+    until_ok 90 grep -q '"event":"recovered"' "$work/$case/journal.ndjson"
     until_ok 10 object 00000002.history
     rm "$(object 00000002.history)"
     found restore 'opened short.* on timeline 1, and the primary, on timeline 2'

@@ -156,8 +156,15 @@ END_TEST
 
 START_TEST(a_last_record_may_go_on_behind_the_archive)
 {
-    with_all_archived(SEGMENT - 1);
+    with_all_archived(40);
     expect(END_MS, 0, 0, VERDICT_PASS, "came back in");
+}
+END_TEST
+
+START_TEST(one_that_ends_within_the_last_segment)
+{
+    with_all_archived(SEGMENT - 1);
+    expect(END_MS, 0, 0, VERDICT_FAIL, "from before the end of the archive did not");
 }
 END_TEST
 
@@ -282,12 +289,13 @@ END_TEST
 
 TEST_MAIN("check restore", 20, setup, NULL, all_up_to_the_end_came_back,
           a_commit_that_does_not_come_back, a_restore_that_opens_short,
-          one_that_opens_before_the_run_began, a_last_record_may_go_on_behind_the_archive,
-          nobody_knows_how_far_the_archive_should_go, a_store_that_was_not_slow,
-          a_restore_that_takes_too_long, half_a_transaction_that_comes_back,
-          a_set_that_ends_before_the_archive, a_restore_that_failed_is_a_failure,
-          one_that_could_not_be_tried_shows_nothing, a_recovery_that_ends_segments_too_early,
-          a_recovery_that_lacks_the_segment_under_way, a_point_that_was_reached,
-          a_recovery_that_ends_before_its_point, commits_from_behind_the_end,
-          a_restored_server_that_is_damaged, an_examination_that_could_not_be_made_is_told,
+          one_that_ends_within_the_last_segment, one_that_opens_before_the_run_began,
+          a_last_record_may_go_on_behind_the_archive, nobody_knows_how_far_the_archive_should_go,
+          a_store_that_was_not_slow, a_restore_that_takes_too_long,
+          half_a_transaction_that_comes_back, a_set_that_ends_before_the_archive,
+          a_restore_that_failed_is_a_failure, one_that_could_not_be_tried_shows_nothing,
+          a_recovery_that_ends_segments_too_early, a_recovery_that_lacks_the_segment_under_way,
+          a_point_that_was_reached, a_recovery_that_ends_before_its_point,
+          commits_from_behind_the_end, a_restored_server_that_is_damaged,
+          an_examination_that_could_not_be_made_is_told,
           an_archive_that_ends_before_the_run_shows_nothing, without_a_restore_nothing_is_known)
