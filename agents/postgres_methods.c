@@ -32,8 +32,11 @@ static const struct method_param checksums_params[] = {
     {"run", 's', true}, {"scope", 's', false}, {"timeout_ms", 'i', false}, {0}};
 static const struct method_param amcheck_params[] = {
     {"run", 's', true}, {"database", 's', true}, {"timeout_ms", 'i', false}, {0}};
-static const struct method_param prepare_params[] = {
-    {"run", 's', true}, {"drop", 'b', false}, {"timeout_ms", 'i', false}, {0}};
+static const struct method_param prepare_params[] = {{"run", 's', true},
+                                                     {"drop", 'b', false},
+                                                     {"prefix", 's', false},
+                                                     {"timeout_ms", 'i', false},
+                                                     {0}};
 
 #define JOB(method_name, longest_ms, allowed, function)                                            \
     {                                                                                              \

@@ -10,6 +10,7 @@
 #include "agents/postgres_local.h"
 #include "agents/postgres_methods.h"
 #include "agents/postgres_schema.h"
+#include "faults/stress.h"
 #include "lib/clock.h"
 #include "lib/json.h"
 #include "lib/owned.h"
@@ -123,6 +124,20 @@ static enum status drop(PGconn *connection, const struct method_call *call, json
     return STATUS_OK;
 }
 
+/* In a session of its own, which waits for no standby; the drop behind it does, for both. */
+static enum status sweep(const struct method_call *call, struct error *err)
+{
+    const char *prefix = json_text(call->params, "prefix", "");
+    OWNED_PG PGconn *connection = NULL;
+
+    if (prefix[0] == '\0')
+        return STATUS_OK;
+    enum status status =
+        postgres_connect(call->session, NULL, call->session->database.workload_database,
+                         call->deadline_ns, &connection, err);
+    return status == STATUS_OK ? stress_sweep(connection, prefix, call->deadline_ns, err) : status;
+}
+
 enum status postgres_prepare(const struct method_call *call, json_t **ret_result, struct error *err)
 {
     const struct session *session = call->session;
@@ -131,6 +146,8 @@ enum status postgres_prepare(const struct method_call *call, json_t **ret_result
     enum status status = postgres_connect(session, NULL, session->database.workload_database,
                                           call->deadline_ns, &connection, err);
 
+    if (status == STATUS_OK && away)
+        status = sweep(call, err);
     if (status == STATUS_OK)
         status = (away ? drop : make)(connection, call, ret_result, err);
     if (status != STATUS_OK)

@@ -49,7 +49,7 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
     setup[1] = arena_printf(
         arena,
         "CREATE FUNCTION strike() RETURNS void LANGUAGE sql SECURITY DEFINER SET search_path = %s,"
-        " pg_catalog AS $$ INSERT INTO struck SELECT count(*) FROM (SELECT %s(pid) AS done"
+        " pg_temp AS $$ INSERT INTO struck SELECT count(*) FROM (SELECT %s(pid) AS done"
         " FROM pg_stat_activity WHERE" WAITS_FOR_STANDBY ") AS ended WHERE done HAVING count(*) > 0"
         " $$",
         stress_schema(arena, context), function);

@@ -33,7 +33,8 @@ enum figure { OWN, THROUGH, TOTAL, USED, CACHE, FIGURES };
 
 /* Contexts are a session's own affair: each writes down its own, from PostgreSQL 14 on. */
 #define NOTE_FUNCTION                                                                              \
-    "CREATE FUNCTION note() RETURNS void LANGUAGE sql SECURITY DEFINER AS $$"                      \
+    "CREATE FUNCTION note() RETURNS void LANGUAGE sql SECURITY DEFINER"                            \
+    " SET search_path FROM CURRENT AS $$"                                                          \
     " INSERT INTO contexts SELECT pg_backend_pid(), sum(total_bytes), sum(used_bytes),"            \
     " sum(total_bytes) FILTER (WHERE name = 'CacheMemoryContext')"                                 \
     " FROM pg_backend_memory_contexts ON CONFLICT (pid) DO UPDATE"                                 \

@@ -15,6 +15,7 @@ enum {
     READS_MS = 15000, /* until versions are older than what 8 and 16 buffers hold */
     GLIMPSE_MS = 1000,
     PAUSE_MAX_MS = 60000,
+    CHILDREN_MAX = 10000,
     PARENTS_MAX = 10000
 };
 
@@ -44,6 +45,12 @@ static const struct param params[] = {
      .minimum = 1,
      .maximum = PARENTS_MAX,
      .help = "rows that all of them lock"},
+    {.name = "children",
+     .type = PARAM_INTEGER,
+     .fallback = "1",
+     .minimum = 1,
+     .maximum = CHILDREN_MAX,
+     .help = "with foreign-key: rows that each insert has"},
     {.name = "pause",
      .type = PARAM_DURATION,
      .fallback = "1s",
@@ -105,7 +112,8 @@ static const char look[] =
     " waits AS (SELECT wait_event_type AS type, wait_event AS event FROM pg_stat_activity),"
     " newest AS (SELECT mxid_age('1')::bigint & 4294967295 AS id),"
     " sizes AS (SELECT count(*) AS members FROM newest, pg_control_checkpoint() AS control,"
-    " generate_series(greatest(id - 16, control.oldest_multi_xid::text::bigint), id - 1) AS one,"
+    " generate_series(greatest(id - 16, control.oldest_multi_xid::text::bigint,"
+    " (SELECT multixact FROM first_of_ours)), id - 1) AS one,"
     " LATERAL pg_get_multixact_members(one::text::xid) GROUP BY one)"
     " SELECT (SELECT id FROM newest),"
     " (SELECT reads FROM slru WHERE name = 'multixactoffset'),"
@@ -136,10 +144,14 @@ static const char *look_of(struct arena *arena)
 #define ROW "(1 + pg_backend_pid() %% %" PRId64 ")"
 #define UPDATE "UPDATE parent SET value = value + 1 WHERE id = " ROW "; "
 
-static const char *text_of(struct arena *arena, const char *kind, int64_t parents)
+static const char *text_of(struct arena *arena, const json_t *values, int64_t parents)
 {
+    const char *kind = json_text(values, "kind", "");
+
     if (strcmp(kind, "foreign-key") == 0)
-        return arena_printf(arena, "INSERT INTO child VALUES " ROW, parents);
+        return arena_printf(arena,
+                            "INSERT INTO child SELECT " ROW " FROM generate_series(1, %" PRId64 ")",
+                            parents, json_number(values, "children", 1));
     if (strcmp(kind, "key-share") == 0)
         return arena_printf(arena, "SELECT FROM parent WHERE id = " ROW " FOR KEY SHARE", parents);
     if (strcmp(kind, "share") == 0)
@@ -167,6 +179,8 @@ static const char *const *setup_of(struct arena *arena, const struct fault_conte
                      "INSERT INTO parent SELECT id, 0 FROM generate_series(1, %" PRId64 ") AS id",
                      json_number(values, "parents", 1)),
         "CREATE TABLE child (parent int NOT NULL REFERENCES parent)",
+        "CREATE TABLE first_of_ours AS SELECT (mxid_age('1')::bigint & 4294967295) + 1 AS "
+        "multixact",
         stress_own(arena, context, "parent"),
         prepared ? "BEGIN" : NULL,
         "SELECT FROM parent WHERE id = 1 FOR KEY SHARE",
@@ -192,8 +206,7 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
         .setup = setup_of(arena, context, values),
         .session = "SET synchronous_commit = local",
         .work_count = 4,
-        .works = {{text_of(arena, json_text(values, "kind", ""), parents),
-                   (size_t) json_number(values, "clients", 1)},
+        .works = {{text_of(arena, values, parents), (size_t) json_number(values, "clients", 1)},
                   {arena_printf(arena, UPDATE "SELECT pg_sleep(%.3f)", parents,
                                 (double) pause_ms / 1000),
                    (size_t) json_number(values, "updaters", 0)},
@@ -263,6 +276,11 @@ static void add_numbers(json_t *json, const int64_t *numbers)
     for (size_t i = 0; i < sizeof waits / sizeof waits[0]; i++)
         json_object_set_new(own, waits[i].member, json_real(stress_mean(numbers, FIRST_WAIT + i)));
     json_object_update_new(json, own);
+    json_object_update_new(json, json_pack("{s:f, s:I, s:I, s:f}", "locks_per_second",
+                                           stress_worked(numbers, 0), "p50_us",
+                                           (json_int_t) numbers[STRESS_P50_US], "p99_us",
+                                           (json_int_t) numbers[STRESS_P99_US],
+                                           "updates_per_second", stress_worked(numbers, 1)));
 }
 
 static void tell(const json_t *values, const int64_t *numbers, json_t *json,

@@ -42,7 +42,7 @@ static const struct param params[] = {
     {0},
 };
 
-enum figure { USED, MADE, WRAPAROUND, REPLAY_LAG, FIGURES };
+enum figure { USED, MADE, SPENT_US, WRAPAROUND, REPLAY_LAG, FIGURES };
 
 /* --- the work -------------------------------------------------------------------------------- */
 
@@ -53,7 +53,7 @@ enum figure { USED, MADE, WRAPAROUND, REPLAY_LAG, FIGURES };
  */
 #define USED_FUNCTION                                                                              \
     "CREATE FUNCTION used() RETURNS bigint LANGUAGE plpgsql SECURITY DEFINER"                      \
-    " SET search_path = %s, pg_catalog AS $$ DECLARE control record; place bytea; oldest bigint;"  \
+    " SET search_path = %s, pg_temp AS $$ DECLARE control record; place bytea; oldest bigint;"     \
     " BEGIN SELECT oldest_multi_xid::text::bigint AS oldest, next_multixact_id::text::bigint AS"   \
     " next, next_multi_offset::text::bigint AS written,"                                           \
     " greatest(next_multi_offset::text::bigint, begun + members) AS members INTO control"          \
@@ -73,10 +73,10 @@ static const char *const *setup_of(struct arena *arena, const struct fault_conte
 
     setup[count++] = "CREATE TABLE held (id int PRIMARY KEY)";
     setup[count++] = "INSERT INTO held VALUES (1)";
-    setup[count++] = "CREATE TABLE made (begun bigint, members bigint)";
+    setup[count++] = "CREATE TABLE made (begun bigint, members bigint, spent interval)";
     setup[count++] = "CHECKPOINT";
-    setup[count++] =
-        "INSERT INTO made SELECT next_multi_offset::text::bigint, 0 FROM pg_control_checkpoint()";
+    setup[count++] = "INSERT INTO made SELECT next_multi_offset::text::bigint, 0, '0'"
+                     " FROM pg_control_checkpoint()";
     setup[count++] = arena_printf(arena, USED_FUNCTION, stress_schema(arena, context));
     for (int64_t i = 0; i < holders; i++) {
         setup[count++] = "BEGIN";
@@ -102,17 +102,21 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
         .session = "SET synchronous_commit = off",
         .work_count = 1,
         .works = {{arena_printf(arena,
-                                "DO $$ DECLARE turn timestamptz := clock_timestamp() + interval"
+                                "DO $$ DECLARE start timestamptz := clock_timestamp();"
+                                " turn timestamptz := start + interval"
                                 " '1 s' / %d; done bigint := 0; BEGIN WHILE done < %.0f AND"
                                 " clock_timestamp() < turn AND (done > 0 OR used() < %.0f) LOOP"
                                 " PERFORM FROM held FOR KEY SHARE; COMMIT; done := done + 1;"
                                 " END LOOP;"
-                                " UPDATE made SET members = members + done * %" PRId64 "; COMMIT;"
+                                " UPDATE made SET members = members + done * %" PRId64 ","
+                                " spent = spent + (greatest(turn, clock_timestamp()) - start)"
+                                " WHERE done > 0; COMMIT;"
                                 " PERFORM pg_sleep(extract(epoch FROM turn - clock_timestamp()));"
                                 " END $$",
                                 TURNS, locks < 1 ? 1 : locks, until, holders + 1),
                    1}},
         .look = "SELECT used(), (SELECT members FROM made),"
+                " (SELECT (extract(epoch FROM spent) * 1000000)::bigint FROM made),"
                 " (SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'autovacuum worker'"
                 " AND query LIKE '%to prevent wraparound%'),"
                 " (SELECT max(pg_wal_lsn_diff(pg_current_wal_lsn(), replay_lsn))::bigint"
@@ -127,8 +131,9 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
                  struct observation *ret_observation)
 {
     double wanted = json_number_value(json_object_get(values, "rate"));
-    double until = json_number_value(json_object_get(values, "until"));
-    double made = stress_rate(numbers, MADE);
+    double spent_s =
+        (double) stress_figure(numbers, SPENT_US).last / 1e6; /* not stopped at until */
+    double made = spent_s > 0 ? (double) stress_figure(numbers, MADE).last / spent_s : 0;
     double used = (double) stress_figure(numbers, USED).last / SPACE * 100;
     double left_s = made > 0 ? (100 - used) / 100 * SPACE / made : 0;
     int64_t vacuums = stress_figure(numbers, WRAPAROUND).most;
@@ -139,7 +144,14 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
                                            "vacuums_against_wraparound", (json_int_t) vacuums,
                                            "replay_lag_bytes",
                                            (json_int_t) stress_figure(numbers, REPLAY_LAG).most));
-    observation_set(ret_observation, enough || used >= until ? EFFECT_ACTIVE : EFFECT_PARTIAL, json,
+    if (made <= 0) {
+        observation_set(
+            ret_observation, EFFECT_PARTIAL, json,
+            "no member was made: %.2f %% of the space is in use, and it stops at %.2f %%", used,
+            json_number_value(json_object_get(values, "until")));
+        return;
+    }
+    observation_set(ret_observation, enough ? EFFECT_ACTIVE : EFFECT_PARTIAL, json,
                     "%.0f members/s, %.2f %% of the space is in use; at this rate the server "
                     "refuses in %.1f h; %" PRId64 " vacuums against wraparound at once",
                     made, used, left_s / 3600, vacuums);

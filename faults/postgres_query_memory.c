@@ -112,7 +112,8 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
     bool fresh = strcmp(json_text(values, "statistics", ""), "fresh") == 0;
     int64_t largest = largest_of(numbers), all = stress_figure(numbers, ALL).most;
     int64_t allowed = stress_figure(numbers, ALLOWED).last;
-    bool bites = fresh ? numbers[STRESS_WORKED] > 0 : allowed > 0 && largest > 2 * allowed;
+    bool beyond = allowed > 0 && largest > 2 * allowed;
+    bool bites = fresh ? numbers[STRESS_WORKED] > 0 && !beyond : beyond;
 
     json_object_update_new(
         json, json_pack("{s:I, s:I, s:I, s:f, s:f, s:I}", "session_bytes", (json_int_t) largest,

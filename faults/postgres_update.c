@@ -9,7 +9,13 @@
 #include "faults/stress.h"
 #include "lib/json.h"
 
-enum { SETTLE_MS = 3000, ROW_BYTES = 1000, ROWS_A_PAGE = 7, PAGE_BYTES = 8192 };
+enum {
+    SETTLE_MS = 3000,
+    DELAY_MAX_MS = 60000,
+    ROW_BYTES = 1000,
+    ROWS_A_PAGE = 7,
+    PAGE_BYTES = 8192
+};
 
 static const struct param params[] = {
     {.name = "kind",
@@ -29,6 +35,11 @@ static const struct param params[] = {
      .minimum = 1,
      .maximum = STORM_CLIENTS_MAX / 2,
      .help = "sessions that do so without a pause"},
+    {.name = "delay",
+     .type = PARAM_DURATION,
+     .fallback = "0s",
+     .maximum = DELAY_MAX_MS,
+     .help = "from the filled table to the first change: for a disk.limit to begin in between"},
     STORM_TARGET_PARAMS,
     {0},
 };
@@ -72,6 +83,7 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
         .title = "postgres.update",
         .setup = setup,
         .fill = fill,
+        .delay_ms = (int) json_number(values, "delay", 0),
         .session = "",
         .work_count = 1,
         .works = {{text_of(arena, json_text(values, "kind", ""), rows),
@@ -91,6 +103,11 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
+
+static int64_t settles_ms(const json_t *values)
+{
+    return json_number(values, "delay", 0) + SETTLE_MS;
+}
 
 /* Which part of the time of a change went there, by who was seen waiting for what. */
 static double part_of(const int64_t *numbers, enum figure figure)
@@ -131,5 +148,5 @@ const struct fault fault_postgres_update = {
     .summary = "random rows of a table larger than memory are changed, so that the disk decides",
     .loses = "nothing: it writes into a schema of its own, which is dropped",
     .excludes = "postgres-update",
-    .settle_ms = SETTLE_MS,
+    .settles_ms = settles_ms,
 };

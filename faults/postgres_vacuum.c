@@ -9,7 +9,7 @@
 #include "faults/stress.h"
 #include "lib/json.h"
 
-enum { SETTLE_MS = 5000, ROWS_MAX = 1000000000, LEAST_MEMORY = 1 << 20 };
+enum { SETTLE_MS = 5000, LOOK_MS = 20, ROWS_MAX = 1000000000, LEAST_MEMORY = 1 << 20 };
 
 /* Of a published comparison: with one size all seven are given. */
 static const struct shape {
@@ -72,7 +72,8 @@ static struct shape shape_of(const json_t *values)
 
 /*
  * One statement begins a line of `passes` right before VACUUM, which has to be a statement by
- * itself, and the next one ends it right after.
+ * itself, and the next one ends it right after. The update is on the disk by then, and short
+ * transactions of others that could still see its old rows are over.
  */
 static struct stress plan_of(struct arena *arena, const struct fault_context *context,
                              const json_t *values)
@@ -101,16 +102,18 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
             arena, "SET synchronous_commit = local; SET maintenance_work_mem = %" PRId64,
             json_number(values, "memory", LEAST_MEMORY) / 1024),
         .work_count = 1,
-        .works = {{.sql = arena_printf(
-                       arena,
-                       "UPDATE passes SET ended = clock_timestamp(),"
-                       " wal = pg_wal_lsn_diff(pg_current_wal_lsn(), lsn) WHERE ended IS NULL;"
-                       " UPDATE filled SET value = value + 1 WHERE id %% 1000 < %.0f;"
-                       " INSERT INTO passes (begun, lsn)"
-                       " VALUES (clock_timestamp(), pg_current_wal_lsn())",
-                       shape.update * 10),
-                   .clients = 1,
-                   .then = "VACUUM filled"}},
+        .works =
+            {{.sql = arena_printf(
+                  arena,
+                  "BEGIN; UPDATE passes SET ended = statement_timestamp(), wal ="
+                  " pg_wal_lsn_diff(pg_current_wal_insert_lsn(), lsn) WHERE ended IS NULL;"
+                  " COMMIT; BEGIN; UPDATE filled SET value = value + 1 WHERE id %% 1000 < %.0f;"
+                  " COMMIT; SELECT pg_sleep(0.1); SET LOCAL synchronous_commit = off;"
+                  " INSERT INTO passes (begun, lsn)"
+                  " VALUES (clock_timestamp(), pg_current_wal_insert_lsn())",
+                  shape.update * 10),
+              .clients = 1,
+              .then = "VACUUM filled"}},
         .look = arena_printf(
             arena,
             "SELECT 1024 * substring(pg_read_file('/proc/' || pid || '/status', 0, 8192, true)"
@@ -121,6 +124,7 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
             " AND state = 'active' LIMIT 1",
             context->uid),
         .figure_count = FIGURES,
+        .look_ms = LOOK_MS,
     };
 }
 

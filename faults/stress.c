@@ -112,7 +112,10 @@ void stress_replicate(PGconn *connection)
     (void) ignored;
 }
 
-/* Statements one by one, as one may be that no transaction block takes. */
+/*
+ * Statements one by one, as one may be that no transaction block takes. The workload's user may
+ * make nothing here, not even a trigger: the superuser would run it.
+ */
 static enum status fill_schema(struct arena *arena, PGconn *connection, const char *schema,
                                const char *user, const struct stress *stress, int64_t deadline_ns,
                                struct error *err)
@@ -121,10 +124,12 @@ static enum status fill_schema(struct arena *arena, PGconn *connection, const ch
     const char *const frame[] = {
         "SET synchronous_commit = local",
         arena_printf(arena, "CREATE SCHEMA %s", schema),
-        arena_printf(arena, "SET search_path = %s, pg_catalog", schema),
-        arena_printf(arena, "ALTER DEFAULT PRIVILEGES IN SCHEMA %s GRANT ALL ON TABLES TO %s",
+        arena_printf(arena, "SET search_path = %s, pg_temp", schema),
+        arena_printf(arena,
+                     "ALTER DEFAULT PRIVILEGES IN SCHEMA %s GRANT"
+                     " SELECT, INSERT, UPDATE, DELETE ON TABLES TO %s",
                      schema, grantee != NULL ? grantee : "public"),
-        arena_printf(arena, "GRANT ALL ON SCHEMA %s TO %s", schema,
+        arena_printf(arena, "GRANT USAGE ON SCHEMA %s TO %s", schema,
                      grantee != NULL ? grantee : "public"),
     };
     enum status status = STATUS_OK;
@@ -152,6 +157,12 @@ static enum status make_schema(struct arena *arena, const struct fault_context *
     if (connection == NULL)
         return error_set(err, STATUS_UNREACHABLE, "no primary let the superuser in%s%s",
                          look.sqlstate[0] != '\0' ? ": " : "", look.sqlstate);
+    /* by this name the undo finds it, too */
+    enum status status = stress_say(
+        connection, arena_printf(arena, "SET application_name = 'ordeal %s'", context->uid),
+        context->deadline_ns, err);
+    if (status != STATUS_OK)
+        return status;
     return fill_schema(arena, connection, stress_schema(arena, context), database->workload.user,
                        stress, context->deadline_ns, err);
 }
@@ -276,7 +287,8 @@ static _Noreturn int watch(void *argument)
         atomic_store(&job->numbers[STRESS_FILLED],
                      job->stress->fill == NULL || fill(job, connection) ? 1 : -1);
     for (;;) {
-        int64_t next_ns = deadline_in_ms(LOOK_EVERY_MS);
+        int64_t next_ns =
+            deadline_in_ms(job->stress->look_ms > 0 ? job->stress->look_ms : LOOK_EVERY_MS);
         if (connection == NULL) {
             connection = enter(job);
             first = true;
@@ -298,6 +310,9 @@ static void tell(const struct job *job, const struct storm *storm, int64_t begun
     const struct storm_counts *counts = storm_counts(storm);
 
     atomic_store(&job->numbers[STRESS_OPEN], (int64_t) counts->open);
+    if ((int64_t) counts->open > atomic_load(&job->numbers[STRESS_MOST_OPEN]))
+        atomic_store(&job->numbers[STRESS_MOST_OPEN], (int64_t) counts->open);
+    atomic_store(&job->numbers[STRESS_WANTED], (int64_t) job->plan->clients);
     atomic_store(&job->numbers[STRESS_LOST], counts->lost);
     atomic_store(&job->numbers[STRESS_FAILED], counts->failed);
     atomic_store(&job->numbers[STRESS_SPOILED], counts->spoiled);
@@ -327,6 +342,7 @@ static int work(void *argument, struct burden_board *board)
         return 1;
     while (atomic_load(&job.numbers[STRESS_FILLED]) != 1)
         poll(NULL, 0, TELL_MS / 10); /* the pace of asking */
+    poll(NULL, 0, job.stress->delay_ms);
     int64_t begun_ns = clock_boot_ns();
     if (storm_new(job.plan, &storm, NULL) != STATUS_OK)
         return 1;
@@ -386,7 +402,7 @@ enum status stress_inject(const struct fault_context *context, const json_t *rec
         .plan = &storm,
         .database = context->database,
         .enter = arena_printf(arena,
-                              "%sSET search_path = %s, pg_catalog; SET synchronous_commit = local;"
+                              "%sSET search_path = %s, pg_temp; SET synchronous_commit = local;"
                               " SET application_name = 'ordeal %s'",
                               if_we_die(context), schema, context->uid)};
     status = aim(arena, context, values, &target, &storm, err);
@@ -399,6 +415,13 @@ enum status stress_inject(const struct fault_context *context, const json_t *rec
 
 /* --- observe --------------------------------------------------------------------------------- */
 
+/* Whatever the server's figures are then, they are those of a smaller stress. */
+static bool was_turned_away(const int64_t *numbers)
+{
+    return numbers[STRESS_FAILED] > 0 &&
+           10 * numbers[STRESS_MOST_OPEN] < 9 * numbers[STRESS_WANTED];
+}
+
 enum status stress_observe(const json_t *record, stress_tell *words,
                            struct observation *ret_observation, struct error *err)
 {
@@ -408,7 +431,11 @@ enum status stress_observe(const json_t *record, stress_tell *words,
     if (status != STATUS_OK || ret_observation->effect == EFFECT_ABSENT)
         return status;
     json_t *json = stress_json(numbers);
-    if (numbers[STRESS_FILLED] == 1)
+    if (was_turned_away(numbers))
+        observation_set(ret_observation, EFFECT_PARTIAL, json,
+                        "the server let no more than %lld of its %lld sessions in",
+                        (long long) numbers[STRESS_MOST_OPEN], (long long) numbers[STRESS_WANTED]);
+    else if (numbers[STRESS_FILLED] == 1)
         words(json_object_get(record, "params"), numbers, json, ret_observation);
     else
         observation_set(ret_observation, EFFECT_PARTIAL, json,

@@ -15,6 +15,7 @@
 
 #include "faults/storm_fault.h"
 #include "faults/storm_process.h"
+#include "lib/pg.h"
 
 enum { STRESS_WORKS_MAX = 4, STRESS_FIGURES_MAX = 24 };
 
@@ -33,6 +34,8 @@ struct stress {
     struct storm_work works[STRESS_WORKS_MAX];
     const char *look; /* one row of integers, by the superuser; NULL: not known */
     size_t figure_count;
+    int look_ms;              /* between two looks; 0: a quarter of a second */
+    int delay_ms;             /* between the fill and the first session */
     const char *standby_look; /* the same of a standby, for the columns behind; NULL: nothing */
     size_t standby_figure_count;
 };
@@ -49,6 +52,8 @@ enum stress_number {
     STRESS_FILLED, /* 0: not yet, 1: it is, -1: that failed */
     STRESS_ELAPSED_MS,
     STRESS_OPEN,
+    STRESS_MOST_OPEN,
+    STRESS_WANTED,
     STRESS_LOST,    /* sessions */
     STRESS_FAILED,  /* attempts to get one */
     STRESS_SPOILED, /* texts that ended in an error */
@@ -86,6 +91,13 @@ enum status stress_observe(const json_t *record, stress_tell *words,
                            struct observation *ret_observation, struct error *err);
 enum status stress_undo(const struct fault_context *context, const json_t *record,
                         struct error *err);
+
+/*
+ * An undo waits for no standby, so that a failover may take it back. This removes once more, on the
+ * primary of that connection, what stresses have there whose uids begin with "PREFIX-".
+ */
+MUST_CHECK enum status stress_sweep(PGconn *connection, const char *prefix, int64_t deadline_ns,
+                                    struct error *err);
 
 /* The functions of a fault that is a stress, by its stress_plan and its stress_tell. */
 #define STRESS_FUNCTIONS(plan, tell)                                                               \

@@ -104,8 +104,24 @@ static enum status drop_schema(struct arena *arena, PGconn *connection, const ch
         return status;
     for (size_t i = 0; i < sizeof sql / sizeof sql[0] && status == STATUS_OK; i++)
         status = stress_say(connection, sql[i], context->deadline_ns, err);
-    if (status == STATUS_OK)
-        stress_replicate(connection);
+    return status;
+}
+
+enum status stress_sweep(PGconn *connection, const char *prefix, int64_t deadline_ns,
+                         struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_PG_RESULT PGresult *uids = NULL;
+    enum status status = pg_query_params(
+        connection,
+        "SELECT replace(substr(nspname, 8), '_', '-') FROM pg_namespace WHERE"
+        " starts_with(nspname, 'ordeal_' || $1::text || '_') AND nspname ~ '^[a-z0-9_]+$'",
+        1, &prefix, deadline_ns, &uids, err);
+
+    for (int i = 0; status == STATUS_OK && i < PQntuples(uids); i++) {
+        struct fault_context context = {.uid = PQgetvalue(uids, i, 0), .deadline_ns = deadline_ns};
+        status = drop_schema(arena, connection, stress_schema(arena, &context), &context, err);
+    }
     return status;
 }
 
@@ -143,10 +159,12 @@ static bool drop_everywhere(struct arena *arena, const struct fault_context *con
             &watch, until_ns < context->deadline_ns ? until_ns : context->deadline_ns, &look);
         if (connection == NULL)
             continue;
-        if (drop_schema(arena, connection, schema, context, err) == STATUS_OK)
-            dropped = true;
-        else
+        if (drop_schema(arena, connection, schema, context, err) != STATUS_OK) {
             failed = true;
+            continue;
+        }
+        stress_replicate(connection);
+        dropped = true;
     }
     return dropped && !failed;
 }

@@ -334,6 +334,8 @@ static void nodes_text(const json_t *nodes, struct buffer *text)
 
 void param_text(const struct param *param, const json_t *value, struct buffer *text)
 {
+    char words[32];
+
     switch (param->type) {
     case PARAM_BOOLEAN:
         buffer_puts(text, json_is_true(value) ? "yes" : "no");
@@ -345,10 +347,10 @@ void param_text(const struct param *param, const json_t *value, struct buffer *t
         buffer_printf(text, "%" JSON_INTEGER_FORMAT "ms", json_integer_value(value));
         break;
     case PARAM_SIZE:
-        buffer_printf(text, "%" JSON_INTEGER_FORMAT "B", json_integer_value(value));
+        buffer_puts(text, units_size_text(json_integer_value(value), words, sizeof words));
         break;
     case PARAM_THROUGHPUT:
-        buffer_printf(text, "%" JSON_INTEGER_FORMAT "B/s", json_integer_value(value));
+        buffer_puts(text, units_throughput_text(json_integer_value(value), words, sizeof words));
         break;
     case PARAM_RATE:
         buffer_printf(text, "%.17g/s", json_number_value(value));

@@ -288,6 +288,7 @@ static void journal_start(struct engine *engine)
         json_object_set_new(start, "settings", json_string(engine->options->settings));
     if (replays != NULL)
         json_object_set_new(start, "replays", json_deep_copy(replays));
+    json_object_set_new(start, "prefix", json_string(engine->prefix));
     journal_event(engine->journal, "run.start", start);
 }
 

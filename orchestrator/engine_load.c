@@ -404,6 +404,7 @@ enum status load_drop(struct engine *engine, struct error *err)
         return STATUS_OK;
     }
     json_object_set_new(params, "drop", json_true());
+    json_object_set_new(params, "prefix", json_string(engine->prefix));
     return cluster_call(engine->cluster, engine->final_primary, "load.prepare", params, PREPARE_MS,
                         NULL, err);
 }

@@ -63,6 +63,7 @@ static void be_that_run(struct engine *engine, const struct record *record)
     bool loaded = record_last(record, "load.start") != NULL;
 
     snprintf(engine->run, sizeof engine->run, "%s", json_text(record->start, "run", ""));
+    snprintf(engine->prefix, sizeof engine->prefix, "%s", json_text(record->start, "prefix", ""));
     engine->resumed = true;
     engine->changed = engine->prepared = had_phase(record, "prepare");
     for (size_t i = 0; i < engine->load_count; i++)

@@ -13,7 +13,7 @@ method:
   - name: use-up
     fault: postgres.multixact-members
     target: { role: client }
-    with: { until: 49.5% }
+    with: { until: 55% }
     for: 16s
   - name: kill
     fault: process.kill

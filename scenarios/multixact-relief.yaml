@@ -24,13 +24,14 @@ method:
   - name: with-vacuum
     fault: postgres.multixact
     target: { role: client }
+    with: { reach: multixacts } # a relief that works leaves no reads
     for: 20s
     at: eager + 2s
     expect: { failover: no }
   - name: with-freeze
     fault: postgres.multixact
     target: { role: client }
-    with: { freeze: yes }
+    with: { freeze: yes, reach: multixacts }
     for: 20s
     after: eager
     expect: { failover: no }

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 # The same changes on the disk that the server has, and with as many operations a second as were paid for elsewhere. A table larger
 # than the server's memory, so that each change waits for a page. The delay of a network is not in it.
+# The limit is for a lab on two cores, which never asks for the 3000 of a usual volume: on a real server, say these.
 schema: ordeal/scenario-1
 title: Local NVMe against storage with a limit
 workload: { kind: ledger, clients: 8, rate: 50/s, rows: 2 }
@@ -19,8 +20,8 @@ method:
   - name: limited
     fault: postgres.update
     target: { role: client }
-    with: { size: 640MiB }
-    for: 22s
+    with: { size: 640MiB, delay: 2s }
+    for: 18s
     after: local
     expect: { failover: no }
   - name: limit
@@ -28,7 +29,7 @@ method:
     target: { role: primary }
     with: { read-iops: 300, write-iops: 600 }
     for: 20s
-    at: limited + 500ms
+    at: limited + 100ms
 recovery: { timeout: 60s, settle: 5s }
 stop-conditions:
   - probe: writes.available

@@ -14,7 +14,7 @@ done
 
 few=(control clocks_apart dead_rule aborted_row deleted_row cancelled_commits weak_role two_writers wrong_promotion)
 others=(cancelled_waits wal_panic killed_worker refused_settings weak_database weak_trigger hidden_warnings hidden_in_trigger two_writers_swapped starved_client freed_volume
-    torn_for_good torn_repaired fsync_off no_failover)
+    forgotten_prepared autovacuum_off no_multixacts torn_for_good torn_repaired fsync_off no_failover)
 cases=("${@:2}")
 [ "${#cases[@]}" -gt 0 ] || cases=("${few[@]}")
 [ "${cases[0]}" != all ] || cases=("${few[@]::${#few[@]}-1}" "${others[@]}" wrong_promotion) # the wrong server leads after it

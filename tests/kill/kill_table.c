@@ -396,6 +396,7 @@ static const char rest[] =
     "SELECT 'prepared transaction ' || gid FROM pg_prepared_xacts WHERE gid ~ '^ordeal' UNION ALL "
     "SELECT 'slot ' || slot_name FROM pg_replication_slots WHERE slot_name ~ '^ordeal' UNION ALL "
     "SELECT 'session ' || application_name FROM pg_stat_activity WHERE usename = '" USER_LOAD "'"
+    " OR application_name ~ '^ordeal '"
     ") AS left_behind";
 
 static enum status look_for_rest(const struct topology *topology, const struct topology_node *node,

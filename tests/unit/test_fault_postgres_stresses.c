@@ -91,8 +91,38 @@ START_TEST(member_space_is_used_up)
 {
     expect_of("postgres.multixact-members", "{'holders': 50}", EFFECT_ACTIVE);
     expect_of("postgres.multixact-members", "{'holders': 2, 'rate': 1000000000}", EFFECT_PARTIAL);
-    /* there it stops at once, and has done what was asked for */
-    expect_of("postgres.multixact-members", "{'holders': 2, 'until': 0}", EFFECT_ACTIVE);
+    /* there it stops at once, and has shown nothing */
+    expect_of("postgres.multixact-members", "{'holders': 2, 'until': 0}", EFFECT_PARTIAL);
+}
+END_TEST
+
+/* 43 members: the first turn of a hundred goes beyond that, and there is no second one. */
+START_TEST(member_space_is_left_alone_beyond_its_share)
+{
+    OWNED_JSON json_t *record =
+        begin_of("postgres.multixact-members", "{'holders': 4, 'rate': 400, 'until': 0.000001}",
+                 EFFECT_ACTIVE);
+
+    ck_assert_int_le(ask("SELECT mxid_age('1')"), 3 + 20); /* of the holders, and of one turn */
+    expect_nothing_left(record);
+}
+END_TEST
+
+START_TEST(a_stress_whose_sessions_are_turned_away_is_partial)
+{
+    ck_assert_int_eq(
+        pg_query(admin, "ALTER ROLE load CONNECTION LIMIT 4", deadline_in_ms(WAIT_MS), NULL, NULL),
+        STATUS_OK);
+    OWNED_JSON json_t *record = begin("{'clients': 9, 'hold': 200, 'pause': 50}");
+
+    expect_settled(record, EFFECT_PARTIAL);
+    ck_assert_msg(strstr(drive_text(), "of its 10 sessions in") != NULL, "%s", drive_text());
+    /* and none of them could have left anything there for the superuser to run */
+    ck_assert_int_eq(ask("SELECT count(*) FROM pg_class WHERE relname = 'wanted' AND NOT"
+                         " has_schema_privilege('load', relnamespace, 'CREATE') AND NOT"
+                         " has_table_privilege('load', oid, 'TRIGGER')"),
+                     1);
+    expect_nothing_left(record);
 }
 END_TEST
 
@@ -199,6 +229,8 @@ int main(void)
                                   tables_are_names,
                                   wal_is_written,
                                   member_space_is_used_up,
+                                  member_space_is_left_alone_beyond_its_share,
+                                  a_stress_whose_sessions_are_turned_away_is_partial,
                                   queries_take_more_than_they_may,
                                   sessions_remember_tables,
                                   a_table_is_vacuumed,

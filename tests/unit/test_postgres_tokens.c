@@ -255,6 +255,24 @@ START_TEST(test_prepare_and_remove)
 }
 END_TEST
 
+/* As a standby has it that was promoted before it got the undo. */
+START_TEST(test_what_a_failover_brought_back_of_a_stress)
+{
+    postgres_fixture_query(fixture, 0,
+                           "CREATE SCHEMA ordeal_ab12_s1_1 CREATE TABLE held (id int);"
+                           "CREATE SCHEMA ordeal_ab123_s1_1");
+    postgres_fixture_query(
+        fixture, 0, "BEGIN; LOCK ordeal_ab12_s1_1.held; PREPARE TRANSACTION 'ordeal_ab12_s1_1'");
+    json_decref(call(0, "load.prepare", json_pack("{s:b, s:s}", "drop", 1, "prefix", "ab12")));
+    ck_assert_str_eq(
+        postgres_fixture_query(
+            fixture, 0,
+            "SELECT string_agg(nspname, ' ') FROM pg_namespace WHERE nspname ~ '_ab12'"),
+        "ordeal_ab123_s1_1");
+    postgres_fixture_query(fixture, 0, "DROP SCHEMA ordeal_ab123_s1_1");
+}
+END_TEST
+
 static json_t *call_as(const char *run, const char *method, json_t *params)
 {
     const char *own = fixture->run;
@@ -400,6 +418,7 @@ int main(void)
     tcase_add_unchecked_fixture(servers, up, down);
     tcase_set_timeout(servers, 60);
     tcase_add_test(servers, test_prepare_and_remove);
+    tcase_add_test(servers, test_what_a_failover_brought_back_of_a_stress);
     tcase_add_test(servers, test_the_evidence_of_runs_that_died);
     tcase_add_test(servers, test_tokens_on_primary_and_standby);
     tcase_add_test(servers, test_index_that_disagrees);
