@@ -47,11 +47,12 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
     int64_t rows = json_number(values, "rows", 1);
     bool fresh = strcmp(json_text(values, "statistics", ""), "fresh") == 0;
     const char *const fill[] = {
-        "CREATE TABLE accounts (id int PRIMARY KEY)",
+        "CREATE UNLOGGED TABLE accounts (id int)",
         arena_printf(arena, "INSERT INTO accounts SELECT generate_series(1, %" PRId64 ")",
                      2 * rows),
+        "ALTER TABLE accounts ADD PRIMARY KEY (id)",
         "VACUUM ANALYZE accounts",
-        "CREATE TABLE orders (account int) WITH (autovacuum_enabled = off)",
+        "CREATE UNLOGGED TABLE orders (account int) WITH (autovacuum_enabled = off)",
         arena_printf(arena, "INSERT INTO orders SELECT generate_series(1, %" PRId64 ")",
                      rows / KNOWN_PART),
         "ANALYZE orders",

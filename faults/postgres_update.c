@@ -13,7 +13,7 @@ enum {
     SETTLE_MS = 3000,
     DELAY_MAX_MS = 60000,
     ROW_BYTES = 1000,
-    ROWS_A_PAGE = 7,
+    ROW_PERCENT = 13 /* of a page, with its header */,
     PAGE_BYTES = 8192
 };
 
@@ -35,6 +35,12 @@ static const struct param params[] = {
      .minimum = 1,
      .maximum = STORM_CLIENTS_MAX / 2,
      .help = "sessions that do so without a pause"},
+    {.name = "rows-a-page",
+     .type = PARAM_INTEGER,
+     .fallback = "6",
+     .minimum = 1,
+     .maximum = 6,
+     .help = "with fewer the table is filled sooner, and a whole page is shorter in the WAL"},
     {.name = "delay",
      .type = PARAM_DURATION,
      .fallback = "0s",
@@ -68,12 +74,16 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
                              const json_t *values)
 {
     static const char *const setup[] = {NULL};
-    int64_t rows = json_number(values, "size", PAGE_BYTES) / PAGE_BYTES * ROWS_A_PAGE;
+    int64_t each = json_number(values, "rows-a-page", 1);
+    int64_t rows = json_number(values, "size", PAGE_BYTES) / PAGE_BYTES * each;
     const char **fill = arena_array(arena, 4, sizeof *fill);
 
-    /* one row less than would fit: changed ones stay on their page */
-    fill[0] = "CREATE TABLE accounts (id bigint PRIMARY KEY, balance bigint, filler text)"
-              " WITH (fillfactor = 90)";
+    /* seven would fit: changed ones stay on their page */
+    fill[0] =
+        arena_printf(arena,
+                     "CREATE TABLE accounts (id bigint PRIMARY KEY, balance bigint, filler text)"
+                     " WITH (fillfactor = %" PRId64 ")",
+                     each * ROW_PERCENT + 1);
     fill[1] = arena_printf(arena,
                            "INSERT INTO accounts SELECT id, 0, repeat('x', %d)"
                            " FROM generate_series(1, %" PRId64 ") AS id",

@@ -147,7 +147,7 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
                                      "vacuums", (json_int_t) done, "seconds_each", seconds,
                                      "wal_bytes_each", wal, "session_bytes", (json_int_t) own));
     observation_set(ret_observation, done > 0 ? EFFECT_ACTIVE : EFFECT_PARTIAL, json,
-                    "%" PRId64 " times vacuumed, each %.2f s and %.1f MiB of WAL; its session had "
+                    "%" PRId64 " times vacuumed, each %.3f s and %.2f MiB of WAL; its session had "
                     "up to %.1f MiB",
                     done, seconds, wal / 0x1p20, (double) own / 0x1p20);
 }

@@ -3,6 +3,7 @@
 schema: ordeal/scenario-1
 title: Memory gets short under MultiXact load
 workload: { kind: ledger, clients: 8, rate: 200/s, rows: 2 }
+probes: { interval: 25ms, direct-interval: 100ms } # no outage is timed: the processors are for the stress
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available
@@ -13,13 +14,13 @@ method:
     fault: postgres.multixact
     target: { role: client }
     with: { updaters: 40 }
-    for: 30s
+    for: 38s
     expect: { failover: no }
   - name: squeeze
     fault: memory.pressure
     target: { role: primary }
-    with: { swap-in: 5MiB/s, ramp: 4s }
-    for: 16s
+    with: { swap-in: 5MiB/s, ramp: 8s }
+    for: 26s
     at: contend + 10s
 recovery: { timeout: 60s, settle: 5s }
 stop-conditions:

@@ -4,6 +4,7 @@
 schema: ordeal/scenario-1
 title: Multixacts and subtransactions, in short
 workload: { kind: ledger, clients: 4, rate: 50/s }
+probes: { interval: 25ms, direct-interval: 100ms } # no outage is timed: the processors are for the stress
 baseline: { for: 1s }
 method:
   - name: contend

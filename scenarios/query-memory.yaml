@@ -3,6 +3,7 @@
 schema: ordeal/scenario-1
 title: Queries that take many times what they may
 workload: { kind: ledger, clients: 8, rate: 200/s, rows: 2 }
+probes: { interval: 25ms, direct-interval: 100ms } # no outage is timed: the processors are for the stress
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available
@@ -12,19 +13,19 @@ method:
   - name: stale
     fault: postgres.query-memory
     target: { role: client }
-    with: { rows: 800000, clients: 2 }
-    for: 10s
+    with: { rows: 500000, clients: 2 }
+    for: 20s
     expect: { failover: no }
   - name: cancel
     fault: postgres.terminate
     target: { role: primary }
     with: { action: cancel, state: active, running: 200ms, count: 1, first: longest, workload: yes }
-    at: stale + 6s
+    at: stale + 14s
     optional: yes
   - name: fresh
     fault: postgres.query-memory
     target: { role: client }
-    with: { rows: 800000, clients: 2, statistics: fresh }
+    with: { rows: 500000, clients: 2, statistics: fresh }
     for: 6s
     after: stale
     expect: { failover: no }

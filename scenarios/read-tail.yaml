@@ -3,6 +3,7 @@
 schema: ordeal/scenario-1
 title: Latency when pages are not in memory
 workload: { kind: ledger, clients: 8, rate: 50/s, rows: 2 }
+probes: { interval: 25ms, direct-interval: 100ms } # no outage is timed: the processors are for the stress
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available
@@ -12,13 +13,13 @@ method:
   - name: read
     fault: postgres.update
     target: { role: client }
-    with: { kind: read, size: 640MiB }
+    with: { kind: read, size: 640MiB, rows-a-page: 1 }
     for: 10s
     expect: { failover: no }
   - name: upsert
     fault: postgres.update
     target: { role: client }
-    with: { kind: upsert, size: 640MiB }
+    with: { kind: upsert, size: 640MiB, rows-a-page: 1 }
     for: 10s
     after: read
     expect: { failover: no }

@@ -5,6 +5,7 @@
 schema: ordeal/scenario-1
 title: Local NVMe against storage with a limit
 workload: { kind: ledger, clients: 8, rate: 50/s, rows: 2 }
+probes: { interval: 25ms, direct-interval: 100ms } # no outage is timed: the processors are for the stress
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available
@@ -14,13 +15,13 @@ method:
   - name: local
     fault: postgres.update
     target: { role: client }
-    with: { size: 640MiB }
+    with: { size: 640MiB, rows-a-page: 1 }
     for: 12s
     expect: { failover: no }
   - name: limited
     fault: postgres.update
     target: { role: client }
-    with: { size: 640MiB, delay: 2s }
+    with: { size: 640MiB, rows-a-page: 1, delay: 2s }
     for: 18s
     after: local
     expect: { failover: no }

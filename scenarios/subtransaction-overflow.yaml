@@ -3,6 +3,7 @@
 schema: ordeal/scenario-1
 title: Subtransactions overflow
 workload: { kind: ledger, clients: 8, rate: 200/s, rows: 2 }
+probes: { interval: 25ms, direct-interval: 100ms } # no outage is timed: the processors are for the stress
 baseline: { for: 10s }
 steady-state:
   - probe: writes.available
