@@ -62,7 +62,7 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
         " AS 'BEGIN CHECKPOINT; END'",
         NULL};
     int64_t rows = json_number(values, "size", 0) / 8192 * ROWS_A_PAGE;
-    const char **fill = arena_array(arena, 3, sizeof *fill);
+    const char **fill = arena_array(arena, 4, sizeof *fill);
 
     fill[0] = "CREATE TABLE pages (id int PRIMARY KEY, value int, filler text)"
               " WITH (fillfactor = 90)";
@@ -70,6 +70,8 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
                            "INSERT INTO pages SELECT id, 0, repeat('x', %d)"
                            " FROM generate_series(1, %" PRId64 ") AS id",
                            ROW_BYTES, rows);
+    fill[2] =
+        "CHECKPOINT"; /* one that is on its way would count, with all the time that it has had */
     return (struct stress){
         .title = "postgres.checkpoint",
         .setup = setup,

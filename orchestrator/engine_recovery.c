@@ -184,12 +184,16 @@ static void undo_everything(struct engine *engine)
 /* A run that was aborted measures nothing more on the cluster that is back. */
 static enum status load_the_recovered(struct engine *engine, struct error *err)
 {
-    const json_t *params = json_object_get(engine->scenario->checks, "failover-time");
-    bool brownout = json_object_get(params, "brownout-max") != NULL;
+    const json_t *checks = engine->scenario->checks;
+    bool percentiles =
+        json_object_get(json_object_get(checks, "failover-time"), "brownout-max") != NULL ||
+        json_object_get(checks, "latency") != NULL;
 
     if (!engine_completed(engine) || engine->load_count == 0 || !engine->loads[0].running)
         return STATUS_OK;
-    return engine_pause(engine, brownout ? BROWNOUT_LOAD_MS : AFTER_LOAD_MS, err);
+    enum status status = engine_pause(engine, percentiles ? BROWNOUT_LOAD_MS : AFTER_LOAD_MS, err);
+    journal_event(engine->journal, "calm.end", json_object());
+    return status;
 }
 
 /* After a second signal one look says whether the cluster is back. */

@@ -84,9 +84,18 @@ static void hold_against(struct comparing *all, const struct estimate *percent, 
 
 /* --- the end ---------------------------------------------------------------------------------- */
 
+/* Ordeal's own last look at all servers would be the slowest hundredth of a short time. */
+static int64_t end_of_calm(const struct comparing *all)
+{
+    int64_t until_ns = all->outage.workload_until_ns, look_ns = 0;
+    bool known = evidence_instant(all->record, record_last(all->record, "calm.end"), &look_ns);
+
+    return known && look_ns < until_ns ? look_ns : until_ns;
+}
+
 static void judge_end(struct comparing *all)
 {
-    int64_t to_ns = all->outage.workload_until_ns;
+    int64_t to_ns = end_of_calm(all);
     int64_t from_ns = evidence_settled(all->record, to_ns, SETTLED_MS);
 
     for (size_t i = 0; i < all->faults.count; i++) {

@@ -77,6 +77,16 @@ START_TEST(late_until_the_recovery)
 }
 END_TEST
 
+START_TEST(late_by_our_own_last_look)
+{
+    serve(&(struct run_service){.until_ms = 13500});
+    run_event_in_time(run, 13550, "calm.end", json_object());
+    serve(
+        &(struct run_service){.from_ms = 13600, .until_ms = 14000, .late_every = 1, .late_ms = 20});
+    expect("latency", 200, 0, VERDICT_PASS, "at the end");
+}
+END_TEST
+
 /* One in a hundred is late: whether that is the p99 is a matter of chance. */
 START_TEST(one_in_a_hundred_is_late)
 {
@@ -241,9 +251,9 @@ START_TEST(not_asked_for_by_name)
 END_TEST
 
 TEST_MAIN("checks latency and throughput", 30, setup, NULL, as_soon_as_before, late_at_the_end,
-          late_until_the_recovery, one_in_a_hundred_is_late, a_load_that_ends_too_soon,
-          late_while_it_holds, late_while_it_holds_and_nobody_minds, the_worst_of_two_is_told,
-          one_that_was_not_seen_to_end, nothing_held, without_a_baseline, as_many_as_before,
-          fewer_at_the_end, writes_on_another_branch_do_not_count, a_few_less_at_the_end,
-          fewer_while_it_holds, as_many_while_it_holds, about_as_many_while_it_holds,
-          not_asked_for_by_name)
+          late_until_the_recovery, late_by_our_own_last_look, one_in_a_hundred_is_late,
+          a_load_that_ends_too_soon, late_while_it_holds, late_while_it_holds_and_nobody_minds,
+          the_worst_of_two_is_told, one_that_was_not_seen_to_end, nothing_held, without_a_baseline,
+          as_many_as_before, fewer_at_the_end, writes_on_another_branch_do_not_count,
+          a_few_less_at_the_end, fewer_while_it_holds, as_many_while_it_holds,
+          about_as_many_while_it_holds, not_asked_for_by_name)
