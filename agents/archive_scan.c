@@ -20,7 +20,6 @@
 #include "agents/postgres_files.h"
 #include "agents/postgres_local.h"
 #include "lib/clock.h"
-#include "lib/crc32c.h"
 #include "lib/json.h"
 #include "lib/log.h"
 #include "lib/own_process.h"
@@ -121,7 +120,7 @@ static void scan_segment(struct scan *scan, const char *object, const char *name
 
     if (status == STATUS_OK)
         status = wal_segment_check(name, scan->content, length, &segment, &error);
-    uint32_t crc = crc32c(scan->content, length);
+    uint32_t crc = status == STATUS_OK ? wal_segment_sum(&segment, scan->content) : 0;
     json_t *line = status == STATUS_OK ? describe(&segment)
                                        : json_pack("{s:s, s:b}", "problem", error.message,
                                                    "foreign", status == STATUS_PROTOCOL);

@@ -5,18 +5,17 @@
  */
 #include <dirent.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "agents/archive_methods.h"
-#include "lib/crc32c.h"
 #include "lib/json.h"
 #include "lib/owned.h"
 #include "lib/pg.h"
 #include "lib/wal_segment.h"
 
-enum { CHUNK = 1 << 20, TIMELINE_DIGITS = 8 };
+enum { TIMELINE_DIGITS = 8 };
 
 /* Positions are compared, whatever the timeline. */
 static bool is_between(const char *name, const char *first, const char *last)
@@ -26,20 +25,17 @@ static bool is_between(const char *name, const char *first, const char *last)
 }
 
 /* False: it is not whole, or was taken for a new segment meanwhile. */
-static bool sum_file(const char *path, uint64_t segment_bytes, uint32_t *ret_crc)
+static bool sum_file(const char *path, const char *name, size_t segment_bytes, uint32_t *ret_crc)
 {
-    static unsigned char chunk[CHUNK];
-    struct stat before, after;
-    uint64_t length = 0;
+    struct wal_segment segment;
+    OWNED_MEMORY unsigned char *content = malloc(segment_bytes);
     OWNED_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
 
-    uint32_t crc = CRC32C_BEGIN;
-    if (fd < 0 || fstat(fd, &before) != 0)
+    if (fd < 0 || content == NULL || read(fd, content, segment_bytes) != (ssize_t) segment_bytes ||
+        wal_segment_check(name, content, segment_bytes, &segment, NULL) != STATUS_OK)
         return false;
-    for (ssize_t got; (got = read(fd, chunk, sizeof chunk)) > 0; length += (uint64_t) got)
-        crc = crc32c_add(crc, chunk, (size_t) got);
-    *ret_crc = crc32c_end(crc);
-    return length == segment_bytes && stat(path, &after) == 0 && after.st_ino == before.st_ino;
+    *ret_crc = wal_segment_sum(&segment, content);
+    return true;
 }
 
 enum status archive_wal(const struct method_call *call, json_t **ret_result, struct error *err)
@@ -62,7 +58,7 @@ enum status archive_wal(const struct method_call *call, json_t **ret_result, str
         uint32_t timeline, crc;
         uint64_t lsn;
         if (wal_name_parse(name, segment_bytes, &timeline, &lsn) && is_between(name, first, last) &&
-            sum_file(arena_printf(arena, "%s/%s", folder, name), segment_bytes, &crc))
+            sum_file(arena_printf(arena, "%s/%s", folder, name), name, segment_bytes, &crc))
             json_object_set_new(segments, name, json_integer(crc));
     }
     *ret_result = json_pack("{s:o}", "segments", segments);

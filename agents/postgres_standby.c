@@ -14,7 +14,9 @@
 #include "agents/postgres_methods.h"
 #include "lib/clock.h"
 #include "lib/json.h"
+#include "lib/log.h"
 #include "lib/owned.h"
+#include "lib/wal_segment.h"
 
 enum { STILL_MS = 150, SHORT_MS = 2000 };
 
@@ -255,6 +257,38 @@ static void checkpoint_behind(PGconn *connection)
         return;
 }
 
+/*
+ * A primary that dies while it pads a switched segment has sent the switch, and not the rest. The
+ * new timeline then begins with the next segment, and that one is neither copied to it nor marked
+ * for the archive by anybody, until a checkpoint wants to remove it: a hole for as long. So it is
+ * marked now, as that checkpoint would (XLogArchiveCheckDone).
+ */
+static enum status mark_last_segment(const struct method_call *call, PGconn *connection,
+                                     const json_t *history, struct error *err)
+{
+    static const char unmarked[] =
+        "SELECT name FROM pg_ls_waldir() AS wal WHERE current_setting('archive_mode') <> 'off'"
+        " AND name = $1::text || substr(pg_walfile_name($2::pg_lsn), 9) AND NOT EXISTS (SELECT FROM"
+        " pg_ls_archive_statusdir() AS mark WHERE starts_with(mark.name, wal.name) AND"
+        " mark.name !~ 'backup')";
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_PG_RESULT PGresult *names = NULL;
+    const json_t *fork = json_array_get(history, json_array_size(history) - 1);
+    char last_byte[PG_LSN_TEXT_SIZE];
+    const char *const values[] = {
+        arena_printf(arena, "%08X", (unsigned) json_number(fork, "timeline", 0)), last_byte};
+
+    pg_lsn_text(pg_lsn_parse(fork_lsn(history)) - 1, last_byte);
+    enum status status =
+        pg_query_params(connection, unmarked, 2, values, call->deadline_ns, &names, err);
+    if (status != STATUS_OK || PQntuples(names) == 0)
+        return status;
+    return postgres_write_file(call->session,
+                               arena_printf(arena, "%s/pg_wal/archive_status/%s.ready",
+                                            call->session->database.data, PQgetvalue(names, 0, 0)),
+                               "", 0, err);
+}
+
 enum status postgres_promote(const struct method_call *call, json_t **ret_result, struct error *err)
 {
     const struct session *session = call->session;
@@ -275,6 +309,10 @@ enum status postgres_promote(const struct method_call *call, json_t **ret_result
     if (status != STATUS_OK)
         return error_context(err, "promoting %s", session->node);
     history = postgres_history(session, timeline);
+    struct error unmarked = {0}; /* it leads all the same */
+    if (pg_lsn_parse(fork_lsn(history)) % WAL_SEGMENT_LEAST == 0 &&
+        mark_last_segment(call, connection, history, &unmarked) != STATUS_OK)
+        log_error(&unmarked);
     checkpoint_behind(connection);
     if (fork_lsn(history)[0] == '\0')
         return error_set(err, STATUS_FAILED, "%s was promoted, but timeline %u has no history",

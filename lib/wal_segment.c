@@ -269,6 +269,11 @@ enum status wal_segment_check(const char *name, const void *data, size_t length,
     return status;
 }
 
+uint32_t wal_segment_sum(const struct wal_segment *segment, const void *data)
+{
+    return crc32c(data, segment->switched ? segment->end_lsn - segment->lsn : segment->size);
+}
+
 enum status wal_segment_follows(const struct wal_segment *segment, const struct wal_segment *next,
                                 struct error *err)
 {

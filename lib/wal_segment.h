@@ -52,6 +52,8 @@ uint32_t wal_timeline_at(const json_t *history, uint32_t timeline, uint64_t end_
  */
 MUST_CHECK enum status wal_segment_check(const char *name, const void *data, size_t length,
                                          struct wal_segment *ret_segment, struct error *err);
+/* CRC-32C of a whole one, without what lies behind a switch: a standby may never have got that. */
+uint32_t wal_segment_sum(const struct wal_segment *segment, const void *data);
 /* Does `next` begin where `segment` ends, on the same server? STATUS_FAILED says why not. */
 MUST_CHECK enum status wal_segment_follows(const struct wal_segment *segment,
                                            const struct wal_segment *next, struct error *err);

@@ -315,6 +315,8 @@ static void collect_database(struct engine *engine)
         journal_note(engine->journal, "no data was compared: there is no single primary");
         return;
     }
+    /* also one that came too late for the recovery: the workload's tables are dropped there */
+    snprintf(engine->final_primary, sizeof engine->final_primary, "%s", primary->node->name);
     uint64_t reached = primary->lsn;
     journal_timeline(engine, primary);
     journal_quorum_wait(engine, primary->node->name);

@@ -62,6 +62,7 @@ static void setup(void)
                tree, server.folder, THROWAWAY_PORT);
     say("ALTER SYSTEM SET archive_command = '" CALL "wal-push %p'");
     say("ALTER SYSTEM SET restore_command = '" CALL "wal-fetch %f %p'");
+    say("ALTER SYSTEM SET wal_keep_size = '128MB'");
     say("SELECT pg_reload_conf()");
     say("CREATE TABLE t (i int)");
     must_shell("runuser -u postgres -- " CALL "backup-push x");
@@ -215,6 +216,31 @@ START_TEST(a_node_without_data_gets_them_back)
 }
 END_TEST
 
+/* As a standby has it whose primary died while it was padding a switched segment. */
+START_TEST(a_timeline_that_ends_with_a_segment_leaves_no_hole)
+{
+    struct method_call call = {.session = &session, .deadline_ns = deadline_in_ms(40000)};
+    OWNED_JSON json_t *result = NULL;
+
+    ck_assert_int_eq(kill(pg_postmaster(server.data), SIGQUIT), 0);
+    while (pg_postmaster(server.data) != 0)
+        continue;
+    must_shell("cd %s; rm -f " ARCHIVE "/wal_005/*5.lz4 pg_wal/archive_status/*5.* pg_wal/*6;"
+               " install -o postgres /dev/null standby.signal",
+               server.data);
+    throwaway_restart(&server);
+    session.address = server.folder;
+    session.is_database = true;
+    ck_assert_msg(postgres_promote(&call, &result, &problem) == STATUS_OK, "%s", problem.message);
+    ck_assert_str_eq(json_text(result, "fork_lsn", ""), "0/6000000");
+    say("SELECT txid_current()");
+    say("SELECT pg_switch_wal()");
+    must_shell("cd " ARCHIVE
+               "/wal_005; until [ -e 000000020000000000000006.lz4 ]; do sleep 0.05; done;"
+               " ls 000000010000000000000005.lz4");
+}
+END_TEST
+
 int main(void)
 {
     const TTest *const tests[] = {to_the_end_and_used,
@@ -222,6 +248,7 @@ int main(void)
                                   a_point_that_the_archive_does_not_reach,
                                   a_hole_reads_as_the_end,
                                   a_backup_without_its_wal,
+                                  a_timeline_that_ends_with_a_segment_leaves_no_hole,
                                   a_node_without_data_gets_them_back};
 
     return run_suite_unless(throwaway_isolate(), "archive.restore", 100, setup, teardown, tests,
