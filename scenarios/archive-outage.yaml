@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
-# Nothing is archived for twenty seconds in which the server writes a lot to a volume that is nearly full. WAL is kept, and
-# takes most of the room down to the margin; writes go on, and the backlog is gone soon after.
+# Nothing is archived for twenty seconds in which the server writes a lot to a volume that is nearly full. WAL is kept: in
+# recycled segments first, then in the room above the margin. Writes go on, and the backlog is gone soon after.
 schema: ordeal/scenario-1
 title: The archive is away for a while
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }

@@ -12,7 +12,7 @@ method:
   - name: kill
     fault: archive.backup
     target: { role: primary }
-    for: 6s
+    for: 12s # a backup begins with a checkpoint
     expect: { failover: no }
 recovery: { timeout: 60s, settle: 8s }
 stop-conditions:

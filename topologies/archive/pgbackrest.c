@@ -99,7 +99,7 @@ static void write_config(const struct archive_site *site, struct buffer *text)
         write_bucket(site->bucket, text);
     buffer_printf(text,
                   "compress-type=lz4\nstart-fast=y\nlog-level-file=off\n"
-                  "log-level-console=warn\nlock-path=/tmp\n[%s]\npg1-path=%s\npg1-socket-path=%s\n"
+                  "log-level-console=warn\n[%s]\npg1-path=%s\npg1-socket-path=%s\n"
                   "pg1-port=%d\npg1-user=%s\n",
                   site->stanza, site->data, site->socket, site->port, site->user);
 }
