@@ -67,7 +67,7 @@ static bool make_room(struct row_map *map, struct client *client, uint64_t seq)
     if (seq > (uint64_t) WORDS_MAX * WORD_BITS)
         return false;
     uint64_t needed = (seq + 1) * client->rows / WORD_BITS + 1;
-    if (needed <= client->words)
+    if (client->bits != NULL && needed <= client->words)
         return true;
     if (map->words + 2 * needed > WORDS_MAX)
         return false;

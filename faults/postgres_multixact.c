@@ -113,7 +113,7 @@ static const char look[] =
     " newest AS (SELECT mxid_age('1')::bigint & 4294967295 AS id),"
     " sizes AS (SELECT count(*) AS members FROM newest, pg_control_checkpoint() AS control,"
     " generate_series(greatest(id - 16, control.oldest_multi_xid::text::bigint,"
-    " (SELECT multixact FROM first_of_ours)), id - 1) AS one,"
+    " (SELECT multixact + 1 FROM earlier)), id - 1) AS one,"
     " LATERAL pg_get_multixact_members(one::text::xid) GROUP BY one)"
     " SELECT (SELECT id FROM newest),"
     " (SELECT reads FROM slru WHERE name = 'multixactoffset'),"
@@ -179,8 +179,7 @@ static const char *const *setup_of(struct arena *arena, const struct fault_conte
                      "INSERT INTO parent SELECT id, 0 FROM generate_series(1, %" PRId64 ") AS id",
                      json_number(values, "parents", 1)),
         "CREATE TABLE child (parent int NOT NULL REFERENCES parent)",
-        "CREATE TABLE first_of_ours AS SELECT (mxid_age('1')::bigint & 4294967295) + 1 AS "
-        "multixact",
+        "CREATE TABLE earlier AS SELECT mxid_age('1')::bigint & 4294967295 AS multixact",
         stress_own(arena, context, "parent"),
         prepared ? "BEGIN" : NULL,
         "SELECT FROM parent WHERE id = 1 FOR KEY SHARE",

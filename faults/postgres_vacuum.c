@@ -142,7 +142,7 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
 
     json_object_update_new(json,
                            json_pack("{s:I, s:f, s:i, s:I, s:f, s:f, s:I}", "rows",
-                                     (json_int_t) (json_number(values, "rows", 1) * shape.sizes),
+                                     (json_int_t) json_number(values, "rows", 1) * shape.sizes,
                                      "updated", shape.update, "indexes", shape.index ? 1 : 0,
                                      "vacuums", (json_int_t) done, "seconds_each", seconds,
                                      "wal_bytes_each", wal, "session_bytes", (json_int_t) own));
