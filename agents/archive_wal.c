@@ -5,7 +5,6 @@
  */
 #include <dirent.h>
 #include <fcntl.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -28,10 +27,11 @@ static bool is_between(const char *name, const char *first, const char *last)
 static bool sum_file(const char *path, const char *name, size_t segment_bytes, uint32_t *ret_crc)
 {
     struct wal_segment segment;
-    OWNED_MEMORY unsigned char *content = malloc(segment_bytes);
+    OWNED_ARENA struct arena *arena = arena_new();
+    unsigned char *content = arena_alloc(arena, segment_bytes);
     OWNED_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
 
-    if (fd < 0 || content == NULL || read(fd, content, segment_bytes) != (ssize_t) segment_bytes ||
+    if (fd < 0 || read(fd, content, segment_bytes) != (ssize_t) segment_bytes ||
         wal_segment_check(name, content, segment_bytes, &segment, NULL) != STATUS_OK)
         return false;
     *ret_crc = wal_segment_sum(&segment, content);

@@ -13,7 +13,7 @@ enum {
     SETTLE_MS = 3000,
     DELAY_MAX_MS = 60000,
     ROW_BYTES = 1000,
-    ROW_PERCENT = 13 /* of a page, with its header */,
+    ROW_PERCENT = 13, /* of a page, with its header */
     PAGE_BYTES = 8192
 };
 
