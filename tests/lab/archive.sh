@@ -3,7 +3,7 @@
 # An archive is followed through a failover and restored from: with a stand-in for WAL-G, whose primary dies with segments that it
 # has not archived; with pgBackRest, to the moment right after it; and, where it is installed, with WAL-G itself, to a time. An archive_command that lies is found out, and a
 # segment that the stand-in or WAL-G wrote is read by the other.
-# May run beside others.
+# It has the host to itself: its runs must pass, and a primary that other labs starve is deposed.
 . tests/support/lab.sh "$1" "t-archive-$$"
 
 . tests/support/archive.sh

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: MIT
 # Two archivers fill a bucket on a node of its own, by TLS. No other node sees it as a folder: it is followed through a failover by
 # the reader for S3.
-# May run beside others.
+# It has the host to itself: its runs must pass, and a primary that other labs starve is deposed.
 . tests/support/lab.sh "$1" "t-s3-$$"
 [ -x /var/cache/ordeal/bin/versitygw ] || command -v versitygw >/dev/null || skip "versitygw is not installed: make s3 builds it"
 . tests/support/archive.sh
