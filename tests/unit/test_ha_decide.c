@@ -374,6 +374,16 @@ START_TEST(a_primary_with_standbys_is_asked_for_a_commit)
 }
 END_TEST
 
+/* Clients that come back all at once keep the primary too busy for the commit that it is asked for.
+ */
+START_TEST(a_primary_whose_clients_write_again_stays)
+{
+    ck_assert_int_eq(decided((struct facts){.probe = PROBE_STUCK, .writes_again = true}),
+                     DECIDE_WAIT);
+    ck_assert_str_eq(ruling.text, "the clients write again");
+}
+END_TEST
+
 START_TEST(what_holds_a_commit_up_is_told)
 {
     ck_assert_int_eq(decided((struct facts){.probe = PROBE_STUCK, .event = "SyncRep"}),
@@ -563,10 +573,11 @@ TEST_MAIN("ha decide", 20, setup, teardown, a_vote_takes_three_looks,
           a_crash_restart_is_given_time, a_server_that_does_not_say_why_is_given_less,
           a_primary_without_standbys_is_not_dead, a_primary_with_standbys_is_asked_for_a_commit,
           what_holds_a_commit_up_is_told, a_primary_without_room_is_replaced_by_one_that_has,
-          a_primary_whose_data_hangs_is_replaced, a_living_primary_is_not_fenced_for_nothing,
-          one_standby_and_the_primary_lost_is_refused, all_lost_is_refused_even_if_loss_is_allowed,
-          a_replaced_primary_that_is_back_is_fenced, a_primary_of_somebody_else_is_not_touched,
-          without_writers_an_accepting_primary_is_well, a_member_that_follows_needs_nothing,
+          a_primary_whose_clients_write_again_stays, a_primary_whose_data_hangs_is_replaced,
+          a_living_primary_is_not_fenced_for_nothing, one_standby_and_the_primary_lost_is_refused,
+          all_lost_is_refused_even_if_loss_is_allowed, a_replaced_primary_that_is_back_is_fenced,
+          a_primary_of_somebody_else_is_not_touched, without_writers_an_accepting_primary_is_well,
+          a_member_that_follows_needs_nothing,
           a_stopped_standby_is_started_then_rewound_then_rebuilt,
           a_replaced_primary_is_rewound_never_started,
           a_standby_that_does_not_stream_is_waited_for_first,

@@ -188,6 +188,8 @@ void decide_failover(const struct memory *memory, const struct ha_state *state,
         rule(ret_ruling, DECIDE_REFUSE, foreign,
              "%s is primary on timeline %u, which the runbook did not make (it knows %s on %u)",
              foreign->node->name, foreign->timeline, memory->primary->name, memory->timeline);
+    else if (facts->writes_again)
+        rule(ret_ruling, DECIDE_WAIT, primary, "the clients write again");
     else if (primary->primary)
         rule_accepting(memory, state, facts, primary, ret_ruling);
     else if (ha_starting(primary) && facts->starting_ms < grace_ms)

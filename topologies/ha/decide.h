@@ -29,6 +29,7 @@ struct facts {
     int64_t silent_ms;   /* how long that is borne when it does not say why */
     int64_t recovery_ms; /* how long when it says that it recovers (SQLSTATE 57P03) */
     bool writes_known;   /* clients write and have stopped; false: nobody writes */
+    bool writes_again;   /* they had, and went on while the members were asked */
     bool allow_loss;
 };
 

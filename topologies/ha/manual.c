@@ -320,6 +320,14 @@ static int64_t detect_ms(const struct runbook *runbook)
     return ms > 0 ? ms : 1000;
 }
 
+bool runbook_sees_writes(const struct runbook *runbook)
+{
+    bool writes_known;
+    int64_t quiet = quiet_ms(runbook, &writes_known);
+
+    return runbook->stage == STAGE_CALM && writes_known && quiet < detect_ms(runbook);
+}
+
 /* All is well: look now and then, to know what must be known later. */
 static enum status attend_calm(struct runbook *runbook, struct error *err)
 {

@@ -448,6 +448,7 @@ static enum status probe_primary(struct runbook *runbook, struct facts *facts, s
         status = runbook_judge_commit(runbook, result, &problem);
     snprintf(facts->event, sizeof facts->event, "%s", json_text(result, "event", ""));
     facts->probe = status == STATUS_OK ? PROBE_ACKNOWLEDGED : PROBE_STUCK;
+    facts->writes_again = runbook_sees_writes(runbook);
     return STATUS_OK;
 }
 
@@ -484,6 +485,7 @@ enum status runbook_act(struct runbook *runbook, const struct ha_state *state, b
     struct facts facts = {.silent_ms = SILENT_MS,
                           .recovery_ms = recovery_ms(runbook),
                           .writes_known = writes_known,
+                          .writes_again = runbook_sees_writes(runbook),
                           .allow_loss = runbook->ha->topology->ha.allow_loss};
     struct fencing fencing;
     struct ruling ruling;
