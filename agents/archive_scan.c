@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sysexits.h>
 #include <unistd.h>
 
 #include "agents/archive_methods.h"
@@ -188,7 +189,10 @@ static bool scan_object(void *argument, const char *object)
     return false;
 }
 
-/* What lies in a bucket is copied into the folder first, by a program that knows buckets. */
+/*
+ * What lies in a bucket is copied into the folder first, by a program that knows buckets.
+ * STATUS_INVALID: the archiver's configuration leads it to none, however often it is asked.
+ */
 static enum status bring(const struct scan *scan, struct error *err)
 {
     const json_t *store = json_object_get(scan->call->params, "store");
@@ -206,9 +210,10 @@ static enum status bring(const struct scan *scan, struct error *err)
                                 scan->first,
                                 scan->folder,
                                 NULL};
-    return status == STATUS_OK ? postgres_run(scan->call->session, argv, NULL,
-                                              scan->call->deadline_ns, &result, err)
-                               : status;
+    if (status == STATUS_OK)
+        status =
+            postgres_run(scan->call->session, argv, NULL, scan->call->deadline_ns, &result, err);
+    return status == STATUS_FAILED && result.exit_code == EX_CONFIG ? STATUS_INVALID : status;
 }
 
 /* Which places of the range have an object, on any timeline: after a failover it may be either. */
@@ -270,7 +275,8 @@ static enum status wait_for(const struct scan *scan, const char *last, int64_t w
         *ret_waited_ms = there ? (clock_boot_ns() - begun_ns) / NS_PER_MS : -1;
         if (status == STATUS_OK && there)
             return STATUS_OK;
-        if (deadline_passed(until_ns) || deadline_passed(scan->call->deadline_ns)) {
+        if (status == STATUS_INVALID || deadline_passed(until_ns) ||
+            deadline_passed(scan->call->deadline_ns)) {
             if (status != STATUS_OK && err != NULL)
                 *err = why;
             return status;

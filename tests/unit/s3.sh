@@ -80,7 +80,7 @@ echo cut >"$work/s3/fault"
 read_s3 1 wal-g.yaml
 [ "$(copied)" = ./.part ] || fail "half an object has its name: $(copied)"
 echo 'WALG_FILE_PREFIX: /backup' >"$work/files.yaml"
-read_s3 1 files.yaml
+read_s3 78 files.yaml
 says 'has no WALG_S3_PREFIX'
 kill "$server"
 wait "$server" 2>/dev/null || true

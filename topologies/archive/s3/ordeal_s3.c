@@ -16,6 +16,8 @@
  *
  * BELOW is a part of the repository. What a folder has already stays: a second copy brings what is
  * new. A program of its own, so that nothing else is linked with clients for HTTP and XML.
+ *
+ * Ends with 78 (EX_CONFIG) where FILE leads to no bucket, with 1 where the store failed.
  */
 #include <curl/curl.h>
 #include <errno.h>
@@ -24,6 +26,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sysexits.h>
 #include <unistd.h>
 
 #include "lib/newest_object.h"
@@ -239,6 +242,7 @@ int main(int argc, char **argv)
     enum status status = s3_read_config(arena, call.archiver, argv[3], &call.place, &err);
     if (status == STATUS_OK && command->run != reach)
         status = s3_require_key(call.archiver, argv[3], &call.place, &err);
+    int failure = status == STATUS_OK ? EXIT_FAILURE : EX_CONFIG;
     if (status == STATUS_OK)
         status = command->run(&call, &err);
     explicit_bzero(&call.place, sizeof call.place);
@@ -246,5 +250,5 @@ int main(int argc, char **argv)
     xmlCleanupParser();
     if (status != STATUS_OK)
         fprintf(stderr, "ordeal-s3: %s\n", err.message);
-    return status == STATUS_OK ? 0 : 1;
+    return status == STATUS_OK ? 0 : failure;
 }
