@@ -67,6 +67,7 @@ cat >"$work/scenario.yaml" <<END
 schema: ordeal/scenario-1
 title: A fault that does nothing
 workload: { clients: 4, rate: 100/s }
+probes: { interval: 20ms, direct-interval: 100ms } # other tests have the machine, too
 baseline: { for: 1s }
 method:
   - name: freeze

@@ -19,7 +19,8 @@ run_example() {
     wait $!
 }
 
-double=$PWD/tests/doubles/wal-g
+double=$work/double-bin/wal-g
+install -D -m 755 tests/doubles/wal-g "$double" # the tree may be nobody's but root's
 first=run_example
 failover wal-g "$double" double "name: behind, fault: archive.command, target: { role: primary }, with: { kind: fail }, for: 8s" \
     "at: behind + 6s, $kill"
@@ -28,7 +29,8 @@ says 'process.kill .* active'
 
 # ---- it says that all is well, and stores nothing ----
 scenario "name: lie, fault: archive.command, target: { role: primary }, with: { kind: lie }, for: 8s"
-run 1 lie
+sed 's/^archive: {/& restore-within: 20s,/' "$labs/$lab/topology.yaml" >"$work/topology.yaml" # half of it goes by for what never comes
+run 1 lie "$work/topology.yaml"
 says 'archive +fail'
 says 'restored server opened short'
 says 'is missing.*; wal-g itself says: .* lost'
@@ -48,7 +50,7 @@ real=$(command -v wal-g) || {
 at=time unseen=
 failover wal-g "$real" wal-g "$kill"
 name=$(basename "$(find "$labs/$lab/archive/wal_005" -name '0000000?0000000000000002.lz4')" .lz4)
-on n2 install -m 755 "$double" /tmp/double # the tree may be nobody's but root's
+on n2 install -m 755 /dev/stdin /tmp/double <"$double"
 fetched() { # PROGRAM: a segment, by its checksum
     on n2 rm -f /tmp/segment
     on n2 runuser -u postgres -- "$1" --config /var/lib/ordeal/wal-g.yaml wal-fetch "$name" /tmp/segment

@@ -37,7 +37,7 @@ on n1 pgbench -U ordeal_admin -i -q postgres >"$work/load" 2>&1
 loading=
 load() { # faults that end sessions end it, too
     [ -n "$loading" ] && kill -0 "$loading" 2>/dev/null && return
-    on n1 pgbench -U ordeal_admin -n -c 4 -T 900 postgres >"$work/load" 2>&1 </dev/null &
+    on n1 pgbench -U ordeal_admin -n -c 4 -R 150 -T 900 postgres >"$work/load" 2>&1 </dev/null &
     loading=$!
 }
 # A server that this test starts again has no control group of its own: those that end it come last. Nobody rebuilds an
