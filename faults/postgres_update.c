@@ -78,17 +78,19 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
     int64_t rows = json_number(values, "size", PAGE_BYTES) / PAGE_BYTES * each;
     const char **fill = arena_array(arena, 4, sizeof *fill);
 
-    /* seven would fit: changed ones stay on their page */
+    /* seven would fit: changed ones stay on their page, and leave autovacuum nothing to do */
     fill[0] =
         arena_printf(arena,
                      "CREATE TABLE accounts (id bigint PRIMARY KEY, balance bigint, filler text)"
-                     " WITH (fillfactor = %" PRId64 ")",
+                     " WITH (autovacuum_enabled = off, fillfactor = %" PRId64 ")",
                      each * ROW_PERCENT + 1);
     fill[1] = arena_printf(arena,
                            "INSERT INTO accounts SELECT id, 0, repeat('x', %d)"
                            " FROM generate_series(1, %" PRId64 ") AS id",
                            ROW_BYTES, rows);
-    fill[2] = "VACUUM ANALYZE accounts";
+    /* or readers would write: hint bits. It takes as long as the rest, and writers need none */
+    if (strcmp(json_text(values, "kind", ""), "read") == 0)
+        fill[2] = "VACUUM accounts";
     return (struct stress){
         .title = "postgres.update",
         .setup = setup,

@@ -439,7 +439,8 @@ enum status stress_observe(const json_t *record, stress_tell *words,
         words(json_object_get(record, "params"), numbers, json, ret_observation);
     else
         observation_set(ret_observation, EFFECT_PARTIAL, json,
-                        numbers[STRESS_FILLED] == 0 ? "it is being prepared"
-                                                    : "it could not be prepared");
+                        numbers[STRESS_FILLED] == 0
+                            ? "its tables are still being filled: it needs a longer `for`"
+                            : "it could not be prepared");
     return STATUS_OK;
 }
