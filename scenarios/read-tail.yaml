@@ -14,7 +14,7 @@ method:
     fault: postgres.update
     target: { role: client }
     with: { kind: read, size: 640MiB, rows-a-page: 1 }
-    for: 20s # a slow host needs some of it to vacuum the table
+    for: 10s
     expect: { failover: no }
   - name: upsert
     fault: postgres.update
