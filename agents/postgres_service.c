@@ -169,7 +169,7 @@ static bool worth_waiting(enum status status, const struct error *err)
     if (status == STATUS_UNREACHABLE || status == STATUS_TIMEOUT)
         return true;
     return status == STATUS_DATABASE &&
-           (strcmp(err->detail, "57P03") == 0 || strcmp(err->detail, "53300") == 0);
+           (strcmp(err->detail, PG_CANNOT_CONNECT_NOW) == 0 || strcmp(err->detail, "53300") == 0);
 }
 
 static bool postmaster_alive(const struct session *session)

@@ -54,6 +54,7 @@ MUST_CHECK enum status pg_connect_start(const struct pg_target *target, PGconn *
                                         struct error *err);
 /* SQLSTATE with which the server refused; false and "" when no server answered. */
 enum { PG_SQLSTATE_SIZE = 6 };
+#define PG_CANNOT_CONNECT_NOW "57P03" /* starting up, in recovery, shutting down */
 bool pg_connect_sqlstate(const PGconn *connection, char sqlstate[PG_SQLSTATE_SIZE]);
 /* Why PQconnectPoll() failed, as pg_connect() would say it. Returns the status. */
 enum status pg_connect_error(const PGconn *connection, const struct pg_target *target,

@@ -205,19 +205,6 @@ static void rest(struct client *client)
         client_arm(client, deadline_in_ms(TOKEN_RETRY_MS));
 }
 
-/* There is no connection: a kept one is made at once, another one when a start is due. */
-static void reconnect(struct client *client)
-{
-    client->state = CLIENT_WAITING;
-    if (client->worker->stopping) {
-        stop(client);
-        return;
-    }
-    drop_late(client);
-    if (!client->group->one_shot || have_start(client))
-        session_open(client);
-}
-
 /* Half to all of a pause that doubles. */
 static int64_t backoff_ns(struct client *client)
 {
@@ -241,6 +228,21 @@ static void back_off(struct client *client)
     }
     client_arm(client, clock_boot_ns() + backoff_ns(client));
     client->failures++;
+}
+
+/* There is no connection: a kept one is made at once, another one when a start is due. */
+static void reconnect(struct client *client)
+{
+    client->state = CLIENT_WAITING;
+    if (client->worker->stopping) {
+        stop(client);
+        return;
+    }
+    drop_late(client);
+    if (!client->group->one_shot && session_awaits_turn(client))
+        back_off(client);
+    else if (!client->group->one_shot || have_start(client))
+        session_open(client);
 }
 
 void client_opened(struct client *client)

@@ -118,6 +118,12 @@ void client_arm(struct client *client, int64_t at_ns);
 bool client_send(struct client *client, const char *text);
 /* Send what the kernel did not take before, if there is any; false when the connection is gone. */
 bool client_flush(struct client *client);
+/*
+ * Does another client find out just now whether this one's only host is ready again? A server says
+ * that it is not after a fork and a TLS handshake: many of them at once take the processor from its
+ * recovery, and all see late that it is back.
+ */
+bool session_awaits_turn(const struct client *client);
 /* Try the hosts of the endpoint, one after the other: client_opened() or client_refused(). */
 void session_open(struct client *client);
 /* The endpoint has moved: an attempt at another host begins anew at the right one. */

@@ -90,11 +90,16 @@ static int pick_host(const struct client *client)
     return plan->endpoint[client->host];
 }
 
-static bool more_hosts(const struct client *client)
+static bool has_choice(const struct client *client)
 {
     const struct load_plan *plan = client->worker->plan;
 
-    return client->group->node < 0 && !plan->managed && client->host + 1 < plan->endpoint_count;
+    return client->group->node < 0 && !plan->managed && plan->endpoint_count > 1;
+}
+
+static bool more_hosts(const struct client *client)
+{
+    return has_choice(client) && client->host + 1 < client->worker->plan->endpoint_count;
 }
 
 /* False when not even a beginning could be made. */
@@ -114,6 +119,7 @@ static bool start_connecting(struct client *client, int host)
         return false;
     }
     client->state = CLIENT_CONNECTING;
+    client->worker->hosts[host].latest = client;
     client_arm(client, deadline_in_ms(CONNECT_MS));
     watch(client, EPOLLOUT);
     return true;
@@ -133,6 +139,17 @@ static void try_hosts(struct client *client, const char *sqlstate)
     }
     if (host < 0)
         client_refused(client, sqlstate);
+}
+
+bool session_awaits_turn(const struct client *client)
+{
+    int node = pick_host(client);
+
+    if (node < 0 || has_choice(client) || !client->worker->hosts[node].not_ready)
+        return false;
+    const struct client *other = client->worker->hosts[node].latest;
+    return other->node == node &&
+           (other->state == CLIENT_CONNECTING || other->state == CLIENT_SETTING_UP);
 }
 
 void session_open(struct client *client)
@@ -155,6 +172,7 @@ void session_host_failed(struct client *client, const char *sqlstate)
     char kept[sizeof(client->reply.sqlstate)]; /* it may lie in the connection */
 
     snprintf(kept, sizeof(kept), "%s", sqlstate);
+    client->worker->hosts[client->node].not_ready = strcmp(kept, PG_CANNOT_CONNECT_NOW) == 0;
     drop_connection(client);
     if (more_hosts(client)) {
         client->host++;
@@ -251,6 +269,7 @@ void session_set_up(struct client *client, bool lost)
         return;
     }
     client->failures = 0;
+    client->worker->hosts[client->node].not_ready = false;
     record_session(client);
     client_opened(client);
 }

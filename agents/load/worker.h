@@ -19,6 +19,12 @@ enum { BEAT_MS = 50, READ_MS = 100 };
 struct client;
 struct warm;
 
+/* What the clients of a worker know of a database node. */
+struct worker_host {
+    bool not_ready;              /* the last attempt ended with PG_CANNOT_CONNECT_NOW */
+    const struct client *latest; /* began the last attempt; NULL: nobody yet */
+};
+
 struct worker {
     const struct load_plan *plan;
     const struct load_worker_plan *own;
@@ -33,6 +39,7 @@ struct worker {
     int64_t clock_at_ns;
     size_t client_count, reader; /* reader: whose turn it is to read back */
     struct client *clients;
+    struct worker_host hosts[LEDGER_NODES_MAX];
     struct warm *warm; /* NULL when no client ticks */
     size_t running;    /* clients that have not stopped */
     bool stopping;     /* nothing new begins */

@@ -258,6 +258,46 @@ START_TEST(server_stops_and_comes_back)
 }
 END_TEST
 
+/* A server that shuts down the smart way refuses newcomers for as long as a session is left. */
+START_TEST(a_host_that_is_not_ready_is_tried_by_one_at_a_time)
+{
+    int64_t postmaster =
+        load_rig_number("SELECT split_part(pg_read_file('postmaster.pid'), E'\\n', 1)");
+
+    ck_assert_int_eq(kill((pid_t) postmaster, SIGTERM), 0);
+    await(PQping("host=127.0.0.1") == PQPING_REJECT, 5000);
+    load_rig_make_plan(true, "{\"clients\": 16, \"rate\": 0}", NULL);
+    atomic_store(&load_rig_shared->route, 1);
+    load_rig_start_workers();
+    await(atomic_load(&load_rig_shared->workers[0].errors) >= 100, 10000);
+    int64_t until_ns = clock_boot_ns();
+    pg_ctl("stop", "immediate");
+    PQfinish(load_rig_admin);
+    throwaway_restart(&load_rig_server);
+    load_rig_admin = throwaway_connect(&load_rig_server);
+    await(load_rig_number("SELECT count(DISTINCT client) FROM ordeal.journal") == 16, 10000);
+    load_rig_stop_workers(5000);
+
+    struct ledger ledger = load_rig_open_ledger(0);
+    int64_t known_ns = 0, free_ns = 0;
+    size_t turns = 0;
+    for (size_t i = 0; i < ledger.count; i++) {
+        const struct ledger_record *record = &ledger.records[i];
+        if (record->kind != LEDGER_OUTCOME || record->done_ns > until_ns)
+            continue;
+        ck_assert_str_eq(record->sqlstate, PG_CANNOT_CONNECT_NOW);
+        known_ns = known_ns == 0 ? record->done_ns : known_ns;
+        if (record->sent_ns < known_ns)
+            continue;
+        ck_assert_int_ge(record->sent_ns, free_ns);
+        free_ns = record->done_ns;
+        turns++;
+    }
+    ck_assert_uint_ge(turns, 100 - 16);
+    ledger_close(&ledger);
+}
+END_TEST
+
 START_TEST(managed_endpoint)
 {
     load_rig_make_plan(true, "{\"clients\": 4, \"rate\": 100}", NULL);
@@ -290,7 +330,6 @@ START_TEST(managed_endpoint)
 }
 END_TEST
 
-/* What could not begin for a second is counted, not dropped and not caught up with. */
 /* A host whose kernel answers and whose server says nothing: attempts hang until their deadline. */
 static int mute_listener(int *ret_port)
 {
@@ -333,6 +372,7 @@ START_TEST(a_moved_endpoint_ends_attempts_at_the_old_host)
 }
 END_TEST
 
+/* What could not begin for a second is counted, not dropped and not caught up with. */
 START_TEST(missed_starts)
 {
     load_rig_make_plan(false, "{\"clients\": 2, \"rate\": 200}", NULL);
@@ -469,6 +509,7 @@ static Suite *suite(const char *skip_reason)
     tcase_add_test(cases, hanging_commit_is_left);
     tcase_add_test(cases, drain_leaves_what_hangs);
     tcase_add_test(cases, server_stops_and_comes_back);
+    tcase_add_test(cases, a_host_that_is_not_ready_is_tried_by_one_at_a_time);
     tcase_add_test(cases, managed_endpoint);
     tcase_add_test(cases, a_moved_endpoint_ends_attempts_at_the_old_host);
     tcase_add_test(cases, missed_starts);

@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "lib/json.h"
+#include "lib/pg.h"
 
 #define ROOM_BYTES (INT64_C(16) * 1024 * 1024) /* a WAL segment */
-#define CANNOT_CONNECT_NOW "57P03"             /* starting up, in recovery, shutting down */
 
 static void rule(struct ruling *ruling, enum decision decision, const struct ha_member *node,
                  const char *format, ...) PRINTF_LIKE(4, 5);
@@ -169,7 +169,7 @@ static void rule_accepting(const struct memory *memory, const struct ha_state *s
 
 static bool is_recovering(const struct ha_member *member)
 {
-    return strcmp(json_text(member->state, "refusal", ""), CANNOT_CONNECT_NOW) == 0;
+    return strcmp(json_text(member->state, "refusal", ""), PG_CANNOT_CONNECT_NOW) == 0;
 }
 
 void decide_failover(const struct memory *memory, const struct ha_state *state,
