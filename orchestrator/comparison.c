@@ -75,6 +75,15 @@ static struct paired compare(struct arena *arena, const struct comparison *compa
     return paired_ratio(values[SERVER_A], values[SERVER_B], count);
 }
 
+/* What was asked for by name has its line, also when no run knows it. */
+static void list_wanted(struct arena *arena, struct comparison *comparison)
+{
+    for (const char *const *name = comparison->wanted; name != NULL && *name != NULL; name++) {
+        struct measure unknown = {.name = *name, .unit = ""};
+        list_measures(arena, comparison, &(struct measures){.count = 1, .items = &unknown});
+    }
+}
+
 /* What both of a round measured, line by line. */
 static void read_rounds(struct arena *arena, struct comparison *comparison)
 {
@@ -94,6 +103,7 @@ void comparison_judge(struct arena *arena, struct comparison *comparisons, size_
 
     for (size_t i = 0; i < count; i++) {
         read_rounds(arena, &comparisons[i]);
+        list_wanted(arena, &comparisons[i]);
         lines += comparisons[i].line_count;
     }
     struct paired *paired = arena_array(arena, lines + 1, sizeof *paired);
@@ -125,6 +135,17 @@ bool comparison_is_blunt(struct arena *arena, const struct comparison *compariso
     return false;
 }
 
+/* A narrow interval may lie far from 1, and too few rounds still not rule out chance. */
+static bool reaches_far(const struct paired *paired)
+{
+    return paired->high > COMPARISON_BLUNT || paired->low < 1 / COMPARISON_BLUNT;
+}
+
+static const char *why_unclear(const struct paired *paired)
+{
+    return is_wide(paired) ? "too uneven to tell" : "too few rounds to tell";
+}
+
 static const char *finding_of(const struct comparison_line *line)
 {
     const struct paired *paired = &line->paired;
@@ -133,7 +154,7 @@ static const char *finding_of(const struct comparison_line *line)
         return "unknown";
     if (paired->differs)
         return line->measure.more_is_better == (paired->ratio < 1) ? "worse" : "better";
-    return is_wide(paired) ? "unclear" : "none";
+    return is_wide(paired) || reaches_far(paired) ? "unclear" : "none";
 }
 
 static bool is_finding(const struct comparison_line *line, const char *finding)
@@ -149,9 +170,10 @@ static bool is_clear(const struct comparison *comparison)
 {
     for (size_t i = 0; i < comparison->line_count; i++)
         if (is_finding(&comparison->lines[i], "unknown") ||
-            is_finding(&comparison->lines[i], "unclear"))
+            is_finding(&comparison->lines[i], "unclear") ||
+            comparison->lines[i].paired.count * 2 < comparison->wished)
             return false;
-    return comparison->line_count > 0 && comparison->counted * 2 >= comparison->wished;
+    return comparison->line_count > 0;
 }
 
 static int worse_of(int code, int other)
@@ -211,7 +233,7 @@ static void put_value(struct buffer *text, double value, const char *unit)
     buffer_printf(text, " %12s", number);
 }
 
-static void put_line(const struct comparison_line *line, struct buffer *text)
+static void put_line(const struct comparison_line *line, size_t counted, struct buffer *text)
 {
     const struct paired *paired = &line->paired;
 
@@ -226,9 +248,11 @@ static void put_line(const struct comparison_line *line, struct buffer *text)
     if (paired->differs)
         buffer_printf(text, "  %s: B is %.3g times A", finding_of(line), paired->ratio);
     else
-        buffer_puts(text,
-                    is_finding(line, "unclear") ? "  too uneven to tell" : "  no difference shown");
+        buffer_printf(text, "  %s",
+                      is_finding(line, "unclear") ? why_unclear(paired) : "no difference shown");
     buffer_printf(text, " (%.3g to %.3g)\n", paired->low, paired->high);
+    if (paired->count < counted)
+        buffer_printf(text, "%-26s  measured on both in %zu of these rounds\n", "", paired->count);
 }
 
 static bool has_settings(const struct comparison *comparison, int server)
@@ -252,7 +276,7 @@ void comparison_text(const struct comparison *comparison, struct buffer *text)
     }
     buffer_printf(text, "\n%-26s %12s %12s  B / A (with 95 %% confidence)\n", "measure", "A", "B");
     for (size_t i = 0; i < comparison->line_count; i++)
-        put_line(&comparison->lines[i], text);
+        put_line(&comparison->lines[i], comparison->counted, text);
 }
 
 void comparison_table(const struct comparison *comparisons, size_t count, struct buffer *text)
@@ -268,7 +292,9 @@ void comparison_table(const struct comparison *comparisons, size_t count, struct
             if (line->paired.differs)
                 buffer_printf(text, "%.3g, %s\n", line->paired.ratio, finding_of(line));
             else
-                buffer_puts(text, "too uneven to tell\n");
+                buffer_printf(text, "%s\n",
+                              is_finding(line, "unknown") ? "not measured"
+                                                          : why_unclear(&line->paired));
             settings = "";
         }
         if (settings[0] != '\0')

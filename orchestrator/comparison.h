@@ -18,7 +18,8 @@ enum { SERVER_A, SERVER_B, SERVERS };
 
 /*
  * An interval whose end is more than so many times its begin (some 12 % to each side) might hide a
- * difference that matters: that is no finding, and no pass.
+ * difference that matters, and so does one that reaches beyond so many times to either side of 1:
+ * that is no finding, and no pass.
  */
 #define COMPARISON_BLUNT 1.25
 

@@ -188,6 +188,39 @@ START_TEST(uneven_servers_are_inconclusive)
 }
 END_TEST
 
+/* Three rounds cannot rule out chance among three measures; that makes a third slower no pass. */
+START_TEST(a_large_ratio_that_is_not_proved_is_inconclusive)
+{
+    comparison.wished = 3;
+    comparison.round_count = 4;
+    for (size_t i = 1; i <= 3; i++) {
+        struct measure *items = comparison.rounds[i].measures[SERVER_B].items;
+        items[0].value = 3 * 1.3 * (0.96 + 0.04 * (double) (i - 1));
+        items[1] = comparison.rounds[i].measures[SERVER_A].items[1];
+        items[2] = comparison.rounds[i].measures[SERVER_A].items[2];
+    }
+    EXPECT(EXIT_INCONCLUSIVE, "too few rounds to tell (1.1");
+}
+END_TEST
+
+START_TEST(a_measure_that_nobody_has_is_no_pass)
+{
+    static const char *const wanted[] = {"storm.p99", "storm.p9", NULL};
+
+    comparison.wanted = wanted;
+    EXPECT(EXIT_INCONCLUSIVE, "no difference shown", "\nstorm.p9  ", "in 0 rounds only");
+}
+END_TEST
+
+START_TEST(a_measure_of_few_rounds_is_no_pass)
+{
+    comparison.wished = ROUNDS + 1;
+    for (size_t i = 1; i <= 3; i++)
+        comparison.rounds[i].measures[SERVER_B].count--;
+    EXPECT(EXIT_INCONCLUSIVE, "measured on both in 3 of these rounds");
+}
+END_TEST
+
 /* A difference is no reason to go on, nor to stop; the warm-up and what is not wanted are none. */
 START_TEST(only_uneven_rounds_ask_for_more)
 {
@@ -238,7 +271,7 @@ START_TEST(only_measures_that_are_wanted_are_judged)
     ck_assert_uint_eq(comparison.line_count, 1);
     build(1.1);
     comparison.wanted = unknown;
-    EXPECT(EXIT_INCONCLUSIVE, "nothing was compared");
+    EXPECT(EXIT_INCONCLUSIVE, "\np99 ", "in 0 rounds only");
 }
 END_TEST
 
@@ -427,8 +460,9 @@ TEST_MAIN("comparison", 60, setup, teardown, equal_servers_show_no_difference,
           a_round_that_is_no_pass_does_not_count, a_run_that_failed_is_a_failure,
           less_than_half_of_the_rounds_say_nothing, what_ended_all_is_told,
           a_signal_ends_what_was_not_done, uneven_servers_are_inconclusive,
-          only_uneven_rounds_ask_for_more, one_uneven_measure_is_no_pass,
-          only_measures_that_are_wanted_are_judged, machines_are_told_the_same,
-          a_matrix_has_a_line_for_each_difference, a_matrix_is_judged_as_one,
-          the_workload_is_measured_until_the_method_begins, a_pause_is_measured_by_itself,
-          stresses_say_what_they_measured)
+          a_large_ratio_that_is_not_proved_is_inconclusive, a_measure_that_nobody_has_is_no_pass,
+          a_measure_of_few_rounds_is_no_pass, only_uneven_rounds_ask_for_more,
+          one_uneven_measure_is_no_pass, only_measures_that_are_wanted_are_judged,
+          machines_are_told_the_same, a_matrix_has_a_line_for_each_difference,
+          a_matrix_is_judged_as_one, the_workload_is_measured_until_the_method_begins,
+          a_pause_is_measured_by_itself, stresses_say_what_they_measured)
