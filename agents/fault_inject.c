@@ -209,10 +209,10 @@ static enum status inject_and_look(const struct fault_order *order, struct fault
     }
     if (observation.effect != EFFECT_ACTIVE)
         silenced_ns = 0;
-    *ret_result =
-        json_pack("{s:s, s:O, s:I, s:o, s:o, s:o}", "uid", order->uid, "record", record->record,
-                  "f0_ns", (json_int_t) f0_ns, "f1_ns", instant(f1_ns), "silenced_ns",
-                  instant(silenced_ns), "effect", observation_json(&observation));
+    *ret_result = json_pack("{s:s, s:o, s:I, s:o, s:o, s:o}", "uid", order->uid, "record",
+                            fault_public_record(record->fault, record->record), "f0_ns",
+                            (json_int_t) f0_ns, "f1_ns", instant(f1_ns), "silenced_ns",
+                            instant(silenced_ns), "effect", observation_json(&observation));
     return STATUS_OK;
 }
 

@@ -163,7 +163,7 @@ static enum status fault_observe(const struct method_call *call, json_t **ret_re
     if (status != STATUS_OK)
         return status;
     *ret_result = observation_json(&observation);
-    json_object_set(*ret_result, "record", (json_t *) (uintptr_t) record.record);
+    json_object_set_new(*ret_result, "record", fault_public_record(record.fault, record.record));
     return STATUS_OK;
 }
 

@@ -98,6 +98,7 @@ static enum status prepare(const struct fault_context *context, const json_t *va
         status = settings_record(context, list, false, ret_record, err);
     if (status == STATUS_OK) {
         json_object_set_new(*ret_record, "kind", json_string(kind));
+        json_object_del(before, "command");
         json_object_set(*ret_record, "before", before);
     }
     return status;
@@ -160,6 +161,7 @@ const struct fault fault_archive_command = {
              "nothing can be "
              "restored to a point behind them before the next base backup",
     .excludes = "postgres-settings",
+    .secret = "settings", /* an archive_command may have the store's key in it */
     .params = params,
     .supported = supported,
     .prepare = prepare,

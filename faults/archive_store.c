@@ -291,6 +291,7 @@ const struct fault fault_archive_store = {
     .loses = "nothing by itself: the server keeps its WAL until it is archived. With damage, "
              "segments, if neither archiver nor store holds checksums against what arrives",
     .excludes = "postgres-settings",
+    .secret = "settings", /* an archive_command may have the store's key in it */
     .params = params,
     .validate = validate,
     .supported = supported,

@@ -50,6 +50,15 @@ enum status fault_validate(const struct fault *fault, json_t *params, struct err
     return STATUS_OK;
 }
 
+json_t *fault_public_record(const struct fault *fault, const json_t *record)
+{
+    json_t *copy = json_deep_copy(record);
+
+    if (fault->secret != NULL)
+        json_object_del(copy, fault->secret);
+    return copy;
+}
+
 bool fault_builds_up(const struct fault *fault)
 {
     return fault->settle_ms > 0 || fault->settles_ms != NULL;

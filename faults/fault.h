@@ -115,6 +115,7 @@ struct fault {
     const char *restores; /* what restores service when it is irreversible: "restart, rejoin" */
     const char *loses;    /* what can be lost, for `ordeal plan` */
     const char *excludes; /* group: two active faults of one group on one target are refused */
+    const char *secret;   /* member of its record that may hold one, and so stays on the node */
     const struct param *params;
 
     /* Pure: what param tables cannot say. Optional. */
@@ -158,6 +159,8 @@ const struct fault *fault_find(const char *name);
 const struct fault *const *fault_list(void);
 /* Parameters complete and valid (param_complete(), then validate()). */
 MUST_CHECK enum status fault_validate(const struct fault *fault, json_t *params, struct error *err);
+/* A record as others than its node may see it; the caller owns that. */
+json_t *fault_public_record(const struct fault *fault, const json_t *record);
 /* Its effect builds up after inject(); and for how long, with valid parameters. */
 bool fault_builds_up(const struct fault *fault);
 int64_t fault_settle_ms(const struct fault *fault, const json_t *params);

@@ -84,6 +84,7 @@ static const char *append_line(const struct residue_item *item)
 
 static const char *file_setting_remedy(const struct residue_item *item)
 {
+    static const char digest[] = "digest ";
     struct arena *arena = item->arena;
     const char *name = setting_name(arena, item->key);
     bool was_auto = is_in_auto_conf(residue_old(item, "file"));
@@ -91,6 +92,9 @@ static const char *file_setting_remedy(const struct residue_item *item)
 
     if (is_auto && !was_auto)
         return residue_psql(item, NULL, arena_printf(arena, "ALTER SYSTEM RESET %s", name), reload);
+    if (item->change != RESIDUE_ADDED &&
+        strncmp(residue_old(item, "value"), digest, strlen(digest)) == 0)
+        return NULL; /* what it was is known to its owner alone */
     if (was_auto)
         return residue_psql(
             item, NULL,

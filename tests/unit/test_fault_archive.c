@@ -191,6 +191,23 @@ static void undo(const struct fault *fault)
     drive_expect(fault, &bare, record, EFFECT_ABSENT);
 }
 
+/* The server's command may have a key in it; this one has the name of a file. */
+START_TEST(the_servers_command_stays_on_its_node)
+{
+    static const char *const cases[][2] = {{"archive.command", "{'kind': 'cut'}"},
+                                           {"archive.store", "{'kind': 'error'}"}};
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        const struct fault *fault = fault_find(cases[i][0]);
+        prepare(fault, cases[i][1]);
+        OWNED_JSON json_t *told = fault_public_record(fault, record);
+        OWNED_MEMORY char *whole = json_dumps(record, 0), *text = json_dumps(told, 0);
+        ck_assert_ptr_nonnull(strstr(whole, CLEAR));
+        ck_assert_msg(strstr(text, CLEAR) == NULL, "%s", text);
+    }
+}
+END_TEST
+
 static void await_met(void)
 {
     int64_t until_ns = deadline_in_ms(ARCHIVED_MS);
@@ -447,7 +464,8 @@ END_TEST
 
 int main(void)
 {
-    const TTest *const tests[] = {a_store_that_refuses,
+    const TTest *const tests[] = {the_servers_command_stays_on_its_node,
+                                  a_store_that_refuses,
                                   uploads_that_are_cut,
                                   bytes_that_change_on_their_way,
                                   a_slow_store,

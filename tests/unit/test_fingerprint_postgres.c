@@ -202,6 +202,28 @@ static void expect_none(const json_t *before, const json_t *cluster_before, size
     ck_assert_msg(json_array_size(found) == 0, "%s", all);
 }
 
+/* Nor is its digest offered as what to set it to. */
+START_TEST(a_key_in_a_command_is_not_told)
+{
+    size_t first = 0;
+
+    speak_to(0);
+    residue_sh(PSQL("ALTER SYSTEM SET archive_cleanup_command = 'KEY=sesame true'")
+                   RELOAD UNTIL("archive_cleanup_command", "KEY=sesame true"));
+    OWNED_JSON json_t *before = take(&first);
+    residue_sh(PSQL("ALTER SYSTEM RESET archive_cleanup_command")
+                   RELOAD UNTIL("archive_cleanup_command", ""));
+    OWNED_JSON json_t *after = take(&first);
+    OWNED_JSON json_t *found = residue_compared(question, before, after);
+    OWNED_MEMORY char *text = json_dumps(before, 0);
+
+    ck_assert_ptr_null(strstr(text, "sesame"));
+    ck_assert_uint_eq(json_array_size(found), 1);
+    ck_assert_str_eq(json_text(json_array_get(found, 0), "key", ""), "archive_cleanup_command");
+    ck_assert_ptr_null(json_text(json_array_get(found, 0), "remedy", NULL));
+}
+END_TEST
+
 /* Last, since the servers are others afterwards. */
 START_TEST(what_a_failover_changes_is_none)
 {
@@ -243,6 +265,7 @@ int main(void)
         tcase_add_test(cases_of_all, planted_named_removed);
         tcase_add_test(cases_of_all, a_replay_that_is_paused);
         tcase_add_test(cases_of_all, a_standby_that_follows_nobody);
+        tcase_add_test(cases_of_all, a_key_in_a_command_is_not_told);
         tcase_add_test(cases_of_all, what_a_failover_changes_is_none);
         suite_add_tcase(suite, cases_of_all);
     } else {
