@@ -65,6 +65,11 @@ enum figure { USED, MADE, SPENT_US, WRAPAROUND, REPLAY_LAG, FIGURES };
     " + (get_byte(place, 2) << 16) + (get_byte(place, 3)::bigint << 24); END IF;"                  \
     " RETURN (control.members - oldest) & 4294967295; END $$"
 
+/* Of a turn, by what the server has: a lock makes a multixact only while there are holders. */
+#define MADE_MEMBERS                                                                               \
+    "least(done, (mxid_age('1') - age) & 4294967295) * (SELECT count(*) + least(count(*), 1)"      \
+    " FROM pg_prepared_xacts WHERE starts_with(gid, current_schema || '_'))"
+
 static const char *const *setup_of(struct arena *arena, const struct fault_context *context,
                                    int64_t holders)
 {
@@ -103,17 +108,17 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
         .work_count = 1,
         .works = {{arena_printf(arena,
                                 "DO $$ DECLARE start timestamptz := clock_timestamp();"
-                                " turn timestamptz := start + interval"
+                                " age bigint := mxid_age('1'); turn timestamptz := start + interval"
                                 " '1 s' / %d; done bigint := 0; BEGIN WHILE done < %.0f AND"
                                 " clock_timestamp() < turn AND (done > 0 OR used() < %.0f) LOOP"
                                 " PERFORM FROM held FOR KEY SHARE; COMMIT; done := done + 1;"
                                 " END LOOP;"
-                                " UPDATE made SET members = members + done * %" PRId64 ","
+                                " UPDATE made SET members = members + " MADE_MEMBERS ","
                                 " spent = spent + (greatest(turn, clock_timestamp()) - start)"
                                 " WHERE done > 0; COMMIT;"
                                 " PERFORM pg_sleep(extract(epoch FROM turn - clock_timestamp()));"
                                 " END $$",
-                                TURNS, locks < 1 ? 1 : locks, until, holders + 1),
+                                TURNS, locks < 1 ? 1 : locks, until),
                    1}},
         .look = "SELECT used(), (SELECT members FROM made),"
                 " (SELECT (extract(epoch FROM spent) * 1000000)::bigint FROM made),"

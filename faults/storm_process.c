@@ -77,6 +77,20 @@ static enum status read_password(struct arena *arena, const char *file, const ch
     return status;
 }
 
+/*
+ * A server ends the sessions of a node that is gone within a quarter of a minute, and those of a
+ * process that is gone at once; before PostgreSQL 14 none that is in the middle of a query. A
+ * pooler takes no options, and looks after its clients itself.
+ */
+static const char *if_we_die(const struct storm_target *target)
+{
+#define KEEPALIVES "-c tcp_keepalives_idle=5 -c tcp_keepalives_interval=3 -c tcp_keepalives_count=3"
+    if (target->pooled)
+        return NULL;
+    return target->database->version >= 14 ? KEEPALIVES " -c client_connection_check_interval=500"
+                                           : KEEPALIVES;
+}
+
 enum status storm_aim(struct arena *arena, const struct storm_target *target,
                       struct storm_plan *plan, struct error *err)
 {
@@ -94,6 +108,7 @@ enum status storm_aim(struct arena *arena, const struct storm_target *target,
     plan->login = (struct wire_login){.user = database->workload.user,
                                       .database = database->workload.database,
                                       .application = target->application,
+                                      .options = if_we_die(target),
                                       .encryption = target->encryption,
                                       .ssl_root = database->ssl_root};
     if (status == STATUS_OK)

@@ -24,7 +24,8 @@ enum {
     LOOK_MS = 5000,
     TIMEOUT_MS = 10000, /* of an attempt to get a session */
     RETRY_MS = 100,
-    STANDBYS_MS = 300 /* for standbys to have what was done */
+    DESERTED_MS = 5000, /* in which a primary has let the superuser in, and none of the sessions */
+    STANDBYS_MS = 300   /* for standbys to have what was done */
 };
 
 const char *stress_schema(struct arena *arena, const struct fault_context *context)
@@ -175,6 +176,7 @@ struct job {
     const struct fault_database *database;
     const char *enter; /* what the superuser's session says first */
     bool standby;      /* he looks at a standby */
+    int64_t due_ns;    /* inject() returns then at the latest, and the fault's time begins */
     _Atomic int64_t *numbers;
 };
 
@@ -275,10 +277,22 @@ static bool fill(const struct job *job, PGconn *connection)
     return status == STATUS_OK;
 }
 
+/* `since_ns` is the last time at which that was not so. */
+static void note_desertion(const struct job *job, bool looked, int64_t *since_ns)
+{
+    int64_t now_ns = clock_boot_ns();
+
+    if (!looked || atomic_load(&job->numbers[STRESS_OPEN]) > 0 ||
+        atomic_load(&job->numbers[STRESS_MOST_OPEN]) == 0)
+        *since_ns = now_ns;
+    atomic_store(&job->numbers[STRESS_DESERTED_MS], (now_ns - *since_ns) / NS_PER_MS);
+}
+
 static _Noreturn int watch(void *argument)
 {
     const struct job *job = argument;
     PGconn *connection = enter(job);
+    int64_t served_ns = clock_boot_ns();
     bool first = true;
 
     signal(SIGPIPE, SIG_IGN);
@@ -297,6 +311,8 @@ static _Noreturn int watch(void *argument)
             PQfinish(connection);
             connection = NULL;
         }
+        if (!job->standby)
+            note_desertion(job, connection != NULL && !first, &served_ns);
         first = false;
         while (!deadline_passed(next_ns))
             poll(NULL, 0, deadline_left_ms(next_ns)); /* the pace of looking */
@@ -342,6 +358,8 @@ static int work(void *argument, struct burden_board *board)
         return 1;
     while (atomic_load(&job.numbers[STRESS_FILLED]) != 1)
         poll(NULL, 0, TELL_MS / 10); /* the pace of asking */
+    if (deadline_passed(job.due_ns))
+        atomic_store(&job.numbers[STRESS_LATE_MS], (clock_boot_ns() - job.due_ns) / NS_PER_MS);
     poll(NULL, 0, job.stress->delay_ms);
     int64_t begun_ns = clock_boot_ns();
     if (storm_new(job.plan, &storm, NULL) != STATUS_OK)
@@ -353,9 +371,8 @@ static int work(void *argument, struct burden_board *board)
 }
 
 /* Tables that take longer are filled while the fault holds, and it is partial until then. */
-static enum status wait_filled(const json_t *burden, int64_t deadline_ns, struct error *err)
+static enum status wait_filled(const json_t *burden, int64_t until_ns, struct error *err)
 {
-    int64_t until_ns = deadline_ns - FILL_MARGIN_MS * NS_PER_MS;
     int64_t numbers[BURDEN_NUMBERS] = {0};
     enum status status = burden_look(burden, numbers, err);
 
@@ -368,10 +385,7 @@ static enum status wait_filled(const json_t *burden, int64_t deadline_ns, struct
     return status;
 }
 
-/*
- * A server ends the sessions of a node that is gone within a quarter of a minute, whatever they do;
- * before PostgreSQL 14 only those that have something to say.
- */
+/* For the superuser's session, what storm_aim() does for all others. */
 static const char *if_we_die(const struct fault_context *context)
 {
     return context->database->version >= 14
@@ -393,14 +407,15 @@ enum status stress_inject(const struct fault_context *context, const json_t *rec
         return status;
     const char *schema = stress_schema(arena, context);
     struct stress stress = plan(arena, context, values);
-    struct storm_plan storm = {.works = stress.works,
-                               .clients = count_clients(&stress),
-                               .sql = arena_printf(arena, "%sSET search_path = %s, pg_catalog; %s",
-                                                   if_we_die(context), schema, stress.session)};
+    struct storm_plan storm = {
+        .works = stress.works,
+        .clients = count_clients(&stress),
+        .sql = arena_printf(arena, "SET search_path = %s, pg_catalog; %s", schema, stress.session)};
     struct job job = {
         .stress = &stress,
         .plan = &storm,
         .database = context->database,
+        .due_ns = context->deadline_ns - FILL_MARGIN_MS * NS_PER_MS,
         .enter = arena_printf(arena,
                               "%sSET search_path = %s, pg_temp; SET synchronous_commit = local;"
                               " SET application_name = 'ordeal %s'",
@@ -410,37 +425,49 @@ enum status stress_inject(const struct fault_context *context, const json_t *rec
         status = make_schema(arena, context, &stress, err);
     if (status == STATUS_OK)
         status = burden_start(burden, stress.title, work, &job, context->deadline_ns, err);
-    return status == STATUS_OK ? wait_filled(burden, context->deadline_ns, err) : status;
+    return status == STATUS_OK ? wait_filled(burden, job.due_ns, err) : status;
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
 
-/* Whatever the server's figures are then, they are those of a smaller stress. */
-static bool was_turned_away(const int64_t *numbers)
+/* Whatever the server's figures are then, they are those of a smaller stress. NULL: it is whole. */
+static const char *shortfall(struct arena *arena, const int64_t *numbers)
 {
-    return numbers[STRESS_FAILED] > 0 &&
-           10 * numbers[STRESS_MOST_OPEN] < 9 * numbers[STRESS_WANTED];
+    if (numbers[STRESS_FILLED] != 1)
+        return numbers[STRESS_FILLED] == 0
+                   ? "its tables are still being filled: it needs a longer `for`"
+                   : "it could not be prepared";
+    if (numbers[STRESS_LATE_MS] > numbers[STRESS_ELAPSED_MS])
+        return arena_printf(arena,
+                            "its tables were being filled for %.0f s of its time, which is most of "
+                            "it: it needs a longer `for`",
+                            (double) numbers[STRESS_LATE_MS] / 1000);
+    if (numbers[STRESS_FAILED] > 0 && 10 * numbers[STRESS_MOST_OPEN] < 9 * numbers[STRESS_WANTED])
+        return arena_printf(arena, "the server let no more than %lld of its %lld sessions in",
+                            (long long) numbers[STRESS_MOST_OPEN],
+                            (long long) numbers[STRESS_WANTED]);
+    if (numbers[STRESS_SPOILED] > 0 && numbers[STRESS_WORKED] == 0)
+        return arena_printf(arena, "none of its statements was done, and %lld ended in an error",
+                            (long long) numbers[STRESS_SPOILED]);
+    if (numbers[STRESS_DESERTED_MS] >= DESERTED_MS)
+        return arena_printf(arena, "the primary has had none of its sessions for %.0f s",
+                            (double) numbers[STRESS_DESERTED_MS] / 1000);
+    return NULL;
 }
 
 enum status stress_observe(const json_t *record, stress_tell *words,
                            struct observation *ret_observation, struct error *err)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     int64_t numbers[BURDEN_NUMBERS] = {0};
     enum status status = storm_look(record, numbers, ret_observation, err);
 
     if (status != STATUS_OK || ret_observation->effect == EFFECT_ABSENT)
         return status;
-    json_t *json = stress_json(numbers);
-    if (was_turned_away(numbers))
-        observation_set(ret_observation, EFFECT_PARTIAL, json,
-                        "the server let no more than %lld of its %lld sessions in",
-                        (long long) numbers[STRESS_MOST_OPEN], (long long) numbers[STRESS_WANTED]);
-    else if (numbers[STRESS_FILLED] == 1)
-        words(json_object_get(record, "params"), numbers, json, ret_observation);
+    const char *lacking = shortfall(arena, numbers);
+    if (lacking != NULL)
+        observation_set(ret_observation, EFFECT_PARTIAL, stress_json(numbers), "%s", lacking);
     else
-        observation_set(ret_observation, EFFECT_PARTIAL, json,
-                        numbers[STRESS_FILLED] == 0
-                            ? "its tables are still being filled: it needs a longer `for`"
-                            : "it could not be prepared");
+        words(json_object_get(record, "params"), numbers, stress_json(numbers), ret_observation);
     return STATUS_OK;
 }

@@ -51,6 +51,8 @@ struct stress_figure {
 enum stress_number {
     STRESS_FILLED, /* 0: not yet, 1: it is, -1: that failed */
     STRESS_ELAPSED_MS,
+    STRESS_LATE_MS,     /* of the fault's time that had gone by when it was filled */
+    STRESS_DESERTED_MS, /* for so long a primary has answered, and had none of the sessions */
     STRESS_OPEN,
     STRESS_MOST_OPEN,
     STRESS_WANTED,

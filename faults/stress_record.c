@@ -79,7 +79,6 @@ static enum status drop_schema(struct arena *arena, PGconn *connection, const ch
                                const struct fault_context *context, struct error *err)
 {
     const char *const sql[] = {
-        "SET synchronous_commit = local",
         "SET deadlock_timeout = '100ms'", /* after which an autovacuum in the way is ended */
         "SET lock_timeout = '1s'",
         arena_printf(arena,
@@ -91,8 +90,12 @@ static enum status drop_schema(struct arena *arena, PGconn *connection, const ch
         arena_printf(arena, "DROP SCHEMA %s CASCADE", schema),
     };
     char there[8] = "";
-    enum status status = end_sessions(arena, connection, context, err);
+    /* there may be no standby, and ROLLBACK PREPARED waits for one like a commit */
+    enum status status =
+        stress_say(connection, "SET synchronous_commit = local", context->deadline_ns, err);
 
+    if (status == STATUS_OK)
+        status = end_sessions(arena, connection, context, err);
     if (status == STATUS_OK)
         status = end_prepared(arena, connection, schema, context->deadline_ns, err);
     if (status == STATUS_OK)

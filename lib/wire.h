@@ -34,6 +34,7 @@ enum wire_encryption {
 struct wire_login {
     const char *user, *password; /* NULL: none */
     const char *database, *application;
+    const char *options; /* of the session, "-c name=value ..."; NULL: none */
     enum wire_encryption encryption;
     const char *ssl_root; /* CA file; NULL: the server's certificate is not checked */
     bool mute;            /* asks to be let in, and never says who it is: the server waits */

@@ -22,8 +22,10 @@ static void write_startup(struct buffer *out, const struct wire_login *login)
                                  "database",
                                  login->database,
                                  "application_name",
-                                 login->application != NULL ? login->application : "ordeal"};
-    size_t count = sizeof pairs / sizeof pairs[0];
+                                 login->application != NULL ? login->application : "ordeal",
+                                 "options",
+                                 login->options};
+    size_t count = sizeof pairs / sizeof pairs[0] - (login->options == NULL ? 2 : 0);
     size_t length = 2 * sizeof(uint32_t) + 1;
 
     for (size_t i = 0; i < count; i++)

@@ -128,7 +128,7 @@ static const struct table {
      {{"MiB/s", "bytes_per_second", 8, 1, MIB, false},
       {"replay lag MiB", "replay_lag_bytes", 14, 1, MIB, false}}},
     {"disk.limit",
-     "disks with a limit",
+     "disks with a limit (no latency was added: a flush takes as long as before)",
      {"read-iops", "write-iops"},
      {{"reads/s", "reads_per_second", 9, 0, 1, false},
       {"writes/s", "writes_per_second", 9, 0, 1, false},

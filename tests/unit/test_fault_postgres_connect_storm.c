@@ -63,6 +63,27 @@ START_TEST(a_loop_is_measured_and_leaves_nothing)
 }
 END_TEST
 
+/* A server that is busy with a query does not look at its socket, unless it was told to. */
+START_TEST(a_long_query_ends_with_its_client)
+{
+    OWNED_JSON json_t *record =
+        drive_prepare(fault, &context, "{'clients': 3, 'query': 'SELECT pg_sleep(100)'}");
+    char asleep[16] = "";
+
+    drive_inject(fault, &context, record);
+    while (strcmp(asleep, "3") != 0)
+        ck_assert_int_eq(
+            pg_query_text(admin,
+                          "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'",
+                          context.deadline_ns, asleep, sizeof asleep, NULL),
+            STATUS_OK);
+    drive_undo(fault, &context, record);
+    int64_t undone_ns = clock_boot_ns();
+    while (sessions() > 0)
+        ck_assert_msg(clock_boot_ns() - undone_ns < 2 * NS_PER_SECOND, "sessions are left");
+}
+END_TEST
+
 /* --- what a connection costs the server --------------------------------------------------------
  */
 
@@ -357,6 +378,7 @@ END_TEST
 int main(void)
 {
     const TTest *const tests[] = {a_loop_is_measured_and_leaves_nothing,
+                                  a_long_query_ends_with_its_client,
                                   logins_of_others_are_not_the_storms,
                                   whose_processor_time_it_is,
                                   slots_run_out_and_the_superuser_still_gets_in,

@@ -108,6 +108,71 @@ START_TEST(member_space_is_left_alone_beyond_its_share)
 }
 END_TEST
 
+static void say(const char *sql)
+{
+    struct error err = {0};
+
+    ck_assert_msg(pg_query(admin, sql, deadline_in_ms(WAIT_MS), NULL, &err) == STATUS_OK, "%s",
+                  err.message);
+}
+
+/* Without holders it locks the row all the same, and uses nothing up. */
+START_TEST(members_are_counted_by_what_the_server_has)
+{
+    OWNED_JSON json_t *record =
+        begin_of("postgres.multixact-members", "{'holders': 1}", EFFECT_ACTIVE);
+    int64_t before = drive_number("members_per_second");
+    char rollback[128];
+
+    ck_assert_int_eq(
+        pg_query_text(admin, "SELECT format('ROLLBACK PREPARED %L', gid) FROM pg_prepared_xacts",
+                      deadline_in_ms(WAIT_MS), rollback, sizeof rollback, NULL),
+        STATUS_OK);
+    say(rollback);
+    expect_settled(record, EFFECT_ACTIVE);
+    ck_assert_int_lt(drive_number("members_per_second"), before * 9 / 10);
+    expect_nothing_left(record);
+}
+END_TEST
+
+/* Each ROLLBACK PREPARED would wait for a standby. */
+START_TEST(the_undo_needs_no_standby)
+{
+    OWNED_JSON json_t *record =
+        begin_of("postgres.multixact-members", "{'holders': 3}", EFFECT_ACTIVE);
+
+    say("ALTER SYSTEM SET synchronous_standby_names = 'nobody'");
+    say("SELECT pg_reload_conf()");
+    while (ask("SELECT length(current_setting('synchronous_standby_names'))") == 0)
+        continue;
+    context.deadline_ns = deadline_in_ms(WAIT_MS);
+    expect_nothing_left(record);
+}
+END_TEST
+
+START_TEST(a_stress_whose_statements_fail_is_partial)
+{
+    OWNED_JSON json_t *record = begin("{'table': 'public.misspelt', 'clients': 1}");
+
+    expect_settled(record, EFFECT_PARTIAL);
+    ck_assert_msg(strstr(drive_text(), "none of its statements") != NULL, "%s", drive_text());
+    expect_nothing_left(record);
+}
+END_TEST
+
+START_TEST(a_stress_that_was_thrown_out_is_partial)
+{
+    OWNED_JSON json_t *record =
+        begin_of("postgres.locks", "{'clients': 2, 'hold': 200, 'pause': 50}", EFFECT_ACTIVE);
+
+    say("ALTER ROLE load NOLOGIN");
+    say("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'load'");
+    expect_settled(record, EFFECT_PARTIAL);
+    ck_assert_msg(strstr(drive_text(), "has had none of its sessions") != NULL, "%s", drive_text());
+    expect_nothing_left(record);
+}
+END_TEST
+
 START_TEST(a_stress_whose_sessions_are_turned_away_is_partial)
 {
     ck_assert_int_eq(
@@ -192,6 +257,9 @@ START_TEST(a_transaction_stays_open)
     for (size_t i = 0; i < 2; i++) {
         OWNED_JSON json_t *record =
             begin_of("postgres.long-transaction", holders[i], EFFECT_ACTIVE);
+        int64_t deadline_ns = deadline_in_ms(WAIT_MS);
+        while (drive_number("table_bytes") <= 100000 && !deadline_passed(deadline_ns))
+            drive_expect(fault, &context, record, EFFECT_ACTIVE);
         ck_assert_int_gt(drive_number("table_bytes"), 100000);
         expect_nothing_left(record);
     }
@@ -231,6 +299,10 @@ int main(void)
                                   member_space_is_used_up,
                                   member_space_is_left_alone_beyond_its_share,
                                   a_stress_whose_sessions_are_turned_away_is_partial,
+                                  members_are_counted_by_what_the_server_has,
+                                  the_undo_needs_no_standby,
+                                  a_stress_whose_statements_fail_is_partial,
+                                  a_stress_that_was_thrown_out_is_partial,
                                   queries_take_more_than_they_may,
                                   sessions_remember_tables,
                                   a_table_is_vacuumed,
