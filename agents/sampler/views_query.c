@@ -74,7 +74,9 @@ static const struct part parts[] = {
     /* who keeps vacuum from removing what has been deleted since: the three oldest */
     {"horizon",
      "SELECT jsonb_build_object('next', pg_snapshot_xmax(pg_current_snapshot())::text::bigint,"
-     " 'autovacuum', current_setting('autovacuum'), 'multixacts',"
+     /* without the counts it never finds anything to do */
+     " 'autovacuum', CASE current_setting('track_counts') WHEN 'on' THEN"
+     " current_setting('autovacuum') ELSE 'off' END, 'multixacts',"
      " (SELECT max(mxid_age(datminmxid)) FROM pg_database), 'holders',"
      " (SELECT jsonb_agg(jsonb_build_array(kind, name, held, ms) ORDER BY held DESC) FROM"
      " (SELECT * FROM (SELECT CASE backend_type WHEN 'walsender' THEN 'standby' ELSE 'session' END"

@@ -119,7 +119,7 @@ static void judge_end(struct comparing *all)
 
 static void judge_fault(struct comparing *all, const struct evidence_fault *fault)
 {
-    int64_t to_ns = fault->undone_ns;
+    int64_t to_ns = fault->held_ns; /* an undo that cleans up for long would thin it out */
 
     if (!fault->placed || !fault->holds)
         return;

@@ -52,9 +52,13 @@ static struct estimate p99_of(const struct series *latencies)
 
 /* --- some time -------------------------------------------------------------------------------- */
 
-/* `branches`: also what lies on one that was abandoned later. */
+/*
+ * A write that was due in that time and answered after it is among the latencies: a stall that
+ * lasts to the end would have none. Not in the `baseline`, where the fault has made it late; there
+ * what lies on a branch that was abandoned later counts, too.
+ */
 static struct service measure(const struct outage *outage, int64_t from_ns, int64_t to_ns,
-                              bool branches)
+                              bool baseline)
 {
     struct service service = {.from_ns = from_ns, .to_ns = to_ns};
     struct series instants = {.arena = outage->arena}, latencies = {.arena = outage->arena};
@@ -63,10 +67,12 @@ static struct service measure(const struct outage *outage, int64_t from_ns, int6
         return service;
     for (size_t i = 0; i < outage->count; i++) {
         const struct ack *ack = &outage->acks[i];
-        if (!ack->workload || ack->done_ns < from_ns || ack->done_ns >= to_ns ||
-            (!branches && !ack->serves))
+        int64_t counts_at_ns = baseline ? ack->done_ns : ack->scheduled_ns;
+        if (!ack->workload || ack->done_ns < from_ns || counts_at_ns >= to_ns ||
+            (!baseline && !ack->serves))
             continue;
-        series_add(&instants, ack->done_ns);
+        if (ack->done_ns < to_ns)
+            series_add(&instants, ack->done_ns);
         series_add(&latencies, ack->done_ns - ack->scheduled_ns);
     }
     series_sort(&latencies);

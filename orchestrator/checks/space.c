@@ -18,6 +18,7 @@ struct space {
     double least;              /* what was free at the worst moment; -1: nobody looked */
     const char *node, *volume; /* where that was */
     const char *reading;
+    const char *unseen;           /* a node of which no volume was sampled */
     int64_t crossed_ns, least_ns; /* the volume of `node` went below the margin; 0: it did not */
     json_t *volumes;              /* of all: the least */
     int64_t waiting;              /* segments that `node` had not archived at that moment */
@@ -86,7 +87,10 @@ static void conclude(const struct space *space, const char *reason, struct check
     const char *unit = space->in_mib ? "MiB" : "%";
 
     if (space->least < 0)
-        check_conclude(result, VERDICT_INCONCLUSIVE, "nobody looked at the volumes");
+        check_conclude(result, VERDICT_INCONCLUSIVE, "nobody looked at any volume");
+    else if (space->unseen != NULL && space->least >= space->margin)
+        check_conclude(result, VERDICT_INCONCLUSIVE, "nobody looked at the volumes of %s",
+                       space->unseen);
     else if (space->least >= space->margin)
         check_conclude(result, VERDICT_PASS,
                        "%.0f %s of each volume was free at least (%s of %s), bound %.0f %s%s",
@@ -116,10 +120,12 @@ static enum status judge(const struct record *record, const json_t *params, stru
     (void) err;
     for (size_t i = 0; nodes[i] != NULL; i++) {
         const struct record_stream *stream = record_samples_find(samples, nodes[i], "volumes");
+        size_t known = json_object_size(space.volumes);
         space.reading = nodes[i];
         if (stream == NULL || stream->problem != NULL ||
-            record_samples_read(record, stream, take_sample, &space, NULL) != STATUS_OK)
-            evidence_unjudged(ret_result, "volumes of %s: there are no samples of them", nodes[i]);
+            record_samples_read(record, stream, take_sample, &space, NULL) != STATUS_OK ||
+            json_object_size(space.volumes) == known)
+            space.unseen = nodes[i];
     }
     ret_result->unit = space.in_mib ? "MiB free" : "% free";
     ret_result->bound = json_real(space.margin);

@@ -7,13 +7,18 @@
  * was next when the last fault was over.
  */
 #include <inttypes.h>
+#include <string.h>
 
+#include "lib/clock.h"
 #include "lib/json.h"
 #include "orchestrator/checks/evidence.h"
 #include "orchestrator/checks/windows.h"
 #include "orchestrator/record_samples.h"
 
-enum { SETTLED_MS = 5000 };
+enum {
+    SETTLED_MS = 5000,
+    FOLLOWS_MS = 30000 /* a healthy slot moves on every 15 s, a standby tells every 10 s */
+};
 
 struct horizon {
     const struct record *record;
@@ -78,6 +83,12 @@ static int64_t last_fault_over(const struct record *record, struct arena *arena,
     return over_ns;
 }
 
+static bool may_yet_follow(const struct horizon *horizon)
+{
+    return (strcmp(horizon->kind, "slot") == 0 || strcmp(horizon->kind, "standby") == 0) &&
+           horizon->last_ns - horizon->over_ns < FOLLOWS_MS * NS_PER_MS;
+}
+
 static void conclude(const struct horizon *horizon, struct check_result *result)
 {
     int64_t held = horizon->next_then - (horizon->next - horizon->age);
@@ -89,6 +100,11 @@ static void conclude(const struct horizon *horizon, struct check_result *result)
         check_conclude(result, VERDICT_INCONCLUSIVE,
                        horizon->node == NULL ? "no sample of a primary after the faults"
                                              : "no transaction began after the faults");
+    else if (held > 0 && horizon->autovacuum && may_yet_follow(horizon))
+        check_conclude(result, VERDICT_INCONCLUSIVE,
+                       "%s %s on %s holds vacuum back, as a healthy one does for a while: `settle: "
+                       "%ds` would tell",
+                       horizon->kind, horizon->name, horizon->node, FOLLOWS_MS / 1000);
     else if (held > 0)
         check_conclude(result, VERDICT_FAIL,
                        "%s %s on %s holds vacuum back%s: %" PRId64 " transactions, and %" PRId64

@@ -112,6 +112,18 @@ START_TEST(late_while_it_holds)
 }
 END_TEST
 
+/* What was due in its last half second is answered when it is over. */
+START_TEST(stalled_until_it_is_undone)
+{
+    hold(20, 8500);
+    run_serve(
+        run,
+        &(struct run_service){
+            .from_ms = 8000, .until_ms = 8500, .late_every = 1, .late_ms = 600, .timeline = 1});
+    expect("latency", 1000000, 500, VERDICT_FAIL, "in step kill, bound 500 %");
+}
+END_TEST
+
 /* Without a bound it is told. */
 START_TEST(late_while_it_holds_and_nobody_minds)
 {
@@ -223,6 +235,17 @@ START_TEST(as_many_while_it_holds)
 }
 END_TEST
 
+/* Nothing is written while it holds; all is well again long before its undo has ended. */
+START_TEST(a_long_undo_does_not_count)
+{
+    hold(1750, 9900);
+    run_event_in_time(
+        run, 6800, "fault.undo",
+        json_pack("{s:O}", "uid", json_object_get(run_find(run, "fault.injected"), "uid")));
+    expect("throughput", 1, 30, VERDICT_FAIL, "in step kill, bound 30 %");
+}
+END_TEST
+
 /* Its error reaches across the bound. */
 START_TEST(about_as_many_while_it_holds)
 {
@@ -252,7 +275,8 @@ END_TEST
 
 TEST_MAIN("checks latency and throughput", 30, setup, NULL, as_soon_as_before, late_at_the_end,
           late_until_the_recovery, late_by_our_own_last_look, one_in_a_hundred_is_late,
-          a_load_that_ends_too_soon, late_while_it_holds, late_while_it_holds_and_nobody_minds,
+          a_load_that_ends_too_soon, late_while_it_holds, stalled_until_it_is_undone,
+          a_long_undo_does_not_count, late_while_it_holds_and_nobody_minds,
           the_worst_of_two_is_told, one_that_was_not_seen_to_end, nothing_held, without_a_baseline,
           as_many_as_before, fewer_at_the_end, writes_on_another_branch_do_not_count,
           a_few_less_at_the_end, fewer_while_it_holds, as_many_while_it_holds,

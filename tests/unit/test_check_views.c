@@ -103,6 +103,13 @@ START_TEST(who_was_there_before_is_named)
 }
 END_TEST
 
+START_TEST(a_slot_has_its_time)
+{
+    views((struct run_views){.holder = "orders", .kind = "slot", .held_from_ms = 2000});
+    expect("vacuum", json_object(), VERDICT_INCONCLUSIVE, "slot orders on n1 holds vacuum back");
+}
+END_TEST
+
 START_TEST(autovacuum_has_to_be_on)
 {
     views((struct run_views){.autovacuum_off = true});
@@ -134,6 +141,7 @@ START_TEST(volumes_with_room_are_fine)
 {
     run_volume(run, "n1", 30);
     run_volume(run, "n2", 25);
+    run_volume(run, "n3", 40);
     expect("space", margin(25), VERDICT_PASS,
            "25 % of each volume was free at least (data of n2), bound 25 %");
 }
@@ -158,15 +166,24 @@ START_TEST(a_margin_may_be_a_size)
 }
 END_TEST
 
+START_TEST(room_on_the_standbys_says_nothing_of_the_primary)
+{
+    run_volume(run, "n2", 30);
+    run_volume(run, "n3", 30);
+    expect("space", margin(25), VERDICT_INCONCLUSIVE, "nobody looked at the volumes of n1");
+}
+END_TEST
+
 START_TEST(volumes_that_nobody_looked_at_prove_nothing)
 {
-    expect("space", margin(25), VERDICT_INCONCLUSIVE, "nobody looked");
+    expect("space", margin(25), VERDICT_INCONCLUSIVE, "nobody looked at any");
 }
 END_TEST
 
 TEST_MAIN("checks by views", 20, setup, NULL, reads_that_ended_are_fine, reads_that_go_on_are_not,
           as_many_as_allowed_are_fine, without_samples_of_a_primary_nothing_is_known,
           a_horizon_that_moves_is_fine, who_began_later_is_fine, who_was_there_before_is_named,
+          a_slot_has_its_time, room_on_the_standbys_says_nothing_of_the_primary,
           autovacuum_has_to_be_on, an_idle_server_shows_nothing,
           without_samples_the_horizon_is_not_known, volumes_with_room_are_fine,
           a_margin_may_be_a_size, a_volume_that_fills_is_told_with_its_alarm,
