@@ -11,36 +11,47 @@ command -v versitygw >/dev/null || skip "versitygw is not installed: make s3 bui
 sed "s#TOOL#auto#; s#, program: PROGRAM }#, storage: s3 }#; s/^  - { name: p1/  - { name: a1, zone: b, roles: [archive], volumes: { system: 1GiB } }\n&/" \
     "$work/lab.yaml" >"$work/now.yaml"
 lab_up -t "$work/now.yaml"
-sed 's/^archive: {/& backup-within: 8s, restore-within: 16s,/' "$labs/$lab/topology.yaml" >"$work/topology.yaml"
+sed 's/^archive: {/& backup-within: 12s, restore-within: 16s,/' "$labs/$lab/topology.yaml" >"$work/topology.yaml"
 scenario "name: kill, fault: process.kill, target: { role: standby, process: walreceiver }, expect: { failover: no }"
 
 kinds=("${@:2}")
 [ "${#kinds[@]}" -gt 0 ] || kinds=(hangs full slow lies)
 
-store() { on a1 sh -c "kill -$1 \$(pidof versitygw)"; }
-# for as long as there is a file of that name on the store's node
-meanwhile() { # COMMAND
-    on a1 sh -c "touch /var/lib/ordeal/meanwhile; while [ -e /var/lib/ordeal/meanwhile ]; do $1; done" &
-    beside=$!
+# Nothing of this is a change of the store's node that the audit would name: a stopped process would be, and so would a new rule.
+on a1 nft -f /dev/stdin <<END
+table inet store {
+    set hangs { type inet_service; }
+    set slow { type inet_service; }
+    chain in {
+        type filter hook input priority 0;
+        tcp dport @hangs drop
+        tcp dport @slow limit rate over 2 mbytes/second burst 1 mbytes drop
+    }
 }
-no_more() {
-    on a1 rm /var/lib/ordeal/meanwhile
-    wait "$beside"
+END
+port_in() { on a1 nft "$1" element inet store "$2" '{ 9000 }'; } # add|delete SET
+takes() { on a1 sh -c "prlimit --pid \$(pidof versitygw) --fsize=$1:"; } # BYTES of an object
+forget() { # segments that come, for as long as there is a file of that name on the store's node
+    on a1 sh -c 'cd /var/lib/ordeal; touch forgets; while [ -e forgets ]; do
+        find store/buckets -type f -newer forgets -regextype egrep -regex ".*/[0-9A-F]{24}(-[0-9a-f]+)?\.[a-z0-9]+" -delete; sleep 0.05; done' &
+    forgetting=$!
 }
-declare -A begin=(
-    [hangs]='store STOP'
-    [full]="on a1 sh -c 'dd if=/dev/zero of=/var/lib/ordeal/full bs=1M 2>&1 | tail -n 1'"
-    [slow]='meanwhile "p=\$(pidof versitygw); kill -STOP \$p; sleep 0.2; kill -CONT \$p; sleep 0.05"'
-    [lies]='meanwhile "find /var/lib/ordeal/store/buckets -path \"*/wal_005/*\" -type f -newer /var/lib/ordeal/meanwhile -delete; sleep 0.1"'
-) end=([hangs]='store CONT' [full]='on a1 rm /var/lib/ordeal/full' [slow]=no_more [lies]=no_more)
-# what the run may say: a store that hangs or is full from the checks on may have been read by then, one that lies from the recovery on
-# may have had nothing to lose, and one that is slow may or may not be read in time
+remember() {
+    on a1 rm /var/lib/ordeal/forgets
+    wait "$forgetting"
+}
+declare -A begin=([hangs]='port_in add hangs' [full]='takes 0' [slow]='port_in add slow' [lies]=forget)
+declare -A end=([hangs]='port_in delete hangs' [full]='takes unlimited' [slow]='port_in delete slow' [lies]=remember)
+# What the run may say. Without its base backup it is aborted; what could not be read decides nothing; what never came is missing.
+# A store that is slow may or may not be read in time, and one that lies late may be read before it has forgotten.
 right() { # KIND PHASE CODE
     case $1-$2 in
-    slow-* | *-checks) [[ $3 == [02] || $1 == lies && $3 == 1 ]] ;;
-    lies-recovery) [[ $3 == [01] ]] ;;
-    lies-*) [ "$3" -eq 1 ] ;;
-    *) [ "$3" -ne 0 ] ;;
+    slow-*) [[ $3 == [02] ]] ;;
+    lies-pre*) [[ $3 == [13] ]] ;; # an archiver may wait for the WAL of its backup
+    lies-checks) [[ $3 == [01] ]] ;;
+    *-pre*) [ "$3" -eq 3 ] ;;
+    hangs-*) [ "$3" -eq 2 ] ;;
+    *) [ "$3" -eq 1 ] ;;
     esac
 }
 healthy() { "$ordeal" status -t "$work/topology.yaml" | grep -q 'the cluster is healthy'; }
@@ -49,7 +60,7 @@ drained() { [ "$(sql "$("$ordeal" status -t "$work/topology.yaml" | awk '$2 == "
 is_in() { grep -q "\"phase\":\"$1\"" "$run/journal.ndjson"; }
 
 expect 0 "$ordeal" run "$work/scenario.yaml" -t "$work/topology.yaml" -o "$work/well"
-rows=()
+echo "table: store  from       exit   took   verdict"
 for how in "${kinds[@]}"; do
     for phase in preflight prepare baseline method recovery checks; do
         run=$work/$how-$phase code=0 begun=$SECONDS
@@ -69,11 +80,9 @@ for how in "${kinds[@]}"; do
             left=$(on "$node" sh -c 'ls -d /var/tmp/ordeal-* 2>/dev/null' || true)
             [ -z "$left" ] || fail "$how from $phase on: left on $node: $left"
         done
-        rows+=("$(printf '%-6s %-10s %4s %4s s   %s' "$how" "$phase" "$code" $((SECONDS - begun)) "$verdict")")
+        printf 'table: %-6s %-10s %4s %4s s   %s\n' "$how" "$phase" "$code" $((SECONDS - begun)) "$verdict"
     done
 done
 secret=$(on a1 sed -n 's/^ROOT_SECRET_KEY=//p' /var/lib/ordeal/store/environment)
 [ ${#secret} -ge 20 ] || fail "the store has no key"
 ! grep -rlF "$secret" "$work" "$labs/$lab"/*.log || fail "the store's key is in a log"
-echo "table: store  from         exit  took   verdict"
-for row in "${rows[@]}"; do echo "table: $row"; done

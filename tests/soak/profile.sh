@@ -1,0 +1,33 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: MIT
+# A shipped profile on the shipped lab that is made for it: all of it must pass.
+#
+# usage: tests/soak/profile.sh BUILD PROFILE FOLDER [ARCHIVER]
+#        ARCHIVER, for profile archive: wal-g (on S3), its double, or pgbackrest; else what the lab finds
+. tests/support/lab.sh "$1" "t-profile-$$"
+profile=$2 run=$3 archiver=${4-}
+declare -A made_for=([node]=node [connections]=pooler [contention]=contention [archive]=archive [store]=archive-s3)
+file=topologies/lab-${made_for[$profile]}.yaml
+tool=auto
+
+case $archiver in
+wal-g)
+    command -v wal-g >/dev/null || skip "WAL-G is not installed: docs/wal-g.md"
+    file=topologies/lab-archive-s3.yaml
+    ;;
+double) tool="wal-g, program: $PWD/tests/doubles/wal-g" ;;
+pgbackrest) tool=pgbackrest ;;
+esac
+if grep -q 'storage: s3' "$file"; then
+    PATH=$PATH:/var/cache/ordeal/bin command -v versitygw >/dev/null || skip "versitygw is not installed: make s3 builds it"
+fi
+sed "s#tool: auto#tool: $tool#" "$file" >"$work/lab.yaml"
+lab_up -t "$work/lab.yaml"
+expect 0 "$ordeal" run "scenarios/$profile.yaml" -t "$labs/$lab/topology.yaml" -o "$run"
+cat "$work/out"
+
+# What the contention is named for. That buffers are read again, its step asks for itself.
+if [ "$profile" = contention ]; then
+    members=$(grep -oE '"most_members": ?[0-9]+' "$run"/*-multixact-contention/journal.ndjson | grep -oE '[0-9]+$' | sort -n | tail -n 1)
+    [ "$members" -gt 20 ] || fail "multixacts of $members members at most"
+fi
