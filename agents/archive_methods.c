@@ -141,28 +141,17 @@ static const struct method_param switch_params[] = {
 static const struct method_param wal_params[] = {
     {"run", 's', true},  {"segment_bytes", 'i', true}, {"first", 's', true},
     {"last", 's', true}, {"timeout_ms", 'i', false},   {0}};
-static const struct method_param scan_params[] = {{"run", 's', true},
-                                                  {"folder", 's', true},
-                                                  {"store", 'a', false},
-                                                  {"fetch", 's', false},
-                                                  {"names", 'a', false},
-                                                  {"missing", 'i', false},
-                                                  {"stranger", 's', false},
-                                                  {"segment_bytes", 'i', true},
-                                                  {"first", 's', true},
-                                                  {"last", 's', true},
-                                                  {"wait_ms", 'i', true},
-                                                  {"timeout_ms", 'i', false},
-                                                  {0}};
-static const struct method_param restore_params[] = {{"run", 's', true},
-                                                     {"argv", 'a', true},
-                                                     {"data", 's', true},
-                                                     {"restore_command", 's', true},
-                                                     {"target", 'o', false},
-                                                     {"examine", 'b', false},
-                                                     {"rate", 'i', false},
-                                                     {"timeout_ms", 'i', false},
-                                                     {0}};
+static const struct method_param scan_params[] = {
+    {"run", 's', true},       {"folder", 's', true},        {"store", 'a', false},
+    {"fetch", 's', false},    {"names", 'a', true},         {"missing", 'i', false},
+    {"stranger", 's', false}, {"segment_bytes", 'i', true}, {"first", 's', true},
+    {"wait_ms", 'i', true},   {"timeout_ms", 'i', false},   {0}};
+static const struct method_param restore_params[] = {
+    {"run", 's', true},         {"argv", 'a', true},
+    {"data", 's', true},        {"restore_command", 's', true},
+    {"target", 'o', false},     {"examine", 'b', false},
+    {"rate", 'i', false},       {"within_ms", 'i', true},
+    {"timeout_ms", 'i', false}, {0}};
 
 const struct method archive_methods[] = {
     {.name = "archive.backup",

@@ -62,7 +62,10 @@ static void put_target(struct buffer *text, const json_t *target)
         put_setting(text, "recovery_target_action", "promote");
 }
 
-/* What a backup brings along of its server's settings holds there, not here. */
+/*
+ * What a backup brings along of its server's settings holds there, not here. A subscription of this
+ * copy would take changes from the publisher that are meant for the cluster.
+ */
 static enum status configure(const struct method_call *call, const struct session *session,
                              struct error *err)
 {
@@ -76,7 +79,8 @@ static enum status configure(const struct method_call *call, const struct sessio
                   "hba_file = '%s/restore_hba.conf'\nlogging_collector = on\n"
                   "log_directory = '%s'\nlog_filename = 'restore.log'\n"
                   "hot_standby = off\narchive_mode = off\nfsync = off\nshared_buffers = '32MB'\n"
-                  "max_connections = 50\nmax_prepared_transactions = 200\n",
+                  "max_connections = 50\nmax_prepared_transactions = 200\n"
+                  "max_logical_replication_workers = 0\n",
                   data, session->database.port, data, data);
     put_setting(&text, "restore_command", json_text(call->params, "restore_command", ""));
     put_target(&text, json_object_get(call->params, "target"));
@@ -321,7 +325,7 @@ static enum status judge_room(const struct session *session, enum status status,
     return error_set(err, STATUS_REFUSED, "%s has no room for a restore", parent);
 }
 
-/* The copy of all data goes whatever happens, and has time for that. */
+/* The copy of all data goes whatever happens, in what is left of the time after `within_ms`. */
 enum status archive_restore(const struct method_call *call, json_t **ret_result, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -329,8 +333,8 @@ enum status archive_restore(const struct method_call *call, json_t **ret_result,
     struct method_call before_the_end = *call;
     struct error removal = {0};
 
-    int64_t end_ms = CLEAN_MS + 2 * STOP_MS, half_ms = deadline_left_ms(call->deadline_ns) / 2;
-    before_the_end.deadline_ns -= (end_ms < half_ms ? end_ms : half_ms) * NS_PER_MS;
+    before_the_end.deadline_ns =
+        deadline_in_ms(json_number(call->params, "within_ms", deadline_left_ms(call->deadline_ns)));
     enum status status = restore_at_rate(&before_the_end, &session, ret_result, err);
     status = judge_room(&session, status, err);
     if (postgres_files_remove(&session, session.database.data, call->deadline_ns, &removal) !=

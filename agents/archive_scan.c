@@ -28,7 +28,7 @@
 #include "lib/unpack.h"
 #include "lib/wal_segment.h"
 
-enum { LOOK_MS = 200, TIMELINE_DIGITS = 8, HISTORY_MAX = 65536, DEPTH_MAX = 4 };
+enum { LOOK_MS = 200, TIMELINE_DIGITS = 8, SHA1_DIGITS = 40, HISTORY_MAX = 65536, DEPTH_MAX = 4 };
 enum { CLEAN_MS = 20000, FAILING_MS = 10000 };
 
 static const char history_end[] = ".history";
@@ -40,19 +40,25 @@ struct scan {
     unsigned char *content;
     FILE *file;
     int64_t segments, histories, wrong, foreign, bytes;
-    int64_t waited_ns; /* for those that an archiver did not have at once */
+    struct arena *arena;
+    size_t open_count, open_room;
+    struct wal_segment *open; /* whole ones whose last record goes on in the next file */
+    int64_t waited_ns;        /* for those that an archiver did not have at once */
 };
 
 /* --- objects ---------------------------------------------------------------------------------- */
 
-/* "00000001000000000000000A-SHA1.lz4" without what the packing and the archiver have added. */
+/*
+ * "00000001000000000000000A-SHA1.lz4" without what the packing and the archiver have added. One
+ * that is still being written has more behind it, and is not known by that name.
+ */
 static void name_of(const char *object, char *name, size_t size)
 {
     const char *slash = strrchr(object, '/');
 
     object = slash != NULL ? slash + 1 : object;
     snprintf(name, size, "%.*s", (int) (strlen(object) - unpack_suffix(object)), object);
-    if (strlen(name) > WAL_NAME_SIZE && name[WAL_NAME_SIZE - 1] == '-')
+    if (strlen(name) == WAL_NAME_SIZE + SHA1_DIGITS && name[WAL_NAME_SIZE - 1] == '-')
         name[WAL_NAME_SIZE - 1] = '\0';
 }
 
@@ -112,6 +118,30 @@ static json_t *describe(const struct wal_segment *segment)
                      "overwritten", segment->overwritten, "switched", segment->switched);
 }
 
+/* Objects come in the order of their names: of several for that place, the newest timeline's. */
+static const struct wal_segment *open_before(const struct scan *scan, const char *name)
+{
+    uint32_t timeline;
+    uint64_t lsn = 0;
+
+    if (!wal_name_parse(name, scan->segment_bytes, &timeline, &lsn))
+        return NULL;
+    for (size_t i = scan->open_count; i-- > 0;)
+        if (scan->open[i].lsn + scan->segment_bytes == lsn && scan->open[i].timeline <= timeline)
+            return &scan->open[i];
+    return NULL;
+}
+
+static void keep_open(struct scan *scan, const struct wal_segment *segment)
+{
+    if (scan->open_count == scan->open_room) {
+        size_t room = 2 * scan->open_room + 1;
+        scan->open = arena_grow(scan->arena, scan->open, scan->open_room, room, sizeof *scan->open);
+        scan->open_room = room;
+    }
+    scan->open[scan->open_count++] = *segment;
+}
+
 static void scan_segment(struct scan *scan, const char *object, const char *name)
 {
     struct wal_segment segment = {0};
@@ -120,7 +150,10 @@ static void scan_segment(struct scan *scan, const char *object, const char *name
     enum status status = read_object(scan, object, scan->segment_bytes, &length, &error);
 
     if (status == STATUS_OK)
-        status = wal_segment_check(name, scan->content, length, &segment, &error);
+        status = wal_segment_check_after(open_before(scan, name), name, scan->content, length,
+                                         &segment, &error);
+    if (status == STATUS_OK && segment.owed > 0)
+        keep_open(scan, &segment);
     uint32_t crc = status == STATUS_OK ? wal_segment_sum(&segment, scan->content) : 0;
     json_t *line = status == STATUS_OK ? describe(&segment)
                                        : json_pack("{s:s, s:b}", "problem", error.message,
@@ -216,62 +249,44 @@ static enum status bring(const struct scan *scan, struct error *err)
     return status == STATUS_FAILED && result.exit_code == EX_CONFIG ? STATUS_INVALID : status;
 }
 
-/* Which places of the range have an object, on any timeline: after a failover it may be either. */
-struct presence {
-    const struct scan *scan;
-    uint64_t first;
-    size_t count, seen;
-    bool *there;
-};
-
-static bool note_presence(void *argument, const char *object)
+/* `argument` has the names of those that were not seen yet as its members. */
+static bool strike_off(void *argument, const char *object)
 {
-    struct presence *presence = argument;
     char name[256];
-    uint32_t timeline;
-    uint64_t lsn;
 
     name_of(object, name, sizeof name);
-    if (!wal_name_parse(name, presence->scan->segment_bytes, &timeline, &lsn) ||
-        lsn < presence->first)
-        return false;
-    uint64_t place = (lsn - presence->first) / presence->scan->segment_bytes;
-    if (place < presence->count && !presence->there[place]) {
-        presence->there[place] = true;
-        presence->seen++;
-    }
-    return presence->seen == presence->count;
+    json_object_del(argument, name);
+    return json_object_size(argument) == 0;
 }
 
-/* Archivers send several at once: the last one may come before others. */
-static bool all_there(const struct scan *scan, const char *last)
+/*
+ * Each by its name: archivers send several at once, and a deposed primary may have sent others for
+ * the same places.
+ */
+static bool all_there(const struct scan *scan)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    struct presence presence = {.scan = scan};
-    uint64_t end = 0;
-    uint32_t timeline;
+    OWNED_JSON json_t *missing = json_object();
+    const json_t *name;
+    size_t i;
 
-    if (!wal_name_parse(scan->first, scan->segment_bytes, &timeline, &presence.first) ||
-        !wal_name_parse(last, scan->segment_bytes, &timeline, &end) || end < presence.first)
-        return true;
-    presence.count = (size_t) ((end - presence.first) / scan->segment_bytes) + 1;
-    presence.there = arena_array(arena, presence.count, sizeof *presence.there);
-    return walk(scan, "", 0, note_presence, &presence);
+    json_array_foreach(json_object_get(scan->call->params, "names"), i, name)
+        json_object_set_new(missing, json_string_value(name), json_true());
+    return json_object_size(missing) == 0 || walk(scan, "", 0, strike_off, missing);
 }
 
 /*
  * Archiving goes on behind the server: what it has finished comes soon, or there is a backlog. A
  * store that does not answer now is asked again until then. `ret_waited_ms` is -1: not all came.
  */
-static enum status wait_for(const struct scan *scan, const char *last, int64_t wait_ms,
-                            int64_t *ret_waited_ms, struct error *err)
+static enum status wait_for(const struct scan *scan, int64_t wait_ms, int64_t *ret_waited_ms,
+                            struct error *err)
 {
     int64_t begun_ns = clock_boot_ns(), until_ns = deadline_in_ms(wait_ms);
 
     for (;;) {
         struct error why = {0};
         enum status status = bring(scan, &why);
-        bool there = all_there(scan, last);
+        bool there = all_there(scan);
         *ret_waited_ms = there ? (clock_boot_ns() - begun_ns) / NS_PER_MS : -1;
         if (status == STATUS_OK && there)
             return STATUS_OK;
@@ -285,10 +300,10 @@ static enum status wait_for(const struct scan *scan, const char *last, int64_t w
     }
 }
 
-static enum status read_folder(struct scan *scan, const char *last, int64_t wait_ms,
-                               int64_t *ret_waited_ms, struct error *err)
+static enum status read_folder(struct scan *scan, int64_t wait_ms, int64_t *ret_waited_ms,
+                               struct error *err)
 {
-    enum status status = wait_for(scan, last, wait_ms, ret_waited_ms, err);
+    enum status status = wait_for(scan, wait_ms, ret_waited_ms, err);
 
     if (status == STATUS_OK && access(scan->folder, R_OK) != 0)
         status = error_system(err, "reading folder %s", scan->folder);
@@ -385,8 +400,7 @@ static enum status read_through(struct scan *scan, int64_t wait_ms, int64_t *ret
 
 /* --- all of it -------------------------------------------------------------------------------- */
 
-static enum status scan_all(struct scan *scan, const char *last, json_t **ret_result,
-                            struct error *err)
+static enum status scan_all(struct scan *scan, json_t **ret_result, struct error *err)
 {
     static const char name[] = "archive.jsonl";
     OWNED_ARENA struct arena *arena = arena_new();
@@ -398,9 +412,10 @@ static enum status scan_all(struct scan *scan, const char *last, json_t **ret_re
         return error_system(err, "creating %s", path);
     scan->content = arena_alloc(arena, scan->segment_bytes);
     scan->file = file;
+    scan->arena = arena;
     enum status status = json_object_get(scan->call->params, "fetch") != NULL
                              ? read_through(scan, wait_ms, &waited_ms, err)
-                             : read_folder(scan, last, wait_ms, &waited_ms, err);
+                             : read_folder(scan, wait_ms, &waited_ms, err);
     if (status == STATUS_OK && fflush(file) != 0)
         status = error_system(err, "writing %s", path);
     if (status != STATUS_OK)
@@ -417,21 +432,18 @@ enum status archive_scan(const struct method_call *call, json_t **ret_result, st
                         .folder = json_text(call->params, "folder", ""),
                         .first = json_text(call->params, "first", ""),
                         .segment_bytes = (size_t) json_number(call->params, "segment_bytes", 0)};
-    const char *last = json_text(call->params, "last", "");
     bool copied = json_object_get(call->params, "store") != NULL ||
                   json_object_get(call->params, "fetch") != NULL;
     enum status status = STATUS_OK;
 
-    if (strlen(scan.first) != WAL_NAME_SIZE - 1 || strlen(last) != WAL_NAME_SIZE - 1 ||
-        scan.segment_bytes < HISTORY_MAX)
-        return error_set(err, STATUS_INVALID, "archive.scan: \"%s\" to \"%s\" are no segments",
-                         scan.first, last);
+    if (strlen(scan.first) != WAL_NAME_SIZE - 1 || scan.segment_bytes < HISTORY_MAX)
+        return error_set(err, STATUS_INVALID, "archive.scan: \"%s\" is no segment", scan.first);
     if (copied)
         status = postgres_files_remove(call->session, scan.folder, call->deadline_ns, err);
     if (copied && status == STATUS_OK)
         status = postgres_files_create(call->session, scan.folder, err);
     if (status == STATUS_OK)
-        status = scan_all(&scan, last, ret_result, err);
+        status = scan_all(&scan, ret_result, err);
     struct error removal = {0};
     if (copied && postgres_files_remove(call->session, scan.folder, deadline_in_ms(CLEAN_MS),
                                         &removal) != STATUS_OK)

@@ -43,6 +43,7 @@ struct record {
     uint32_t crc;
 };
 _Static_assert(sizeof(struct record) == RECORD_HEADER, "the header of a record");
+_Static_assert(sizeof((struct wal_record_part){0}.header) == RECORD_HEADER, "room for it");
 
 /* --- names ------------------------------------------------------------------------------------ */
 
@@ -164,10 +165,31 @@ static enum status find_next(struct cursor *cursor)
     return STATUS_OK;
 }
 
+/* Over the `*left` bytes that a record still has, as far as they are in this file. */
+static enum status read_part(struct cursor *cursor, struct wal_record_part *part, uint64_t *left)
+{
+    uint64_t lacking = RECORD_HEADER - part->header_bytes;
+    uint64_t header = lacking, body = *left - lacking;
+
+    if (pass(cursor, &header, body, NULL, part->header + part->header_bytes) != STATUS_OK ||
+        (!cursor->lost && pass(cursor, &body, 0, &part->crc, NULL) != STATUS_OK))
+        return STATUS_FAILED;
+    part->header_bytes += (uint32_t) (lacking - header);
+    *left = header + body;
+    return STATUS_OK;
+}
+
+/* Of a record that was read to its end. */
+static bool is_sound(const struct wal_record_part *part, struct record *ret_record)
+{
+    memcpy(ret_record, part->header, sizeof *ret_record);
+    return crc32c_end(crc32c_add(part->crc, part->header, CRC_AT)) == ret_record->crc;
+}
+
 static enum status read_record(struct cursor *cursor, uint64_t *before, bool *ret_over)
 {
     struct wal_segment *segment = cursor->segment;
-    uint32_t crc = CRC32C_BEGIN;
+    struct wal_record_part part = {.crc = CRC32C_BEGIN};
     struct record record = {0};
     struct page page;
 
@@ -177,21 +199,21 @@ static enum status read_record(struct cursor *cursor, uint64_t *before, bool *re
     memcpy(&record.length, cursor->data + begin, sizeof record.length);
     if (record.length < RECORD_HEADER || record.length > RECORD_MAX)
         return wrong(cursor, begin, "no record begins here");
-    uint64_t header = RECORD_HEADER, body = record.length - RECORD_HEADER;
+    uint64_t left = record.length;
     segment->end_lsn = segment->lsn + begin;
-    if (pass(cursor, &header, body, NULL, (unsigned char *) &record) != STATUS_OK ||
-        (!cursor->lost && pass(cursor, &body, 0, &crc, NULL) != STATUS_OK))
+    if (read_part(cursor, &part, &left) != STATUS_OK)
         return STATUS_FAILED;
     if (cursor->lost) {
         cursor->lost = false;
         return STATUS_OK;
     }
-    if (header + body > 0) {
-        segment->owed = header + body;
+    if (left > 0) {
+        segment->owed = left;
+        segment->open = part;
         *ret_over = true;
         return STATUS_OK;
     }
-    if (crc32c_end(crc32c_add(crc, &record, CRC_AT)) != record.crc)
+    if (!is_sound(&part, &record))
         return wrong(cursor, begin, "the record's checksum is wrong");
     if (*before != 0 && record.before != *before)
         return wrong(cursor, begin, "the record does not follow the one before it");
@@ -203,19 +225,36 @@ static enum status read_record(struct cursor *cursor, uint64_t *before, bool *re
     return STATUS_OK;
 }
 
+/* The end of a record that began in a file before; one may be longer than this whole file. */
+static enum status read_carried(struct cursor *cursor, struct wal_record_part part)
+{
+    struct wal_segment *segment = cursor->segment;
+    uint64_t left = segment->carried;
+    bool known = part.header_bytes > 0 && left > 0;
+    struct record record;
+    enum status status =
+        known ? read_part(cursor, &part, &left) : pass(cursor, &left, 0, NULL, NULL);
+
+    if (status != STATUS_OK || cursor->lost) {
+        cursor->lost = false;
+        return status;
+    }
+    if (left > 0) {
+        segment->owed = left;
+        segment->open = part;
+    } else if (known && !is_sound(&part, &record))
+        return wrong(cursor, 0,
+                     "the record that it shares with the file before has a wrong checksum");
+    return STATUS_OK;
+}
+
 static enum status read_records(struct cursor *cursor)
 {
-    uint64_t before = 0, carried = cursor->segment->carried;
-    bool over = false;
-    enum status status = pass(cursor, &carried, 0, NULL, NULL);
+    uint64_t before = 0;
+    bool over = cursor->segment->owed > 0;
+    enum status status = find_next(cursor);
 
-    if (cursor->lost)
-        carried = 0;
-    cursor->lost = false;
-    cursor->segment->owed = carried; /* one record longer than the whole file */
-    if (status == STATUS_OK)
-        status = find_next(cursor);
-    while (status == STATUS_OK && carried == 0 && !over && cursor->at < cursor->length) {
+    while (status == STATUS_OK && !over && cursor->at < cursor->length) {
         status = read_record(cursor, &before, &over);
         if (status == STATUS_OK)
             status = find_next(cursor);
@@ -254,13 +293,26 @@ static enum status begin(struct cursor *cursor, const char *name)
 enum status wal_segment_check(const char *name, const void *data, size_t length,
                               struct wal_segment *ret_segment, struct error *err)
 {
+    return wal_segment_check_after(NULL, name, data, length, ret_segment, err);
+}
+
+enum status wal_segment_check_after(const struct wal_segment *before, const char *name,
+                                    const void *data, size_t length,
+                                    struct wal_segment *ret_segment, struct error *err)
+{
     struct wal_segment segment = {0};
+    struct wal_record_part open = {0};
     struct cursor cursor = {.data = data, .length = length, .segment = &segment, .err = err};
     struct page page;
     enum status status = begin(&cursor, name);
 
     if (status == STATUS_OK)
         status = enter_page(&cursor, &page);
+    if (status == STATUS_OK && before != NULL && !segment.overwritten &&
+        wal_segment_follows(before, &segment, NULL) == STATUS_OK)
+        open = before->open;
+    if (status == STATUS_OK)
+        status = read_carried(&cursor, open);
     if (status == STATUS_OK)
         status = read_records(&cursor);
     segment.newest_tli = cursor.timeline;

@@ -17,6 +17,7 @@
 #include "topologies/archive/archiver.h"
 
 enum { LIST_MS = 30000, BACKLOG_MS = 10000, CLEAN_MS = 20000 };
+enum { RESTORE_END_MS = 30000 /* to stop the restored server, and to remove its data */ };
 
 static const json_t *params_of(const struct engine *engine, const char *check)
 {
@@ -184,18 +185,39 @@ static enum status take_earlier(struct engine *engine, const json_t *backups,
     return STATUS_OK;
 }
 
-/* A later one, of somebody else, may begin behind the point that is restored to. */
-static void keep_name(struct engine *engine, const struct archiver *archiver)
+static bool is_among(const json_t *backups, const char *name)
+{
+    for (size_t i = 0; i < json_array_size(backups); i++)
+        if (strcmp(json_text(json_array_get(backups, i), "name", ""), name) == 0)
+            return true;
+    return false;
+}
+
+/*
+ * A later one, of somebody else, may begin behind the point that is restored to; an earlier one
+ * would hide that this one was lost.
+ */
+static enum status keep_name(struct engine *engine, const struct archiver *archiver,
+                             const json_t *earlier, struct error *err)
 {
     OWNED_JSON json_t *backups = json_array();
+    enum status status = ask_backups(engine, archiver, backups, err);
+    const char *name = json_text(archiver_newest(backups, 1), "name", NULL);
 
-    if (ask_backups(engine, archiver, backups, NULL) == STATUS_OK)
-        snprintf(engine->archive.backup, sizeof engine->archive.backup, "%s",
-                 json_text(archiver_newest(backups, 1), "name", ""));
+    if (status != STATUS_OK)
+        return status;
+    if (name == NULL || is_among(earlier, name))
+        return error_set(
+            err, STATUS_FAILED,
+            "%s said that it had made a base backup, and lists no new one that is whole",
+            archiver->name);
+    snprintf(engine->archive.backup, sizeof engine->archive.backup, "%s", name);
+    return STATUS_OK;
 }
 
 static enum status back_up(struct engine *engine, const struct archiver *archiver, const char *node,
-                           const char first[WAL_NAME_SIZE], struct error *err)
+                           const json_t *earlier, const char first[WAL_NAME_SIZE],
+                           struct error *err)
 {
     const struct topology *topology = engine->topology;
     const struct archive_use use = archiver_use(topology);
@@ -208,12 +230,12 @@ static enum status back_up(struct engine *engine, const struct archiver *archive
     enum status status =
         cluster_call(engine->cluster, node, "archive.backup", params,
                      topology->archive.backup_ms + ARCHIVE_ANSWER_MS, &result, err);
+    if (status == STATUS_OK && restores_from(engine, "own"))
+        status = keep_name(engine, archiver, earlier, err);
     if (status == STATUS_OK) { /* without a backup there is nothing to look at in the end */
         json_object_set_new(result, "first", json_string(first));
         memcpy(engine->archive.first, first, WAL_NAME_SIZE);
     }
-    if (status == STATUS_OK && restores_from(engine, "own"))
-        keep_name(engine, archiver);
     archive_journal(engine, "backup", node, status, result, err);
     return status;
 }
@@ -241,7 +263,7 @@ enum status archive_begin(struct engine *engine, struct error *err)
     archive_name_at(primary, primary->lsn, first);
     status = take_earlier(engine, earlier, first, err);
     if (status == STATUS_OK)
-        status = back_up(engine, archiver, primary->node->name, first, err);
+        status = back_up(engine, archiver, primary->node->name, earlier, first, err);
     return status == STATUS_OK ? STATUS_OK : error_context(err, "no fault was injected");
 }
 
@@ -355,6 +377,7 @@ static void restore(struct engine *engine, const struct archiver *archiver,
     json_t *result = NULL;
     const char *data = arena_printf(arena, "%s/ordeal-restored", archive_scratch(topology));
     const json_t *check = params_of(engine, "restore");
+    int64_t timeout_ms = topology->archive.restore_ms + RESTORE_END_MS;
     OWNED_JSON json_t *target = NULL, *server = server_before(engine, primary);
     struct archive_use use = archiver_use(topology);
     use.data = data;
@@ -366,13 +389,14 @@ static void restore(struct engine *engine, const struct archiver *archiver,
     if (status == STATUS_OK)
         status = cluster_call(
             engine->cluster, node->name, "archive.restore",
-            json_pack("{s:s, s:I, s:o, s:s, s:s, s:b, s:O*, s:O*}", "run", engine->run,
-                      "timeout_ms", (json_int_t) topology->archive.restore_ms, "argv",
-                      archiver_argv(archiver->fetch, &use), "data", data, "restore_command",
+            json_pack("{s:s, s:I, s:I, s:o, s:s, s:s, s:b, s:O*, s:O*}", "run", engine->run,
+                      "within_ms", (json_int_t) topology->archive.restore_ms, "timeout_ms",
+                      (json_int_t) timeout_ms, "argv", archiver_argv(archiver->fetch, &use), "data",
+                      data, "restore_command",
                       archiver_text(arena, archiver->restore_command, &use), "examine",
                       json_flag(check, "examine", true), "target", target, "rate",
                       json_object_get(check, "rate")),
-            topology->archive.restore_ms + ARCHIVE_ANSWER_MS, &result, &error);
+            timeout_ms + ARCHIVE_ANSWER_MS, &result, &error);
     if (status != STATUS_OK)
         archive_clean(engine, node->name, data);
     if (status == STATUS_OK && json_object_get(result, "file") != NULL)
@@ -391,11 +415,9 @@ static bool has_expired(struct engine *engine, const struct archiver *archiver)
     OWNED_JSON json_t *backups = json_array();
     struct error error = {0};
 
-    if (oldest[0] == '\0' || ask_backups(engine, archiver, backups, NULL) != STATUS_OK)
+    if (oldest[0] == '\0' || ask_backups(engine, archiver, backups, NULL) != STATUS_OK ||
+        is_among(backups, oldest))
         return false;
-    for (size_t i = 0; i < json_array_size(backups); i++)
-        if (strcmp(json_text(json_array_get(backups, i), "name", ""), oldest) == 0)
-            return false;
     error_set(&error, STATUS_NOT_FOUND, "base backup %s was removed during the run", oldest);
     archive_journal(engine, "archive", node, error.code, NULL, &error);
     archive_journal(engine, "restore", node, error.code, NULL, &error);

@@ -105,10 +105,10 @@ static json_t *through_archiver(const struct engine *engine, const struct archiv
     OWNED_ARENA struct arena *arena = arena_new();
     const struct archive_use use = archiver_use(topology);
 
-    return json_pack("{s:s, s:s, s:i, s:o, s:s}", "folder",
+    return json_pack("{s:s, s:s, s:i, s:s}", "folder",
                      arena_printf(arena, "%s/ordeal-archived", archive_scratch(topology)), "fetch",
                      archiver_text(arena, archiver->restore_command, &use), "missing",
-                     archiver->missing, "names", names_of(range), "stranger",
+                     archiver->missing, "stranger",
                      arena_printf(arena, "%08X.history", range->primary->timeline + 1));
 }
 
@@ -124,10 +124,10 @@ static enum status scan(struct engine *engine, const char *node, const struct ra
         json_object_get(params, "store") != NULL || json_object_get(params, "fetch") != NULL;
 
     json_object_update_new(params,
-                           json_pack("{s:s, s:I, s:I, s:s, s:s, s:I}", "run", engine->run,
+                           json_pack("{s:s, s:I, s:I, s:s, s:o, s:I}", "run", engine->run,
                                      "timeout_ms", (json_int_t) range->within_ms, "segment_bytes",
                                      (json_int_t) range->segment_bytes, "first", range->first,
-                                     "last", range->last, "wait_ms", (json_int_t) wait_ms));
+                                     "names", names_of(range), "wait_ms", (json_int_t) wait_ms));
     enum status status = cluster_call(engine->cluster, node, "archive.scan", params,
                                       range->within_ms + ARCHIVE_ANSWER_MS, ret_result, err);
 

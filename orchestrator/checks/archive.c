@@ -361,6 +361,8 @@ static enum status judge(const struct record *record, const json_t *params, stru
     judge_segments(&archive);
     judge_histories(&archive);
     judge_strangers(&archive);
+    if (json_object_get(archive.event, "server") == NULL)
+        evidence_unjudged(ret_result, "whether it is what the server wrote: that did not answer");
     ret_result->value = json_integer((json_int_t) archive.judged);
     evidence_detail(ret_result, "compared", json_integer((json_int_t) archive.compared));
     evidence_detail(ret_result, "drained_ms",

@@ -70,6 +70,9 @@ cp "$wal/000000010000000000000002.lz4" "$wal/../archive/main/15-1/00000001000000
 rm -rf "$work/copy" && mkdir "$work/copy"
 read_s3 0 pgbackrest.conf pgbackrest archive/main
 [ "$(copied)" = ./15-1/0000000100000000/000000010000000000000002-0a1b.lz4 ] || fail "of pgBackRest: $(copied)"
+printf '[main]\npg1-path=/data\n[other]\nrepo1-path=/elsewhere\n' >>"$work/pgbackrest.conf"
+read_s3 78 pgbackrest.conf pgbackrest archive/main # another cluster's place is not taken for ours
+says 'repo1-path is not the same for all'
 
 # ---- it misbehaves ----
 rm -rf "$work/copy" && mkdir "$work/copy"

@@ -60,9 +60,9 @@ static enum status ask(json_t *params, struct error *err)
 
 static json_int_t scan(const char *last)
 {
-    OWNED_JSON json_t *params =
-        json_pack("{s:s, s:s, s:i, s:s, s:s, s:i}", "run", "r", "folder", FOLDER, "segment_bytes",
-                  (int) SEGMENT, "first", "000000010000000000000001", "last", last, "wait_ms", 300);
+    OWNED_JSON json_t *params = json_pack(
+        "{s:s, s:s, s:i, s:s, s:[s], s:i}", "run", "r", "folder", FOLDER, "segment_bytes",
+        (int) SEGMENT, "first", "000000010000000000000001", "names", last, "wait_ms", 300);
     struct error err = {0};
 
     ck_assert_msg(ask(params, &err) == STATUS_OK, "%s", err.message);
@@ -88,11 +88,22 @@ START_TEST(whole_files_are_whole)
     must_shell("gzip " FOLDER "/000000010000000000000002");
     ck_assert_int_eq(scan("000000010000000000000002"), 0);
     must_shell("gunzip " FOLDER "/000000010000000000000002.gz");
-    /* the last one may be of another timeline, and one that never comes is told */
+    /* one that never comes is told, whatever another timeline has at its place */
     scan("000000070000000000000002");
-    ck_assert_int_ge(json_number(result, "waited_ms", -1), 0);
-    scan("000000010000000000000009");
     ck_assert_int_eq(json_number(result, "waited_ms", 0), -1);
+}
+END_TEST
+
+#define SUMMED FOLDER "/000000010000000000000002-0123456789abcdef0123456789abcdef01234567"
+
+START_TEST(an_upload_that_goes_on_is_not_there_yet)
+{
+    must_shell("mv " FOLDER "/000000010000000000000002 " SUMMED ".pgbackrest.tmp");
+    ck_assert_int_eq(scan("000000010000000000000002"), 0);
+    ck_assert_int_eq(json_number(result, "waited_ms", 0), -1);
+    must_shell("mv " SUMMED ".pgbackrest.tmp " SUMMED);
+    ck_assert_int_eq(scan("000000010000000000000002"), 0);
+    ck_assert_int_ge(json_number(result, "waited_ms", -1), 0);
 }
 END_TEST
 
@@ -136,12 +147,11 @@ static enum status fetch(struct error *err)
 {
     static const char command[] = "[ -d " SEALED " ] || exit 3; openssl enc -d -aes-128-cbc -pbkdf2"
                                   " -pass pass:word -in " SEALED "/%f -out %p";
-    OWNED_JSON json_t *params =
-        json_pack("{s:s, s:s, s:i, s:s, s:s, s:i, s:s, s:[s, s], s:i, s:s}", "run", "r", "folder",
-                  "/tmp/fetched", "segment_bytes", (int) SEGMENT, "first",
-                  "000000010000000000000001", "last", "000000010000000000000002", "wait_ms", 300,
-                  "fetch", command, "names", "000000010000000000000001", "000000010000000000000002",
-                  "missing", 1, "stranger", "00000002.history");
+    OWNED_JSON json_t *params = json_pack(
+        "{s:s, s:s, s:i, s:s, s:i, s:s, s:[s, s], s:i, s:s}", "run", "r", "folder", "/tmp/fetched",
+        "segment_bytes", (int) SEGMENT, "first", "000000010000000000000001", "wait_ms", 300,
+        "fetch", command, "names", "000000010000000000000001", "000000010000000000000002",
+        "missing", 1, "stranger", "00000002.history");
 
     return ask(params, err);
 }
@@ -181,7 +191,8 @@ END_TEST
 
 int main(void)
 {
-    const TTest *const tests[] = {whole_files_are_whole, damaged_ones_are_named, histories_are_read,
+    const TTest *const tests[] = {whole_files_are_whole, an_upload_that_goes_on_is_not_there_yet,
+                                  damaged_ones_are_named, histories_are_read,
                                   what_is_encrypted_comes_through_its_archiver};
 
     return run_suite_unless(throwaway_isolate(), "archive.scan", 60, setup, teardown, tests,

@@ -97,6 +97,25 @@ START_TEST(files_of_a_server_are_whole_and_follow_each_other)
 }
 END_TEST
 
+/* Neither file alone can tell. */
+START_TEST(a_record_over_two_files_has_its_checksum)
+{
+    struct wal_segment before;
+    struct error err = {0};
+
+    expect_whole(2);
+    before = segment;
+    const char *name = read_file(3);
+    ck_assert_int_eq(wal_segment_check_after(&before, name, data, SEGMENT, &segment, NULL),
+                     STATUS_OK);
+    data[40] ^= 1;
+    ck_assert_int_eq(wal_segment_check(name, data, SEGMENT, &segment, NULL), STATUS_OK);
+    ck_assert_int_eq(wal_segment_check_after(&before, name, data, SEGMENT, &segment, &err),
+                     STATUS_FAILED);
+    ck_assert_msg(strstr(err.message, "shares with the file before") != NULL, "%s", err.message);
+}
+END_TEST
+
 /* Over the headers of pages. */
 static size_t advance(size_t at, size_t length)
 {
@@ -199,8 +218,10 @@ int main(void)
 {
     const TTest *const tests[] = {files_of_a_server_are_whole_and_follow_each_other,
                                   a_record_that_a_crash_cut_off_is_no_damage,
+                                  a_record_over_two_files_has_its_checksum,
                                   a_bit_that_flipped_is_found,
-                                  a_file_that_is_not_what_it_says_is_found, names_are_positions};
+                                  a_file_that_is_not_what_it_says_is_found,
+                                  names_are_positions};
 
     return run_suite_unless(throwaway_isolate(), "files of WAL", 60, setup, teardown, tests,
                             sizeof tests / sizeof tests[0]);

@@ -20,11 +20,34 @@ static char *bare(char *text)
     return text;
 }
 
-/* "" where the file does not have it. */
+/* The sections of an INI file, "[name]" and "[name:command]": all but "global" are a cluster's. */
+struct sections {
+    char cluster[LINE_SIZE]; /* the last such one */
+    bool several;            /* clusters */
+    bool inside;             /* the last section of all is a cluster's */
+};
+
+static void enter_section(struct sections *sections, char *line)
+{
+    char *name = line + 1;
+
+    name[strcspn(name, ":]")] = '\0';
+    sections->inside = strcmp(name, "global") != 0;
+    if (!sections->inside)
+        return;
+    if (sections->cluster[0] != '\0' && strcmp(sections->cluster, name) != 0)
+        sections->several = true;
+    snprintf(sections->cluster, sizeof sections->cluster, "%s", name);
+}
+
+/* "" where the file does not have it. What a cluster's section says outranks what is said for all.
+ */
 static enum status read_one(const char *path, const char *name, char *value, size_t size,
                             struct error *err)
 {
     char line[LINE_SIZE];
+    struct sections sections = {0};
+    bool of_cluster = false;
     OWNED_FILE FILE *file = fopen(path, "re");
 
     value[0] = '\0';
@@ -33,13 +56,20 @@ static enum status read_one(const char *path, const char *name, char *value, siz
     while (name != NULL && fgets(line, sizeof line, file) != NULL) {
         char *at = line + strspn(line, blank);
         size_t end = strcspn(at, ":=");
-        if (*at == '#' || at[end] == '\0')
+        if (*at == '[')
+            enter_section(&sections, at);
+        if (*at == '#' || *at == '[' || at[end] == '\0')
             continue;
         at[end] = '\0';
-        if (strcmp(bare(at), name) == 0)
-            snprintf(value, size, "%s", bare(at + end + 1));
+        if (strcmp(bare(at), name) != 0 || (of_cluster && !sections.inside))
+            continue;
+        snprintf(value, size, "%s", bare(at + end + 1));
+        of_cluster = sections.inside;
     }
     explicit_bzero(line, sizeof line);
+    if (of_cluster && sections.several)
+        return error_set(err, STATUS_UNSUPPORTED,
+                         "%s has several clusters, and %s is not the same for all", path, name);
     return STATUS_OK;
 }
 
