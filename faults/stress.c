@@ -430,6 +430,21 @@ enum status stress_inject(const struct fault_context *context, const json_t *rec
 
 /* --- observe --------------------------------------------------------------------------------- */
 
+/* Class 42: no such table, no permission. One that runs out of memory or time has done its work. */
+static const char *refusal_of(struct arena *arena, const int64_t *numbers)
+{
+    OWNED_JSON json_t *errors = storm_errors_json(&numbers[STRESS_FIRST_ERROR]);
+    const char *sqlstate;
+    const json_t *count;
+
+    json_object_foreach(errors, sqlstate, count)
+    {
+        if (strncmp(sqlstate, "42", 2) == 0)
+            return arena_strdup(arena, sqlstate);
+    }
+    return NULL;
+}
+
 /* Whatever the server's figures are then, they are those of a smaller stress. NULL: it is whole. */
 static const char *shortfall(struct arena *arena, const int64_t *numbers)
 {
@@ -446,9 +461,9 @@ static const char *shortfall(struct arena *arena, const int64_t *numbers)
         return arena_printf(arena, "the server let no more than %lld of its %lld sessions in",
                             (long long) numbers[STRESS_MOST_OPEN],
                             (long long) numbers[STRESS_WANTED]);
-    if (numbers[STRESS_SPOILED] > 0 && numbers[STRESS_WORKED] == 0)
-        return arena_printf(arena, "none of its statements was done, and %lld ended in an error",
-                            (long long) numbers[STRESS_SPOILED]);
+    const char *refusal = numbers[STRESS_WORKED] == 0 ? refusal_of(arena, numbers) : NULL;
+    if (refusal != NULL)
+        return arena_printf(arena, "the server refuses its statements with %s", refusal);
     if (numbers[STRESS_DESERTED_MS] >= DESERTED_MS)
         return arena_printf(arena, "the primary has had none of its sessions for %.0f s",
                             (double) numbers[STRESS_DESERTED_MS] / 1000);

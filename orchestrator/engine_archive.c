@@ -230,7 +230,7 @@ static enum status back_up(struct engine *engine, const struct archiver *archive
     enum status status =
         cluster_call(engine->cluster, node, "archive.backup", params,
                      topology->archive.backup_ms + ARCHIVE_ANSWER_MS, &result, err);
-    if (status == STATUS_OK && restores_from(engine, "own"))
+    if (status == STATUS_OK && names(engine, "restore") && restores_from(engine, "own"))
         status = keep_name(engine, archiver, earlier, err);
     if (status == STATUS_OK) { /* without a backup there is nothing to look at in the end */
         json_object_set_new(result, "first", json_string(first));

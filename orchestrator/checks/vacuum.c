@@ -45,6 +45,26 @@ static void take_holder(struct horizon *horizon, const json_t *holder)
     horizon->held_ms = json_is_integer(ms) ? json_integer_value(ms) : -1;
 }
 
+static bool follows(const char *kind)
+{
+    return kind != NULL && (strcmp(kind, "slot") == 0 || strcmp(kind, "standby") == 0);
+}
+
+/* The oldest; but one that is given time must not hide who was forgotten behind it. */
+static const json_t *worst_holder(const struct horizon *horizon, const json_t *holders)
+{
+    const json_t *holder;
+    size_t i;
+
+    json_array_foreach(holders, i, holder)
+    {
+        if (!follows(json_string_value(json_array_get(holder, 0))) &&
+            json_integer_value(json_array_get(holder, 2)) > horizon->next - horizon->next_then)
+            return holder;
+    }
+    return json_array_get(holders, 0);
+}
+
 static void take_sample(void *argument, int64_t at_ns, const json_t *sample)
 {
     struct horizon *horizon = argument;
@@ -64,7 +84,7 @@ static void take_sample(void *argument, int64_t at_ns, const json_t *sample)
     horizon->node = horizon->reading;
     horizon->autovacuum = json_text(now, "autovacuum", "off")[1] == 'n';
     horizon->multixacts = json_number(now, "multixacts", 0);
-    take_holder(horizon, json_array_get(json_object_get(now, "holders"), 0));
+    take_holder(horizon, worst_holder(horizon, json_object_get(now, "holders")));
 }
 
 /* Client's clock; the end of the baseline when nothing was injected. */
@@ -85,8 +105,7 @@ static int64_t last_fault_over(const struct record *record, struct arena *arena,
 
 static bool may_yet_follow(const struct horizon *horizon)
 {
-    return (strcmp(horizon->kind, "slot") == 0 || strcmp(horizon->kind, "standby") == 0) &&
-           horizon->last_ns - horizon->over_ns < FOLLOWS_MS * NS_PER_MS;
+    return follows(horizon->kind) && horizon->last_ns - horizon->over_ns < FOLLOWS_MS * NS_PER_MS;
 }
 
 static void conclude(const struct horizon *horizon, struct check_result *result)

@@ -160,13 +160,14 @@ void run_views(struct run_builder *run, const struct run_views *views)
                 "\"slru\":{\"MultiXactMember\":{\"blks_read\":%lld},"
                 "\"subtransaction\":{\"blks_read\":7},\"Xact\":{\"blks_read\":%lld}},"
                 "\"horizon\":{\"next\":%lld,\"autovacuum\":\"%s\",\"multixacts\":9,"
-                "\"holders\":[[\"%s\",\"%s\",%lld,%lld]]},"
+                "\"holders\":[%s[\"session\",\"%s\",%lld,%lld]]},"
                 "\"archiver\":{\"waiting\":%lld}}}\n",
                 (long long) run_node_ns(views->node, at_ms), views->standby ? "true" : "false",
                 (long long) (between(at_ms, RUN_FAULT_MS, views->reads_until_ms) *
                              views->reads_per_second / 1000),
                 (long long) at_ms * 100, (long long) (1000 + worked_ms / 10),
-                views->autovacuum_off ? "off" : "on", views->kind != NULL ? views->kind : "session",
+                views->autovacuum_off ? "off" : "on",
+                views->slot ? "[\"slot\",\"orders\",5000,null]," : "",
                 views->holder != NULL ? views->holder : "somebody, pid 7",
                 (long long) (held_ms / 10), (long long) held_ms,
                 (long long) (at_ms < RUN_FAULT_MS ? 1 : views->waiting));

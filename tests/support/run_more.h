@@ -49,8 +49,8 @@ struct run_views {
     bool standby;
     int64_t reads_per_second; /* of multixacts, from the fault on */
     int64_t reads_until_ms;
-    const char *holder; /* of the horizon; NULL: nobody for long */
-    const char *kind;   /* of that; NULL: a session */
+    const char *holder; /* of the horizon, a session; NULL: nobody for long */
+    bool slot;          /* "orders" is older than that */
     int64_t held_from_ms;
     bool autovacuum_off;
     bool idle;       /* no transaction begins after the fault */

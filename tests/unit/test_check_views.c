@@ -105,8 +105,15 @@ END_TEST
 
 START_TEST(a_slot_has_its_time)
 {
-    views((struct run_views){.holder = "orders", .kind = "slot", .held_from_ms = 2000});
+    views((struct run_views){.slot = true});
     expect("vacuum", json_object(), VERDICT_INCONCLUSIVE, "slot orders on n1 holds vacuum back");
+}
+END_TEST
+
+START_TEST(a_slot_hides_nobody)
+{
+    views((struct run_views){.slot = true, .holder = "report, pid 12", .held_from_ms = 2000});
+    expect("vacuum", json_object(), VERDICT_FAIL, "session report, pid 12 on n1 holds vacuum back");
 }
 END_TEST
 
@@ -183,8 +190,8 @@ END_TEST
 TEST_MAIN("checks by views", 20, setup, NULL, reads_that_ended_are_fine, reads_that_go_on_are_not,
           as_many_as_allowed_are_fine, without_samples_of_a_primary_nothing_is_known,
           a_horizon_that_moves_is_fine, who_began_later_is_fine, who_was_there_before_is_named,
-          a_slot_has_its_time, room_on_the_standbys_says_nothing_of_the_primary,
-          autovacuum_has_to_be_on, an_idle_server_shows_nothing,
-          without_samples_the_horizon_is_not_known, volumes_with_room_are_fine,
-          a_margin_may_be_a_size, a_volume_that_fills_is_told_with_its_alarm,
-          volumes_that_nobody_looked_at_prove_nothing)
+          a_slot_has_its_time, a_slot_hides_nobody,
+          room_on_the_standbys_says_nothing_of_the_primary, autovacuum_has_to_be_on,
+          an_idle_server_shows_nothing, without_samples_the_horizon_is_not_known,
+          volumes_with_room_are_fine, a_margin_may_be_a_size,
+          a_volume_that_fills_is_told_with_its_alarm, volumes_that_nobody_looked_at_prove_nothing)

@@ -155,7 +155,8 @@ START_TEST(a_stress_whose_statements_fail_is_partial)
     OWNED_JSON json_t *record = begin("{'table': 'public.misspelt', 'clients': 1}");
 
     expect_settled(record, EFFECT_PARTIAL);
-    ck_assert_msg(strstr(drive_text(), "none of its statements") != NULL, "%s", drive_text());
+    ck_assert_msg(strstr(drive_text(), "refuses its statements with 42P01") != NULL, "%s",
+                  drive_text());
     expect_nothing_left(record);
 }
 END_TEST
