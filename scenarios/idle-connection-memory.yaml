@@ -5,6 +5,7 @@
 schema: ordeal/scenario-1
 title: Idle connections take memory
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
+probes: { interval: 25ms, direct-interval: 100ms } # no outage is timed: the processors are for the stress
 baseline: { for: 4s }
 steady-state:
   - probe: writes.available
