@@ -14,7 +14,7 @@ root=$(mktemp -d -p /var/tmp)
 cluster=$PWD/tests/support/external/cluster.sh
 failover=$PWD/tests/support/external/failover.sh
 outside=
-trap 'status=$?; [ -z "$outside" ] || kill "$outside" 2>/dev/null || true; "$cluster" "$root" down; rm -rf "$work" "$root"; exit $status' EXIT
+trap 'status=$?; [ -z "$outside" ] || kill "$outside" 2>/dev/null || true; "$cluster" "$root" down; umount -q "$work/passing" || true; rm -rf "$work" "$root"; exit $status' EXIT
 
 on_cluster() { "$cluster" "$root" "$@"; }
 here() { nsenter -t "$(cat "$root/switch/pid")" -n -- "$ordeal" "$@"; } # where the nodes can be reached
@@ -164,7 +164,12 @@ left_behind() { # FILES that Ordeal may leave beside the data
     done
 }
 
+mount --mkdir -t tmpfs none "$work/passing" # as other tests do: its end would be a change of each node that has it
 make_cluster
+umount "$work/passing"
+for node in n1 p1; do
+    ! grep -F "$work/passing" "/proc/$(cat "$root/$node/pid")/mounts" || fail "$node has a mount of this host that is gone"
+done
 write_topologies
 write_scenarios
 expect 0 "$ordeal" validate "$root/observe.yaml" "$root/manual.yaml" "$root/power.yaml" "$root/short.yaml"

@@ -28,6 +28,7 @@ address_of() {
 pid_of() { cat "$root/$1/pid" 2>/dev/null; } # its init, as this host knows it
 alive() { local pid; pid=$(pid_of "$1") && [ -d "/proc/$pid" ]; }
 in_switch() { nsenter -t "$(pid_of switch)" -n "$@"; }
+among_hosts() { nsenter -t "$(pid_of switch)" -m -- "$@"; }
 
 wait_for() { # WHAT COMMAND...
     local what=$1 end=$((SECONDS + 20))
@@ -52,13 +53,23 @@ as_postgres() {
 
 # ---- hosts ----
 
-has_own_network() { [ "$(readlink /proc/self/ns/net)" != "$(readlink "/proc/$1/ns/net")" ]; }
+sleeps() { [ "$(cat "/proc/$1/comm")" = sleep ]; }
+
+# What others mount for a while would be part of each host that boots meanwhile, and vanish from it with its folder. Hosts
+# have the mounts of the switch, which has none of these.
+drop_passing_mounts() {
+    local point
+    among_hosts findmnt -rno TARGET | { grep -E '^(/var)?/tmp/' || true; } | tac | while read -r point; do
+        [[ $here/ == "$point"/* || $root/ == "$point"/* ]] || among_hosts umount -l "$point" || ! among_hosts mountpoint -q "$point"
+    done
+}
 
 switch_up() {
     mkdir -p "$root/switch"
-    setsid unshare --net sleep infinity </dev/null >/dev/null 2>&1 &
+    setsid unshare --net --mount sleep infinity </dev/null >/dev/null 2>&1 &
     echo $! >"$root/switch/pid"
-    wait_for "the switch's namespace" has_own_network "$!"
+    wait_for "the switch's namespace" sleeps "$!"
+    drop_passing_mounts
     in_switch ip link set lo up
     in_switch ip link add br0 type bridge
     in_switch ip addr add "$gateway/24" dev br0
@@ -98,7 +109,7 @@ boot() {
     [[ $node == c* ]] || printf 'schema: ordeal/policy-1\ntarget: yes\n' >"$folder/state/policy.yaml"
     rm -f "$folder/up"
     cat /proc/sys/kernel/random/uuid >"$folder/boot-id"
-    setsid unshare --net --mount --uts --ipc --pid --fork --kill-child --mount-proc \
+    setsid nsenter -t "$(pid_of switch)" -m -- unshare --net --mount --uts --ipc --pid --fork --kill-child --mount-proc \
         bash -c "$node_init" node-init "$folder" "$node" "$(address_of "$node")" $((RANDOM % 20 * 1000 + 1000)) "${here%/tests/*}" \
         </dev/null >"$folder/log" 2>&1 &
     launcher=$!
@@ -123,7 +134,7 @@ start_agent() {
 # The agent of the management host, which takes nodes away and brings them back.
 start_power_agent() {
     mkdir -p "$root/p1/state"
-    setsid nsenter -t "$(pid_of switch)" -n -- "$(cat "$root/programs")/ordeald" --node p1 --listen "$gateway:7432" \
+    setsid nsenter -t "$(pid_of switch)" -n -m -- "$(cat "$root/programs")/ordeald" --node p1 --listen "$gateway:7432" \
         --ca "$root/pki/ca.crt" --certificate "$root/pki/p1.crt" --key "$root/pki/p1.key" \
         --state "$root/p1/state" </dev/null >>"$root/p1/agent.log" 2>&1 &
     echo $! >"$root/p1/pid"
