@@ -256,6 +256,14 @@ static const char *worst_of(const int64_t *numbers)
     return event;
 }
 
+/* Since the sessions began; null when none were. */
+static json_t *first_reads_ms(const int64_t *numbers, enum figure reads)
+{
+    struct stress_figure figure = stress_figure(numbers, reads);
+
+    return figure.grown > 0 ? json_integer(figure.grew_ms) : json_null();
+}
+
 static void add_numbers(json_t *json, const int64_t *numbers)
 {
     double reads = reads_per_second(numbers);
@@ -274,6 +282,8 @@ static void add_numbers(json_t *json, const int64_t *numbers)
 
     for (size_t i = 0; i < sizeof waits / sizeof waits[0]; i++)
         json_object_set_new(own, waits[i].member, json_real(stress_mean(numbers, FIRST_WAIT + i)));
+    json_object_set_new(own, "first_offset_reads_ms", first_reads_ms(numbers, OFFSET_READS));
+    json_object_set_new(own, "first_member_reads_ms", first_reads_ms(numbers, MEMBER_READS));
     json_object_update_new(json, own);
     json_object_update_new(json, json_pack("{s:f, s:I, s:I, s:f}", "locks_per_second",
                                            stress_worked(numbers, 0), "p50_us",

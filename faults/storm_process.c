@@ -77,18 +77,27 @@ static enum status read_password(struct arena *arena, const char *file, const ch
     return status;
 }
 
-/*
- * A server ends the sessions of a node that is gone within a quarter of a minute, and those of a
- * process that is gone at once; before PostgreSQL 14 none that is in the middle of a query. A
- * pooler takes no options, and looks after its clients itself.
- */
-static const char *if_we_die(const struct storm_target *target)
+const char *storm_if_we_die(struct arena *arena, int version, const char *before, const char *after)
 {
-#define KEEPALIVES "-c tcp_keepalives_idle=5 -c tcp_keepalives_interval=3 -c tcp_keepalives_count=3"
-    if (target->pooled)
-        return NULL;
-    return target->database->version >= 14 ? KEEPALIVES " -c client_connection_check_interval=500"
-                                           : KEEPALIVES;
+    static const struct {
+        const char *setting;
+        int since; /* major version */
+    } settings[] = {{"tcp_keepalives_idle=5", 0},
+                    {"tcp_keepalives_interval=3", 0},
+                    {"tcp_keepalives_count=3", 0},
+                    {"client_connection_check_interval=500", 14}};
+    const char *text = "";
+
+    for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)
+        if (version >= settings[i].since)
+            text = arena_printf(arena, "%s%s%s%s", text, before, settings[i].setting, after);
+    return text;
+}
+
+/* A pooler takes none, and looks after its clients itself. */
+static const char *options_of(struct arena *arena, const struct storm_target *target)
+{
+    return target->pooled ? NULL : storm_if_we_die(arena, target->database->version, " -c ", "");
 }
 
 enum status storm_aim(struct arena *arena, const struct storm_target *target,
@@ -108,7 +117,7 @@ enum status storm_aim(struct arena *arena, const struct storm_target *target,
     plan->login = (struct wire_login){.user = database->workload.user,
                                       .database = database->workload.database,
                                       .application = target->application,
-                                      .options = if_we_die(target),
+                                      .options = options_of(arena, target),
                                       .encryption = target->encryption,
                                       .ssl_root = database->ssl_root};
     if (status == STATUS_OK)

@@ -72,6 +72,13 @@ struct storm_target storm_target_read(struct arena *arena, const struct fault_co
  */
 MUST_CHECK enum status storm_aim(struct arena *arena, const struct storm_target *target,
                                  struct storm_plan *plan, struct error *err);
+/*
+ * Settings of a session, each as NAME=VALUE between `before` and `after`. With them a server of
+ * that major version ends the sessions of a node that is gone within a quarter of a minute, and
+ * those of a process that is gone at once; before 14 none that is in the middle of a query.
+ */
+const char *storm_if_we_die(struct arena *arena, int version, const char *before,
+                            const char *after);
 /* Goes on until it is killed; returns an exit code when it cannot begin. */
 int storm_rage(const struct storm_plan *plan, const struct storm_target *target,
                _Atomic int64_t *numbers);

@@ -184,7 +184,7 @@ struct stress_figure stress_figure(const int64_t *numbers, size_t column)
 {
     struct stress_figure figure;
 
-    memcpy(&figure, &numbers[STRESS_FIGURES + 5 * column], sizeof figure);
+    memcpy(&figure, &numbers[STRESS_FIGURES + STRESS_FIGURE_CELLS * column], sizeof figure);
     return figure;
 }
 
@@ -219,17 +219,22 @@ json_t *stress_json(const int64_t *numbers)
 }
 
 /* What grew between the last look of a connection and the first of the next is not known. */
-static void note_figure(_Atomic int64_t *cells, int64_t now, bool first)
+static void note_figure(_Atomic int64_t *cells, int64_t now, bool first, int64_t elapsed_ms)
 {
-    int64_t last = atomic_load(&cells[1]);
+#define CELL(member) (&cells[offsetof(struct stress_figure, member) / sizeof(int64_t)])
+    int64_t last = atomic_load(CELL(last));
 
-    if (!first && now > last)
-        atomic_fetch_add(&cells[0], now - last);
-    atomic_store(&cells[1], now);
-    if (now > atomic_load(&cells[2]))
-        atomic_store(&cells[2], now);
-    atomic_fetch_add(&cells[3], now);
-    atomic_fetch_add(&cells[4], 1);
+    if (!first && now > last) {
+        if (atomic_load(CELL(grown)) == 0)
+            atomic_store(CELL(grew_ms), elapsed_ms);
+        atomic_fetch_add(CELL(grown), now - last);
+    }
+    atomic_store(CELL(last), now);
+    if (now > atomic_load(CELL(most)))
+        atomic_store(CELL(most), now);
+    atomic_fetch_add(CELL(sum), now);
+    atomic_fetch_add(CELL(looks), 1);
+#undef CELL
 }
 
 static bool look_once(const struct job *job, PGconn *connection, bool first)
@@ -243,11 +248,13 @@ static bool look_once(const struct job *job, PGconn *connection, bool first)
     if (pg_query(connection, sql, deadline_in_ms(LOOK_MS), &result, NULL) != STATUS_OK ||
         PQntuples(result) != 1)
         return false;
+    int64_t elapsed_ms = atomic_load(&job->numbers[STRESS_ELAPSED_MS]);
     if (job->standby)
-        cells += 5 * stress->figure_count;
+        cells += STRESS_FIGURE_CELLS * stress->figure_count;
     for (int i = 0; i < (int) count; i++)
         if (!PQgetisnull(result, 0, i))
-            note_figure(&cells[5 * i], strtoll(PQgetvalue(result, 0, i), NULL, 10), first);
+            note_figure(&cells[STRESS_FIGURE_CELLS * i],
+                        strtoll(PQgetvalue(result, 0, i), NULL, 10), first, elapsed_ms);
     return true;
 }
 
@@ -385,16 +392,6 @@ static enum status wait_filled(const json_t *burden, int64_t until_ns, struct er
     return status;
 }
 
-/* For the superuser's session, what storm_aim() does for all others. */
-static const char *if_we_die(const struct fault_context *context)
-{
-    return context->database->version >= 14
-               ? "SET tcp_keepalives_idle = 5; SET tcp_keepalives_interval = 3;"
-                 " SET tcp_keepalives_count = 3; SET client_connection_check_interval = 1000; "
-               : "SET tcp_keepalives_idle = 5; SET tcp_keepalives_interval = 3;"
-                 " SET tcp_keepalives_count = 3; ";
-}
-
 enum status stress_inject(const struct fault_context *context, const json_t *record,
                           stress_plan *plan, struct error *err)
 {
@@ -419,7 +416,8 @@ enum status stress_inject(const struct fault_context *context, const json_t *rec
         .enter = arena_printf(arena,
                               "%sSET search_path = %s, pg_temp; SET synchronous_commit = local;"
                               " SET application_name = 'ordeal %s'",
-                              if_we_die(context), schema, context->uid)};
+                              storm_if_we_die(arena, context->database->version, "SET ", "; "),
+                              schema, context->uid)};
     status = aim(arena, context, values, &target, &storm, err);
     if (status == STATUS_OK)
         status = make_schema(arena, context, &stress, err);

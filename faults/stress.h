@@ -42,10 +42,12 @@ struct stress {
 
 /* What the looks told of one column of theirs. */
 struct stress_figure {
-    int64_t grown; /* of a counter, over all servers that were the primary */
+    int64_t grown;   /* of a counter, over all servers that were the primary */
+    int64_t grew_ms; /* when it was first seen to, since the sessions began; 0 while it has not */
     int64_t last, most, sum;
     int64_t looks; /* in which it was known; 0: the others say nothing */
 };
+enum { STRESS_FIGURE_CELLS = sizeof(struct stress_figure) / sizeof(int64_t) };
 
 /* On the board, all since its sessions began. */
 enum stress_number {
@@ -64,7 +66,7 @@ enum stress_number {
     STRESS_WORKED, /* texts that were done, of each work */
     STRESS_FIRST_ERROR = STRESS_WORKED + STRESS_WORKS_MAX,
     STRESS_FIGURES = STRESS_FIRST_ERROR + STORM_ERROR_NUMBERS,
-    STRESS_NUMBERS = STRESS_FIGURES + STRESS_FIGURES_MAX * 5 /* struct stress_figure */
+    STRESS_NUMBERS = STRESS_FIGURES + STRESS_FIGURES_MAX * STRESS_FIGURE_CELLS
 };
 
 /* "ordeal_UID"; also the name of a prepared transaction that setup may leave. */

@@ -26,8 +26,11 @@ lab_up -t "$work/lab.yaml"
 expect 0 "$ordeal" run "scenarios/$profile.yaml" -t "$labs/$lab/topology.yaml" -o "$run"
 cat "$work/out"
 
-# What the contention is named for. That buffers are read again, its step asks for itself.
+# What the contention is named for, and how soon.
+figures() { grep -ohE "\"$1\": ?[0-9]+" "$run"/*-multixact-contention/journal.ndjson | grep -oE '[0-9]+$' | sort -n; } # NAME
 if [ "$profile" = contention ]; then
-    members=$(grep -oE '"most_members": ?[0-9]+' "$run"/*-multixact-contention/journal.ndjson | grep -oE '[0-9]+$' | sort -n | tail -n 1)
+    members=$(figures most_members | tail -n 1)
     [ "$members" -gt 20 ] || fail "multixacts of $members members at most"
+    first=$(figures 'first_(offset|member)_reads_ms' | sed -n 1p)
+    [ "$first" -gt 0 ] && [ "$first" -le 15000 ] || fail "buffers were first read again after $first ms"
 fi

@@ -49,6 +49,7 @@ START_TEST(a_few_are_not_read_again)
     OWNED_JSON json_t *record = begin("{'clients': 2, 'updaters': 0, 'reach': 'reads'}");
 
     expect_settled(record, EFFECT_PARTIAL);
+    ck_assert(!drive_knows("first_offset_reads_ms") && !drive_knows("first_member_reads_ms"));
     expect_nothing_left(record);
 }
 END_TEST
