@@ -94,6 +94,18 @@ static bool in_frozen_group(struct process_id id)
            cgroup_frozen(group, &frozen, NULL) == STATUS_OK && frozen;
 }
 
+/* A startup process has no other child than its restore_command, or that for the recovery's end. */
+static json_t *restoring_ms(const struct pg_processes *processes)
+{
+    struct process_id command;
+
+    for (size_t i = 0; i < processes->count; i++)
+        if (processes->items[i].class == PG_STARTUP &&
+            process_child(processes->items[i].id, &command))
+            return json_integer(process_age_ms(command));
+    return json_null();
+}
+
 static enum status describe_processes(const struct session *session, json_t *state,
                                       bool *ret_may_answer, struct error *err)
 {
@@ -110,6 +122,7 @@ static enum status describe_processes(const struct session *session, json_t *sta
     set(state, "running", json_boolean(postmaster != NULL));
     set(state, "frozen", json_boolean(frozen));
     set(state, "orphans", json_integer(postmaster != NULL ? 0 : (json_int_t) processes.count));
+    set(state, "restoring_ms", restoring_ms(&processes));
     set(state, "pid", postmaster != NULL ? json_integer(postmaster->id.pid) : json_null());
     set(state, "start_ticks",
         postmaster != NULL ? json_integer((json_int_t) postmaster->id.start_ticks) : json_null());

@@ -1,17 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 #include "faults/process_set.h"
 
-#include <dirent.h>
-#include <fcntl.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "faults/needs.h"
 #include "faults/tcp_probe.h"
 #include "lib/json.h"
-#include "lib/owned.h"
 
 enum { WITNESS_MS = 500 };
 
@@ -88,19 +83,6 @@ static void spare(struct pg_processes *set, pid_t pid)
     set->count = kept;
 }
 
-static bool find_child(struct process_id parent, struct process_id *ret_child)
-{
-    OWNED_DIR DIR *folder = opendir("/proc");
-
-    for (const struct dirent *entry; folder != NULL && (entry = readdir(folder)) != NULL;) {
-        pid_t pid = (pid_t) strtol(entry->d_name, NULL, 10);
-        if (pid > 0 && process_identify(pid, ret_child, NULL) == STATUS_OK &&
-            process_parent(*ret_child) == parent.pid)
-            return true;
-    }
-    return false;
-}
-
 /* There are shells in between: the last one does the work. */
 static void choose_archiving(const struct pg_processes *all, struct pg_processes *chosen)
 {
@@ -109,7 +91,7 @@ static void choose_archiving(const struct pg_processes *all, struct pg_processes
     for (size_t i = 0; i < all->count; i++)
         if (all->items[i].class == PG_ARCHIVER)
             id = all->items[i].id;
-    while (id.pid != 0 && find_child(id, &child)) {
+    while (id.pid != 0 && process_child(id, &child)) {
         id = child;
         chosen->items[0] = (struct pg_process){.id = id, .class = PG_OTHER};
         chosen->count = 1;
@@ -206,23 +188,6 @@ bool process_set_has(const struct pg_processes *set, struct process_id id)
         if (set->items[i].id.pid == id.pid && set->items[i].id.start_ticks == id.start_ticks)
             return true;
     return false;
-}
-
-pid_t process_parent(struct process_id id)
-{
-    char path[48], text[1024] = "";
-
-    snprintf(path, sizeof path, "/proc/%d/stat", (int) id.pid);
-    OWNED_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0 || read(fd, text, sizeof text - 1) <= 0)
-        return 0;
-    /* proc(5): "pid (name) state parent", and the name may hold anything */
-    const char *after = strrchr(text, ')');
-    if (after == NULL || strlen(after) < 5)
-        return 0;
-    pid_t parent = (pid_t) strtol(after + 4, NULL, 10);
-    /* looked at after reading, so that the parent is that very process's */
-    return process_alive(id) ? parent : 0;
 }
 
 json_t *process_record(const struct fault_context *context, const char *process, json_t *processes)

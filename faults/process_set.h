@@ -38,8 +38,6 @@ json_t *process_set_to_json(const struct pg_processes *set);
 MUST_CHECK enum status process_set_from_json(struct arena *arena, const json_t *json,
                                              struct pg_processes *ret_set, struct error *err);
 bool process_set_has(const struct pg_processes *set, struct process_id id);
-/* The parent's pid, 0 when the process is gone. */
-pid_t process_parent(struct process_id id);
 
 /*
  * The part that the records of process faults have in common: {"process", "data_directory",

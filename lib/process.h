@@ -86,6 +86,12 @@ MUST_CHECK enum status process_identify(pid_t pid, struct process_id *ret_id, st
 bool process_alive(struct process_id id);
 /* State letter of proc(5) ('R', 'S', 'D', 'T', 'Z' ...), 0 when it is gone. */
 char process_state(struct process_id id);
+/* The parent's pid, 0 when the process is gone. */
+pid_t process_parent(struct process_id id);
+/* One of its children that is alive; false when it has none. Looks at every process of the host. */
+bool process_child(struct process_id parent, struct process_id *ret_child);
+/* Since it was started, to a clock tick. */
+int64_t process_age_ms(struct process_id id);
 /*
  * True when a SIGKILL has come to it and the kernel holds it in a wait that nothing interrupts (a
  * disk that does not answer): it runs no instruction of its own any more, and ends with the wait.

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Processes of anybody's: identity by pid and start time, signals through pidfds. */
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -81,6 +82,36 @@ bool process_alive(struct process_id id)
     char state = process_state(id);
 
     return state != 0 && !is_dead(state);
+}
+
+pid_t process_parent(struct process_id id)
+{
+    struct stat_line line;
+
+    if (!read_stat(id.pid, &line) || line.start_ticks != id.start_ticks || is_dead(line.state))
+        return 0;
+    return line.parent;
+}
+
+bool process_child(struct process_id parent, struct process_id *ret_child)
+{
+    OWNED_DIR DIR *folder = opendir("/proc");
+
+    for (const struct dirent *entry; folder != NULL && (entry = readdir(folder)) != NULL;) {
+        pid_t pid = (pid_t) strtol(entry->d_name, NULL, 10);
+        struct stat_line line;
+
+        if (pid > 0 && read_stat(pid, &line) && line.parent == parent.pid && !is_dead(line.state)) {
+            *ret_child = (struct process_id){.pid = pid, .start_ticks = line.start_ticks};
+            return true;
+        }
+    }
+    return false;
+}
+
+int64_t process_age_ms(struct process_id id)
+{
+    return clock_boot_ns() / NS_PER_MS - (int64_t) id.start_ticks * 1000 / sysconf(_SC_CLK_TCK);
 }
 
 /* proc(5): signals that wait for the thread and for the whole process, one bit each. */

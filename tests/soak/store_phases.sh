@@ -12,7 +12,7 @@ sed "s#TOOL#auto#; s#, program: PROGRAM }#, storage: s3 }#; s/^  - { name: p1/  
     "$work/lab.yaml" >"$work/now.yaml"
 lab_up -t "$work/now.yaml"
 sed 's/^archive: {/& backup-within: 12s, restore-within: 16s,/' "$labs/$lab/topology.yaml" >"$work/topology.yaml"
-scenario "name: kill, fault: process.kill, target: { role: standby, process: walreceiver }, expect: { failover: no }"
+scenario "name: freeze, fault: process.freeze, target: { role: standby, process: walreceiver }, for: 1s, expect: { failover: no }"
 
 kinds=("${@:2}")
 [ "${#kinds[@]}" -gt 0 ] || kinds=(hangs full slow lies)
@@ -83,6 +83,16 @@ for how in "${kinds[@]}"; do
         printf 'table: %-6s %-10s %4s %4s s   %s\n' "$how" "$phase" "$code" $((SECONDS - begun)) "$verdict"
     done
 done
+
+# A standby that starts asks the archive before anybody else: with a store that hangs it does not come back, and the run says why.
+if [[ " ${kinds[*]} " == *" hangs "* ]]; then
+    scenario "name: kill, fault: process.kill, target: { role: standby, process: walreceiver }, expect: { failover: no }"
+    sed -i 's/^recovery: .*/recovery: { timeout: 20s }/; s/^checks: .*/checks: { recovery: {} }/' "$work/scenario.yaml"
+    port_in add hangs
+    run 5 restarted "$work/topology.yaml"
+    says 'because: .* waits for its restore_command'
+    port_in delete hangs
+fi
 secret=$(on a1 sed -n 's/^ROOT_SECRET_KEY=//p' /var/lib/ordeal/store/environment)
 [ ${#secret} -ge 20 ] || fail "the store has no key"
 ! grep -rlF "$secret" "$work" "$labs/$lab"/*.log || fail "the store's key is in a log"

@@ -28,6 +28,7 @@ struct model_node {
     bool bare;      /* the receive position was lost by a restart */
     int orphans;    /* children that outlived the postmaster */
     int room_bytes; /* 0: not known */
+    int restoring_ms;
     int hung_writes;
     const char *source;
     uint32_t timeline;
@@ -150,6 +151,8 @@ static inline json_t *model_state(const struct model_node *node)
     if (node->room_bytes > 0)
         json_object_set_new(state, "room_bytes", json_integer(node->room_bytes));
     json_object_set_new(state, "hung_writes", json_integer(node->hung_writes));
+    if (node->restoring_ms > 0)
+        json_object_set_new(state, "restoring_ms", json_integer(node->restoring_ms));
     if (node->refusal != NULL)
         json_object_set_new(state, "refusal", json_string(node->refusal));
     if (node->standby && node->accepting) {

@@ -87,9 +87,13 @@ START_TEST(each_illness_is_named)
     model_healthy();
     model[1].accepting = false;
     assert_ill("n2: PostgreSQL runs but does not answer");
+    model[1].restoring_ms = 3000;
+    assert_ill("n2: PostgreSQL runs but does not answer, and waits for its restore_command");
     model_healthy();
     model[1].receiving = false;
     assert_ill("n2: does not stream (walreceiver: none)");
+    model[1].restoring_ms = 3000;
+    assert_ill("n2: does not stream (walreceiver: none), and waits for its restore_command");
     model_healthy();
     model[1].cut = true;
     assert_ill("n2: is not among the standbys that stream from n1 (their application_name: n3; it "

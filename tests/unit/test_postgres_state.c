@@ -132,6 +132,31 @@ START_TEST(test_frozen_server_does_not_hang_the_method)
 }
 END_TEST
 
+/* Without its stream it asks the archive first. */
+START_TEST(test_a_restore_command_that_hangs_is_seen)
+{
+    OWNED_JSON json_t *state = state_of(1);
+    int64_t began_ns = clock_boot_ns(), deadline_ns = deadline_in_ms(20000);
+
+    ck_assert(json_is_null(json_object_get(state, "restoring_ms")));
+    postgres_fixture_query(fixture, 1,
+                           "ALTER SYSTEM SET restore_command ="
+                           " 'until [ -e released ]; do sleep 0.05; done; false'");
+    postgres_fixture_query(fixture, 1, "SELECT pg_reload_conf()");
+    while (json_number(state, "restoring_ms", 0) < 500 && !deadline_passed(deadline_ns)) {
+        postgres_fixture_query(fixture, 0,
+                               "SELECT pg_terminate_backend(pid) FROM pg_stat_replication");
+        json_decref(state);
+        state = state_of(1);
+    }
+    int64_t took_ms = (clock_boot_ns() - began_ns) / NS_PER_MS;
+    postgres_fixture_query(fixture, 1, "COPY (SELECT) TO PROGRAM 'cat >released'");
+    postgres_fixture_wait(fixture, 1, "SELECT status FROM pg_stat_wal_receiver", "streaming");
+    ck_assert_int_ge(json_number(state, "restoring_ms", 0), 500);
+    ck_assert_int_le(json_number(state, "restoring_ms", 0), took_ms + 10); /* a clock tick */
+}
+END_TEST
+
 START_TEST(test_no_data_folder)
 {
     const struct session *session = postgres_fixture_session(fixture, 1);
@@ -174,6 +199,7 @@ int main(void)
     tcase_add_test(servers, test_frozen_server_does_not_hang_the_method);
     tcase_add_test(servers, test_no_data_folder);
     tcase_add_test(servers, test_session_setting_of_the_role_is_shown);
+    tcase_add_test(servers, test_a_restore_command_that_hangs_is_seen);
     suite_add_tcase(suite, servers);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_NORMAL);

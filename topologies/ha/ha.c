@@ -13,6 +13,7 @@
 
 /* An agent gives a hung server two seconds and then describes it from outside. */
 enum { ASK_TIMEOUT_MS = 3000, WHY_MAXIMUM = 900 };
+enum { RESTORE_HANGS_MS = 3000 }; /* a segment, or that there is none, comes sooner */
 
 #define HA(driver) extern const struct ha_driver driver;
 #include "topologies/ha/ha.def"
@@ -59,6 +60,14 @@ static uint64_t position_of(const json_t *state, bool primary)
     return primary || standby == 0 ? lsn_of(state, "lsn") : standby;
 }
 
+/* A standby asks its archive before it asks the primary, and waits as long as that takes. */
+static const char *hindrance_of(const json_t *state)
+{
+    return json_number(state, "restoring_ms", 0) >= RESTORE_HANGS_MS
+               ? ", and waits for its restore_command"
+               : "";
+}
+
 static const char *problem_of(struct arena *arena, const json_t *state, bool accepting)
 {
     const char *error = json_text(state, "error", "");
@@ -68,6 +77,7 @@ static const char *problem_of(struct arena *arena, const json_t *state, bool acc
     const char *what = !json_flag(state, "data_exists", true) ? "its data folder is gone"
                        : json_flag(state, "running", false) ? "PostgreSQL runs but does not answer"
                                                             : "PostgreSQL is down";
+    what = arena_printf(arena, "%s%s", what, hindrance_of(state));
     return error[0] == '\0' ? what : arena_printf(arena, "%s (%s)", what, error);
 }
 
@@ -287,8 +297,8 @@ static void look_at_standby(const struct ha_member *member, const struct ha_memb
     if (!member->reachable || !member->running)
         miss(missing, name, "%s", member->problem);
     else if (!member->streaming)
-        miss(missing, name, "does not stream (walreceiver: %s)",
-             json_text(receiver, "status", "none"));
+        miss(missing, name, "does not stream (walreceiver: %s)%s",
+             json_text(receiver, "status", "none"), hindrance_of(member->state));
     else if (member->timeline != primary->timeline)
         miss(missing, name, "is on timeline %u, the primary %s on %u", member->timeline,
              primary->node->name, primary->timeline);
