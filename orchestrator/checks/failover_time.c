@@ -447,13 +447,27 @@ static void judge_bound(struct failover *f, const struct incident *incident)
                     evidence_ms(error_ns) / 1000);
 }
 
+/* A short gap beside the outage decides nothing, seen or not. */
+static bool decides(const struct failover *f, const struct incident *incident)
+{
+    return incident == f->longest || incident->failover || breaks_continue(f, incident) ||
+           (f->max_ns != 0 && judged_ns(f, incident) + error_of(incident) > f->max_ns);
+}
+
+/* Such a gap, in which the load was ended: the workload had nothing to do in it, or after it. */
+static bool is_last_hitch(const struct failover *f, const struct incident *incident)
+{
+    return !decides(f, incident) && f->workload.until_ns <= incident->gap.begin_ns &&
+           f->incidents.outage.work_until_ns <= incident->gap.end_ns + f->blind_ns;
+}
+
 /* An outage is over when the workload is served too; what is no outage took nobody away. */
 static void judge_workload(struct failover *f, const struct incident *incident)
 {
     struct workload_return workload = workload_return(&f->workload, &incident->gap);
 
     if (incident->fault == NULL || !incident->gap.ended || workload.back == workload.before ||
-        (!incident->failover && length_of(incident) <= f->blind_ns))
+        (!incident->failover && length_of(incident) <= f->blind_ns) || is_last_hitch(f, incident))
         return;
     if (workload.back == 0 && workload.looked)
         reasons_add(&f->wrong,
@@ -514,13 +528,6 @@ static void judge_sight(struct failover *f, const struct incident *incident)
                     "no probe began for %.0f ms at the edge of the outage (%" PRIu64 " starts were "
                     "missed)",
                     evidence_ms(gap->edge_ns), f->incidents.outage.missed);
-}
-
-/* A short gap beside the outage decides nothing, seen or not. */
-static bool decides(const struct failover *f, const struct incident *incident)
-{
-    return incident == f->longest || incident->failover || breaks_continue(f, incident) ||
-           (f->max_ns != 0 && judged_ns(f, incident) + error_of(incident) > f->max_ns);
 }
 
 static void judge_evidence(struct failover *f)

@@ -48,6 +48,29 @@ START_TEST(the_load_ends_soon_after_the_outage)
 }
 END_TEST
 
+/* The client node stands still for half a second, and then hears that the load shall end. */
+static struct run_builder *hitch_at_the_end(void)
+{
+    struct run_builder *run = run_standard(
+        &(struct run_plan){.outage_ms = 900, .blind_from = 9500, .blind_until = RUN_END_MS + 1});
+
+    run_attempt(run, RUN_NEW_PROBE, LEDGER_ACKED, 1, 2, 9990);
+    return run;
+}
+
+START_TEST(who_has_no_work_need_not_come_back)
+{
+    struct run_builder *refused = hitch_at_the_end(), *probes_go_on = hitch_at_the_end();
+
+    expect_verdict(hitch_at_the_end(), "failover-time", NULL, VERDICT_PASS, NULL);
+    run_attempt(refused, 1, LEDGER_ABORTED, 1, 2, 9980);
+    expect_verdict(refused, "failover-time", NULL, VERDICT_INCONCLUSIVE, "before any of 4");
+    for (int64_t at_ms = RUN_END_MS; at_ms < RUN_END_MS + 500; at_ms += 5)
+        run_attempt(probes_go_on, RUN_NEW_PROBE, LEDGER_ACKED, 1, 2, at_ms);
+    expect_verdict(probes_go_on, "failover-time", NULL, VERDICT_INCONCLUSIVE, "before any of 4");
+}
+END_TEST
+
 /* It was back at once after the first outage, and stays away after the second. */
 START_TEST(each_outage_is_looked_at)
 {
@@ -127,5 +150,6 @@ END_TEST
 
 TEST_MAIN("check failover-time, return of the workload", 60, NULL, NULL, no_client_comes_back,
           some_clients_never_come_back, all_clients_come_back, the_load_ends_soon_after_the_outage,
-          each_outage_is_looked_at, no_client_comes_back_in_place, clients_that_hang,
-          answered_on_a_branch, a_client_that_was_not_there_before)
+          who_has_no_work_need_not_come_back, each_outage_is_looked_at,
+          no_client_comes_back_in_place, clients_that_hang, answered_on_a_branch,
+          a_client_that_was_not_there_before)
