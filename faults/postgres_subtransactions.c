@@ -65,6 +65,24 @@ static const char standby_look[] =
 
 /* --- the work -------------------------------------------------------------------------------- */
 
+/*
+ * The last subtransaction is rolled back. A snapshot takes whatever is newer than the last end of
+ * any transaction for invisible without a lookup: writers in step on an idle server would cost
+ * their readers nothing.
+ */
+static const char *writing(struct arena *arena, const json_t *values)
+{
+    int64_t count = json_number(values, "subtransactions", 1);
+
+    return arena_printf(arena,
+                        "DO $$ BEGIN FOR i IN 1..%" PRId64 " LOOP BEGIN"
+                        " UPDATE written SET value = i WHERE id = 1 + pg_backend_pid() %% 1000;"
+                        " IF i = %" PRId64 " THEN RAISE data_exception; END IF;"
+                        " EXCEPTION WHEN data_exception THEN NULL; END; END LOOP;"
+                        " PERFORM pg_sleep(%.3f); END $$",
+                        count, count, (double) json_number(values, "pause", 0) / 1000);
+}
+
 static struct stress plan_of(struct arena *arena, const struct fault_context *context,
                              const json_t *values)
 {
@@ -79,15 +97,7 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
         .setup = setup,
         .session = "SET synchronous_commit = local",
         .work_count = 2,
-        .works = {{arena_printf(
-                       arena,
-                       "DO $$ BEGIN FOR i IN 1..%" PRId64 " LOOP BEGIN"
-                       " UPDATE written SET value = i WHERE id = 1 + pg_backend_pid() %% 1000;"
-                       " EXCEPTION WHEN data_exception THEN NULL; END; END LOOP;"
-                       " PERFORM pg_sleep(%.3f); END $$",
-                       json_number(values, "subtransactions", 1),
-                       (double) json_number(values, "pause", 0) / 1000),
-                   (size_t) json_number(values, "clients", 1)},
+        .works = {{writing(arena, values), (size_t) json_number(values, "clients", 1)},
                   {"SELECT sum(value) FROM written", (size_t) json_number(values, "readers", 1)}},
         .look = look,
         .figure_count = FIGURES,

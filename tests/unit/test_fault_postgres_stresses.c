@@ -38,6 +38,9 @@ START_TEST(subtransactions_that_overflow)
 {
     expect_of("postgres.subtransactions", "{'clients': 4, 'readers': 4, 'pause': 100}",
               EFFECT_ACTIVE);
+    /* as several in step on a server that is idle otherwise: nothing else ends while it is open */
+    expect_of("postgres.subtransactions", "{'clients': 1, 'readers': 2, 'pause': 100}",
+              EFFECT_ACTIVE);
     expect_of("postgres.subtransactions",
               "{'clients': 4, 'readers': 4, 'pause': 100, 'subtransactions': 20}", EFFECT_PARTIAL);
 }
