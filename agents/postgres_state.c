@@ -94,16 +94,24 @@ static bool in_frozen_group(struct process_id id)
            cgroup_frozen(group, &frozen, NULL) == STATUS_OK && frozen;
 }
 
-/* A startup process has no other child than its restore_command, or that for the recovery's end. */
+/*
+ * A startup process has no other child than its restore_command, or that for the recovery's end.
+ * It ends the walreceiver before it runs either.
+ */
 static json_t *restoring_ms(const struct pg_processes *processes)
 {
+    const struct pg_process *startup = NULL;
     struct process_id command;
 
-    for (size_t i = 0; i < processes->count; i++)
-        if (processes->items[i].class == PG_STARTUP &&
-            process_child(processes->items[i].id, &command))
-            return json_integer(process_age_ms(command));
-    return json_null();
+    for (size_t i = 0; i < processes->count; i++) {
+        if (processes->items[i].class == PG_WALRECEIVER)
+            return json_null();
+        if (processes->items[i].class == PG_STARTUP)
+            startup = &processes->items[i];
+    }
+    if (startup == NULL || !process_child(startup->id, &command))
+        return json_null();
+    return json_integer(process_age_ms(command));
 }
 
 static enum status describe_processes(const struct session *session, json_t *state,

@@ -12,7 +12,6 @@
 #include <signal.h>
 #include <string.h>
 #include <sys/syscall.h>
-#include <unistd.h>
 
 #include "faults/fault.h"
 #include "faults/needs.h"
@@ -201,16 +200,11 @@ static enum status wait_gone(const struct pg_processes *set, int64_t deadline_ns
     return STATUS_OK;
 }
 
-static uint64_t ticks_now(void)
-{
-    return (uint64_t) clock_boot_ns() / (uint64_t) (NS_PER_SECOND / sysconf(_SC_CLK_TCK));
-}
-
 /* Children that were born between the look and the signals, until none is left. */
 static enum status sweep(const char *data_directory, int signal, int64_t deadline_ns,
                          int64_t *silenced_ns, struct error *err)
 {
-    uint64_t dead_ticks = ticks_now();
+    uint64_t dead_ticks = process_ticks_now();
 
     for (;;) {
         OWNED_ARENA struct arena *arena = arena_new();

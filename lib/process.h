@@ -90,6 +90,8 @@ char process_state(struct process_id id);
 pid_t process_parent(struct process_id id);
 /* One of its children that is alive; false when it has none. Looks at every process of the host. */
 bool process_child(struct process_id parent, struct process_id *ret_child);
+/* The `start_ticks` of a process that is started now. */
+uint64_t process_ticks_now(void);
 /* Since it was started, to a clock tick. */
 int64_t process_age_ms(struct process_id id);
 /*

@@ -109,9 +109,19 @@ bool process_child(struct process_id parent, struct process_id *ret_child)
     return false;
 }
 
+static int64_t tick_ns(void)
+{
+    return NS_PER_SECOND / sysconf(_SC_CLK_TCK);
+}
+
+uint64_t process_ticks_now(void)
+{
+    return (uint64_t) (clock_boot_ns() / tick_ns());
+}
+
 int64_t process_age_ms(struct process_id id)
 {
-    return clock_boot_ns() / NS_PER_MS - (int64_t) id.start_ticks * 1000 / sysconf(_SC_CLK_TCK);
+    return (clock_boot_ns() - (int64_t) id.start_ticks * tick_ns()) / NS_PER_MS;
 }
 
 /* proc(5): signals that wait for the thread and for the whole process, one bit each. */
