@@ -13,6 +13,12 @@ struct part {
 enum { PG_14 = 140000, PG_16 = 160000, PG_17 = 170000 };
 
 /*
+ * A snapshot is as old as the oldest transaction under way. Of holders of one age the cause is who
+ * owns that transaction, else who has been there longest.
+ */
+#define OLDEST_FIRST " ORDER BY held DESC, own IS TRUE DESC, ms DESC NULLS LAST"
+
+/*
  * to_jsonb() of whole rows, so that columns which come and go with versions need no list here. In
  * 17 the checkpointer's counters left bgwriter, in 18 the writes and syncs of wal went into io.
  */
@@ -78,17 +84,18 @@ static const struct part parts[] = {
      " 'autovacuum', CASE current_setting('track_counts') WHEN 'on' THEN"
      " current_setting('autovacuum') ELSE 'off' END, 'multixacts',"
      " (SELECT max(mxid_age(datminmxid)) FROM pg_database), 'holders',"
-     " (SELECT jsonb_agg(jsonb_build_array(kind, name, held, ms) ORDER BY held DESC) FROM"
+     " (SELECT jsonb_agg(jsonb_build_array(kind, name, held, ms)" OLDEST_FIRST ") FROM"
      " (SELECT * FROM (SELECT CASE backend_type WHEN 'walsender' THEN 'standby' ELSE 'session' END"
      " AS kind, coalesce(nullif(application_name, ''), backend_type) || ', pid ' || pid AS name,"
      " greatest(age(backend_xmin), age(backend_xid)) AS held,"
+     " age(backend_xid) >= coalesce(age(backend_xmin), 0) AS own,"
      " (extract(epoch FROM clock_timestamp() - xact_start) * 1000)::bigint AS ms"
      " FROM pg_stat_activity WHERE pid <> pg_backend_pid()"
      " AND pid NOT IN (SELECT pid FROM pg_stat_progress_vacuum)" /* others pay no heed to these */
-     " UNION ALL SELECT 'prepared transaction', gid, age(transaction),"
+     " UNION ALL SELECT 'prepared transaction', gid, age(transaction), true,"
      " (extract(epoch FROM clock_timestamp() - prepared) * 1000)::bigint FROM pg_prepared_xacts"
-     " UNION ALL SELECT 'slot', slot_name, greatest(age(xmin), age(catalog_xmin)), NULL"
-     " FROM pg_replication_slots) h WHERE held IS NOT NULL ORDER BY held DESC LIMIT 3) oldest))",
+     " UNION ALL SELECT 'slot', slot_name, greatest(age(xmin), age(catalog_xmin)), false, NULL"
+     " FROM pg_replication_slots) h WHERE held IS NOT NULL" OLDEST_FIRST " LIMIT 3) oldest))",
      0},
 };
 
