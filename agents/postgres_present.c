@@ -141,10 +141,10 @@ static bool right(const struct journal_row *row)
                ledger_digest(row->client, row->seq, (unsigned) row->row, row->payload, row->length);
 }
 
-static void count_row(struct token *token, const struct journal_row *row)
+static void count_row(struct token *token, const struct journal_row *row, bool is_right)
 {
     token->rows++;
-    if (row->rows != token->expected || !right(row)) {
+    if (row->rows != token->expected || !is_right) {
         token->bad++;
         return;
     }
@@ -165,11 +165,16 @@ static uint64_t fold_bytes(uint64_t sum, const void *data, size_t length)
     return sum;
 }
 
-/* FNV-1a over what identifies the row and its content; added up, so that order does not matter. */
-static uint64_t row_sum(const struct journal_row *row)
+/*
+ * FNV-1a over what identifies the row and its content; added up, so that order does not matter.
+ * The digest of a right row is that already, but for `rows`.
+ */
+static uint64_t row_sum(const struct journal_row *row, bool is_right)
 {
     uint64_t sum = UINT64_C(0xCBF29CE484222325);
 
+    if (is_right)
+        return fold_bytes((uint64_t) row->digest, &row->rows, sizeof row->rows);
     sum = fold_bytes(sum, &row->client, sizeof row->client);
     sum = fold_bytes(sum, &row->seq, sizeof row->seq);
     sum = fold_bytes(sum, &row->row, sizeof row->row);
@@ -181,15 +186,16 @@ static uint64_t row_sum(const struct journal_row *row)
 bool present_fold_row(struct present_fold *fold, const struct journal_row *row)
 {
     struct token *token = &fold->token;
+    bool is_right = right(row);
 
     fold->rows++;
-    fold->sum += row_sum(row);
+    fold->sum += row_sum(row, is_right);
     if (row->client > UINT32_MAX || row->seq > INT64_MAX) { /* no client of ours, or negative */
         fold->foreign++;
         return !fold->failed;
     }
     if (fold->unsorted != NULL) {
-        fold->gave_up = fold->gave_up || !right(row) || !row_map_add(fold->unsorted, row);
+        fold->gave_up = fold->gave_up || !is_right || !row_map_add(fold->unsorted, row);
         return true;
     }
     if (fold->open && (row->client != token->client || row->seq != token->seq)) {
@@ -199,7 +205,7 @@ bool present_fold_row(struct present_fold *fold, const struct journal_row *row)
     }
     if (!fold->open)
         open_token(fold, row);
-    count_row(token, row);
+    count_row(token, row, is_right);
     return !fold->failed;
 }
 

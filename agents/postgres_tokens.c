@@ -158,19 +158,21 @@ static enum status take_message(void *argument, const char *data, size_t length,
 
 /* --- scans ------------------------------------------------------------------------------------ */
 
-#define JOURNAL "SELECT client, seq, row, rows, digest, payload FROM journal"
-#define IN_ORDER " ORDER BY client, seq"
+#define COLUMN_NAMES "client, seq, row, rows, digest, payload"
+#define AS_THEY_LIE "journal (" COLUMN_NAMES ")" /* COPY reads the heap, with no plan */
+#define IN_ORDER "(SELECT " COLUMN_NAMES " FROM journal ORDER BY client, seq)"
 
+/* A way to get the rows in order. */
 struct scan {
-    const char *query, *settings, *node_type; /* node_type: what the plan must contain */
+    const char *settings, *node_type; /* node_type: what the plan must contain */
 };
 
-static const char no_index[] = "SET LOCAL enable_seqscan = on; SET LOCAL enable_indexscan = off;"
-                               "SET LOCAL enable_bitmapscan = off; SET LOCAL enable_sort = on";
-static const struct scan sequential = {JOURNAL, no_index, "Seq Scan on journal"};
-static const struct scan sorted = {JOURNAL IN_ORDER, no_index, "Seq Scan on journal"};
+static const struct scan sorted = {
+    "SET LOCAL enable_seqscan = on; SET LOCAL enable_indexscan = off;"
+    "SET LOCAL enable_bitmapscan = off; SET LOCAL enable_sort = on",
+    "Seq Scan on journal",
+};
 static const struct scan by_index = {
-    JOURNAL IN_ORDER,
     "SET LOCAL enable_seqscan = off; SET LOCAL enable_indexscan = on;"
     "SET LOCAL enable_bitmapscan = off; SET LOCAL enable_sort = off",
     "Index Scan using journal_client_seq",
@@ -180,11 +182,9 @@ static const struct scan by_index = {
 static enum status require_plan(PGconn *connection, const struct scan *scan, int64_t deadline_ns,
                                 struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
     OWNED_PG_RESULT PGresult *result = NULL;
     enum status status =
-        pg_query(connection, arena_printf(arena, "EXPLAIN (COSTS off) %s", scan->query),
-                 deadline_ns, &result, err);
+        pg_query(connection, "EXPLAIN (COSTS off) " IN_ORDER, deadline_ns, &result, err);
 
     for (int i = 0; status == STATUS_OK && i < PQntuples(result); i++)
         if (strstr(PQgetvalue(result, i, 0), scan->node_type) != NULL)
@@ -194,24 +194,30 @@ static enum status require_plan(PGconn *connection, const struct scan *scan, int
     return error_set(err, STATUS_DATABASE, "the journal is not read by \"%s\"", scan->node_type);
 }
 
-static enum status run_scan(PGconn *connection, const struct scan *scan, int64_t deadline_ns,
-                            struct present_fold *fold, struct error *err)
+static enum status copy_rows(PGconn *connection, const char *source, int64_t deadline_ns,
+                             struct present_fold *fold, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct reader reader = {.fold = fold};
-    enum status status = pg_query(connection, scan->settings, deadline_ns, NULL, err);
+    enum status status =
+        pg_copy_out(connection, arena_printf(arena, "COPY %s TO STDOUT (FORMAT binary)", source),
+                    deadline_ns, take_message, &reader, err);
 
-    if (status == STATUS_OK)
-        status = require_plan(connection, scan, deadline_ns, err);
-    if (status == STATUS_OK)
-        status = pg_copy_out(
-            connection, arena_printf(arena, "COPY (%s) TO STDOUT (FORMAT binary)", scan->query),
-            deadline_ns, take_message, &reader, err);
     if (status == STATUS_OK && !reader.ended)
         status = error_set(err, STATUS_PROTOCOL, "the copy of the journal has no end");
     if (status == STATUS_OK && !present_fold_end(fold))
         status = error_system(err, "writing the present set");
     return status;
+}
+
+static enum status run_scan(PGconn *connection, const struct scan *scan, int64_t deadline_ns,
+                            struct present_fold *fold, struct error *err)
+{
+    enum status status = pg_query(connection, scan->settings, deadline_ns, NULL, err);
+
+    if (status == STATUS_OK)
+        status = require_plan(connection, scan, deadline_ns, err);
+    return status == STATUS_OK ? copy_rows(connection, IN_ORDER, deadline_ns, fold, err) : status;
 }
 
 /* --- the file --------------------------------------------------------------------------------- */
@@ -269,7 +275,7 @@ static enum status read_heap(PGconn *connection, FILE *file, int64_t deadline_ns
                              struct present_fold **ret_fold, struct error *err)
 {
     *ret_fold = present_fold_new_unsorted(write_text, file);
-    enum status status = run_scan(connection, &sequential, deadline_ns, *ret_fold, err);
+    enum status status = copy_rows(connection, AS_THEY_LIE, deadline_ns, *ret_fold, err);
 
     if (status != STATUS_OK || !present_fold_gave_up(*ret_fold))
         return status;
