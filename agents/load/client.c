@@ -396,11 +396,6 @@ static void ticked(struct client *client)
     warm_tick(client->worker->warm);
 }
 
-static void attempt_expired(struct client *client)
-{
-    session_host_failed(client, "");
-}
-
 static void transaction_expired(struct client *client)
 {
     conclude(client, true);
@@ -419,10 +414,10 @@ static const struct {
 } states[CLIENT_STATES] = {
     [CLIENT_TICKING] = {.expired = ticked},
     [CLIENT_WAITING] = {.expired = reconnect},
-    [CLIENT_CONNECTING] = {.ready = session_connecting, .expired = attempt_expired},
+    [CLIENT_CONNECTING] = {.ready = session_connecting, .expired = session_expired},
     [CLIENT_SETTING_UP] = {.rows = session_set_up_row,
                            .replied = session_set_up,
-                           .expired = attempt_expired},
+                           .expired = session_expired},
     [CLIENT_IDLE] = {.ready = idle_ready, .expired = rest},
     [CLIENT_BEGINNING] = {.rows = inserted_row, .replied = begun, .expired = transaction_expired},
     [CLIENT_COMMITTING] = {.replied = conclude, .expired = transaction_expired},

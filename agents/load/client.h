@@ -63,6 +63,7 @@ struct client {
     bool in_session;      /* the connection has a SESSION record */
     bool dropped;         /* the other side ended it, and nothing was asked */
     bool warnings_hidden; /* in this transaction, whatever the session was set to */
+    bool answered;        /* the host, since the deadline of connecting was set */
     bool has_start;
     size_t host; /* place in the endpoint's list */
     unsigned failures;
@@ -73,6 +74,7 @@ struct client {
     uint64_t next_seq, last_seq;                /* last: the newest whose COMMIT was sent */
     uint64_t reserved, reserving, reserving_at; /* tokens up to; position that must be durable */
     int64_t attempt_ns;                         /* the connection was begun */
+    int64_t handshakes_ns;                      /* the worker's, when that deadline was set */
     int64_t scheduled_ns, begun_ns, commit_ns;
     uint64_t seq, lsn; /* of the transaction */
     uint64_t read_clients[2], read_seqs[2];
@@ -131,6 +133,8 @@ void session_reroute(struct client *client);
 void session_connecting(struct client *client);        /* the socket is ready */
 void session_set_up(struct client *client, bool lost); /* the reply to the set-up is whole */
 void session_set_up_row(struct client *client, const PGresult *result);
+/* The deadline of connecting has come: it is put off, or the host has failed. */
+void session_expired(struct client *client);
 /* This host took too long or said no (sqlstate, or empty): the next one. */
 void session_host_failed(struct client *client, const char *sqlstate);
 /* Note the durability and timeline in force; a change begins a new session record. */

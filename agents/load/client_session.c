@@ -102,6 +102,13 @@ static bool more_hosts(const struct client *client)
     return has_choice(client) && client->host + 1 < client->worker->plan->endpoint_count;
 }
 
+static void await_host(struct client *client, int64_t patience_ns)
+{
+    client->answered = false;
+    client->handshakes_ns = client->worker->handshakes_ns;
+    client_arm(client, clock_boot_ns() + patience_ns);
+}
+
 /* False when not even a beginning could be made. */
 static bool start_connecting(struct client *client, int host)
 {
@@ -120,7 +127,7 @@ static bool start_connecting(struct client *client, int host)
     }
     client->state = CLIENT_CONNECTING;
     client->worker->hosts[host].latest = client;
-    client_arm(client, deadline_in_ms(CONNECT_MS));
+    await_host(client, CONNECT_MS * NS_PER_MS);
     watch(client, EPOLLOUT);
     return true;
 }
@@ -182,6 +189,20 @@ void session_host_failed(struct client *client, const char *sqlstate)
     }
 }
 
+/*
+ * The time that the worker spent in handshakes is not the host's. Else those of a crowd run out
+ * each other's deadline, all begin anew, and none ever ends.
+ */
+void session_expired(struct client *client)
+{
+    int64_t own_ns = client->worker->handshakes_ns - client->handshakes_ns;
+
+    if (client->answered)
+        await_host(client, own_ns < CONNECT_MS * NS_PER_MS ? own_ns : CONNECT_MS * NS_PER_MS);
+    else
+        session_host_failed(client, "");
+}
+
 /* An answer that the server's kernel never acknowledges is waited for SILENT_HOST_MS, not for ever.
  */
 static void set_socket(int fd)
@@ -213,7 +234,12 @@ static void send_set_up(struct client *client)
 
 void session_connecting(struct client *client)
 {
-    switch (PQconnectPoll(client->connection)) {
+    int64_t begun_ns = clock_boot_ns();
+    PostgresPollingStatusType polled = PQconnectPoll(client->connection);
+
+    client->worker->handshakes_ns += clock_boot_ns() - begun_ns;
+    client->answered = client->answered || client->events == EPOLLIN;
+    switch (polled) {
     case PGRES_POLLING_READING:
         watch(client, EPOLLIN); /* always: the socket may be another one now */
         break;

@@ -45,7 +45,8 @@ struct worker {
     bool stopping;     /* nothing new begins */
     bool broken;       /* the ledger is not to be trusted with an END */
     bool read_due;
-    int64_t stop_ns; /* what is in flight may go on until then */
+    int64_t stop_ns;       /* what is in flight may go on until then */
+    int64_t handshakes_ns; /* spent in making connections, all clients together */
     uint64_t random;
 };
 

@@ -518,6 +518,30 @@ START_TEST(session_end_stops_the_load)
 }
 END_TEST
 
+/* With an eighth of a processor, the handshakes of so many take longer than one of them may. */
+START_TEST(a_slow_worker_gets_all_its_connections)
+{
+    OWNED_PG PGconn *admin = postgres_fixture_connect(fixture, 0);
+    int64_t deadline_ns = deadline_in_ms(40000);
+    long served = 0;
+
+    do_call("load.start", json_pack("{s:s, s:{s:i, s:f, s:i}}", "run", "test-run", "workload",
+                                    "clients", 32, "rate", 32.0, "first_client", 201));
+    pid_t worker = child_of(getpid());
+    while (served < 32 && !deadline_passed(deadline_ns)) {
+        kill(worker, SIGSTOP);
+        usleep(35000);
+        kill(worker, SIGCONT);
+        usleep(5000);
+        OWNED_PG_RESULT PGresult *result = PQexec(
+            admin, "SELECT count(DISTINCT client) FROM ordeal.journal WHERE client / 100 = 2");
+        served = strtol(PQgetvalue(result, 0, 0), NULL, 10);
+    }
+    end_load();
+    ck_assert_int_eq(served, 32);
+}
+END_TEST
+
 /* The probe writes on connections that it made while their host was a standby. */
 static void check_warm_clients(const struct ledger *ledger)
 {
@@ -601,6 +625,7 @@ static Suite *suite(void)
     tcase_add_test(cases, no_room_for_a_ledger);
     tcase_add_test(cases, stop_lists_what_an_earlier_agent_left);
     tcase_add_test(cases, session_end_stops_the_load);
+    tcase_add_test(cases, a_slow_worker_gets_all_its_connections);
     tcase_add_test(cases, promotion_under_open_connections);
     suite_add_tcase(result, cases);
     return result;
