@@ -72,7 +72,7 @@ UNIT_SOURCES := $(wildcard tests/unit/test_*.c tests/contract/test_*.c tests/cal
 UNIT_TESTS := $(UNIT_SOURCES:%.c=$(BUILD)/%)
 TEST_HELPERS := $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/support/*.c))
 BENCHES := $(patsubst %.c,$(BUILD)/%,$(wildcard tests/bench/bench_*.c))
-TEST_TOOLS := $(patsubst %.c,$(BUILD)/%,$(wildcard tests/support/tools/*.c))
+TEST_TOOLS := $(patsubst %.c,$(BUILD)/%,$(wildcard tests/support/tools/*.c) $(if $(SAN),tests/sanitizer/plant.c))
 
 # The same programs with the points of lib/kill_point.h, for tests: only what has such points is built again.
 KILL := $(BUILD)/variants/kill
@@ -139,9 +139,15 @@ $(BUILD)/tests/kill/kill_table: $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/kil
 	$(CC) $(LDFLAGS) $^ $(MODULE_LIBS) -o $@
 
 # Tools that test scripts call; no suite of Check is linked.
-$(TEST_TOOLS): $(BUILD)/tests/support/tools/%: $(BUILD)/tests/support/tools/%.o $(ARCHIVE)
+$(TEST_TOOLS): %: %.o $(ARCHIVE)
 	@mkdir -p $(@D)
 	$(CC) $(LDFLAGS) $^ $(MODULE_LIBS) -o $@
+
+# What a sanitizer reports in any of them reaches tests/run.
+ifneq ($(SAN),)
+$(PROGRAMS) $(UNIT_TESTS) $(TEST_TOOLS) $(KILL)/ordeald $(KILL)/ordeal-guardian $(BUILD)/tests/kill/kill_table: \
+	$(BUILD)/tests/sanitizer/forward.o
+endif
 
 bench-programs: $(BENCHES)
 
