@@ -238,11 +238,7 @@ enum status cgroup_of_in(struct arena *arena, const char *controller, pid_t pid,
 
     snprintf(name, sizeof(name), "/proc/%d/cgroup", (int) pid);
     OWNED_FILE FILE *file = fopen(name, "re");
-    if (file == NULL && errno == ENOENT)
-        return error_set(err, STATUS_NOT_FOUND, "there is no process %d", (int) pid);
-    if (file == NULL)
-        return error_system(err, "cannot open %s", name);
-    while (fgets(line, sizeof(line), file) != NULL) {
+    while (file != NULL && fgets(line, sizeof(line), file) != NULL) {
         const char *path = path_of_line(line, version, controller);
 
         if (path != NULL) {
@@ -250,6 +246,10 @@ enum status cgroup_of_in(struct arena *arena, const char *controller, pid_t pid,
             return STATUS_OK;
         }
     }
+    if (file == NULL || ferror(file)) /* ESRCH: it has ended since its folder was found */
+        return errno == ENOENT || errno == ESRCH
+                   ? error_set(err, STATUS_NOT_FOUND, "there is no process %d", (int) pid)
+                   : error_system(err, "cannot read %s", name);
     return error_set(err, STATUS_UNSUPPORTED,
                      "process %d is in no control group of the controller \"%s\"", (int) pid,
                      controller);

@@ -76,6 +76,28 @@ START_TEST(a_process_is_found_where_it_was_put)
 }
 END_TEST
 
+/* Some are gone between the opening of their file and its reading. */
+START_TEST(a_process_that_ends_during_the_look_is_not_found)
+{
+    signal(SIGCHLD, SIG_IGN); /* no zombies */
+    for (int i = 0; i < 500; i++) {
+        OWNED_ARENA struct arena *arena = arena_new();
+        const char *path = NULL;
+        struct error err = {0};
+        enum status status = STATUS_OK;
+        pid_t child = fork();
+
+        if (child == 0)
+            _exit(0);
+        ck_assert_int_gt(child, 0);
+        while (status == STATUS_OK)
+            status = cgroup_of(arena, child, &path, &err);
+        ck_assert_msg(status == STATUS_NOT_FOUND, "%s", err.message);
+    }
+    signal(SIGCHLD, SIG_DFL);
+}
+END_TEST
+
 static int spin(void *argument)
 {
     volatile uint64_t *counter = argument;
@@ -253,6 +275,7 @@ int main(void)
     const TTest *const pure[] = {refuses_paths_that_lead_elsewhere};
     const TTest *const live[] = {create_twice_is_fine,
                                  a_process_is_found_where_it_was_put,
+                                 a_process_that_ends_during_the_look_is_not_found,
                                  frozen_processes_stand_still_and_go_on,
                                  kill_takes_frozen_and_nested_processes,
                                  a_freezer_group_leaves_the_other_groups_alone,
