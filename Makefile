@@ -131,6 +131,10 @@ $(KILL)/ordeal: $(BUILD)/ordeal
 	@mkdir -p $(@D)
 	cp $< $@
 
+# Test programs are many and compute little: optimising and linking them would be most of the build.
+$(UNIT_TESTS:=.o): OPTIMISE := -Og
+$(UNIT_TESTS): private LDFLAGS += $(if $(shell command -v ld.gold),-fuse-ld=gold)
+
 $(BUILD)/tests/%: $(BUILD)/tests/%.o $(TEST_HELPERS) $(ARCHIVE)
 	@mkdir -p $(@D)
 	$(CC) $(LDFLAGS) $^ $(CHECK_LIBS) $(MODULE_LIBS) -o $@
