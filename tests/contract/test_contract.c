@@ -182,11 +182,16 @@ static bool not_run(const struct fault *fault, const char *why)
     return true;
 }
 
+static bool is_of_memory(const struct fault *fault)
+{
+    return strncmp(fault->name, "memory.", strlen("memory.")) == 0;
+}
+
 static bool lacks_something(const struct fault *fault)
 {
 #ifdef __SANITIZE_ADDRESS__
     /* its processes are larger than the server's group here, and mlock() does nothing */
-    if (strncmp(fault->name, "memory.", strlen("memory.")) == 0)
+    if (is_of_memory(fault))
         return not_run(fault, "the sanitizer's memory does not fit");
 #endif
     for (size_t i = 0; i < sizeof lacking / sizeof lacking[0]; i++)
@@ -476,12 +481,35 @@ START_TEST(a_witness_agrees)
 }
 END_TEST
 
+static void add_life(TCase *cases, int fault)
+{
+    const TTest *const tests[] = {prepare_changes_nothing, undo_without_inject_is_fine_and_harmless,
+                                  it_bites_and_is_undone, undo_needs_only_the_record,
+                                  a_witness_agrees};
+
+    for (size_t i = 0; i < sizeof tests / sizeof tests[0]; i++)
+        tcase_add_loop_test(cases, tests[i], fault, fault + 1);
+}
+
+static TCase *lives(const char *name, int faults, bool of_memory)
+{
+    TCase *cases = tcase_create(name);
+
+    tcase_add_checked_fixture(cases, setup, teardown);
+    tcase_set_timeout(cases, 60);
+    if (of_memory) /* a busy host takes more victims than one */
+        tcase_set_tags(cases, "alone");
+    for (int i = 0; i < faults; i++)
+        if (is_of_memory(fault_list()[i]) == of_memory)
+            add_life(cases, i);
+    return cases;
+}
+
 static Suite *suite(const char *skip_reason, int faults)
 {
     Suite *result = suite_create("fault contract");
     TCase *pure = tcase_create("descriptors");
     TCase *guarded = tcase_create("exclusion");
-    TCase *real = tcase_create("life");
 
     tcase_add_loop_test(pure, the_descriptor_is_complete, 0, faults);
     tcase_add_loop_test(pure, it_is_found_under_its_name, 0, faults);
@@ -492,17 +520,12 @@ static Suite *suite(const char *skip_reason, int faults)
     tcase_add_checked_fixture(guarded, rig_setup, rig_teardown);
     tcase_add_loop_test(guarded, a_second_one_on_the_same_target_is_refused, 0, faults);
     suite_add_tcase(result, guarded);
-    tcase_add_checked_fixture(real, setup, teardown);
-    tcase_set_timeout(real, 60);
-    tcase_add_loop_test(real, prepare_changes_nothing, 0, faults);
-    tcase_add_loop_test(real, undo_without_inject_is_fine_and_harmless, 0, faults);
-    tcase_add_loop_test(real, it_bites_and_is_undone, 0, faults);
-    tcase_add_loop_test(real, undo_needs_only_the_record, 0, faults);
-    tcase_add_loop_test(real, a_witness_agrees, 0, faults);
-    if (skip_reason == NULL)
-        suite_add_tcase(result, real);
-    else
+    if (skip_reason != NULL) {
         printf("not run with real targets: %s\n", skip_reason);
+        return result;
+    }
+    suite_add_tcase(result, lives("life", faults, false));
+    suite_add_tcase(result, lives("life where memory ends", faults, true));
     return result;
 }
 
