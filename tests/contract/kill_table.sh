@@ -5,6 +5,7 @@
 # and a second, seen from outside and by the agent. What is not synced when the power goes is really gone.
 #
 # usage: tests/contract/kill_table.sh BUILD [PATTERN]   PATTERN: only cells whose "fault, moment, victim" contains it
+#        EXTENT=full: every death of every fault at every moment
 . tests/support/lab.sh "$1/variants/kill" "t-kill-$$"
 
 lab_up -t tests/kill/lab.yaml

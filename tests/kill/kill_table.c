@@ -3,12 +3,12 @@
  * kill_table FOLDER LAB [PATTERN]    the table, on the lab LAB, whose programs lie in FOLDER
  * kill_table FOLDER --skip HOST...   until it is killed, every injection on these hosts is left out
  *
- * First a worker on a client node takes the cells of faults that change something on whoever is the
- * primary, while nobody takes that away. Then one worker for each database node takes the cells of
- * faults that the node's own agent carries out; one for the power node takes those that need the
- * power agent. PATTERN picks cells whose
- * "fault moment victim" contains it. Prints lines "summary: ..." and a last line in the form of
- * Check.
+ * First one worker for each database node takes the cells of faults that the node's own agent
+ * carries out. Then a worker on a client node takes those that change something on whoever is the
+ * primary, while nobody takes that away, and one for the power node those that need the power
+ * agent. In the other order every start of a standby would replay all that the stresses wrote.
+ * PATTERN picks cells whose "fault moment victim" contains it. Prints lines "summary: ..." and a
+ * last line in the form of Check.
  */
 #include <fcntl.h>
 #include <sched.h>
@@ -96,7 +96,7 @@ static const struct {
 
 /*
  * How a guardian, an orchestrator or a link dies is the same for all faults: without
- * KILL_TABLE=full only these go through it at every moment. The others do while they hold (an
+ * EXTENT=full only these go through it at every moment. The others do while they hold (an
  * instant: when it has happened), and at every moment die with their agent and their node in turn,
  * in the middle of their own code with both.
  */
@@ -174,7 +174,7 @@ static bool is_one_of(const char *name, const char *const *names, size_t count)
 
 static bool dies_of(const struct fault *fault, const struct moment *moment, enum victim victim)
 {
-    const char *extent = getenv("KILL_TABLE");
+    const char *extent = getenv("EXTENT");
     bool full = extent != NULL && strcmp(extent, "full") == 0;
     bool own_code = strncmp(moment->name, "inside", 6) == 0;
     enum victim in_turn = (moment - moments) % 2 == 0 ? VICTIM_AGENT : VICTIM_POWER;
@@ -350,11 +350,6 @@ static int work_again(void *argument)
     return 0;
 }
 
-static bool is_worker(const struct topology_node *node)
-{
-    return (node->roles & (ROLE_DATABASE | ROLE_POWER)) != 0;
-}
-
 static struct rig rig_of(const struct topology *topology, const struct topology_node *node,
                          const char *folder, const char *lab)
 {
@@ -389,10 +384,14 @@ static enum status run_rigs(struct rig *rigs, size_t count, struct error *err)
     return status;
 }
 
-/* By the server's own word: whose undo says that it is done may be wrong. */
+/*
+ * By the server's own word: whose undo says that it is done may be wrong. A schema with nothing but
+ * a number is a workload's, which a cell of node.torn-write made to have something written.
+ */
 static const char rest[] =
     "SELECT string_agg(what, ', ') FROM ("
-    "SELECT 'schema ' || nspname AS what FROM pg_namespace WHERE nspname ~ '^ordeal_' UNION ALL "
+    "SELECT 'schema ' || nspname AS what FROM pg_namespace WHERE nspname ~ '^ordeal_'"
+    " AND nspname !~ '^ordeal_[0-9]+$' UNION ALL "
     "SELECT 'prepared transaction ' || gid FROM pg_prepared_xacts WHERE gid ~ '^ordeal' UNION ALL "
     "SELECT 'slot ' || slot_name FROM pg_replication_slots WHERE slot_name ~ '^ordeal' UNION ALL "
     "SELECT 'session ' || application_name FROM pg_stat_activity WHERE usename = '" USER_LOAD "'"
@@ -422,11 +421,12 @@ static enum status look_for_rest(const struct topology *topology, const struct t
 }
 
 /* A fault is over when nothing of it is left on the primary, too. */
-static enum status run_client(const struct topology *topology, const char *folder, const char *lab,
-                              struct error *err)
+static enum status run_client_and_power(const struct topology *topology, const char *folder,
+                                        const char *lab, struct error *err)
 {
-    struct rig rig = rig_of(topology, topology_node(topology, client_node), folder, lab);
-    enum status status = run_rigs(&rig, 1, err);
+    struct rig rigs[] = {rig_of(topology, topology_node(topology, client_node), folder, lab),
+                         rig_of(topology, topology_first(topology, ROLE_POWER), folder, lab)};
+    enum status status = run_rigs(rigs, sizeof rigs / sizeof rigs[0], err);
 
     for (size_t i = 0; status == STATUS_OK && i < topology->node_count; i++)
         if ((topology->nodes[i].roles & ROLE_DATABASE) != 0)
@@ -434,24 +434,35 @@ static enum status run_client(const struct topology *topology, const char *folde
     return status;
 }
 
+/* The last cell of a node may have left its server dead. */
+static enum status start_servers(struct rig *rigs, size_t count, struct error *err)
+{
+    enum status status = STATUS_OK;
+
+    for (size_t i = 0; status == STATUS_OK && i < count; i++) {
+        status = rig_learn(&rigs[i], err);
+        rig_forget(&rigs[i]);
+    }
+    return status;
+}
+
 static enum status run_workers(const struct topology *topology, const char *folder, const char *lab,
                                struct error *err)
 {
     struct rig rigs[WORKERS_MAX];
-    size_t count = 0, left = 0;
+    size_t count = 0;
 
     for (size_t i = 0; i < topology->node_count && count < WORKERS_MAX; i++)
-        if (is_worker(&topology->nodes[i]))
+        if ((topology->nodes[i].roles & ROLE_DATABASE) != 0)
             rigs[count++] = rig_of(topology, &topology->nodes[i], folder, lab);
-    enum status status = run_client(topology, folder, lab, err);
+    enum status status = run_rigs(rigs, count, err);
     if (status == STATUS_OK)
-        status = run_rigs(rigs, count, err);
-    for (size_t i = 0; i < count; i++) {
+        status = start_servers(rigs, count, err);
+    if (status == STATUS_OK)
+        status = run_client_and_power(topology, folder, lab, err);
+    for (size_t i = 0; i < count; i++)
         rigs[i].without_server = true;
-        if (!rigs[i].place.power)
-            rigs[left++] = rigs[i];
-    }
-    return status == STATUS_OK ? run_rigs(rigs, left, err) : status;
+    return status == STATUS_OK ? run_rigs(rigs, count, err) : status;
 }
 
 /* --- the table ------------------------------------------------------------------------------- */

@@ -3,6 +3,7 @@
 # An archive is followed through a failover and restored from: with a stand-in for WAL-G, whose primary dies with segments that it
 # has not archived; with pgBackRest, to the moment right after it; and, where it is installed, with WAL-G itself, to a time. An archive_command that lies is found out, and a
 # segment that the stand-in or WAL-G wrote is read by the other.
+# EXTENT=full: the example on the page of archive.command, too.
 # It has the host to itself: its runs must pass, and a primary that other labs starve is deposed.
 . tests/support/lab.sh "$1" "t-archive-$$"
 
@@ -21,7 +22,7 @@ run_example() {
 
 double=$work/double-bin/wal-g
 install -D -m 755 tests/doubles/wal-g "$double" # the tree may be nobody's but root's
-first=run_example
+! in_full || first=run_example
 failover wal-g "$double" double "name: behind, fault: archive.command, target: { role: primary }, with: { kind: fail }, for: 8s" \
     "at: behind + 6s, $kill"
 first=

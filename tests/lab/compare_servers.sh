@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: MIT
 # Two servers in turn: which runs there are and in which order, what counts, what is refused. A single round says nothing, and
 # the command says so; what many rounds say is tested without servers (test_paired, test_comparison).
+# EXTENT=full: with two settings in place of one.
 # It has the host to itself: a pause is measured only with a hundred commits in it.
 . tests/support/lab.sh "$1" "t-compare-$$"
 
@@ -34,19 +35,20 @@ expect 64 compare "$lab" "$lab" --with "$work/quick.yaml" --set port=1
 expect 4 "$ordeal" run "$work/quick.yaml" -t "$topology" -o "$work/refused" --set shared_buffers=64MB
 says 'n1: shared_buffers is read at the start'
 
-# the lab by its name and by its file: the same server twice, the second time with a setting and with another one
-expect 2 compare "$lab" "$topology" --with "$work/quick.yaml" --rounds 1 --seed 6 -o "$work/both" \
-    --set work_mem=64kB --set 'jit=off; commit_delay=10'
+# the lab by its name and by its file: the same server twice, the second time with a setting, and in full with another one
+sets=(--set work_mem=64kB) b=b runs=(0{0,1}-{a,b})
+! in_full || sets+=(--set 'jit=off; commit_delay=10') b=b1 runs=(0{0,1}-{a,b1,b2})
+expect 2 compare "$lab" "$topology" --with "$work/quick.yaml" --rounds 1 --seed 6 -o "$work/both" "${sets[@]}"
 says "A is $lab, with quick"
 says "B is $lab, with quick and work_mem=64kB"
-says '^jit=off; commit_delay=10 '
-for run in 00-a 00-b1 00-b2 01-a 01-b1 01-b2; do
+! in_full || says '^jit=off; commit_delay=10 '
+for run in "${runs[@]}"; do
     [ -s "$work/both/$run/result.json" ] || fail "no run $run"
     grep -q '"seed": 6' "$work/both/$run/result.json" || fail "$run has another seed"
 done
 ! grep -q '"settings":"' "$work/both/01-a/journal.ndjson" || fail "A has settings, too"
-[ "$(grep -c '"event":"settings".*work_mem is 64kB' "$work/both/01-b1/journal.ndjson")" = 3 ] || fail "not set on all"
-[ "$(grep -c '"event":"settings.end".*"held":true' "$work/both/01-b1/journal.ndjson")" = 3 ] || fail "not held on all"
+[ "$(grep -c '"event":"settings".*work_mem is 64kB' "$work/both/01-$b/journal.ndjson")" = 3 ] || fail "not set on all"
+[ "$(grep -c '"event":"settings.end".*"held":true' "$work/both/01-$b/journal.ndjson")" = 3 ] || fail "not held on all"
 for node in n1 n2 n3; do
     [ "$(sql "$node" 'SHOW work_mem')/$(sql "$node" 'SHOW jit')" = 4MB/on ] || fail "$node has not what it had before"
 done

@@ -10,8 +10,8 @@ trap 'status=$?; "$ordeal" lab down --name "$lab" >/dev/null 2>&1; umount "$work
 cat >"$work/s.yaml" <<END
 schema: ordeal/scenario-1
 title: A standby is frozen
-workload: { clients: 4, rate: 100/s, drain: 1s }
-probes: { interval: 20ms, direct-interval: 100ms } # other tests have the machine, too
+workload: { clients: 4, rate: 40/s, drain: 1s }
+probes: { interval: 100ms, direct-interval: 250ms, connections: 2 } # no outage is judged, and other tests have the machine, too
 baseline: { for: 1s }
 method:
   - { name: freeze, fault: process.freeze, target: { role: standby, process: everything }, for: 120s }

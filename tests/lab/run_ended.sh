@@ -3,7 +3,7 @@
 # A run that is asked to end in any of its phases undoes everything, leaves nothing behind and never passes: SIGINT,
 # SIGTERM, two of them.
 #
-# One signal a phase; PHASES=full tests/lab/run_ended.sh BUILD: every signal in every phase.
+# Every other phase, with one signal; EXTENT=full: every signal in every phase.
 # May run beside others.
 . tests/support/phases.sh "$1" "t-ended-$$"
 
@@ -25,7 +25,7 @@ asked() { # PHASE SIGNAL...: it ends itself
     add_row "$1" "${*:2}" "$code" "$clean"
 }
 
-if [ "${PHASES-}" = full ]; then
+if in_full; then
     for phase in "${phases[@]}"; do
         for signals in INT TERM "INT TERM" "TERM TERM"; do
             # shellcheck disable=SC2086
@@ -34,15 +34,10 @@ if [ "${PHASES-}" = full ]; then
     done
 else
     asked preflight INT
-    asked prepare INT TERM
     asked baseline TERM
-    asked inject INT
     asked hold INT TERM
-    asked undo TERM
     asked recovery INT
-    asked collect INT TERM
     asked checks TERM
-    asked audit INT
     asked report TERM
 fi
 finish

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: MIT
 # The example of each fault's page, run as it stands there: it bites, and is gone afterwards. Under load, since nobody
 # notices a tight processor or a torn page on an idle server.
+#
+# Those that hold for less than 5 s; EXTENT=full: all.
 # May run beside others.
 . tests/support/lab.sh "$1" "t-examples-$$"
 
@@ -27,6 +29,7 @@ run_example() { # FAULT
         echo "$1 is not run: with the address sanitizer every process is too large for it"
         return
     fi
+    in_full || [[ ! "${example[*]}" =~ --for\ ([5-9]|[0-9]{2,})s ]] || return 0
     expect 0 "$ordeal" "${example[@]}" -t "$topology"
     says "^(n[13]|c1): $1: active"
 }

@@ -7,7 +7,7 @@
 # `manual` Ordeal does it by the service commands; what needs a power driver is skipped with the reason and never
 # passed, until there is one; and nothing is left behind on the nodes.
 #
-# EXTERNAL_PROFILE=smoke runs the whole shipped profile with `manual` instead of the short one.
+# EXTENT=full: with `manual` the shipped profile smoke, too, and under `observe` a manager that does half of its work.
 # May run beside others.
 . tests/support/lab.sh "$1" unused
 root=$(mktemp -d -p /var/tmp)
@@ -192,47 +192,52 @@ summary 'checksums on n[123]: the server would have to be stopped'
 left_behind ''
 
 # ---- observe: promoted, but the old primary never comes back ----
-outside_acts "$second" promote-only
-run_it half observe "$root/kill-half.yaml"
-outside_ends
-[ "$status" -eq 5 ] || failed "exit $status of a cluster that is not whole"
-summary '^NOT RECOVERED'
-summary "because: .*$second: PostgreSQL is down; to repair that was the work of what manages this cluster"
-summary "recovery +fail"
-summary "$second \(PostgreSQL is down.*work of what manages this cluster, or its operator"
-third=$(on_cluster primary)
-"$failover" "$root" "$second" rejoin "$third" >"$root/outside.log" 2>&1 || failed "no rejoin"
-until_ok 20 on_cluster streams "$third"
-expect 0 here recover -t "$root/observe.yaml" # as it was before, says the audit
+if in_full; then
+    outside_acts "$second" promote-only
+    run_it half observe "$root/kill-half.yaml"
+    outside_ends
+    [ "$status" -eq 5 ] || failed "exit $status of a cluster that is not whole"
+    summary '^NOT RECOVERED'
+    summary "because: .*$second: PostgreSQL is down; to repair that was the work of what manages this cluster"
+    summary "recovery +fail"
+    summary "$second \(PostgreSQL is down.*work of what manages this cluster, or its operator"
+    third=$(on_cluster primary)
+    "$failover" "$root" "$second" rejoin "$third" >"$root/outside.log" 2>&1 || failed "no rejoin"
+    until_ok 20 on_cluster streams "$third"
+    expect 0 here recover -t "$root/observe.yaml" # as it was before, says the audit
+fi
 
 # ---- observe: nobody does anything ----
+last=$(on_cluster primary)
 run_it nobody observe "$root/kill-alone.yaml"
 [ "$status" -eq 5 ] || failed "exit $status of a cluster without a primary"
 summary '^NOT RECOVERED'
 summary 'no node is primary.*work of what manages this cluster, or its operator'
 lacks '"event":"ha.promote"'
-on_cluster start "$third"
-until_ok 20 on_cluster streams "$third"
+on_cluster start "$last"
+until_ok 20 on_cluster streams "$last"
 expect 5 here recover -t "$root/observe.yaml"
 says 'DROP SCHEMA .*ordeal'
-database=app on_cluster sql "$third" "DROP SCHEMA ordeal CASCADE"
+database=app on_cluster sql "$last" "DROP SCHEMA ordeal CASCADE"
 expect 0 here recover -t "$root/observe.yaml"
 
 # ---- manual: Ordeal acts, by the service's commands ----
-run_it profile manual "${EXTERNAL_PROFILE:-$root/short.yaml}"
-[ "$status" -eq 0 ] || [ "$status" -eq 2 ] || failed "exit $status"
-says '(primary-)?crash +skipped'
-says '(primary-)?crash: skipped, step crash needs a power driver \(node.crash\)'
-for run in "$root"/runs/profile/*; do
-    case $run in
-    *crash) [[ $run == *kill-and-crash ]] || { grep -q '"verdict": "refused"' "$run/result.json" || failed "$run"; continue; } ;;
-    esac
-    whole
-done
-if [ -z "${EXTERNAL_PROFILE-}" ]; then
-    run=$root/runs/profile/01-kill-and-crash
-    summary 'skipped +step crash on n[123]: the topology has no power driver \(optional\)'
-fi
+run_profile() { # NAME PROFILE
+    run_it "$1" manual "$2"
+    [ "$status" -eq 0 ] || [ "$status" -eq 2 ] || failed "exit $status"
+    says '(primary-)?crash +skipped'
+    says '(primary-)?crash: skipped, step crash needs a power driver \(node.crash\)'
+    for run in "$root/runs/$1"/*; do
+        case $run in
+        *crash) [[ $run == *kill-and-crash ]] || { grep -q '"verdict": "refused"' "$run/result.json" || failed "$run"; continue; } ;;
+        esac
+        whole
+    done
+}
+run_profile short "$root/short.yaml"
+run=$root/runs/short/01-kill-and-crash
+summary 'skipped +step crash on n[123]: the topology has no power driver \(optional\)'
+! in_full || run_profile smoke smoke
 left_behind '( ordeal-n[123].pgpass)?( ordeal-n[123]-postgres.log)?'
 
 # ---- strict: an optional step that was skipped counts ----

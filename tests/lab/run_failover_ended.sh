@@ -4,7 +4,7 @@
 # work is done by `ordeal recover RUN`. Without the run's directory, `ordeal recover` lets standbys follow again that the
 # runbook had switched off, or says that it cannot.
 #
-# Some moments; PHASES=full tests/lab/run_failover_ended.sh BUILD: every signal at every moment of the failover.
+# Some moments; EXTENT=full: every signal at every moment of the failover.
 # May run beside others.
 . tests/support/phases.sh "$1" "t-failover-$$"
 
@@ -62,7 +62,7 @@ switched_off() {
     add_row elect KILL 137 "$(seconds_since "$ended")"
 }
 
-if [ "${PHASES-}" = full ]; then
+if in_full; then
     for phase in detect fence elect promote route; do
         killed "$phase"
         asked "$phase" INT

@@ -9,8 +9,8 @@ scenario() { # NAME TARGET EXTRA
     cat >"$work/$1.yaml" <<END
 schema: ordeal/scenario-1
 title: Ends early
-workload: { clients: 4, rate: 100/s }
-probes: { interval: 20ms, direct-interval: 100ms } # other tests have the machine, too
+workload: { clients: 4, rate: 40/s }
+probes: { interval: 100ms, direct-interval: 250ms, connections: 2 } # no outage is judged, and other tests have the machine, too
 baseline: { for: 1s }
 method:
   - name: freeze

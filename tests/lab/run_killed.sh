@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: MIT
 # An orchestrator that is killed in any phase of a run leaves nothing behind: the nodes are clean by themselves, the report
 # judges what there is and never passes, and `ordeal recover RUN` ends the run.
+#
+# The phases that run_ended.sh leaves out, and a fault that holds; EXTENT=full: every phase.
 # May run beside others.
 . tests/support/phases.sh "$1" "t-killed-$$"
 
@@ -44,6 +46,7 @@ forgotten() { # PHASE
     until_ok 20 nothing_left
 }
 
+in_full || phases=(prepare inject undo collect audit)
 for phase in "${phases[@]}"; do
     [ "$phase" = hold ] || killed "$phase"
 done

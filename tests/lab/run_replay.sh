@@ -8,8 +8,8 @@
 cat >"$work/drawn.yaml" <<END
 schema: ordeal/scenario-1
 title: A standby by lot, then another one in turn
-workload: { clients: 4, rate: 100/s, drain: 1s, payload: 100B }
-probes: { interval: 20ms, direct-interval: 100ms } # other tests have the machine, too
+workload: { clients: 4, rate: 40/s, drain: 1s, payload: 100B }
+probes: { interval: 100ms, direct-interval: 250ms, connections: 2 } # no outage is judged, and other tests have the machine, too
 baseline: { for: 1s }
 method:
   - { name: lot, fault: process.freeze, target: { role: standby, process: walreceiver }, for: 700ms }

@@ -9,7 +9,7 @@ cat >"$work/s.yaml" <<'END'
 schema: ordeal/scenario-1
 title: Nothing but what is planted
 workload: { clients: 2, rate: 50/s }
-probes: { interval: 20ms, direct-interval: 100ms } # other tests have the machine, too
+probes: { interval: 100ms, direct-interval: 250ms, connections: 2 } # no outage is judged, and other tests have the machine, too
 baseline: { for: 1s }
 method:
   - { name: wait, pause: 3s }

@@ -23,6 +23,9 @@ skip() {
     exit 77
 }
 
+# `make check` has 25 minutes, and of some scripts it runs a part; `make soak` runs those in full.
+in_full() { [ "${EXTENT-}" = full ]; }
+
 fail() {
     echo "FAIL: $*"
     exit 1

@@ -10,8 +10,8 @@ cat >"$work/short.yaml" <<END
 schema: ordeal/scenario-1
 title: A standby is frozen for a second
 seed: 7
-workload: { clients: 4, rate: 100/s, drain: 1s }
-probes: { interval: 20ms, direct-interval: 100ms } # other tests have the machine, too
+workload: { clients: 4, rate: 40/s, drain: 1s }
+probes: { interval: 100ms, direct-interval: 250ms, connections: 2 } # no outage is judged, and other tests have the machine, too
 baseline: { for: 1s }
 method:
   - name: freeze

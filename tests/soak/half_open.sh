@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: MIT
 # Clients and primary lose each other without a word. A session whose client is gone gives its locks back while the
 # network is still silent, because the server asks for a sign of life (tcp_keepalives_*); one that does not ask keeps them.
-# It has the host to itself: it runs a scenario as it is shipped, whose probes take most of two slow processors.
 . tests/support/lab.sh "$1" "t-half-$$"
 run=$work/run
 
