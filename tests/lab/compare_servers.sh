@@ -36,8 +36,11 @@ expect 4 "$ordeal" run "$work/quick.yaml" -t "$topology" -o "$work/refused" --se
 says 'n1: shared_buffers is read at the start'
 
 # the lab by its name and by its file: the same server twice, the second time with a setting, and in full with another one
-sets=(--set work_mem=64kB) b=b runs=(0{0,1}-{a,b})
-! in_full || sets+=(--set 'jit=off; commit_delay=10') b=b1 runs=(0{0,1}-{a,b1,b2})
+if in_full; then
+    sets=(--set work_mem=64kB --set 'jit=off; commit_delay=10') b=b1 runs=(0{0,1}-{a,b1,b2}) schema=comparisons-1
+else
+    sets=(--set work_mem=64kB) b=b runs=(0{0,1}-{a,b}) schema=comparison-1
+fi
 expect 2 compare "$lab" "$topology" --with "$work/quick.yaml" --rounds 1 --seed 6 -o "$work/both" "${sets[@]}"
 says "A is $lab, with quick"
 says "B is $lab, with quick and work_mem=64kB"
@@ -52,6 +55,6 @@ done
 for node in n1 n2 n3; do
     [ "$(sql "$node" 'SHOW work_mem')/$(sql "$node" 'SHOW jit')" = 4MB/on ] || fail "$node has not what it had before"
 done
-grep -q '"schema": "ordeal/comparisons-1"' "$work/both/comparison.json" || fail "no comparison.json"
+grep -q "\"schema\": \"ordeal/$schema\"" "$work/both/comparison.json" || fail "no comparison.json"
 # on a busy host a run may be inconclusive: then the round does not count, and that is said
 says '^calm.commits +measured on both in 1 round only|^round 1: inconclusive on [AB]'

@@ -21,4 +21,5 @@ while [ "$(sessions)" -gt 0 ]; do
     [ $(($(date +%s%N) - killed)) -lt 6000000000 ] || fail "sessions are left after the lease and a second"
 done
 echo "no session $((($(date +%s%N) - killed) / 1000000)) ms after the death of the agent"
+kill -INT "$injecting" 2>/dev/null || true # it would wait for its minute
 wait "$injecting" || true
