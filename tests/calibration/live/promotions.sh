@@ -62,11 +62,11 @@ wakes_unfenced() { # NODE NAME EVENT LABEL: the rule goes after the event; the m
     sql "$node" "SELECT pg_reload_conf()" >"$work/reloaded"
     expect 0 "$ordeal" recover -t "$topology"
     count_again alone
-    # a commit of each of the four clients may have been at a standby already when the server was stopped
-    [ "$(found below_promise)" -gt 0 ] && [ "$(found below_promise)" -le $((lost + 4)) ] ||
-        wrong "$(found below_promise) acknowledged without a standby, $lost lost"
     numbers=$("$count" writers "$run" "$before" "$((before + 1))")
     eval "$numbers"
+    # one commit of each client, and probes are clients, may have been at a standby already when the server was stopped
+    [ "$(found below_promise)" -gt 0 ] && [ "$(found below_promise)" -le $((lost + old_clients)) ] ||
+        wrong "$(found below_promise) acknowledged without a standby, $lost lost, by $old_clients clients"
     [ "$old_rows" -gt 10 ] || wrong "hardly anything was planted: $numbers"
     check_says single-writer fail "$node \(timeline $before\) accepted $old_rows writes until .*accepted $new_rows: overlap $overlap_ms ms"
     must_say fail "lost $lost of $acked"

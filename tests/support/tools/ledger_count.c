@@ -7,10 +7,10 @@
  *                                                NODE and the position at which TIMELINE ended
  *   ledger_count classes RUN NODE                outcomes of each class, and how many of them NODE
  *                                                holds; gaps between the tokens of a client
- *   ledger_count writers RUN OLD NEW             rows that timeline OLD took when NEW had taken one
- *   ledger_count aborted LEDGER                  client and token of a direct probe's last
- *                                                aborted outcome
- *   ledger_count row CLIENT SEQ                  the values of one whole row of that token
+ *   ledger_count writers RUN OLD NEW             rows that timeline OLD took when NEW had taken
+ * one, and how many clients ever wrote to OLD ledger_count aborted LEDGER                  client
+ * and token of a direct probe's last aborted outcome ledger_count row CLIENT SEQ the values of one
+ * whole row of that token
  *
  * Where an acknowledged commit of TIMELINE lies: above (written at or behind the fork), below (the
  * same client read a position at or before the fork after it), between (neither is certain).
@@ -301,6 +301,7 @@ struct writers {
     int64_t begun_ns; /* the new one's first acknowledgement */
     int64_t last_ns;  /* of what the old one was sent after that */
     uint64_t old_rows, new_rows;
+    struct clients of_old;
 };
 
 static bool taken_by(const struct ledger_record *record, uint32_t timeline)
@@ -326,7 +327,10 @@ static void look_for_old(void *argument, const struct ledger *ledger)
     for (size_t i = 0; i < ledger->count; i++) {
         const struct ledger_record *record = &ledger->records[i];
 
-        if (!taken_by(record, writers->old) || record->sent_ns < writers->begun_ns)
+        if (!taken_by(record, writers->old))
+            continue;
+        client_of(&writers->of_old, record->client);
+        if (record->sent_ns < writers->begun_ns)
             continue;
         writers->old_rows++;
         writers->last_ns = record->done_ns > writers->last_ns ? record->done_ns : writers->last_ns;
@@ -358,6 +362,7 @@ static int say_writers(char **arguments)
     for (size_t i = 0; i < sizeof looks / sizeof looks[0]; i++)
         if (each_ledger(arguments[0], looks[i], &writers, &error) != STATUS_OK)
             return failed(&error);
+    printf("old_clients=%zu ", writers.of_old.count);
     if (writers.begun_ns == 0 || writers.old_rows == 0) {
         puts("old_rows=0 new_rows=0 overlap_ms=0");
         return 0;
