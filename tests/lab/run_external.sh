@@ -14,10 +14,28 @@ root=$(mktemp -d -p /var/tmp)
 cluster=$PWD/tests/support/external/cluster.sh
 failover=$PWD/tests/support/external/failover.sh
 outside=
-trap 'status=$?; [ -z "$outside" ] || kill "$outside" 2>/dev/null || true; "$cluster" "$root" down; umount -q "$work/passing" || true; rm -rf "$work" "$root"; exit $status' EXIT
+trap 'status=$?; [ -z "$outside" ] || kill "$outside" 2>/dev/null || true; "$cluster" "$root" down; leave_group; umount -q "$work/passing" || true; rm -rf "$work" "$root"; exit $status' EXIT
 
 on_cluster() { "$cluster" "$root" "$@"; }
 here() { nsenter -t "$(cat "$root/switch/pid")" -n -- "$ordeal" "$@"; } # where the nodes can be reached
+
+# The share of the processors that a lab of five nodes has. Outside of a control group the kernel may give each session a share
+# of its own (autogroup), every backend is a session, and the labs beside this test starve.
+if [ -e /sys/fs/cgroup/cpu/cpu.shares ]; then
+    hierarchy=/sys/fs/cgroup/cpu share=cpu.shares weight=5120 before=$(sed -nE 's/^[0-9]+:([^:]*,)?cpu(,[^:]*)?://p' /proc/self/cgroup)
+else
+    hierarchy=/sys/fs/cgroup share=cpu.weight weight=500 before=$(sed -n 's/^0:://p' /proc/self/cgroup)
+fi
+group=$hierarchy/ordeal-t-external-$$
+join_group() {
+    mkdir "$group"
+    [ ! -e "$group/$share" ] || echo "$weight" >"$group/$share"
+    echo $$ >"$group/cgroup.procs"
+}
+leave_group() {
+    { echo $$ >"$hierarchy$before/cgroup.procs" || echo $$ >"$hierarchy/cgroup.procs"; } 2>/dev/null
+    until_ok 10 rmdir "$group"
+}
 
 # ---- the cluster and its files ----
 
@@ -164,6 +182,7 @@ left_behind() { # FILES that Ordeal may leave beside the data
     done
 }
 
+join_group
 mount --mkdir -t tmpfs none "$work/passing" # as other tests do: its end would be a change of each node that has it
 make_cluster
 umount "$work/passing"
