@@ -8,9 +8,10 @@
  *   ledger_count classes RUN NODE                outcomes of each class, and how many of them NODE
  *                                                holds; gaps between the tokens of a client
  *   ledger_count writers RUN OLD NEW             rows that timeline OLD took when NEW had taken
- * one, and how many clients ever wrote to OLD ledger_count aborted LEDGER                  client
- * and token of a direct probe's last aborted outcome ledger_count row CLIENT SEQ the values of one
- * whole row of that token
+ *                                                one, and how many clients ever wrote to OLD
+ *   ledger_count aborted LEDGER                  client and token of a direct probe's last
+ *                                                aborted outcome
+ *   ledger_count row CLIENT SEQ                  the values of one whole row of that token
  *
  * Where an acknowledged commit of TIMELINE lies: above (written at or behind the fork), below (the
  * same client read a position at or before the fork after it), between (neither is certain).
