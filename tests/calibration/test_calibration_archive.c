@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /*
  * Damage to an archive that a real server filled, through a failover: the reader and the check must
  * find and name it. Beside it stands what a second server archived on the same timeline.

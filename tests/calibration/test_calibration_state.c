@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* The cluster after the faults, and what makes a whole run worth nothing. */
 #include <check.h>
 #include <string.h>

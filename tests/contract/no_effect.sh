@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
+# tier: full
 # The proof that a fault bites, turned off on purpose: injections do nothing and report that all is well. Then every
 # registered fault is inconclusive, and so is a run; with nothing turned off the same commands say that it bit.
 # May run beside others.

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /*
  * The contract of faults/fault.h, held against every fault that is registered, on real processes
  * and a real network in namespaces of the test's own.

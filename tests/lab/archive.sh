@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
+# tier: full
 # An archive is followed through a failover and restored from: with a stand-in for WAL-G, whose primary dies with segments that it
 # has not archived; with pgBackRest, to the moment right after it; and, where it is installed, with WAL-G itself, to a time. A
 # segment that the stand-in or WAL-G wrote is read by the other.

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
+# tier: full
 # Two archivers fill a bucket on a node of its own, by TLS. No other node sees it as a folder: it is followed through a failover by
 # the reader for S3.
 # It has the host to itself: its runs must pass, and a primary that other labs starve is deposed.

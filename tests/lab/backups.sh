@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
+# tier: full
 # A lab that makes base backups on a schedule keeps as many as it was told to.
 # May run beside others.
 . tests/support/lab.sh "$1" "t-backups-$$"

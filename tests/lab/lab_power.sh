@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
+# tier: full
 # off, cut and on: a dead host sends nothing, what was committed survives, what nobody synced survives an `off`
 # but not a `cut`, and a boot is a boot.
 . tests/support/lab.sh "$1" "t-power-$$"

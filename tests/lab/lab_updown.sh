@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
+# tier: full
 # A lab comes up, is seen, goes down and leaves nothing; also when `up` was killed at any moment; a second
 # `up` changes nothing; labs live side by side; what a host lacks is refused before anything is changed.
 . tests/support/lab.sh "$1" "t-updown-$$"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
+# tier: full
 # The agent of a client node dies, with a storm under way from there: within the lease and a second no session of it is
 # left on the server.
 # May run beside others.

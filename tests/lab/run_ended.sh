@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
+# tier: full
 # A run that is asked to end in any of its phases undoes everything, leaves nothing behind and never passes: SIGINT,
 # SIGTERM, two of them.
 #

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
+# tier: full
 # The example of each fault's page, run as it stands there: it bites, and is gone afterwards. Under load, since nobody
 # notices a tight processor or a torn page on an idle server.
 #

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
+# tier: full
 # A cluster that Ordeal did not make: built by plain scripts (tests/support/external), described by a topology file
 # of kind external, with two client nodes, agents that somebody else started and the service's own commands.
 #

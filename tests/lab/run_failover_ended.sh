@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
+# tier: full
 # A run that ends in the middle of a failover brings the cluster back: asked to by a signal, it does so itself; killed, its
 # work is done by `ordeal recover RUN`. Without the run's directory, `ordeal recover` lets standbys follow again that the
 # runbook had switched off, or says that it cannot.

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
+# tier: fast
 # However a run ends early, nothing of it stays: a signal, several signals, a stop condition, the death of the
 # orchestrator.
 # May run beside others.

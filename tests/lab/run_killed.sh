@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
+# tier: full
 # An orchestrator that is killed in any phase of a run leaves nothing behind: the nodes are clean by themselves, the report
 # judges what there is and never passes, and `ordeal recover RUN` ends the run.
 #

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
+# tier: full
 # PostgreSQL 17 of the next Debian release, from a folder of its own: the primary is killed, a standby is promoted, and the old
 # primary comes back by pg_rewind of that version.
 # May run beside others.

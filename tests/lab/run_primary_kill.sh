@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
+# tier: fast
 # The main job end to end: the primary is killed, a standby is promoted, nothing acknowledged is lost, every
 # node is clean, and the verdict comes from files that can be judged again.
 . tests/support/lab.sh "$1" "t-run-$$"

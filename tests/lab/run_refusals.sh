@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
+# tier: fast
 # Bad input and bad clusters: refused before anything is changed, with the thing that is wrong in the message.
 # May run beside others.
 . tests/support/lab.sh "$1" "t-refuse-$$"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
+# tier: full
 # What is left on a node is named at the end of a run, with the command that removes it; those commands, run as they
 # are printed, make the nodes clean. After a run to its end, after an interrupted one, and after the orchestrator's death.
 # May run beside others.

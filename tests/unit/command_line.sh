@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
+# tier: fast
 # The command line as a user meets it: help, slips, exit codes, manual page, completion.
 set -uo pipefail
 ordeal=$1/ordeal

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
+# tier: fast
 # The product has no kill point: neither the symbol nor a text of it. The same question finds both in the test
 # variant, so that it can fail.
 set -euo pipefail

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
+# tier: fast
 # ordeal-s3 against a server that checks every signature and can misbehave, and, where it is installed, against versitygw.
 set -euo pipefail
 build=$1

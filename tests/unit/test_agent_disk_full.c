@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /*
  * The disk under an agent's journal is full. What cannot be recorded is not injected; what was
  * recorded is undone all the same, and stays visible until the journal knows that it is over.

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /*
  * Faults through a real agent on a real PostgreSQL: injected, seen, undone; and what happens when
  * orchestrator, agent or guardian are gone before that.

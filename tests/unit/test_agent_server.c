@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* ordeald as a program: who may speak to it, what it refuses, sessions, spool, death and return. */
 #include <fcntl.h>
 #include <poll.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* archive.scan on a repository that a real server filled, and on each way in which it can be wrong.
  */
 #include <check.h>

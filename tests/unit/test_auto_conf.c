@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* postgresql.auto.conf as text and as a file, in the forms that PostgreSQL and people write. */
 #include <check.h>
 #include <stdio.h>

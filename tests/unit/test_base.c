@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* Errors, arenas, buffers, clocks, CRC-32C and JSON helpers. */
 #include <errno.h>
 #include <string.h>

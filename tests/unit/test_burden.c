@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /*
  * The process that a fault puts on a node: what it keeps of its starter, and that nothing of it is
  * left, whoever dies when.

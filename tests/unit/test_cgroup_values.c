@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* What a group uses and what happened to it, against processes whose use is known. */
 #include <stdio.h>
 #include <string.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* What an archive must hold after a failover, and what a restore from it must bring back. */
 #include <check.h>
 #include <inttypes.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /*
  * Writes are back, and not what they were. In a built run 400 writes a second are answered after 2
  * ms; writes stand still from 5.0 to 6.8 s, and the load ends at 10 s unless it goes on.

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /*
  * Every registered check has its section in docs/verdicts.md with all four parts, and its negative
  * control is there: the file that it names, with the words that it names.

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* Runs in which writes were interrupted more than once: each time is measured and judged. */
 #include <check.h>
 #include <stdio.h>

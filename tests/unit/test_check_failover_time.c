@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* Outage, failover time, expectations, and everything that makes the measurement worthless. */
 #include <check.h>
 #include <math.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* What servers hold at the end against the baseline, and what a connection costs. */
 #include <check.h>
 

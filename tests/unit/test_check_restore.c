@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* What a restore from the archive alone must bring back: all that was acknowledged before its end.
  */
 #include <check.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* Two writers at once, and everything that only looks like it. */
 #include <check.h>
 #include <string.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /*
  * The cluster against a scripted agent: a real TLS server on loopback, in the same loop, that
  * answers as the test tells it to.

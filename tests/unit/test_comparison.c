@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* What runs measured, and what rounds of them say: which rounds count, in which words, which code.
  */
 #include <check.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* Tables of what connections cost, in the summary of a run. */
 #include <check.h>
 #include <string.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: full */
 /*
  * The faults of an archive on a real server that archives to a store that speaks S3 and
  * checks every signature, through ordeal-s3.

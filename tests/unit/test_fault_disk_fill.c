@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* disk.fill on a small XFS and a small ext4: what user postgres can still write decides. */
 #include <check.h>
 #include <errno.h>

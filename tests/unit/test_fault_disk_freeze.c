@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* disk.freeze on a small XFS and a small ext4. */
 #include <check.h>
 #include <errno.h>

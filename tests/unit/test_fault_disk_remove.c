@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /*
  * disk.remove on a sysfs of the test's own, which says that the loop device below a small XFS is an
  * NVMe: what the fault writes there, and that the volume comes back from the disk that is found.

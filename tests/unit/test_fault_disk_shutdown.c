@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* disk.shutdown on a small XFS and a small ext4, and under a PostgreSQL that lives on one. */
 #include <check.h>
 #include <errno.h>

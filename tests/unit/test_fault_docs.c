@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /*
  * Each fault has a page in docs/faults, whose table of parameters says what the descriptor says.
  * Run from the top of the source tree, as tests/run does.

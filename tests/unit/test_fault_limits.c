@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* memory.limit, cpu.limit and cpu.burn: what they say when nobody feels them, and what they put
  * back. */
 #include <check.h>

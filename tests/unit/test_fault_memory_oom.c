@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /*
  * memory.oom on a real server in a real control group: the kernel kills whom we chose, and whoever
  * else it kills is named.

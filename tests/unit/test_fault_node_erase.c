@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /*
  * node.erase on a small XFS and a small ext4; interrupted where the old volume can come back, and
  * where it cannot any more.

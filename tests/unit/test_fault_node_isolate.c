@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* What node.isolate adds to the rules of network.partition, which has a test of its own. */
 #include <check.h>
 #include <stdio.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* postgres.connect-storm as an agent drives it: what it measures, and what it leaves behind. */
 #include <check.h>
 #include <string.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: full */
 /* postgres.connections: does it find what a connection costs, and does it let a crashed server be?
  */
 #include <check.h>

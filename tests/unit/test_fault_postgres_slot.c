@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* postgres.slot and postgres.logical-lag on a real server, which may be down at the end. */
 #include <check.h>
 #include <signal.h>

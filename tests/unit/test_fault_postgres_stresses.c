@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: full */
 /*
  * Stresses from the inside, but postgres.multixact: each bites on a real server, its neighbour that
  * is too weak does not, and nothing is left.

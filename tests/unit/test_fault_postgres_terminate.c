@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* Which sessions a rule of postgres.terminate finds, and what becomes of them, on a real server. */
 #include <check.h>
 #include <stdio.h>

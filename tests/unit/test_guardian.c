@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* Records, leases and injectors of the guardian. */
 #include <fcntl.h>
 #include <inttypes.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* What the guardian does when agent, guardian, writer, helper or disk fail. */
 #include <fcntl.h>
 #include <inttypes.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* The runbook of `ha: manual` against a model of three nodes: what it does, and in which order. */
 #include "lib/owned.h"
 #include "tests/unit/ha_scene.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* Sync sets in all of PostgreSQL's forms, and the arithmetic of loss. */
 #include <string.h>
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: full */
 /*
  * The runbook of `ha: manual` on three real servers: the methods of the agent run in processes of
  * their own as its jobs do; only the wire between is missing.

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* What the members say, read into one state; health in words; `observe`, which only looks. */
 #include "lib/owned.h"
 #include "tests/unit/ha_scene.h"

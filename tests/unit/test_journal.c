@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* The files that the lab writes: PostgreSQL's, the pooler's, and the topology. */
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* Reading of ledgers and present sets, and the whole table of outcome classes. */
 #include <check.h>
 #include <fcntl.h>

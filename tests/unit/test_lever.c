@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /*
  * The lever and the policy on a real agent that holds a real fault: what is undone, how soon, what
  * is refused from then on, and what remains possible.

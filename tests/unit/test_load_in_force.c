@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* What a transaction's durability is worth is asked after everything that may change it. */
 #include <stdio.h>
 #include <stdlib.h>

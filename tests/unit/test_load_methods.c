@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: full */
 /* Methods load.* of an agent, against a real primary and standby with TLS and SCRAM. */
 #include <check.h>
 #include <signal.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /*
  * Where the ticks of the probe on warm connections go. Its clients are played by this file: which
  * of them are free, and what they were told.

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* Load workers against a real PostgreSQL: what the ledger says is what the table holds. */
 #include <check.h>
 #include <netinet/in.h>

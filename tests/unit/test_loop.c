@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 #include <poll.h>
 #include <signal.h>
 #include <unistd.h>

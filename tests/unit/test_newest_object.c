@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 #include "lib/newest_object.h"
 
 #include <check.h>

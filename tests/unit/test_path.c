@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 #include "lib/path.h"
 #include "tests/support/suite.h"
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* Memory of processes, held against what they were seen to allocate. */
 #include <poll.h>
 #include <signal.h>

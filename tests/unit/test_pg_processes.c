@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 #include "lib/pg_processes.h"
 
 #include <check.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* The policy file of a node: each rule refuses what it is for, and lets its neighbour pass. */
 #include <fcntl.h>
 #include <stdio.h>

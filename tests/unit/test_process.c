@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 #include <pwd.h>
 #include <signal.h>
 #include <stdio.h>

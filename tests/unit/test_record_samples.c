@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* Gaps of samples as a check sees them: marked, given away by the instants, before and after. */
 #include <check.h>
 #include <stdio.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* The verdict on a run, its exit code, result.json against its schema, and the summary. */
 #include <check.h>
 #include <fcntl.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* What counts as a difference between two fingerprints, in which words, and what is natural. */
 #include <string.h>
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <netinet/in.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* The sampler of a real agent beside a real PostgreSQL: rate, classes, gaps, and what it leaves. */
 #include <check.h>
 #include <poll.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* Who holds vacuum back, as the sampler asks a real server. */
 #include <check.h>
 #include <string.h>

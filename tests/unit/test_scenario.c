@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* What repeats of a run say together. */
 #include <check.h>
 #include <string.h>

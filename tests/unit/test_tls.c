@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 #include <fcntl.h>
 #include <limits.h>
 #include <openssl/ssl.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* Files of WAL that a real server wrote: whole ones, and each way of being not. */
 #include <check.h>
 #include <fcntl.h>

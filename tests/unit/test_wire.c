@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* tier: fast */
 /* The small client of storms against a real server: TLS, every way to log in, queries, ends. */
 #include "lib/wire.h"
 
