@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 #
-# make            build/ordeal, build/ordeald, build/ordeal-guardian, build/ordeal-redfish, build/ordeal-s3
+# make            build/ordeal, build/ordeald, build/ordeal-guardian and the helpers build/ordeal-*
 # make demo       install what is missing, build, lab up, profile smoke, show the report
 # make check      install what is missing, build, run all tests  (SAN=address,undefined for sanitizers)
 # make lint       format, clang-tidy, cppcheck, size gate, dependency direction
@@ -9,6 +9,7 @@
 # make vm         tests of control groups and of a pulled disk in an emulated machine with cgroup version 2
 # make soak N=20  healthy clusters over and over, and every calibration on a living one
 # make deps       install the packages below, and where Go is, the server for S3
+# make patroni    install Patroni, etcd and HAProxy for the Patroni lab, once
 # make postgresql-17   fetch PostgreSQL 17 for topologies/lab-quorum-17.yaml, once
 # make s3         build the server for S3 of topologies/lab-archive-s3.yaml, once; needs Go
 #
@@ -21,6 +22,7 @@ PACKAGES_RUN := postgresql-15 libpq5 libjansson4 libyaml-0-2 openssl ca-certific
 PACKAGES_BUILD := build-essential pkg-config libpq-dev libjansson-dev libyaml-dev libssl-dev \
 	libcurl4-openssl-dev liblz4-dev libzstd-dev libbrotli-dev zlib1g-dev libxml2-dev check
 PACKAGES_TEST := iptables lz4 python3
+PACKAGES_PATRONI := etcd-server haproxy python3-venv
 PACKAGES_VM := qemu-system-x86
 PACKAGES_NEWER := debootstrap patchelf
 PACKAGES_LINT := git clang-format clang-tidy cppcheck universal-ctags python3-clang
@@ -32,6 +34,10 @@ NEWER_FOLDER := /var/cache/ordeal/debian-13
 # The lab's server for S3, from the proxy for Go's modules.
 STORE := github.com/versity/versitygw/cmd/versitygw@v1.8.0
 STORE_FOLDER := /var/cache/ordeal/bin
+
+# Patroni, from PyPI, in a virtual environment that outlives the tree.
+PATRONI := patroni[etcd3,psycopg3]==4.1.5
+PATRONI_FOLDER := /var/cache/ordeal/patroni
 
 # Programs are built on all processors, tests run one after the other.
 JOBS := -j$(shell nproc)
@@ -57,30 +63,37 @@ MODULE_CFLAGS = $(shell pkg-config --cflags $(MODULES) 2>/dev/null)
 MODULE_LIBS = $(shell pkg-config --libs $(MODULES)) -lm
 CHECK_LIBS = $(shell pkg-config --libs check)
 
+# The files that match a pattern in some directories, at any depth.
+below = $(sort $(foreach entry,$(wildcard $(1:=/*)),$(call below,$(entry),$(2)) $(filter $(2),$(entry))))
+objects = $(patsubst %.c,$(BUILD)/%.o,$(call below,$(1),%.c))
+
+# Every source of the product is in the archive, except those of a single program.
 MAINS := orchestrator/ordeal.c agents/ordeald.c
-GUARDIAN_SOURCES := $(wildcard agents/guardian/*.c) lib/error.c lib/clock.c lib/crc32c.c lib/kill_point.c \
+PROGRAM_FOLDERS := agents/guardian agents/http topologies/archive/s3 topologies/power
+GUARDIAN_SOURCES := $(call below,agents/guardian,%.c) lib/error.c lib/clock.c lib/crc32c.c lib/kill_point.c \
 	lib/own_process.c
-SOURCES := $(filter-out $(MAINS),$(wildcard lib/*.c faults/*.c agents/*.c agents/guardian/journal.c agents/guardian/member.c agents/load/*.c agents/sampler/*.c \
-	topologies/*.c topologies/archive/*.c topologies/lab/*.c topologies/ha/*.c orchestrator/*.c orchestrator/checks/*.c \
-	orchestrator/reports/*.c))
+SOURCES := $(filter-out $(MAINS) $(PROGRAM_FOLDERS:=/%),$(call below,lib faults agents topologies orchestrator,%.c)) \
+	agents/guardian/journal.c agents/guardian/member.c
 OBJECTS := $(SOURCES:%.c=$(BUILD)/%.o)
 ARCHIVE := $(BUILD)/libordeal.a
-S3_OBJECTS := $(patsubst %.c,$(BUILD)/%.o,$(wildcard topologies/archive/s3/*.c))
-REDFISH_OBJECTS := $(patsubst %.c,$(BUILD)/%.o,$(wildcard topologies/power/*.c))
-PROGRAMS := $(addprefix $(BUILD)/,ordeal ordeald ordeal-guardian ordeal-redfish ordeal-s3)
-UNIT_SOURCES := $(wildcard tests/unit/test_*.c tests/contract/test_*.c tests/calibration/test_*.c)
+S3_OBJECTS := $(call objects,topologies/archive/s3)
+REDFISH_OBJECTS := $(call objects,topologies/power)
+HTTP_OBJECTS := $(call objects,agents/http)
+HELPERS := ordeal-redfish ordeal-s3 $(if $(HTTP_OBJECTS),ordeal-http)
+PROGRAMS := $(addprefix $(BUILD)/,ordeal ordeald ordeal-guardian $(HELPERS))
+UNIT_SOURCES := $(foreach source,$(call below,tests,%.c),$(if $(filter test_%,$(notdir $(source))),$(source)))
 UNIT_TESTS := $(UNIT_SOURCES:%.c=$(BUILD)/%)
-TEST_HELPERS := $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/support/*.c))
+TEST_HELPERS := $(filter-out $(BUILD)/tests/support/tools/%,$(call objects,tests/support))
 BENCHES := $(patsubst %.c,$(BUILD)/%,$(wildcard tests/bench/bench_*.c))
 TEST_TOOLS := $(patsubst %.c,$(BUILD)/%,$(wildcard tests/support/tools/*.c) $(if $(SAN),tests/sanitizer/plant.c))
 
 # The same programs with the points of lib/kill_point.h, for tests: only what has such points is built again.
 KILL := $(BUILD)/variants/kill
 KILL_SOURCES := lib/kill_point.c $(shell grep -l '^\#include "lib/kill_point.h"' $(SOURCES) $(GUARDIAN_SOURCES) | sort -u)
-KILL_PROGRAMS := $(addprefix $(KILL)/,ordeal ordeald ordeal-guardian)
+KILL_PROGRAMS := $(addprefix $(KILL)/,ordeal ordeald ordeal-guardian $(HELPERS))
 kill_objects = $(foreach source,$(1),$(if $(filter $(source),$(KILL_SOURCES)),$(KILL),$(BUILD))/$(source:.c=.o))
 
-.PHONY: all deps demo check test-programs bench-programs lint bench soak vm mutate postgresql-17 s3 clean
+.PHONY: all deps demo check test-programs bench-programs lint bench soak vm mutate patroni postgresql-17 s3 clean
 .DELETE_ON_ERROR:
 .PRECIOUS: $(BUILD)/%.o $(KILL)/%.o
 
@@ -107,6 +120,9 @@ $(BUILD)/ordeal-guardian: $(GUARDIAN_SOURCES:%.c=$(BUILD)/%.o)
 $(BUILD)/ordeal-redfish: $(REDFISH_OBJECTS) $(ARCHIVE)
 	$(CC) $(LDFLAGS) $^ $(MODULE_LIBS) $(shell pkg-config --libs libcurl) -o $@
 
+$(BUILD)/ordeal-http: $(HTTP_OBJECTS) $(ARCHIVE)
+	$(CC) $(LDFLAGS) $^ $(MODULE_LIBS) $(shell pkg-config --libs libcurl) -o $@
+
 $(BUILD)/topologies/archive/s3/%.o: CPPFLAGS += $(shell pkg-config --cflags libxml-2.0)
 
 $(BUILD)/ordeal-s3: $(S3_OBJECTS) $(ARCHIVE)
@@ -126,8 +142,8 @@ $(KILL)/ordeald: $(BUILD)/agents/ordeald.o $(KILL)/libordeal.a
 $(KILL)/ordeal-guardian: $(call kill_objects,$(GUARDIAN_SOURCES))
 	$(CC) $(LDFLAGS) $^ -o $@
 
-# itself without points, beside the agent that its lab starts
-$(KILL)/ordeal: $(BUILD)/ordeal
+# These have no points. Programs look for each other in their own directory.
+$(addprefix $(KILL)/,ordeal $(HELPERS)): $(KILL)/%: $(BUILD)/%
 	@mkdir -p $(@D)
 	cp $< $@
 
@@ -139,7 +155,7 @@ $(BUILD)/tests/%: $(BUILD)/tests/%.o $(TEST_HELPERS) $(ARCHIVE)
 	@mkdir -p $(@D)
 	$(CC) $(LDFLAGS) $^ $(CHECK_LIBS) $(MODULE_LIBS) -o $@
 
-$(BUILD)/tests/kill/kill_table: $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/kill/*.c)) $(ARCHIVE)
+$(BUILD)/tests/kill/kill_table: $(call objects,tests/kill) $(ARCHIVE)
 	$(CC) $(LDFLAGS) $^ $(MODULE_LIBS) -o $@
 
 # Tools that test scripts call; no suite of Check is linked.
@@ -165,7 +181,7 @@ demo: deps
 	@$(MAKE) $(JOBS) --no-print-directory all
 	@tests/demo $(BUILD)
 
-check: deps
+check: patroni
 	@PACKAGES="$(PACKAGES_TEST)" tests/install-packages
 	@$(MAKE) $(JOBS) --no-print-directory all test-programs bench-programs
 	@tests/run $(BUILD)
@@ -183,9 +199,13 @@ vm: deps
 	@$(MAKE) $(JOBS) --no-print-directory test-programs
 	@tests/vm/run $(BUILD)
 
-soak: deps
+soak: patroni
 	@$(MAKE) $(JOBS) --no-print-directory all test-programs
 	@tests/soak/run $(BUILD) $(N)
+
+patroni: deps
+	@PACKAGES="$(PACKAGES_PATRONI)" tests/install-packages
+	@tests/install-patroni $(PATRONI_FOLDER) '$(PATRONI)'
 
 postgresql-17:
 	@PACKAGES="$(PACKAGES_NEWER)" tests/install-packages
@@ -203,5 +223,4 @@ mutate: deps
 clean:
 	rm -rf build build-*
 
--include $(OBJECTS:.o=.d) $(REDFISH_OBJECTS:.o=.d) $(S3_OBJECTS:.o=.d) $(UNIT_TESTS:=.d) $(BENCHES:=.d) $(TEST_TOOLS:=.d) $(BUILD)/orchestrator/ordeal.d $(BUILD)/agents/ordeald.d \
-	$(wildcard $(BUILD)/agents/guardian/*.d $(BUILD)/tests/support/*.d $(BUILD)/tests/kill/*.d) $(KILL_SOURCES:%.c=$(KILL)/%.d)
+-include $(call below,$(BUILD),%.d)
