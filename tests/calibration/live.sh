@@ -6,7 +6,7 @@
 # "planted | found as | expected".
 #
 # usage: tests/calibration/live.sh BUILD [all|CASE...]   CASE: a function of tests/calibration/live/*.sh
-#        without: one of each kind; `make soak` runs all
+#        without: one of each kind; TIER=fast: one that loses data; EXTENT=full: all
 . tests/support/lab.sh "$1" "calib-$$"
 . tests/support/calibration.sh
 for file in tests/calibration/live/*.sh; do
@@ -17,10 +17,14 @@ few=(control clocks_apart dead_rule aborted_row deleted_row cancelled_commits we
 others=(cancelled_waits wal_panic killed_worker refused_settings weak_database weak_trigger hidden_warnings hidden_in_trigger two_writers_swapped starved_client freed_volume
     forgotten_prepared autovacuum_off no_multixacts torn_for_good torn_repaired fsync_off no_failover)
 cases=("${@:2}")
-[ "${#cases[@]}" -gt 0 ] || cases=("${few[@]}")
+if [ "${#cases[@]}" -eq 0 ]; then
+    cases=("${few[@]}")
+    [ "${TIER-}" != fast ] || cases=(wrong_promotion)
+    ! in_full || cases=(all)
+fi
 [ "${cases[0]}" != all ] || cases=("${few[@]::${#few[@]}-1}" "${others[@]}" wrong_promotion) # the wrong server leads after it
 
-clocks_apart_up
+[ "${cases[*]}" = wrong_promotion ] || clocks_apart_up # that case starts its own lab
 for case in "${cases[@]}"; do
     "$case"
 done

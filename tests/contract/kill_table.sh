@@ -7,8 +7,12 @@
 #
 # usage: tests/contract/kill_table.sh BUILD [PATTERN]   PATTERN: only cells whose "fault, moment, victim" contains it
 #        EXTENT=full: every death of every fault at every moment
+#        TIER=fast: only process.freeze
 . tests/support/lab.sh "$1/variants/kill" "t-kill-$$"
+
+pattern=${2-}
+[ -n "$pattern" ] || [ "${TIER-}" != fast ] || pattern=process.freeze
 
 lab_up -t tests/kill/lab.yaml
 write_everywhere n1 n2 n3 n4
-"$1/tests/kill/kill_table" "$(realpath "$1/variants/kill")" "$lab" ${2:+"$2"}
+"$1/tests/kill/kill_table" "$(realpath "$1/variants/kill")" "$lab" ${pattern:+"$pattern"}

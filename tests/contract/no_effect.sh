@@ -12,7 +12,6 @@ arguments() { # FAULT: with which it can be injected in this lab
     process.kill) echo --target node=n3,process=everything ;;
     process.freeze) echo --target node=n3,process=everything --for 1s ;;
     network.partition) echo --target node=n3 --with peers=n2 --for 1s ;;
-    disk.remove) ;; # no node of a lab has an NVMe
     disk.fill | disk.freeze | disk.shutdown) echo --target node=n3 --for 1s ;;
     memory.limit) echo --target node=n3 --with memory=64MiB --for 1s ;;
     memory.oom) echo --target node=n3 --with process=checkpointer ;;
@@ -34,9 +33,8 @@ arguments() { # FAULT: with which it can be injected in this lab
     postgres.vacuum | postgres.checkpoint) echo --target node=n3 --for 6s ;;
     postgres.logical-lag) echo --target node=n1 --for 3s ;; # of the primary
     postgres.cancel-commit | postgres.slot) echo --target node=n3 --for 3s ;;
-    archive.*) ;; # this lab has no archive
     disk.limit) echo --target node=n3 --with read-iops=100 --for 2s ;;
-    *) fail "$1 has no line here" ;;
+    *) return 1 ;;
     esac
 }
 skip_injections() {
@@ -59,9 +57,13 @@ on n3 psql -XAtq -U ordeal_admin -d postgres -c 'SELECT pg_sleep(600)' >"$work/v
 until_ok 10 sql n3 "SELECT 1 / count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
 skip_injections
 for fault in "${faults[@]}"; do
-    [ -n "$(arguments "$fault")" ] || continue
-    # shellcheck disable=SC2046
-    expect 2 "$ordeal" inject "$fault" -t "$topology" $(arguments "$fault")
+    case $fault in
+    disk.remove) echo "not run: $fault: lab nodes have no NVMe device" && continue ;;
+    archive.*) echo "not run: $fault: this lab has no archive" && continue ;;
+    esac
+    line=$(arguments "$fault") || fail "$fault has no line in arguments()"
+    # shellcheck disable=SC2086
+    expect 2 "$ordeal" inject "$fault" -t "$topology" $line
     says "n[13]: $fault: absent"
 done
 cat >"$work/scenario.yaml" <<END

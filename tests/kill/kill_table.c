@@ -55,7 +55,6 @@ static const struct {
     {"disk.fill", "{}"},
     {"disk.freeze", "{}"},
     {"disk.shutdown", "{}"},
-    {"disk.remove", NULL}, /* no node of a lab has an NVMe */
     {"memory.limit", "{\"memory\": 16777216, \"swap-reads\": 1000}"},
     {"memory.oom", "{\"process\": \"checkpointer\"}"},
     {"cpu.limit", "{\"cpu\": 1}"},
@@ -83,15 +82,19 @@ static const struct {
     {"postgres.long-transaction", "{\"clients\": 1, \"holder\": \"prepared\"}"},
     {"postgres.cancel-commit", "{}"},
     {"postgres.slot", "{}"},
-    /* standbys have none before PostgreSQL 16; its slot ends as that of postgres.slot */
-    {"postgres.logical-lag", NULL},
     {"disk.limit", "{\"read-iops\": 1000}"},
-    /* this lab has no archive; their settings are those of postgres.settings, and the proxy of one
-       ends as any burden does */
-    {"archive.command", NULL},
-    {"archive.store", NULL},
-    {"archive.object", NULL},
-    {"archive.backup", NULL},
+};
+
+/* Faults that this lab cannot inject. Each counts as skipped; see tests/expected-skips. */
+static const struct {
+    const char *fault, *reason;
+} left_out[] = {
+    {"disk.remove", "lab nodes have no NVMe device"},
+    {"postgres.logical-lag", "standbys have no logical slots before PostgreSQL 16"},
+    {"archive.command", "this lab has no archive"},
+    {"archive.store", "this lab has no archive"},
+    {"archive.object", "this lab has no archive"},
+    {"archive.backup", "this lab has no archive"},
 };
 
 /*
@@ -147,12 +150,25 @@ struct board {
 
 static struct board *board;
 
-/* False when the fault has no line. */
-static bool find_params(const struct fault *fault, const char **ret_params)
+/* NULL when the fault has no line. */
+static const char *params_of(const struct fault *fault)
 {
     for (size_t i = 0; i < sizeof subjects / sizeof subjects[0]; i++)
-        if (strcmp(subjects[i].fault, fault->name) == 0) {
-            *ret_params = subjects[i].params;
+        if (strcmp(subjects[i].fault, fault->name) == 0)
+            return subjects[i].params;
+    return NULL;
+}
+
+/* True when the fault is left out; says so the first time. */
+static bool skip_if_left_out(const struct fault *fault)
+{
+    static bool reported[sizeof left_out / sizeof left_out[0]];
+
+    for (size_t i = 0; i < sizeof left_out / sizeof left_out[0]; i++)
+        if (strcmp(left_out[i].fault, fault->name) == 0) {
+            if (!reported[i])
+                printf("not run: %s: %s\n", fault->name, left_out[i].reason);
+            reported[i] = true;
             return true;
         }
     return false;
@@ -235,11 +251,10 @@ static void add_cell(const struct fault *fault, const struct moment *moment, enu
         .fault = fault, .moment = moment, .victim = victim, .number = (int) board->count + 1};
     char title[128];
 
-    if (find_params(fault, &cell.params) && cell.params == NULL)
-        return;
+    cell.params = params_of(fault);
     cell_title(&cell, title, sizeof title);
     if (board->count < CELLS_MAX && exists(fault, moment, victim) &&
-        (pattern == NULL || strstr(title, pattern) != NULL))
+        (pattern == NULL || strstr(title, pattern) != NULL) && !skip_if_left_out(fault))
         board->cells[board->count++] = cell;
 }
 
@@ -567,6 +582,8 @@ static enum status run_table(const char *folder, const char *lab, const char *pa
     if (status != STATUS_OK)
         return status;
     add_cells(pattern);
+    if (board->count == 0)
+        return error_set(err, STATUS_USAGE, "no cell matches the pattern");
     printf("%zu cells, lease %d ms, bound %d ms\n", board->count, KILL_LEASE_MS,
            KILL_LEASE_MS + KILL_GRACE_MS);
     fflush(stdout);

@@ -9,7 +9,7 @@
 # passed, until there is one; and nothing is left behind on the nodes.
 #
 # EXTENT=full: with `manual` the shipped profile smoke, too, and under `observe` a manager that does half of its work.
-# May run beside others.
+# It has the host to itself: its runs must pass, and a busy host leaves gaps in the probe data.
 . tests/support/lab.sh "$1" unused
 root=$(mktemp -d -p /var/tmp)
 cluster=$PWD/tests/support/external/cluster.sh
@@ -92,7 +92,7 @@ scenario() {
 schema: ordeal/scenario-1
 title: $2
 workload: { kind: ledger, clients: 8, rate: 200/s, rows: 2 }
-probes: { interval: 20ms, direct-interval: 100ms } # other tests have the machine, too
+probes: { interval: 20ms, direct-interval: 100ms }
 baseline: { for: 1s }
 steady-state:
   - { probe: replication.sync-copies, at-least: 1 }
@@ -125,7 +125,6 @@ write_scenarios() {
 
 # ---- looking at what happened ----
 
-# A busy host may blind a probe (exit 2); what must hold in any case is asserted by the callers.
 run_it() { # NAME TOPOLOGY SCENARIO OPTIONS...: sets status and run
     local name=$1 topology=$2 scenario=$3
     shift 3
@@ -143,8 +142,12 @@ has() { grep -qE "$1" "$run/journal.ndjson" || failed "not in the journal of $ru
 lacks() { ! grep -qE "$1" "$run/journal.ndjson" || failed "in the journal of $run: $(grep -E "$1" "$run/journal.ndjson")"; }
 summary() { grep -qE "$1" "$run/summary.txt" || failed "not in the summary of $run: $1"; }
 
-whole() { # a run that did its work: nothing lost, nothing left, two ledgers' worth of clients, verdict pass
-    [ "$status" -eq 0 ] || [ "$status" -eq 2 ] || failed "exit $status"
+whole() {
+    [ "$status" -eq 0 ] || failed "exit $status"
+    completed
+}
+
+completed() { # a run that did its work: nothing lost, nothing left, two ledgers' worth of clients
     has '"event":"run.end","outcome":"completed","clean":true'
     [ "$(grep -cE '"event":"residue".*"clean":true' "$run/journal.ndjson")" -ge 5 ] || failed "not every node is clean"
     grep -q '"lost": 0' "$run/result.json" || failed "lost: $(grep '"lost"' "$run/result.json")"
@@ -244,7 +247,7 @@ expect 0 here recover -t "$root/observe.yaml"
 # ---- manual: Ordeal acts, by the service's commands ----
 run_profile() { # NAME PROFILE
     run_it "$1" manual "$2"
-    [ "$status" -eq 0 ] || [ "$status" -eq 2 ] || failed "exit $status"
+    [ "$status" -eq 0 ] || failed "exit $status"
     says '(primary-)?crash +skipped'
     says '(primary-)?crash: skipped, step crash needs a power driver \(node.crash\)'
     for run in "$root/runs/$1"/*; do
@@ -263,7 +266,7 @@ left_behind '( ordeal-n[123].pgpass)?( ordeal-n[123]-postgres.log)?'
 # ---- strict: an optional step that was skipped counts ----
 run_it strict manual "$root/optional.yaml" --strict
 [ "$status" -eq 2 ] || failed "exit $status with --strict"
-whole
+completed
 summary 'because: step crash was skipped: the topology has no power driver'
 
 # ---- with a power driver it can be done ----

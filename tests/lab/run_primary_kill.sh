@@ -11,10 +11,7 @@ count() { grep -c "$1" "$run/journal.ndjson" || true; }
 lab_up
 run=$work/run
 
-# a busy host may blind a probe (exit 2); what must hold in any case is asserted below
-status=0
-"$ordeal" run primary-kill -t "$labs/$lab/topology.yaml" -o "$run" --seed 7 >"$work/out" 2>"$work/err" || status=$?
-[ "$status" -eq 0 ] || [ "$status" -eq 2 ] || { cat "$work/out" "$work/err"; fail "exit $status"; }
+expect 0 "$ordeal" run primary-kill -t "$labs/$lab/topology.yaml" -o "$run" --seed 7
 
 # the directory is named first and last
 [ "$(head -n 1 "$work/err")" = "run directory $run" ] || fail "first line: $(head -n 1 "$work/err")"
@@ -54,7 +51,7 @@ grep -q '"p":\[\[' "$run/samples/n2-kernel.ndjson" || fail "no process of n2 was
 grep -qE '^  samples   14 files, [0-9]+ gaps' "$run/summary.txt" || fail "samples: $(grep samples "$run/summary.txt")"
 
 # judged again, the same verdict; and the cluster is as healthy as before, under its new primary
-expect "$status" "$ordeal" report "$run"
+expect 0 "$ordeal" report "$run"
 expect 0 "$ordeal" status -t "$labs/$lab/topology.yaml"
 says 'the cluster is healthy'
 says '^n1 +sync standby +timeline 2'
