@@ -2,8 +2,10 @@
 #
 # make            build/ordeal, build/ordeald, build/ordeal-guardian and the helpers build/ordeal-*
 # make demo       install what is missing, build, lab up, profile smoke, show the report
-# make check      install what is missing, build, run all tests  (SAN=address,undefined for sanitizers)
-# make lint       format, clang-tidy, cppcheck, size gate, dependency direction
+# make check      install what is missing, build, run the tests of tier fast, lint the changed files
+#                 T=PATTERN: only the matching tests, of either tier; SAN=address,undefined: with sanitizers
+# make check-full every test with all of its cases, and lint of all files
+# make lint       static checks of all files; tests/lint/run --changed checks the changed ones
 # make bench      timings, apart from the tests
 # make mutate     each mutant of the checks must fail some test
 # make vm         tests of control groups and of a pulled disk in an emulated machine with cgroup version 2
@@ -25,7 +27,7 @@ PACKAGES_TEST := iptables lz4 python3
 PACKAGES_PATRONI := etcd-server haproxy python3-venv
 PACKAGES_VM := qemu-system-x86
 PACKAGES_NEWER := debootstrap patchelf
-PACKAGES_LINT := git clang-format clang-tidy cppcheck universal-ctags python3-clang
+PACKAGES_LINT := git clang-format clang-tidy cppcheck universal-ctags python3-clang shellcheck pyflakes3
 
 # PostgreSQL of the release after that, in a folder that outlives the tree; the lab file names it, too.
 NEWER_RELEASE := trixie
@@ -39,10 +41,11 @@ STORE_FOLDER := /var/cache/ordeal/bin
 PATRONI := patroni[etcd3,psycopg3]==4.1.5
 PATRONI_FOLDER := /var/cache/ordeal/patroni
 
-# Programs are built on all processors, tests run one after the other.
+# Programs are built on all CPUs.
 JOBS := -j$(shell nproc)
 
 SAN ?=
+T :=
 comma := ,
 BUILD := build$(if $(SAN),-$(subst $(comma),-,$(SAN)))
 MODULES := libpq jansson yaml-0.1 openssl liblz4 libzstd libbrotlidec zlib
@@ -93,7 +96,7 @@ KILL_SOURCES := lib/kill_point.c $(shell grep -l '^\#include "lib/kill_point.h"'
 KILL_PROGRAMS := $(addprefix $(KILL)/,ordeal ordeald ordeal-guardian $(HELPERS))
 kill_objects = $(foreach source,$(1),$(if $(filter $(source),$(KILL_SOURCES)),$(KILL),$(BUILD))/$(source:.c=.o))
 
-.PHONY: all deps demo check test-programs bench-programs lint bench soak vm mutate patroni postgresql-17 s3 clean
+.PHONY: all deps demo check check-full selected-programs test-programs bench-programs lint bench soak vm mutate patroni postgresql-17 s3 clean
 .DELETE_ON_ERROR:
 .PRECIOUS: $(BUILD)/%.o $(KILL)/%.o
 
@@ -171,7 +174,13 @@ endif
 
 bench-programs: $(BENCHES)
 
-test-programs: $(UNIT_TESTS) $(TEST_TOOLS) $(KILL_PROGRAMS) $(BUILD)/tests/kill/kill_table
+SCRIPT_PROGRAMS := $(TEST_TOOLS) $(KILL_PROGRAMS) $(BUILD)/tests/kill/kill_table
+
+test-programs: $(UNIT_TESTS) $(SCRIPT_PROGRAMS)
+
+# What the tests in SELECTED need; with sanitizers tests/run adds scripts of its own.
+selected-programs: $(PROGRAMS) $(patsubst %.c,$(BUILD)/%,$(filter %.c,$(SELECTED))) \
+	$(if $(SAN)$(filter %.sh,$(SELECTED)),$(SCRIPT_PROGRAMS))
 
 deps:
 	@PACKAGES="$(PACKAGES_RUN) $(PACKAGES_BUILD)" tests/install-packages
@@ -181,10 +190,17 @@ demo: deps
 	@$(MAKE) $(JOBS) --no-print-directory all
 	@tests/demo $(BUILD)
 
-check: patroni
-	@PACKAGES="$(PACKAGES_TEST)" tests/install-packages
-	@$(MAKE) $(JOBS) --no-print-directory all test-programs bench-programs
-	@tests/run $(BUILD)
+check: private SELECTION := $(if $(T),TIER= LINT=,TIER=fast LINT=changed)
+check-full: private SELECTION := TIER= EXTENT=full LINT=$(if $(T),,all)
+check-full: private ALSO := $(if $(T),,bench-programs)
+check check-full: patroni
+	@PACKAGES="$(PACKAGES_TEST) $(if $(T),,$(PACKAGES_LINT))" tests/install-packages
+	@since=$$(date +%s); \
+	$(MAKE) $(JOBS) --silent --no-print-directory selected-programs $(ALSO) \
+		SELECTED="$$($(SELECTION) tests/run --list '$(T)' | tr '\n' ' ')" || \
+		{ printf 'FAIL build\n\n0 passed, 1 failed, 0 skipped\n'; exit 1; }; \
+	echo "built in $$(($$(date +%s) - since)) s"
+	@$(SELECTION) tests/run $(BUILD) '$(T)'
 
 lint:
 	@PACKAGES="$(PACKAGES_LINT) $(PACKAGES_BUILD)" tests/install-packages

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: full */
 /*
  * archive.restore and postgres.restore on what a real server has archived through the stand-in for
  * WAL-G: to the end, to a point, and each way in which an archive leads less far than it should.

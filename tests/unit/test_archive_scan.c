@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: full */
 /* archive.scan on a repository that a real server filled, and on each way in which it can be wrong.
  */
 #include <check.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: full */
 /* memory.limit, cpu.limit and cpu.burn: what they say when nobody feels them, and what they put
  * back. */
 #include <check.h>

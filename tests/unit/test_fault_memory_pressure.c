@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: full */
 /*
  * memory.pressure on a real server whose control group has a small limit. What needs swap and load
  * is measured by tests/bench/bench_pressure.c.

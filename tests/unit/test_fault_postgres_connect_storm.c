@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: full */
 /* postgres.connect-storm as an agent drives it: what it measures, and what it leaves behind. */
 #include <check.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: full */
 /* postgres.multixact: do locks of the same rows make multixacts, and is nothing left of them? */
 #include <check.h>
 #include <string.h>

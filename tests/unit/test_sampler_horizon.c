@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: full */
 /* Who holds vacuum back, as the sampler asks a real server. */
 #include <check.h>
 #include <string.h>

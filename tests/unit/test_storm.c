@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tier: fast */
+/* tier: full */
 /* The engine of the stresses with connections, against a real server with 20 places. */
 #include "faults/storm.h"
 
