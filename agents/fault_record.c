@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agents/fault_cluster.h"
 #include "agents/fault_database.h"
 #include "agents/fault_restart.h"
 #include "agents/guardian/journal.h"
@@ -23,8 +24,7 @@ static json_t *peers_json(const struct session *session)
     json_t *peers = json_array();
 
     for (size_t i = 0; i < session->peer_count; i++)
-        json_array_append_new(peers, json_pack("{s:s, s:s}", "name", session->peers[i].name,
-                                               "address", session->peers[i].address));
+        json_array_append_new(peers, fault_peer_json(&session->peers[i]));
     return peers;
 }
 
@@ -51,8 +51,10 @@ json_t *fault_context_json(const struct session *session)
         json_object_set_new(json, "database_port", json_integer(session->database.port));
     if (session->has_database)
         json_object_set_new(json, "database", fault_database_json(session));
-    if (session->is_database && session->endpoint_managed)
+    if (session->is_database && session->ha.may_restart)
         json_object_set_new(json, "restart", fault_restart_json(session));
+    if (session->ha_json != NULL)
+        json_object_set_new(json, "ha", json_deep_copy(session->ha_json));
     if (session->volumes != NULL)
         json_object_set(json, "volumes", (json_t *) (uintptr_t) session->volumes);
     if (session->archive != NULL)
@@ -79,16 +81,16 @@ static const char *const *read_argv(struct arena *arena, const json_t *json)
     return argv;
 }
 
-static const struct fault_peer *read_peers(struct arena *arena, const json_t *json, size_t count)
+static enum status read_peers(struct arena *arena, const json_t *json,
+                              struct fault_context *context, struct error *err)
 {
-    struct fault_peer *peers = arena_array(arena, count, sizeof *peers);
+    struct fault_peer *peers = arena_array(arena, context->peer_count, sizeof *peers);
+    enum status status = STATUS_OK;
 
-    for (size_t i = 0; i < count; i++) {
-        const json_t *peer = json_array_get(json, i);
-        peers[i].name = json_text(peer, "name", "");
-        peers[i].address = json_text(peer, "address", "");
-    }
-    return peers;
+    for (size_t i = 0; i < context->peer_count && status == STATUS_OK; i++)
+        status = fault_peer_read(json_array_get(json, i), &peers[i], err);
+    context->peers = peers;
+    return status;
 }
 
 static const struct fault_volume *read_volumes(struct arena *arena, const json_t *json)
@@ -142,7 +144,11 @@ enum status fault_context_read(struct arena *arena, const json_t *json, const ch
 
     if (context.node == NULL || context.control_address == NULL)
         return error_set(err, STATUS_INVALID, "a record without node or control_address");
-    context.peers = read_peers(arena, peers, context.peer_count);
+    enum status status = read_peers(arena, peers, &context, err);
+    if (status == STATUS_OK)
+        status = fault_ha_read(arena, json_object_get(json, "ha"), &context.ha, err);
+    if (status != STATUS_OK)
+        return status;
     context.volumes = read_volumes(arena, volumes);
     fault_restart_read(arena, json_object_get(json, "restart"), &context);
     *power = (struct power){.off = read_argv(arena, json_object_get(programs, "off")),

@@ -24,7 +24,7 @@ json_t *fault_restart_json(const struct session *session)
 {
     const struct session_database *database = &session->database;
 
-    if (!session->is_database || !session->endpoint_managed)
+    if (!session->is_database || !session->ha.may_restart)
         return NULL;
     return json_pack("{s:o, s:o, s:s*, s:s, s:s}", "start", words_json(database->start), "stop",
                      words_json(database->stop), "cgroup", database->cgroup, "owner",

@@ -127,7 +127,7 @@ static enum status verify_backup(struct verify *verify, struct error *err)
 static enum status begin_verify(struct verify *verify, struct error *err)
 {
     const struct session *session = verify->session;
-    const struct fault_peer here = {session->node, session->address};
+    const struct fault_peer here = {.name = session->node, .address = session->address};
     enum status status = require_space(verify, err);
 
     verify->folder = arena_printf(verify->arena, "%s/ordeal-%s.verify",
@@ -253,7 +253,7 @@ static enum status run_amcheck(const struct method_call *call, const char *datab
     enum { FOUND = 2 };
     OWNED_ARENA struct arena *arena = arena_new();
     const struct session *session = call->session;
-    const struct fault_peer here = {session->node, session->address};
+    const struct fault_peer here = {.name = session->node, .address = session->address};
     const char *passfile = NULL;
     OWNED_RESULT struct process_result result = {0};
     enum status status = postgres_passfile_once(arena, session, &passfile, err);

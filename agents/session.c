@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "agents/fault_cluster.h"
 #include "lib/json.h"
 #include "lib/owned.h"
 #include "lib/rpc.h"
@@ -20,7 +21,7 @@ struct parts {
     json_int_t lease_ms;
     const char *run;
     int production;
-    json_t *node, *peers, *database, *power, *endpoint, *archive;
+    json_t *node, *peers, *database, *power, *endpoint, *archive, *ha, *logs;
 };
 
 static enum status check_run(const char *run, struct error *err)
@@ -39,11 +40,13 @@ static enum status check_run(const char *run, struct error *err)
 
 static enum status read_parts(const json_t *params, struct parts *parts, struct error *err)
 {
-    enum status status = json_read(
-        params, "session.open", err, "{s:i, s:s, s:I, s:o, s:o, s:o, s:o, s:o, s?o, s?b !}",
-        "protocol", &parts->protocol, "run", &parts->run, "lease_ms", &parts->lease_ms, "node",
-        &parts->node, "peers", &parts->peers, "database", &parts->database, "power", &parts->power,
-        "endpoint", &parts->endpoint, "archive", &parts->archive, "production", &parts->production);
+    enum status status =
+        json_read(params, "session.open", err,
+                  "{s:i, s:s, s:I, s:o, s:o, s:o, s:o, s:o, s?o, s?b, s?o, s?o !}", "protocol",
+                  &parts->protocol, "run", &parts->run, "lease_ms", &parts->lease_ms, "node",
+                  &parts->node, "peers", &parts->peers, "database", &parts->database, "power",
+                  &parts->power, "endpoint", &parts->endpoint, "archive", &parts->archive,
+                  "production", &parts->production, "ha", &parts->ha, "logs", &parts->logs);
 
     if (status != STATUS_OK)
         return status;
@@ -140,9 +143,7 @@ static enum status read_peers(struct session *session, const json_t *peers, stru
         return error_set(err, STATUS_INVALID, "session.open: peers is no list of 1 to %d nodes",
                          PEERS_MAX);
     for (size_t i = 0; i < count; i++) {
-        enum status status =
-            json_read(json_array_get(peers, i), "session.open: peers", err, "{s:s, s:s !}", "name",
-                      &list[i].name, "address", &list[i].address);
+        enum status status = fault_peer_read(json_array_get(peers, i), &list[i], err);
         if (status != STATUS_OK)
             return status;
     }
@@ -158,8 +159,10 @@ static enum status read_endpoint(struct session *session, const json_t *endpoint
 {
     const json_t *hosts = NULL;
     int managed = 0;
-    enum status status = json_read(endpoint, "session.open: endpoint", err, "{s:o, s:b !}", "hosts",
-                                   &hosts, "managed", &managed);
+    enum status status =
+        json_read(endpoint, "session.open: endpoint", err, "{s:o, s:b, s?s, s?i !}", "hosts",
+                  &hosts, "managed", &managed, "address", &session->endpoint_address, "port",
+                  &session->endpoint_port);
 
     if (status == STATUS_OK && !json_is_array(hosts))
         status = error_set(err, STATUS_INVALID, "session.open: endpoint.hosts is no list");
@@ -299,6 +302,12 @@ static enum status read_session(struct session *session, const struct parts *par
         status = read_power(session, parts->power, err);
     if (status == STATUS_OK && parts->archive != NULL && !json_is_null(parts->archive))
         status = read_archive(session, parts->archive, err);
+    if (status == STATUS_OK && parts->logs != NULL)
+        status = json_read(parts->logs, "session.open: logs", err, "{s?s, s?s !}", "postgresql",
+                           &session->postgresql_log, "patroni", &session->patroni_log);
+    if (status == STATUS_OK)
+        status = fault_ha_read(session->arena, parts->ha, &session->ha, err);
+    session->ha_json = parts->ha;
     session->is_database = serves_database && session->has_database;
     return status;
 }

@@ -44,6 +44,12 @@ struct session {
     size_t endpoint_count;
     const struct fault_peer *endpoint; /* hosts of the endpoint, in order */
     bool endpoint_managed;
+    const char
+        *endpoint_address; /* a proxy, virtual IP or DNS name instead of the hosts, or NULL */
+    int endpoint_port;     /* of that address */
+    const json_t *ha_json; /* as session.open has it, for the records of faults, or NULL */
+    struct fault_ha ha;
+    const char *postgresql_log, *patroni_log; /* a path with wildcards, journal:UNIT, or NULL */
     const char *const *power_off, *const *power_cut, *const *power_on; /* or NULL */
     const json_t *archive;       /* as session.open has it; NULL: none */
     const char *control_address; /* the orchestrator's end of the connection */

@@ -32,6 +32,25 @@ enum { FAULT_ABI = 1 };
 /* A node as a fault sees it. */
 struct fault_peer {
     const char *name, *address;
+    const char *application_name; /* as a standby, and as a member of its HA manager */
+    bool dcs;                     /* it has the role dcs */
+};
+
+/* The HA manager's REST API on each database node. Files lie on the nodes; NULL: not given. */
+struct fault_api {
+    int port; /* 0: the manager has no API */
+    bool tls;
+    const char *ca, *certificate, *key;
+    const char *user, *password_file;
+};
+
+/* The HA manager as the nodes know it. */
+struct fault_ha {
+    bool may_restart;    /* Ordeal itself may stop and start PostgreSQL */
+    const char *process; /* the manager's daemon on database nodes; NULL: none is known */
+    struct fault_api api;
+    const char *const *dcs; /* addresses of DCS hosts that have no agent; NULL: none */
+    int dcs_port;
 };
 
 /* A volume under test: a fault touches no other. */
@@ -57,6 +76,7 @@ struct fault_context {
     int database_port;
     const struct fault_database *database; /* NULL: no PostgreSQL known */
     const struct fault_archive *archive;   /* NULL: none */
+    struct fault_ha ha;
     pid_t own_session; /* backend of Ordeal's that only looks: the last to be chosen; 0: none */
     const char *control_address; /* the orchestrator's end of the control connection */
     int control_port;            /* the agent's listening port */
@@ -102,6 +122,17 @@ struct observation {
 enum fault_executor {
     EXECUTE_NODE, /* by the agent of the target node */
     EXECUTE_POWER /* by the power agent, for a node that cannot keep a lease itself */
+};
+
+/* Kinds of failure that an HA manager handles differently, and in different times. */
+enum fault_failure {
+    FAILURE_OTHER,      /* none of these: no failover time is predicted */
+    FAILURE_NODE,       /* the node is gone, or cut off from everybody */
+    FAILURE_POSTGRES,   /* PostgreSQL has crashed; the manager runs */
+    FAILURE_HANG,       /* PostgreSQL or its disk hangs, which can block the manager, too */
+    FAILURE_MANAGER,    /* the manager's daemon hangs; PostgreSQL runs */
+    FAILURE_DCS_LINK,   /* the node cannot reach the DCS */
+    FAILURE_SWITCHOVER, /* planned; of the step of that name, not of a fault */
 };
 
 struct fault {
@@ -152,6 +183,8 @@ struct fault {
      */
     int64_t settle_ms;
     int64_t (*settles_ms)(const json_t *params);
+    /* Optional and pure: what it is to an HA manager when it hits the primary's node. */
+    enum fault_failure (*failure)(const json_t *params);
 };
 
 /* NULL when there is none; the list ends with NULL and is in faults.def's order. */

@@ -43,7 +43,8 @@ static enum status read_peers(struct arena *arena, const json_t *list, struct pa
     partition->peers = arena_array(arena, json_array_size(list), sizeof *partition->peers);
     for (size_t i = 0; i < json_array_size(list); i++) {
         const json_t *item = json_array_get(list, i);
-        struct fault_peer peer = {json_text(item, "name", ""), json_text(item, "address", "")};
+        struct fault_peer peer = {.name = json_text(item, "name", ""),
+                                  .address = json_text(item, "address", "")};
         if (tcp_address_family(peer.address) == 0)
             return error_set(err, STATUS_INVALID, "node %s: not an address in numbers: \"%s\"",
                              peer.name, peer.address);

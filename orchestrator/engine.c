@@ -14,6 +14,7 @@
 #include "orchestrator/command.h"
 #include "orchestrator/engine_state.h"
 #include "orchestrator/owners.h"
+#include "orchestrator/topology_json.h"
 
 enum { CONNECT_MS = 15000, RESUME_MS = 3000 };
 
@@ -230,60 +231,19 @@ static void name_run(struct engine *engine)
              engine->prefix);
 }
 
-static json_t *role_names(unsigned roles)
-{
-    static const struct {
-        unsigned role;
-        const char *name;
-    } names[] = {{ROLE_DATABASE, "database"},
-                 {ROLE_CLIENT, "client"},
-                 {ROLE_POWER, "power"},
-                 {ROLE_DCS, "dcs"},
-                 {ROLE_ARCHIVE, "archive"}};
-    json_t *list = json_array();
-
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        if ((roles & names[i].role) != 0)
-            json_array_append_new(list, json_string(names[i].name));
-    return list;
-}
-
-static json_t *topology_json(const struct topology *topology)
-{
-    json_t *nodes = json_array(), *hosts = json_array();
-    OWNED_MEMORY char *path = realpath(topology->file, NULL);
-
-    for (size_t i = 0; i < topology->node_count; i++) {
-        const struct topology_node *node = &topology->nodes[i];
-
-        json_array_append_new(nodes, json_pack("{s:s, s:s, s:s, s:o}", "name", node->name,
-                                               "address", node->address, "zone", node->zone,
-                                               "roles", role_names(node->roles)));
-    }
-    for (size_t i = 0; i < topology->endpoint.count; i++)
-        json_array_append_new(hosts, json_string(topology->endpoint.hosts[i]->name));
-    return json_pack(
-        "{s:s, s:s, s:s, s:{s:I}, s:{s:s, s:I}, s:{s:s, s:s, s:b, s:I}, s:{s:o, s:b}, s:o}", "name",
-        topology->name, "kind", topology->kind, "file", path != NULL ? path : topology->file,
-        "database", "version", (json_int_t) topology->database.version, "promise", "durability",
-        topology->promise.durability, "failover_ms", (json_int_t) topology->promise.failover_ms,
-        "ha", "manager", topology->ha.manager, "fence", topology->ha.fence, "allow_loss",
-        topology->ha.allow_loss, "detect_ms", (json_int_t) topology->ha.detect_ms, "endpoint",
-        "hosts", hosts, "managed", topology->endpoint.managed, "nodes", nodes);
-}
-
 static void journal_start(struct engine *engine)
 {
     char wall[WALL_TEXT_SIZE];
     const json_t *replays = engine->options->replays;
 
     clock_wall_text(clock_wall_ns(), wall);
-    json_t *start = json_pack(
-        "{s:i, s:s, s:s, s:o, s:o, s:I, s:s, s:b, s:I, s:b}", "version", 1, "ordeal",
-        ORDEAL_VERSION, "run", engine->run, "scenario", scenario_json(engine->scenario), "topology",
-        topology_json(engine->topology), "seed", (json_int_t) engine->options->seed, "wall", wall,
-        "strict", engine->options->strict, "delay_ms", (json_int_t) engine->options->delay_ms,
-        "production", engine->options->production);
+    json_t *start =
+        json_pack("{s:i, s:s, s:s, s:o, s:o, s:I, s:s, s:b, s:I, s:b}", "version", 1, "ordeal",
+                  ORDEAL_VERSION, "run", engine->run, "scenario", scenario_json(engine->scenario),
+                  "topology", topology_json(engine->topology, engine->ha.driver), "seed",
+                  (json_int_t) engine->options->seed, "wall", wall, "strict",
+                  engine->options->strict, "delay_ms", (json_int_t) engine->options->delay_ms,
+                  "production", engine->options->production);
     if (engine->options->settings != NULL)
         json_object_set_new(start, "settings", json_string(engine->options->settings));
     if (replays != NULL)
@@ -321,6 +281,11 @@ struct engine *engine_new(const struct engine_options *options)
     engine->outcome = "completed";
     engine->clean = true;
     engine->view = view_for_stderr();
+    engine->ha = (struct ha){.driver = ha_of(engine->topology, engine->scenario->manager_must),
+                             .topology = engine->topology,
+                             .event = on_ha_event,
+                             .argument = engine,
+                             .last_ack = on_last_ack};
     name_run(engine);
     list_loads(engine);
     engine->ledgers = json_array();
@@ -345,23 +310,6 @@ void engine_free(struct engine *engine)
     arena_free(engine->arena);
 }
 
-static enum status find_driver(struct engine *engine, struct error *err)
-{
-    const char *name = engine->scenario->manager_must ? "observe" : engine->topology->ha.manager;
-
-    engine->ha = (struct ha){.driver = ha_find(name),
-                             .cluster = engine->cluster,
-                             .topology = engine->topology,
-                             .event = on_ha_event,
-                             .argument = engine,
-                             .last_ack = on_last_ack};
-    if (engine->ha.driver != NULL)
-        return STATUS_OK;
-    error_set(err, STATUS_REFUSED, "the topology's HA manager %s is not known", name);
-    error_hint(err, "Known are observe and manual.");
-    return STATUS_REFUSED;
-}
-
 enum status engine_connect(struct engine *engine, struct error *err)
 {
     struct cluster_options options = {.run = engine->run,
@@ -380,10 +328,8 @@ enum status engine_connect(struct engine *engine, struct error *err)
     loop_on_signal(cluster_loop(engine->cluster), SIGINT, on_signal, engine);
     loop_on_signal(cluster_loop(engine->cluster), SIGTERM, on_signal, engine);
     loop_on_signal(cluster_loop(engine->cluster), SIGHUP, on_signal, engine);
-    status = find_driver(engine, err);
-    if (status == STATUS_OK)
-        status = cluster_wait_connected(engine->cluster, NULL, deadline_in_ms(patience_ms), err);
-    return status;
+    engine->ha.cluster = engine->cluster;
+    return cluster_wait_connected(engine->cluster, NULL, deadline_in_ms(patience_ms), err);
 }
 
 /* ---- the run ---- */

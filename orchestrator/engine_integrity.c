@@ -156,10 +156,10 @@ static void amcheck(struct examination *all, const char *node)
 /* A cluster's own manager would take a standby that we stop for one that failed. */
 static void leave_running(struct examination *all, const char *node)
 {
-    journal_event(all->engine->journal, "integrity",
-                  json_pack("{s:s, s:s, s:s}", "node", node, "method", "checksums", "skipped",
-                            "the server would have to be stopped, and the HA manager 'observe' "
-                            "stops nothing"));
+    journal_event(
+        all->engine->journal, "integrity",
+        json_pack("{s:s, s:s, s:s}", "node", node, "method", "checksums", "skipped",
+                  "the server would have to be stopped, which only its HA manager may do"));
 }
 
 void integrity_run(struct engine *engine, const char *primary)
@@ -181,7 +181,7 @@ void integrity_run(struct engine *engine, const char *primary)
 
         if ((node->roles & ROLE_DATABASE) == 0 || strcmp(node->name, primary) == 0)
             continue;
-        if (engine->ha.driver->acts)
+        if (ha_may(engine->ha.driver, HA_STOP_SERVER))
             checksums(&all, node->name);
         else
             leave_running(&all, node->name);

@@ -26,7 +26,7 @@ static void power_on_silent(struct engine *engine)
     const struct topology *topology = engine->topology;
     const struct topology_node *power = topology_first(topology, ROLE_POWER);
 
-    if (!engine->ha.driver->acts || power == NULL || topology->power.on == NULL)
+    if (!ha_may(engine->ha.driver, HA_POWER_ON) || power == NULL || topology->power.on == NULL)
         return;
     for (size_t i = 0; i < topology->node_count; i++) {
         const struct topology_node *node = &topology->nodes[i];

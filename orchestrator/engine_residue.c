@@ -25,7 +25,7 @@ static struct residue_audit audit_of(struct engine *engine)
     return (struct residue_audit){.arena = engine->arena,
                                   .cluster = engine->cluster,
                                   .topology = engine->topology,
-                                  .manager = engine->ha.driver->name,
+                                  .manager = engine->ha.driver,
                                   .before = engine->fingerprints,
                                   .must_know = true};
 }

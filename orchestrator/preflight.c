@@ -247,7 +247,7 @@ static void look_at_manager(struct looking *looking)
 {
     const struct engine *engine = looking->engine;
 
-    if (!engine->ha.driver->acts && engine->topology->endpoint.managed)
+    if (!ha_may(engine->ha.driver, HA_ROUTE) && engine->topology->endpoint.managed)
         refuse(looking, "routing", NULL,
                "Say routing: hosts in the topology, or use a manager that acts.",
                "endpoint routing is left to the HA manager, and '%s' changes nothing",
@@ -342,8 +342,9 @@ static void look_at_pause(struct looking *looking)
         return;
     enum status status = process_run(
         &(struct process_spec){.argv = script, .timeout_ms = PAUSED_MS}, &result, &problem);
-    looking->state.paused = status == STATUS_OK;
-    if (status != STATUS_OK && result.exit_code != 1)
+    if (status == STATUS_OK)
+        refuse(looking, "paused", NULL, "Resume the HA manager.", "the HA manager is paused");
+    else if (result.exit_code != 1)
         refuse(looking, "paused", NULL, "Let it exit with 0 when the manager is paused, else 1.",
                "whether the HA manager is paused is not known: %s", problem.message);
 }
@@ -367,8 +368,6 @@ static enum status look_at_cluster(struct looking *looking, struct error *err)
                    problem_of(member));
     }
     look_at_pause(looking);
-    if (looking->state.paused)
-        refuse(looking, "paused", NULL, "Resume the HA manager.", "the HA manager is paused");
     if (!ha_healthy(&looking->state, &why))
         refuse(looking, "unhealthy", NULL,
                "Repair the cluster first: a run tells nothing about a cluster that was broken "

@@ -107,8 +107,10 @@ enum status recover_audit(struct arena *arena, const struct topology *topology, 
 
     if (status != STATUS_OK)
         return status;
-    struct residue_audit audit = {
-        .arena = arena, .cluster = cluster, .topology = topology, .manager = topology->ha.manager};
+    struct residue_audit audit = {.arena = arena,
+                                  .cluster = cluster,
+                                  .topology = topology,
+                                  .manager = ha_of(topology, false)};
     OWNED_JSON json_t *before = kept_before(&audit);
     audit.before = before;
     recover_standbys(&audit);

@@ -57,9 +57,7 @@ static void switch_on(const struct residue_audit *audit, const struct topology_n
 
 void recover_standbys(const struct residue_audit *audit)
 {
-    const struct ha_driver *driver = ha_find(audit->manager);
-
-    if (driver == NULL || !driver->acts)
+    if (!ha_may(audit->manager, HA_REPOINT))
         return;
     struct cluster_request *requests = residue_ask(audit, "node.fingerprint", NULL, NULL);
     const struct topology_node *primary = find_primary(audit, requests);

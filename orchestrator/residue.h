@@ -17,7 +17,7 @@
 #include <stdbool.h>
 
 #include "lib/arena.h"
-#include "topologies/topology.h"
+#include "topologies/ha/ha.h"
 
 struct residue_question {
     /* NULL: nobody looked before. Then only what can be nobody else's, or right for nobody, counts.
@@ -27,7 +27,7 @@ struct residue_question {
     /* What was known of the cluster before, by the server that was primary then; NULL: nothing. */
     const json_t *cluster_before;
     const struct topology *topology;
-    const char *manager; /* the HA driver of the run: what it changes is natural */
+    const struct ha_driver *manager; /* the HA driver of the run: what it changes is natural */
 };
 
 /* An array, empty when the node is as it was; the caller's. */

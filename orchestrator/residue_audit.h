@@ -13,7 +13,7 @@ struct residue_audit {
     struct arena *arena;
     struct cluster *cluster;
     const struct topology *topology;
-    const char *manager;  /* the HA driver */
+    const struct ha_driver *manager;
     const json_t *before; /* object: a fingerprint a node; a node without one was not looked at */
     bool must_know;       /* and is then not confirmed clean, whatever it says now */
     /* Told of every fingerprint that is taken; may be NULL. */

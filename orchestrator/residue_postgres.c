@@ -25,11 +25,10 @@ static const char *server_what(const struct residue_item *item)
 
 static const char reload[] = "SELECT pg_reload_conf()";
 
-/* A manager other than ours keeps the sync set where it likes. */
+/* What the HA manager rewrites is no leftover of the run. */
 static bool is_of_the_manager(const struct residue_item *item)
 {
-    return strcmp(item->question->manager, "manual") != 0 &&
-           strcmp(item->key, "synchronous_standby_names") == 0;
+    return ha_owns_setting(item->question->manager, item->key);
 }
 
 static bool is_in_auto_conf(const char *file)
@@ -206,7 +205,7 @@ static const char *replay_remedy(const struct residue_item *item)
 /* Only a runbook stops a receiver so, before an election; under another manager it was not ours. */
 static bool receiver_ours(const struct residue_item *item)
 {
-    return strcmp(item->question->manager, "manual") == 0;
+    return ha_may(item->question->manager, HA_REPOINT);
 }
 
 static const char *receiver_what(const struct residue_item *item)

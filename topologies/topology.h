@@ -18,8 +18,11 @@ enum topology_role {
     ROLE_CLIENT = 2,
     ROLE_POWER = 4,
     ROLE_DCS = 8,
-    ROLE_ARCHIVE = 16
+    ROLE_ARCHIVE = 16,
+    ROLE_PROXY = 32
 };
+
+enum { TOPOLOGY_NAME_MAX = 63 }; /* of a node: the longest application_name */
 
 struct topology_volume {
     const char *name, *path; /* "data" -> "/var/lib/postgresql": under test */
@@ -27,6 +30,7 @@ struct topology_volume {
 
 struct topology_node {
     const char *name, *address, *zone;
+    const char *application_name; /* as a standby, and as a member of its HA manager */
     int64_t agent_port;
     unsigned roles; /* enum topology_role, or-ed */
     size_t volume_count;
@@ -39,12 +43,20 @@ struct topology_credential {
     const char *database;             /* NULL: "postgres" */
 };
 
+/* The HA manager's REST API on each database node. Files lie on the nodes; NULL: not given. */
+struct topology_api {
+    int64_t port; /* 0: the manager has no API */
+    bool tls;
+    const char *ca, *certificate, *key;
+    const char *user, *password_file;
+};
+
 struct topology {
     const char *file, *name;
     /* Who made the cluster and takes it down: "lab", or "external". For people; decides nothing. */
     const char *kind;
     struct {
-        const char *durability; /* "quorum" (remote flush by the sync set), "local", "none" */
+        const char *durability; /* quorum | no-loss | local | none */
         int64_t failover_ms;    /* 0: no promise */
     } promise;
     struct {
@@ -54,6 +66,9 @@ struct topology {
         bool from_archive;           /* rebuild: archive: where a new standby's data come from */
         int64_t detect_ms;           /* manual: no acknowledged write for so long */
         const char *const *fence_script, *const *paused_script;
+        struct topology_api api;
+        const char *const *dcs; /* addresses of DCS hosts that have no agent; NULL: none */
+        int64_t dcs_port;       /* on which the DCS serves its clients */
     } ha;
     struct {
         int64_t version, port;
@@ -65,9 +80,16 @@ struct topology {
     } database;
     struct {
         size_t count;
-        const struct topology_node **hosts;
-        bool managed; /* routing: manager — the HA driver opens and moves it */
+        const struct topology_node **hosts; /* with an address: all database nodes */
+        bool managed;                       /* routing: manager — the HA driver opens it */
+        const char *address;                /* of a proxy, a virtual IP or a DNS name, or NULL */
+        int64_t port;                       /* of that address */
+        /* The proxy's health checks, for the predicted failover time; 0: not given. */
+        int64_t check_interval_ms, fast_interval_ms, rise;
     } endpoint;
+    struct { /* a path with wildcards, or "journal:UNIT"; NULL: found on the node */
+        const char *postgresql, *patroni;
+    } logs;
     struct {
         const char *network_namespace;      /* file to enter before dialling agents, or NULL */
         const char *ca, *certificate, *key; /* the orchestrator's, on its host */
@@ -97,6 +119,10 @@ const struct topology_node *topology_node(const struct topology *topology, const
 /* First node with the role, or NULL. */
 const struct topology_node *topology_first(const struct topology *topology,
                                            enum topology_role role);
+/* The node with this application_name, which PostgreSQL compares without case, or NULL. */
+const struct topology_node *topology_member(const struct topology *topology, const char *name);
+/* The names of these roles, as a topology file has them. */
+json_t *topology_role_names(unsigned roles);
 /* Can it take nodes away and bring them back? */
 bool topology_has_power(const struct topology *topology);
 /* Parameters of session.open for a node. */

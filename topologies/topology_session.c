@@ -7,6 +7,7 @@
 #include "lib/owned.h"
 #include "lib/rpc.h"
 #include "topologies/archive/archiver.h"
+#include "topologies/ha/ha.h"
 #include "topologies/topology.h"
 
 const struct topology_node *topology_node(const struct topology *topology, const char *name)
@@ -21,6 +22,14 @@ const struct topology_node *topology_first(const struct topology *topology, enum
 {
     for (size_t i = 0; i < topology->node_count; i++)
         if ((topology->nodes[i].roles & (unsigned) role) != 0)
+            return &topology->nodes[i];
+    return NULL;
+}
+
+const struct topology_node *topology_member(const struct topology *topology, const char *name)
+{
+    for (size_t i = 0; i < topology->node_count; i++)
+        if (strcasecmp(topology->nodes[i].application_name, name) == 0)
             return &topology->nodes[i];
     return NULL;
 }
@@ -60,10 +69,34 @@ static json_t *peers_json(const struct topology *topology)
 {
     json_t *peers = json_array();
 
-    for (size_t i = 0; i < topology->node_count; i++)
-        json_array_append_new(peers, json_pack("{s:s, s:s}", "name", topology->nodes[i].name,
-                                               "address", topology->nodes[i].address));
+    for (size_t i = 0; i < topology->node_count; i++) {
+        const struct topology_node *node = &topology->nodes[i];
+
+        json_array_append_new(peers,
+                              json_pack("{s:s, s:s, s:s*, s:b}", "name", node->name, "address",
+                                        node->address, "application_name", node->application_name,
+                                        "dcs", (node->roles & ROLE_DCS) != 0));
+    }
     return peers;
+}
+
+static json_t *api_json(const struct topology_api *api)
+{
+    if (api->port == 0)
+        return NULL;
+    return json_pack("{s:I, s:b, s:s*, s:s*, s:s*, s:s*, s:s*}", "port", (json_int_t) api->port,
+                     "tls", api->tls, "ca", api->ca, "certificate", api->certificate, "key",
+                     api->key, "user", api->user, "password_file", api->password_file);
+}
+
+static json_t *ha_json(const struct topology *topology)
+{
+    const struct ha_driver *driver = ha_of(topology, false);
+
+    return json_pack("{s:b, s:s*, s:o*, s:o, s:I}", "may_restart", ha_may(driver, HA_STOP_SERVER),
+                     "process", driver->process, "api", api_json(&topology->ha.api), "dcs",
+                     argv_or_null(topology->ha.dcs), "dcs_port",
+                     (json_int_t) topology->ha.dcs_port);
 }
 
 static json_t *credential_json(const struct topology_credential *credential)
@@ -110,7 +143,9 @@ static json_t *endpoint_json(const struct topology *topology)
 
     for (size_t i = 0; i < topology->endpoint.count; i++)
         json_array_append_new(hosts, json_string(topology->endpoint.hosts[i]->name));
-    return json_pack("{s:o, s:b}", "hosts", hosts, "managed", topology->endpoint.managed);
+    return json_pack("{s:o, s:b, s:s*, s:I}", "hosts", hosts, "managed", topology->endpoint.managed,
+                     "address", topology->endpoint.address, "port",
+                     (json_int_t) topology->endpoint.port);
 }
 
 /* Where in a repository its parts are is the archiver's way. */
@@ -133,9 +168,11 @@ static json_t *archive_json(const struct topology *topology)
 json_t *topology_session(const struct topology *topology, const struct topology_node *node,
                          const char *run, int64_t lease_ms)
 {
-    return json_pack("{s:i, s:s, s:I, s:o, s:o, s:o, s:o, s:o, s:o}", "protocol", RPC_PROTOCOL,
-                     "run", run, "lease_ms", (json_int_t) lease_ms, "node", node_json(node),
-                     "peers", peers_json(topology), "database", database_json(topology), "power",
-                     power_json(topology, node), "endpoint", endpoint_json(topology), "archive",
-                     archive_json(topology));
+    return json_pack("{s:i, s:s, s:I, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:{s:s*, s:s*}}",
+                     "protocol", RPC_PROTOCOL, "run", run, "lease_ms", (json_int_t) lease_ms,
+                     "node", node_json(node), "peers", peers_json(topology), "database",
+                     database_json(topology), "power", power_json(topology, node), "endpoint",
+                     endpoint_json(topology), "archive", archive_json(topology), "ha",
+                     ha_json(topology), "logs", "postgresql", topology->logs.postgresql, "patroni",
+                     topology->logs.patroni);
 }

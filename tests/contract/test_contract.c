@@ -94,8 +94,9 @@ static const char *const felt_when_writing[] = {"node.torn-write"};
 static const char *const partial_here[] = {"archive.command", "disk.limit",
                                            "postgres.cancel-commit", "postgres.logical-lag"};
 
-static const struct fault_peer peers[] = {
-    {"n1", "10.9.0.1"}, {"n2", "10.9.0.2"}, {"p1", "10.9.0.254"}};
+static const struct fault_peer peers[] = {{.name = "n1", .address = "10.9.0.1"},
+                                          {.name = "n2", .address = "10.9.0.2"},
+                                          {.name = "p1", .address = "10.9.0.254"}};
 static const struct fault_database database = {
     .version = 15,
     .port = THROWAWAY_PORT,

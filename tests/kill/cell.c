@@ -395,7 +395,7 @@ static enum status compare_sections(const struct rig *rig, const json_t *now, bo
         residue_differences(&(struct residue_question){.before = rig->fingerprint,
                                                        .after = now,
                                                        .topology = rig->topology,
-                                                       .manager = rig->topology->ha.manager});
+                                                       .manager = ha_of(rig->topology, false)});
 
     for (size_t i = 0; i < json_array_size(found); i++) {
         const json_t *difference = json_array_get(found, i);

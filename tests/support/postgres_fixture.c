@@ -454,7 +454,8 @@ const struct session *postgres_fixture_session(struct postgres_fixture *fixture,
     struct fault_peer *peers = arena_array(arena, fixture->count, sizeof *peers);
 
     for (size_t i = 0; i < fixture->count; i++)
-        peers[i] = (struct fault_peer){fixture->servers[i].name, fixture->servers[i].address};
+        peers[i] = (struct fault_peer){.name = fixture->servers[i].name,
+                                       .address = fixture->servers[i].address};
     *session = (struct session){
         .arena = arena,
         .run = fixture->run,

@@ -14,7 +14,7 @@
 #include "tests/support/fault_drive.h"
 #include "tests/support/throwaway_postgres.h"
 
-static const struct fault_peer peers[] = {{"n1", "127.0.0.1"}};
+static const struct fault_peer peers[] = {{.name = "n1", .address = "127.0.0.1"}};
 static const struct fault_database database = {
     .version = 15,
     .port = THROWAWAY_PORT,

@@ -355,8 +355,10 @@ END_TEST
 /* After a second signal nothing is waited for; nobody is connected, and a fence is no accident. */
 static size_t switched_on_by(bool acts)
 {
-    const struct ha_driver driver = {
-        .name = "fake", .whose = "nobody", .acts = acts, .state = one_standby_is_down};
+    const struct ha_driver driver = {.name = "fake",
+                                     .whose = "nobody",
+                                     .ordeal_may = acts ? HA_POWER_ON : 0,
+                                     .state = one_standby_is_down};
     const struct error reason = {.message = "interrupted"};
     struct error err = {0};
 

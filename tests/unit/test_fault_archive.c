@@ -37,7 +37,7 @@ extern const struct fault fault_archive_store, fault_archive_object;
 
 enum { SEGMENT = 16 * 1024 * 1024, LOOK_MS = 20, ARCHIVED_MS = 15000 };
 
-static const struct fault_peer peers[] = {{"n1", "127.0.0.1"}};
+static const struct fault_peer peers[] = {{.name = "n1", .address = "127.0.0.1"}};
 static const struct fault_database database = {.port = THROWAWAY_PORT,
                                                .superuser = {.user = "postgres"}};
 static const struct fault_archive archive = {

@@ -33,7 +33,7 @@ extern const struct fault fault_memory_pressure;
 enum { LIMIT_MIB = 96, WAIT_MS = 10000 };
 
 static const struct fault *const fault = &fault_memory_pressure;
-static const struct fault_peer peers[] = {{"n1", "127.0.0.1"}};
+static const struct fault_peer peers[] = {{.name = "n1", .address = "127.0.0.1"}};
 static struct throwaway server;
 static const char *group;
 static struct fault_context context = {.node = "n1",

@@ -22,9 +22,10 @@ extern const struct fault fault_network_partition;
 enum { AGENT_PORT = 7432, DATABASE_PORT = 5432 };
 
 static const struct fault *const fault = &fault_network_partition;
-static const struct fault_peer peers[] = {{"n1", "10.9.0.1"},   {"n2", "10.9.0.2"},
-                                          {"n3", "10.9.0.3"},   {"s1", "fd09::2"},
-                                          {"p1", "10.9.0.254"}, {"text", "n2.example"}};
+static const struct fault_peer peers[] = {
+    {.name = "n1", .address = "10.9.0.1"},   {.name = "n2", .address = "10.9.0.2"},
+    {.name = "n3", .address = "10.9.0.3"},   {.name = "s1", .address = "fd09::2"},
+    {.name = "p1", .address = "10.9.0.254"}, {.name = "text", .address = "n2.example"}};
 static struct fault_context context = {.node = "n1",
                                        .uid = "test-cut-1",
                                        .database_port = DATABASE_PORT,

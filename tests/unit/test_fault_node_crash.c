@@ -17,8 +17,9 @@ extern const struct fault fault_node_crash, fault_node_power_loss;
 enum { AGENT_PORT = 7432, DATABASE_PORT = 5432 };
 
 static const struct fault *const fault = &fault_node_crash, *const loss = &fault_node_power_loss;
-static const struct fault_peer peers[] = {
-    {"p1", "10.9.0.1"}, {"n2", "10.9.0.2"}, {"c1", "10.9.0.3"}};
+static const struct fault_peer peers[] = {{.name = "p1", .address = "10.9.0.1"},
+                                          {.name = "n2", .address = "10.9.0.2"},
+                                          {.name = "c1", .address = "10.9.0.3"}};
 static struct net_node n2, c1;
 static struct fake_power power;
 static struct fault_context context = {.node = "p1",

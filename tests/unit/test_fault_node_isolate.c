@@ -18,8 +18,9 @@ extern const struct fault fault_node_isolate;
 enum { AGENT_PORT = 7432, DATABASE_PORT = 5432 };
 
 static const struct fault *const fault = &fault_node_isolate;
-static const struct fault_peer peers[] = {
-    {"n1", "10.9.0.1"}, {"n2", "10.9.0.2"}, {"p1", "10.9.0.254"}};
+static const struct fault_peer peers[] = {{.name = "n1", .address = "10.9.0.1"},
+                                          {.name = "n2", .address = "10.9.0.2"},
+                                          {.name = "p1", .address = "10.9.0.254"}};
 static struct fault_context context = {.node = "n1",
                                        .uid = "test-isolate-1",
                                        .database_port = DATABASE_PORT,

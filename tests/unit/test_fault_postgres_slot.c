@@ -16,7 +16,7 @@
 
 enum { MIB = 1024 * 1024 };
 
-static const struct fault_peer peers[] = {{"n1", "127.0.0.1"}};
+static const struct fault_peer peers[] = {{.name = "n1", .address = "127.0.0.1"}};
 static const struct fault_database database = {
     .version = 15, .port = THROWAWAY_PORT, .superuser = {.user = "postgres"}};
 static struct fault_context context;

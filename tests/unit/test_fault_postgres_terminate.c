@@ -17,7 +17,7 @@ enum { SESSIONS = 4, PATIENCE_MS = 10000 };
 extern const struct fault fault_postgres_terminate;
 
 static const struct fault *const fault = &fault_postgres_terminate;
-static const struct fault_peer peers[] = {{"n1", "127.0.0.1"}};
+static const struct fault_peer peers[] = {{.name = "n1", .address = "127.0.0.1"}};
 static const struct fault_database database = {.port = THROWAWAY_PORT,
                                                .superuser = {.user = "postgres"}};
 static struct fault_context context = {.node = "n1",

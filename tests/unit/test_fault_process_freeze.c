@@ -19,7 +19,7 @@
 extern const struct fault fault_process_freeze;
 
 static const struct fault *const fault = &fault_process_freeze;
-static const struct fault_peer peers[] = {{"n1", "127.0.0.1"}};
+static const struct fault_peer peers[] = {{.name = "n1", .address = "127.0.0.1"}};
 static struct throwaway server;
 static struct fault_context context = {.node = "n1",
                                        .uid = "test-freeze",

@@ -27,7 +27,8 @@ static char group[64], inner[80]; /* of this test; the server's group in it */
 static struct disk_volume volume;
 static struct session session = {.node = "n1"};
 static struct topology topology;
-static const struct residue_question question = {.topology = &topology, .manager = "manual"};
+extern const struct ha_driver ha_manual;
+static const struct residue_question question = {.topology = &topology, .manager = &ha_manual};
 
 static json_t *take(void *argument)
 {

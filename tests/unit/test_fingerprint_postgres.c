@@ -56,7 +56,7 @@ static void up(void)
     topology.database.data = fixture->servers[0].data;
     topology.database.bin = fixture->bin;
     topology.database.superuser.user = "ordeal_admin";
-    question = (struct residue_question){.topology = &topology, .manager = "manual"};
+    question = (struct residue_question){.topology = &topology, .manager = ha_find("manual")};
     if (pg_password(fixture->superuser_file, password, sizeof password, &err) != STATUS_OK)
         ck_abort_msg("%s", err.message);
     snprintf(port, sizeof port, "%d", fixture->port);

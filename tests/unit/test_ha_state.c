@@ -35,8 +35,8 @@ static void assert_ill(const char *says)
 
 START_TEST(drivers_are_found_by_name)
 {
-    ck_assert(ha_find("manual")->acts);
-    ck_assert(!ha_find("observe")->acts);
+    ck_assert(ha_may(ha_find("manual"), HA_STOP_SERVER));
+    ck_assert(ha_find("observe")->ordeal_may == 0);
     ck_assert_ptr_null(ha_find("nobody"));
 }
 END_TEST
@@ -121,15 +121,6 @@ START_TEST(an_unsatisfied_or_broken_sync_set_is_named)
     assert_ill("n1: its commits wait for 3 of 'ANY 3 (n2, n3, n4)', 2 connected");
     model[0].sync_set = "ANY 1 (n2";
     assert_ill("n1: synchronous_standby_names 'ANY 1 (n2'");
-}
-END_TEST
-
-START_TEST(a_paused_manager_is_not_healthy)
-{
-    ck_assert(healthy());
-    state.paused = true;
-    ck_assert(!ha_healthy(&state, &why));
-    ck_assert_ptr_nonnull(strstr(why.message, "the HA manager is paused"));
 }
 END_TEST
 
@@ -288,9 +279,9 @@ END_TEST
 TEST_MAIN("ha state", 20, setup, teardown, drivers_are_found_by_name,
           a_healthy_cluster_is_read_whole, the_greater_of_received_and_replayed_counts,
           a_silent_agent_leaves_a_member_without_a_state, each_illness_is_named,
-          an_unsatisfied_or_broken_sync_set_is_named, a_paused_manager_is_not_healthy,
-          who_has_much_to_replay_has_not_caught_up, the_fork_is_the_end_of_the_timeline_before,
-          an_abort_ends_the_question, observe_tells_what_it_sees_and_changes_nothing,
+          an_unsatisfied_or_broken_sync_set_is_named, who_has_much_to_replay_has_not_caught_up,
+          the_fork_is_the_end_of_the_timeline_before, an_abort_ends_the_question,
+          observe_tells_what_it_sees_and_changes_nothing,
           observe_notices_a_switch_without_an_outage, observe_does_not_claim_to_have_noticed_first,
           observe_sees_members_come_back, observe_waits_for_health_and_says_what_is_missing,
           observe_does_not_route)

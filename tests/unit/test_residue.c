@@ -57,7 +57,7 @@ static json_t *found_by(const json_t *known, const char *manager)
                                               .after = after,
                                               .cluster_before = primary,
                                               .topology = &topology,
-                                              .manager = manager};
+                                              .manager = ha_find(manager)};
 
     return residue_differences(&question);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "topologies/ha/ha.h"
 
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <string.h>
@@ -31,6 +32,33 @@ const struct ha_driver *ha_find(const char *name)
         if (strcmp(drivers[i]->name, name) == 0)
             return drivers[i];
     return NULL;
+}
+
+const struct ha_driver *ha_of(const struct topology *topology, bool observe_only)
+{
+    const struct ha_driver *driver =
+        topology->ha.manager == NULL ? NULL : ha_find(topology->ha.manager);
+
+    return driver == NULL || (observe_only && driver->ordeal_may != 0) ? &ha_observe : driver;
+}
+
+bool ha_may(const struct ha_driver *driver, enum ha_permission permission)
+{
+    return (driver->ordeal_may & (unsigned) permission) != 0;
+}
+
+bool ha_owns_setting(const struct ha_driver *driver, const char *name)
+{
+    for (const char *const *owned = driver->owned_settings; owned != NULL && *owned != NULL;
+         owned++)
+        if (fnmatch(*owned, name, 0) == 0)
+            return true;
+    return false;
+}
+
+enum status ha_inspect(struct ha *ha, struct arena *arena, struct error *err)
+{
+    return ha->driver->inspect == NULL ? STATUS_OK : ha->driver->inspect(ha, arena, err);
 }
 
 const char *const *ha_names(void)
@@ -362,8 +390,6 @@ bool ha_healthy(const struct ha_state *state, struct error *why)
                 look_at_standby(&state->members[i], primary, &missing);
         look_at_sync_set(state, primary, &missing);
     }
-    if (state->paused)
-        miss(&missing, NULL, "the HA manager is paused");
     if (missing.length == 0)
         return true;
     error_set(why, STATUS_FAILED, "the cluster is not healthy: %s%s", buffer_text(&missing),

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * HA managers behind one table of functions (docs/ha-manual.md). One file a driver, listed once in
- * ha.def; nothing outside this folder asks which one is in use.
+ * HA managers behind one table of functions (docs/topologies.md). One file a driver, listed once in
+ * ha.def; nothing outside this folder asks which one is in use, only what it can do.
  */
 #ifndef ORDEAL_TOPOLOGIES_HA_HA_H
 #define ORDEAL_TOPOLOGIES_HA_HA_H
 
+#include "faults/fault.h"
 #include "topologies/cluster.h"
 
 struct ha_member {
@@ -25,18 +26,39 @@ struct ha_member {
 struct ha_state {
     const struct topology_node *primary; /* NULL: none, or more than one */
     size_t primary_count;
-    bool paused;
     const char *sync_set; /* synchronous_standby_names in force on the primary, "" for none */
     size_t count;
     struct ha_member *members; /* the topology's database nodes, in order */
     struct arena *arena;       /* owns all of it */
 };
 
+/* What the manager's own configuration means for a run. All zero where nothing is known. */
+struct ha_settings {
+    int64_t failover_ms; /* by then writes are back after the primary's node was lost */
+    int64_t rejoin_ms;   /* how long the manager may take to notice a member that has returned */
+    int64_t watchdog_ms; /* a primary whose manager hangs for so long is reset; 0: no watchdog */
+    /* Sentences that name the setting to change, or NULL: */
+    const char *durability_advice; /* commits can be acknowledged without a standby */
+    const char *failover_advice;   /* the promised failover time cannot be relied on */
+    json_t *values;                /* the manager's settings by their own names, or NULL */
+};
+
+/* When writes should return after a failure, counted from its start. */
+struct ha_window {
+    int64_t min_ms, max_ms;
+    size_t count;
+    struct ha_phase {
+        const char *name;
+        int64_t min_ms, max_ms;
+    } phases[8];
+};
+
 struct ha {
     const struct ha_driver *driver;
     struct cluster *cluster;
     const struct topology *topology;
-    void *private_state; /* the driver's */
+    struct ha_settings settings; /* filled by ha_inspect() */
+    void *private_state;         /* the driver's */
     /* Told as things happen, for the run's journal: docs/formats.md, event ha.*. Takes details. */
     void (*event)(void *argument, const char *event, const char *node, json_t *details);
     void *argument;
@@ -47,11 +69,38 @@ struct ha {
     int64_t (*last_ack)(void *argument);
 };
 
+/* What Ordeal does itself under a driver. Everything else is the work of the cluster's manager. */
+enum ha_permission {
+    HA_ROUTE = 1,       /* open and close the endpoint */
+    HA_POWER_ON = 2,    /* switch on a node that is silent */
+    HA_STOP_SERVER = 4, /* stop and start PostgreSQL */
+    HA_REPOINT = 8,     /* set a standby's primary_conninfo, make and drop slots */
+    HA_RESTORE = 16     /* restore a cluster that has lost all its data from the archive */
+};
+
+/* Called from the loop, once. `to` is the node that holds the lead now; NULL with an error. */
+typedef void ha_switched(void *argument, const struct topology_node *to, const struct error *error);
+
 struct ha_driver {
     const char *name, *summary;
-    bool acts; /* false: observes only, "the HA manager must" */
+    unsigned ordeal_may; /* enum ha_permission, or-ed */
     /* Whose work it is to promote and to bring members back, for a sentence. */
     const char *whose;
+    const char *process; /* the manager's daemon on database nodes; NULL: none is known */
+    int api_port;        /* default port of its REST API; 0: it has none */
+    bool uses_dcs;       /* it keeps a leader lock there, and demotes a primary that has lost it */
+    /* Settings that the manager rewrites, up to NULL; a last `*` is a wildcard. NULL: none. */
+    const char *const *owned_settings;
+    /*
+     * Optional. Before anything is changed: fills ha->settings, which the arena owns.
+     * STATUS_REFUSED when the manager is paused or its state cannot be learned.
+     */
+    enum status (*inspect)(struct ha *ha, struct arena *arena, struct error *err);
+    /* Optional, after inspect. False when no time follows from the settings for this failure. */
+    bool (*predict)(const struct ha *ha, enum fault_failure failure, struct ha_window *ret_window);
+    /* Optional. Asks for a planned switchover and never blocks; `to` may be NULL: any standby. */
+    void (*switchover)(struct ha *ha, const struct topology_node *from,
+                       const struct topology_node *to, ha_switched *done, void *argument);
     /* Once, when the cluster is known to be healthy. */
     enum status (*begin)(struct ha *ha, struct error *err);
     /*
@@ -77,6 +126,13 @@ struct ha_driver {
 };
 
 const struct ha_driver *ha_find(const char *name);
+/* The topology's driver; with `observe_only` one under which Ordeal does nothing itself. */
+const struct ha_driver *ha_of(const struct topology *topology, bool observe_only);
+bool ha_may(const struct ha_driver *driver, enum ha_permission permission);
+/* Does the manager rewrite this setting of PostgreSQL? */
+bool ha_owns_setting(const struct ha_driver *driver, const char *name);
+/* The driver's inspect(), where it has one. */
+MUST_CHECK enum status ha_inspect(struct ha *ha, struct arena *arena, struct error *err);
 /* The names of all drivers, up to NULL. */
 const char *const *ha_names(void);
 /* The common way to ask: postgres.state on all database nodes at once. Drivers use it for state. */

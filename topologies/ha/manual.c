@@ -408,7 +408,7 @@ static void manual_end(struct ha *ha)
 const struct ha_driver ha_manual = {
     .name = "manual",
     .summary = "the operator's runbook: fence, elect by quorum arithmetic, promote, rejoin",
-    .acts = true,
+    .ordeal_may = HA_ROUTE | HA_POWER_ON | HA_STOP_SERVER | HA_REPOINT | HA_RESTORE,
     .whose = "Ordeal's runbook (ha: manual)",
     .begin = manual_begin,
     .resume = manual_resume,

@@ -218,7 +218,7 @@ static void observe_end(struct ha *ha)
 const struct ha_driver ha_observe = {
     .name = "observe",
     .summary = "looks and times only: the cluster's own manager must act",
-    .acts = false,
+    .owned_settings = (const char *const[]){"synchronous_standby_names", NULL},
     .whose = "what manages this cluster, or its operator (ha: observe changes nothing)",
     .begin = observe_begin,
     .state = ha_ask,

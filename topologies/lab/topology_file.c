@@ -6,6 +6,7 @@
 #include "lib/owned.h"
 #include "lib/units.h"
 #include "topologies/archive/archiver.h"
+#include "topologies/ha/ha.h"
 #include "topologies/topology.h"
 
 /* A YAML string in double quotes; paths may hold anything. */
@@ -98,7 +99,7 @@ static void put_endpoint(struct buffer *text, const struct lab_spec *spec)
         separator = ", ";
     }
     buffer_printf(text, "], routing: %s }\n",
-                  strcmp(spec->ha.manager, "manual") == 0 ? "manager" : "hosts");
+                  ha_may(ha_find(spec->ha.manager), HA_ROUTE) ? "manager" : "hosts");
 }
 
 static void put_power(struct buffer *text, const struct lab_spec *spec, const char *program)

@@ -1,0 +1,170 @@
+/* SPDX-License-Identifier: MIT */
+/* The section `ha` of a topology file. */
+#include <string.h>
+
+#include "lib/buffer.h"
+#include "lib/owned.h"
+#include "topologies/ha/ha.h"
+#include "topologies/topology_reading.h"
+
+enum { DETECT_MS = 1000, ETCD_PORT = 2379 };
+
+struct ha_section {
+    const char *manager, *fence, *promote, *rebuild;
+    bool management_network;
+    int64_t detect_ms;
+    const char *const *fence_script, *const *paused_script, *const *dcs;
+    int64_t dcs_port;
+    struct topology_api api;
+};
+
+#define HA_MEMBER(key, kind, member, ...)                                                          \
+    {                                                                                              \
+        .name = key, .type = kind, .offset = offsetof(struct ha_section, member), __VA_ARGS__      \
+    }
+
+static const struct yaml_field ha_fields[] = {
+    HA_MEMBER("manager", YAML_TEXT, manager, .required = true),
+    HA_MEMBER("fence", YAML_CHOICE, fence, .choices = "control|power|script|none"),
+    HA_MEMBER("promote", YAML_CHOICE, promote, .choices = "safe|allow-loss"),
+    HA_MEMBER("rebuild", YAML_CHOICE, rebuild, .choices = "primary|archive"),
+    HA_MEMBER("management-network", YAML_BOOLEAN, management_network),
+    HA_MEMBER("detect", YAML_DURATION, detect_ms, .minimum = 50, .maximum = 600000),
+    HA_MEMBER("fence-script", YAML_TEXTS, fence_script),
+    HA_MEMBER("paused-script", YAML_TEXTS, paused_script),
+    HA_MEMBER("dcs", YAML_TEXTS, dcs),
+    HA_MEMBER("dcs-port", YAML_INTEGER, dcs_port, .minimum = 1, .maximum = 65535),
+    HA_MEMBER("port", YAML_INTEGER, api.port, .minimum = 1, .maximum = 65535),
+    HA_MEMBER("tls", YAML_BOOLEAN, api.tls),
+    HA_MEMBER("ca", YAML_TEXT, api.ca),
+    HA_MEMBER("certificate", YAML_TEXT, api.certificate),
+    HA_MEMBER("key", YAML_TEXT, api.key),
+    HA_MEMBER("user", YAML_TEXT, api.user),
+    HA_MEMBER("password-file", YAML_TEXT, api.password_file),
+    {.type = YAML_END},
+};
+
+static void want_both(struct loading *loading, const struct yaml_node *section, const char *one,
+                      const char *other)
+{
+    if ((yaml_get(section, one) == NULL) != (yaml_get(section, other) == NULL))
+        yaml_complain(loading->errors, section, "ha: give both %s and %s, or neither", one, other);
+}
+
+static void refuse_api_keys(struct loading *loading, const struct yaml_node *section,
+                            const char *manager)
+{
+    for (const struct yaml_field *field = ha_fields; field->type != YAML_END; field++)
+        if (field->offset >= offsetof(struct ha_section, api) &&
+            yaml_get(section, field->name) != NULL)
+            yaml_complain(loading->errors, yaml_get(section, field->name),
+                          "%s describes a REST API, and the HA manager %s has none", field->name,
+                          manager);
+}
+
+static void read_api(struct loading *loading, const struct yaml_node *section,
+                     struct ha_section *ha)
+{
+    const struct ha_driver *driver = ha_find(ha->manager);
+    struct topology_api *api = &ha->api;
+
+    if (driver == NULL)
+        return;
+    if (driver->api_port == 0) {
+        refuse_api_keys(loading, section, driver->name);
+        return;
+    }
+    topology_want_absolute(loading, section, "ca", api->ca);
+    topology_want_absolute(loading, section, "certificate", api->certificate);
+    topology_want_absolute(loading, section, "key", api->key);
+    topology_want_absolute(loading, section, "password-file", api->password_file);
+    want_both(loading, section, "certificate", "key");
+    want_both(loading, section, "user", "password-file");
+    if (api->ca != NULL || api->certificate != NULL) {
+        if (!api->tls && yaml_get(section, "tls") != NULL)
+            yaml_complain(loading->errors, yaml_get(section, "tls"),
+                          "tls: no contradicts the keys ca and certificate");
+        api->tls = true;
+    }
+    if (api->port == 0)
+        api->port = driver->api_port;
+    loading->topology->ha.api = *api;
+}
+
+void topology_read_ha(struct loading *loading, const struct yaml_node *section)
+{
+    struct topology *topology = loading->topology;
+    struct ha_section ha = {.manager = "observe",
+                            .fence = "none",
+                            .promote = "safe",
+                            .rebuild = "primary",
+                            .detect_ms = DETECT_MS,
+                            .dcs_port = ETCD_PORT};
+
+    if (section != NULL) {
+        yaml_read(section, ha_fields, &ha, loading->errors);
+        read_api(loading, section, &ha);
+    }
+    for (size_t i = 0; ha.dcs != NULL && ha.dcs[i] != NULL; i++)
+        topology_want_address(loading, yaml_get(section, "dcs"), ha.dcs[i]);
+    if (strcmp(ha.fence, "script") == 0 && ha.fence_script == NULL)
+        yaml_complain(loading->errors, section, "fence: script needs the key fence-script");
+    topology->ha.manager = ha.manager;
+    topology->ha.fence = ha.fence;
+    topology->ha.management_network = ha.management_network;
+    topology->ha.allow_loss = strcmp(ha.promote, "allow-loss") == 0;
+    topology->ha.from_archive = strcmp(ha.rebuild, "archive") == 0;
+    topology->ha.detect_ms = ha.detect_ms;
+    topology->ha.fence_script = ha.fence_script;
+    topology->ha.paused_script = ha.paused_script;
+    topology->ha.dcs = ha.dcs;
+    topology->ha.dcs_port = ha.dcs_port;
+}
+
+static void check_manager(struct loading *loading, const struct yaml_node *at)
+{
+    const char *name = loading->topology->ha.manager;
+
+    if (name == NULL || ha_find(name) != NULL)
+        return;
+    const char *near = nearest_word(name, ha_names());
+    OWNED_BUFFER struct buffer known = BUFFER(256);
+
+    for (const char *const *other = ha_names(); *other != NULL; other++)
+        buffer_printf(&known, "%s%s", known.length > 0 ? ", " : "", *other);
+    if (near != NULL)
+        yaml_complain(loading->errors, yaml_get(at, "manager"),
+                      "unknown HA manager %s, did you mean %s?", name, near);
+    else
+        yaml_complain(loading->errors, yaml_get(at, "manager"),
+                      "unknown HA manager %s, known are: %s", name, buffer_text(&known));
+}
+
+/* What a manager that acts, or one that does not, needs of the rest of the file. */
+void topology_check_ha(struct loading *loading, const struct yaml_node *root)
+{
+    const struct topology *topology = loading->topology;
+    const struct yaml_node *ha = yaml_get(root, "ha"), *at = ha != NULL ? ha : root;
+    const struct ha_driver *driver =
+        topology->ha.manager == NULL ? NULL : ha_find(topology->ha.manager);
+
+    check_manager(loading, at);
+    if (strcmp(topology->ha.fence, "power") == 0 && topology->power.off == NULL)
+        yaml_complain(loading->errors, at, "fence: power needs the key power");
+    if (topology->ha.from_archive && topology->archive.tool == NULL)
+        yaml_complain(loading->errors, at, "rebuild: archive needs the key archive");
+    if (driver == NULL)
+        return;
+    if (!ha_may(driver, HA_ROUTE) && topology->endpoint.managed)
+        yaml_complain(loading->errors, yaml_get(root, "endpoint"),
+                      "routing: manager needs an HA manager that acts, and %s changes nothing; "
+                      "say routing: hosts: clients then try the hosts in turn for one that takes "
+                      "writes",
+                      driver->name);
+    if (ha_may(driver, HA_STOP_SERVER) && strcmp(topology->ha.fence, "control") == 0 &&
+        !topology->ha.management_network)
+        yaml_complain(loading->errors, at,
+                      "fence: control needs management-network: yes, the word that agents are "
+                      "reached on a network of their own; without it nobody is fenced, and so "
+                      "nobody promoted");
+}

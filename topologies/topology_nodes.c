@@ -1,0 +1,203 @@
+/* SPDX-License-Identifier: MIT */
+/* The section `nodes` of a topology file. */
+#include <arpa/inet.h>
+#include <string.h>
+
+#include "topologies/topology_reading.h"
+
+enum { AGENT_PORT = 7432, HOST_NAME_LENGTH = 253 };
+
+#define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+
+struct node_section {
+    struct topology_node node;
+    const char *const *roles;
+    const struct yaml_node *volumes;
+};
+
+#define NODE_MEMBER(key, kind, member, ...)                                                        \
+    {                                                                                              \
+        .name = key, .type = kind, .offset = offsetof(struct node_section, member), __VA_ARGS__    \
+    }
+
+static const struct yaml_field node_fields[] = {
+    NODE_MEMBER("name", YAML_TEXT, node.name, .required = true),
+    NODE_MEMBER("address", YAML_TEXT, node.address, .required = true),
+    NODE_MEMBER("application-name", YAML_TEXT, node.application_name),
+    NODE_MEMBER("agent-port", YAML_INTEGER, node.agent_port, .minimum = 1, .maximum = 65535),
+    NODE_MEMBER("zone", YAML_TEXT, node.zone),
+    NODE_MEMBER("cgroup", YAML_TEXT, node.cgroup),
+    NODE_MEMBER("roles", YAML_TEXTS, roles, .required = true),
+    NODE_MEMBER("volumes", YAML_NODE, volumes),
+    {.type = YAML_END},
+};
+
+static const struct {
+    const char *name;
+    enum topology_role role;
+} roles[] = {
+    {"database", ROLE_DATABASE}, {"client", ROLE_CLIENT},   {"power", ROLE_POWER},
+    {"dcs", ROLE_DCS},           {"archive", ROLE_ARCHIVE}, {"proxy", ROLE_PROXY},
+};
+
+enum { ROLE_COUNT = sizeof roles / sizeof roles[0] };
+
+json_t *topology_role_names(unsigned mask)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < ROLE_COUNT; i++)
+        if ((mask & (unsigned) roles[i].role) != 0)
+            json_array_append_new(list, json_string(roles[i].name));
+    return list;
+}
+
+static unsigned read_role(struct loading *loading, const struct yaml_node *at, const char *name)
+{
+    const char *words[ROLE_COUNT + 1] = {NULL};
+
+    for (size_t i = 0; i < ROLE_COUNT; i++) {
+        if (strcmp(roles[i].name, name) == 0)
+            return roles[i].role;
+        words[i] = roles[i].name;
+    }
+    const char *near = nearest_word(name, words);
+    if (near != NULL)
+        yaml_complain(loading->errors, at, "unknown role %s, did you mean %s?", name, near);
+    else
+        yaml_complain(loading->errors, at,
+                      "unknown role %s, known are: database, client, power, dcs, proxy, archive",
+                      name);
+    return 0;
+}
+
+static void read_volumes(struct loading *loading, const struct yaml_node *mapping,
+                         struct topology_node *node)
+{
+    if (mapping == NULL)
+        return;
+    if (mapping->kind != YAML_MAPPING) {
+        yaml_complain(loading->errors, mapping, "volumes must be a mapping of name to path");
+        return;
+    }
+    struct topology_volume *volumes = arena_array(loading->arena, mapping->count, sizeof *volumes);
+    for (size_t i = 0; i < mapping->count; i++) {
+        volumes[i].name = mapping->keys[i]->text;
+        volumes[i].path = mapping->items[i]->text;
+        topology_want_name(loading, mapping->keys[i], volumes[i].name, "volume");
+        if (mapping->items[i]->kind != YAML_SCALAR || volumes[i].path[0] != '/')
+            yaml_complain(loading->errors, mapping->items[i], "volume %s must be an absolute path",
+                          volumes[i].name);
+    }
+    node->volume_count = mapping->count;
+    node->volumes = volumes;
+}
+
+/* Letters, digits, `_`, `.` and `-`, and not beginning like an option or a hidden file. */
+static bool is_host_like(const char *name, size_t longest)
+{
+    size_t length = strspn(name, ALPHANUMERIC "_.-");
+
+    return length > 0 && length <= longest && name[length] == '\0' && name[0] != '-' &&
+           name[0] != '.';
+}
+
+void topology_want_address(struct loading *loading, const struct yaml_node *at, const char *address)
+{
+    unsigned char bytes[sizeof(struct in6_addr)];
+
+    if (address == NULL || inet_pton(AF_INET, address, bytes) == 1 ||
+        inet_pton(AF_INET6, address, bytes) == 1)
+        return;
+    /* digits and dots alone are a mistyped IPv4 address */
+    if (!is_host_like(address, HOST_NAME_LENGTH) || strstr(address, "..") != NULL ||
+        address[strspn(address, "0123456789.")] == '\0')
+        yaml_complain(loading->errors, at,
+                      "address %s is not an IPv4 or IPv6 address or a host name", address);
+}
+
+static void want_node_name(struct loading *loading, const struct yaml_node *at, const char *name)
+{
+    if (name != NULL && !is_host_like(name, TOPOLOGY_NAME_MAX))
+        yaml_complain(loading->errors, at,
+                      "node name %s must have 1 to %d letters, digits, _, . and -, and not begin "
+                      "with . or -",
+                      name, TOPOLOGY_NAME_MAX);
+}
+
+/* PostgreSQL cuts a longer one, and replaces other characters. */
+static void want_application_name(struct loading *loading, const struct yaml_node *at,
+                                  const char *name)
+{
+    size_t length = 0;
+
+    while (name != NULL && name[length] >= ' ' && name[length] <= '~')
+        length++;
+    if (name != NULL && (length == 0 || length > TOPOLOGY_NAME_MAX || name[length] != '\0'))
+        yaml_complain(loading->errors, at,
+                      "application-name %s must have 1 to %d printable ASCII characters", name,
+                      TOPOLOGY_NAME_MAX);
+}
+
+static struct topology_node read_node(struct loading *loading, const struct yaml_node *at)
+{
+    struct node_section section = {.node = {.agent_port = AGENT_PORT, .zone = ""}};
+
+    yaml_read(at, node_fields, &section, loading->errors);
+    want_node_name(loading, yaml_get(at, "name"), section.node.name);
+    want_application_name(loading, yaml_get(at, "application-name"), section.node.application_name);
+    topology_want_name(loading, yaml_get(at, "zone"),
+                       *section.node.zone != '\0' ? section.node.zone : NULL, "zone");
+    topology_want_address(loading, yaml_get(at, "address"), section.node.address);
+    const struct yaml_node *list = yaml_get(at, "roles");
+    for (size_t i = 0; section.roles != NULL && section.roles[i] != NULL; i++)
+        section.node.roles |= read_role(
+            loading, list->kind == YAML_SEQUENCE ? list->items[i] : list, section.roles[i]);
+    read_volumes(loading, section.volumes, &section.node);
+    if (section.node.name == NULL)
+        section.node.name = "";
+    if (section.node.address == NULL)
+        section.node.address = "";
+    if (section.node.application_name == NULL)
+        section.node.application_name = section.node.name;
+    return section.node;
+}
+
+static void refuse_twins(struct loading *loading, const struct yaml_node *list,
+                         const struct topology_node *nodes, size_t index)
+{
+    for (size_t i = 0; i < index; i++) {
+        if (strcasecmp(nodes[i].name, nodes[index].name) == 0 && *nodes[i].name != '\0')
+            yaml_complain(loading->errors, list->items[index], "node %s is there already, line %d",
+                          nodes[i].name, list->items[i]->line);
+        else if (strcasecmp(nodes[i].application_name, nodes[index].application_name) == 0 &&
+                 *nodes[i].name != '\0')
+            yaml_complain(loading->errors, list->items[index],
+                          "nodes %s and %s have the same application name %s", nodes[i].name,
+                          nodes[index].name, nodes[i].application_name);
+        if (strcmp(nodes[i].address, nodes[index].address) == 0 && *nodes[i].address != '\0' &&
+            nodes[i].agent_port == nodes[index].agent_port)
+            yaml_complain(loading->errors, list->items[index],
+                          "nodes %s and %s have the same address %s and agent port", nodes[i].name,
+                          nodes[index].name, nodes[i].address);
+    }
+}
+
+void topology_read_nodes(struct loading *loading, const struct yaml_node *list)
+{
+    struct topology *topology = loading->topology;
+
+    if (list == NULL)
+        return;
+    if (list->kind != YAML_SEQUENCE || list->count == 0 || list->count > NODES_MAX) {
+        yaml_complain(loading->errors, list, "nodes must be a list of 1 to %d nodes", NODES_MAX);
+        return;
+    }
+    struct topology_node *nodes = arena_array(loading->arena, list->count, sizeof *nodes);
+    for (size_t i = 0; i < list->count; i++) {
+        nodes[i] = read_node(loading, list->items[i]);
+        refuse_twins(loading, list, nodes, i);
+    }
+    topology->node_count = list->count;
+    topology->nodes = nodes;
+}

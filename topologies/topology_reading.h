@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: MIT */
+/* The parts of the reader of topology files, one source file for each large section. */
+#ifndef ORDEAL_TOPOLOGIES_TOPOLOGY_READING_H
+#define ORDEAL_TOPOLOGIES_TOPOLOGY_READING_H
+
+#include <stddef.h>
+
+#include "topologies/topology.h"
+
+enum { NODES_MAX = 32 };
+
+/* State of one load: the file's folder resolves relative paths of the orchestrator's host. */
+struct loading {
+    struct arena *arena;
+    struct yaml_errors *errors;
+    struct topology *topology;
+    const char *folder;
+};
+
+#define MEMBER(key, kind, member, ...)                                                             \
+    {                                                                                              \
+        .name = key, .type = kind, .offset = offsetof(struct topology, member), __VA_ARGS__        \
+    }
+
+/* Each of these complains when its value is given (not NULL) and malformed. */
+void topology_want_name(struct loading *loading, const struct yaml_node *at, const char *name,
+                        const char *what);
+void topology_want_absolute(struct loading *loading, const struct yaml_node *section,
+                            const char *key, const char *path);
+void topology_want_address(struct loading *loading, const struct yaml_node *at,
+                           const char *address);
+
+void topology_read_ha(struct loading *loading, const struct yaml_node *section);
+/* After all sections were read. */
+void topology_check_ha(struct loading *loading, const struct yaml_node *root);
+void topology_read_nodes(struct loading *loading, const struct yaml_node *list);
+/* After the sections nodes and database. */
+void topology_read_endpoint(struct loading *loading, const struct yaml_node *section);
+
+#endif
