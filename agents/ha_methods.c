@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: MIT */
+/* The HA manager of this node, for an orchestrator that often cannot reach its REST API. */
+#include <string.h>
+
+#include "agents/method.h"
+#include "faults/patroni_api.h"
+#include "lib/json.h"
+#include "lib/owned.h"
+
+enum { REQUEST_MS = 5000, SWITCHOVER_MS = 60000 };
+
+static enum status ask(const struct method_call *call, const char *method, const char *path,
+                       const json_t *body, json_t **ret_result, struct error *err)
+{
+    const struct session *session = call->session;
+    const struct patroni_target target = {
+        .api = &session->ha.api, .member = session_peer(session, session->node), .local = true};
+    OWNED_ANSWER struct patroni_answer answer = {0};
+    enum status status =
+        patroni_request(&target, method, path, body, call->deadline_ns, &answer, err);
+
+    if (status == STATUS_OK)
+        *ret_result = json_pack("{s:i, s:O}", "status", answer.status, "body", answer.body);
+    return status;
+}
+
+/* The answer to /config can hold secrets: it goes to the caller and into no log. */
+static enum status request(const struct method_call *call, json_t **ret_result, struct error *err)
+{
+    static const char *const paths[] = {"/patroni", "/cluster", "/config", "/history"};
+    const char *path = json_text(call->params, "path", "");
+
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++)
+        if (strcmp(path, paths[i]) == 0)
+            return ask(call, "GET", path, NULL, ret_result, err);
+    return error_set(err, STATUS_INVALID,
+                     "path '%s' is not one of /patroni, /cluster, /config and /history", path);
+}
+
+static enum status switchover(const struct method_call *call, json_t **ret_result,
+                              struct error *err)
+{
+    const char *run = json_text(call->params, "run", "");
+    OWNED_JSON json_t *body =
+        json_pack("{s:s, s:s*}", "leader", json_text(call->params, "leader", ""), "candidate",
+                  json_text(call->params, "candidate", NULL));
+
+    if (strcmp(run, call->session->run) != 0)
+        return error_set(err, STATUS_REFUSED, "run %s is not that of the session, %s", run,
+                         call->session->run);
+    return ask(call, "POST", "/switchover", body, ret_result, err);
+}
+
+static const struct method_param request_params[] = {
+    {"path", 's', true}, {"timeout_ms", 'i', false}, {0}};
+static const struct method_param switchover_params[] = {{"run", 's', true},
+                                                        {"leader", 's', true},
+                                                        {"candidate", 's', false},
+                                                        {"timeout_ms", 'i', false},
+                                                        {0}};
+
+const struct method ha_methods[] = {
+    {.name = "ha.request",
+     .job = true,
+     .timeout_ms = REQUEST_MS,
+     .params = request_params,
+     .call = request},
+    {.name = "ha.switchover",
+     .job = true,
+     .timeout_ms = SWITCHOVER_MS,
+     .params = switchover_params,
+     .call = switchover},
+    {0},
+};

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: MIT */
+/* One HTTP request with libcurl: no proxy, no redirect, a bounded answer, TLS always verified. */
+#ifndef ORDEAL_AGENTS_HTTP_HTTP_REQUEST_H
+#define ORDEAL_AGENTS_HTTP_HTTP_REQUEST_H
+
+#include <jansson.h>
+
+#include "lib/buffer.h"
+#include "lib/error.h"
+
+/* Less than what process_run() keeps of a program's output. */
+enum { HTTP_ANSWER_MAX = 960 * 1024 };
+
+struct http_request {
+    const char *method, *path;
+    const char *address; /* where to connect */
+    const char *name;    /* what the server's certificate must name; NULL: the address */
+    int port, tls, timeout_ms;
+    const char *ca, *certificate, *key, *user, *password_file; /* or NULL */
+    const char *body;                                          /* JSON text, or NULL */
+};
+
+struct http_answer {
+    long status;
+    struct buffer body;
+    /* After an error: "connect" and "certificate" mean that nothing was sent; else "other". */
+    const char *failure;
+};
+
+/* The texts stay those of `json`. */
+MUST_CHECK enum status http_request_read(const json_t *json, struct http_request *ret_request,
+                                         struct error *err);
+/* Any HTTP status is STATUS_OK. */
+MUST_CHECK enum status http_request_send(const struct http_request *request,
+                                         struct http_answer *answer, struct error *err);
+
+#endif
