@@ -66,6 +66,7 @@ static void fill(struct parameters *parameters, const struct pg_target *target, 
     bool local = target->host[0] == '/';
 
     add(parameters, "host", target->host);
+    add(parameters, "hostaddr", target->address);
     add(parameters, "port", port);
     add(parameters, "dbname", target->database != NULL ? target->database : "postgres");
     add(parameters, "user", target->user);
@@ -80,7 +81,8 @@ static void fill(struct parameters *parameters, const struct pg_target *target, 
     add(parameters, "gssencmode", "disable");
     add(parameters, "replication", target->replication ? "true" : NULL);
     /* options of the session outrank what a role or a database sets for itself */
-    add(parameters, "options", "-c client_min_messages=warning -c search_path=pg_catalog");
+    if (!target->pooled)
+        add(parameters, "options", "-c client_min_messages=warning -c search_path=pg_catalog");
     add(parameters, "keepalives_idle", "5");
     add(parameters, "keepalives_interval", "2");
     add(parameters, "keepalives_count", "3");

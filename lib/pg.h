@@ -18,12 +18,14 @@
 struct pg_target {
     const char *host; /* address, or directory of a Unix socket */
     int port;
+    const char *address; /* numeric address of `host`, if the caller has resolved it, or NULL */
     const char *database, *user;
     const char *password_file; /* NULL: none */
     const char *sslmode;       /* NULL: "prefer" on TCP; "verify-ca" needs ssl_root */
     const char *ssl_root;      /* CA file or NULL */
     const char *application;   /* application_name */
     bool replication;          /* walsender connection for physical replication: no SQL */
+    bool pooled; /* may be a connection pooler, which refuses the startup parameter `options` */
 };
 
 static inline void owned_pg(PGconn **connection)
@@ -40,7 +42,8 @@ static inline void owned_pg_result(PGresult **result)
 #define OWNED_PG_RESULT __attribute__((cleanup(owned_pg_result)))
 
 /*
- * Connected, with client_min_messages = warning, lc_messages untouched, search_path = pg_catalog.
+ * Connected, with client_min_messages = warning, lc_messages untouched, search_path = pg_catalog;
+ * a pooled target gets neither setting.
  * STATUS_UNREACHABLE: nobody answered; STATUS_DATABASE: PostgreSQL refused (SQLSTATE in detail).
  */
 MUST_CHECK enum status pg_connect(const struct pg_target *target, int64_t deadline_ns,

@@ -3,6 +3,7 @@
 #include "agents/load/client.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "agents/load/warm.h"
@@ -22,6 +23,19 @@ struct ledger_record client_about(const struct client *client, enum ledger_kind 
                                   .client = client->id,
                                   .node = client->node,
                                   .timeline = client->timeline};
+}
+
+bool client_uses_address(const struct client *client)
+{
+    return client->worker->plan->has_address && client->group->role != LEDGER_DIRECT;
+}
+
+struct statement_style client_style(const struct client *client)
+{
+    return (struct statement_style){
+        .rollback_first = PQtransactionStatus(client->connection) != PQTRANS_IDLE,
+        .pooled = client_uses_address(client),
+        .mark = client->group->backlog > 0 ? client->group->first_client : 0};
 }
 
 /* --- tokens ---------------------------------------------------------------------------------- */
@@ -100,6 +114,7 @@ static enum ledger_phase phase_of(const struct client *client)
     switch (client->state) {
     case CLIENT_COMMITTING:
         return LEDGER_COMMITTING;
+    case CLIENT_CHECKING:
     case CLIENT_BEGINNING:
         return LEDGER_IN_TRANSACTION;
     default:
@@ -137,6 +152,8 @@ static void record_outcome(struct client *client, bool lost)
     client->has_start = false;
     if (client->group->pace == LOAD_WARM)
         warm_outcome(client->worker->warm, client, (enum ledger_class) record.class);
+    if (client->group->pace == LOAD_FRESH)
+        fresh_outcome(&client->worker->fresh, client, (enum ledger_class) record.class);
 }
 
 /* --- between transactions -------------------------------------------------------------------- */
@@ -166,6 +183,8 @@ static bool have_start(struct client *client)
                             warm_take_refused(client->worker->warm, client, &client->scheduled_ns);
         return client->has_start;
     }
+    if (client->group->pace == LOAD_FRESH)
+        return client->has_start;
     if (!client->has_start && schedule_due(&client->schedule, now)) {
         client->scheduled_ns = schedule_take(&client->schedule, now);
         client->has_start = true;
@@ -273,8 +292,14 @@ void client_refused(struct client *client, const char *sqlstate)
 
 /* --- a transaction --------------------------------------------------------------------------- */
 
+static struct worker_backlog *backlog_of(const struct client *client)
+{
+    return &client->worker->backlogs[client->group - client->worker->own->groups];
+}
+
 static void in_flight(struct client *client, int change)
 {
+    backlog_of(client)->in_flight += (unsigned) change;
     atomic_fetch_add_explicit(&client->worker->counters->in_flight, (uint32_t) change,
                               memory_order_relaxed);
 }
@@ -282,44 +307,87 @@ static void in_flight(struct client *client, int change)
 /* The outcome is known, or known to be unknown. */
 static void conclude(struct client *client, bool lost)
 {
+    bool misrouted =
+        client_uses_address(client) && strcmp(client->reply.sqlstate, LEDGER_READ_ONLY) == 0;
+
     record_outcome(client, lost);
     in_flight(client, -1);
-    if (!lost && !client->group->one_shot) {
+    if (lost && client->state != CLIENT_CHECKING)
+        backlog_of(client)->abandoned++;
+    if (!lost && !misrouted && !client->group->one_shot) {
         rest(client);
         return;
     }
     session_close(client);
-    if (lost)
+    if (lost || misrouted)
         back_off(client);
     else
         reconnect(client);
 }
 
-static void begin(struct client *client)
+static void send_insert(struct client *client)
 {
     const struct load_group *group = client->group;
-    bool failed_block = PQtransactionStatus(client->connection) != PQTRANS_IDLE;
+
+    client->state = CLIENT_BEGINNING;
+    if (!client_send(client,
+                     statement_insert(&client->worker->statement, client_style(client), client->id,
+                                      client->seq, group->rows, group->payload)))
+        conclude(client, true);
+}
+
+/*
+ * A backend that waits for a standby, a lock or a disk stays when its client leaves. So that a
+ * probe cannot use up max_connections, it asks the server whenever its backlog may be full. Only
+ * the server knows: writes that hang on another host, or in a dead proxy, must not hold up this
+ * one.
+ */
+static void begin(struct client *client)
+{
+    const struct worker_backlog *backlog = backlog_of(client);
+    unsigned limit = client->group->backlog;
+    bool may_be_full = limit > 0 && backlog->in_flight + backlog->abandoned >= limit;
 
     client->seq = client->next_seq++;
     client->lsn = 0;
     client->begun_ns = clock_boot_ns();
-    client->state = CLIENT_BEGINNING;
     in_flight(client, 1);
     client_arm(client, client->begun_ns + STATEMENT_MS * NS_PER_MS);
-    if (!client_send(client, statement_insert(&client->worker->statement, failed_block, client->id,
-                                              client->seq, group->rows, group->payload)))
+    if (!may_be_full) {
+        send_insert(client);
+        return;
+    }
+    client->state = CLIENT_CHECKING;
+    if (!client_send(client, statement_backlog(&client->worker->statement, client_style(client))))
         conclude(client, true);
+}
+
+static void checked_row(struct client *client, const PGresult *result)
+{
+    if (PQntuples(result) == 1)
+        client->backlog = (unsigned) strtoul(PQgetvalue(result, 0, 0), NULL, 10);
+}
+
+static void checked(struct client *client, bool lost)
+{
+    struct worker_backlog *backlog = backlog_of(client);
+
+    if (lost || client->reply.severity[0] != '\0') {
+        conclude(client, lost);
+    } else if (client->backlog >= client->group->backlog) {
+        client->reply = (struct client_reply){.severity = "ERROR", .sqlstate = LEDGER_BACKLOG};
+        conclude(client, false);
+    } else {
+        if (backlog->abandoned > client->backlog)
+            backlog->abandoned = client->backlog;
+        send_insert(client);
+    }
 }
 
 static void inserted_row(struct client *client, const PGresult *result)
 {
-    int last = PQntuples(result) - 1;
-
-    if (last < 0 || PQnfields(result) != 4)
-        return;
-    client->lsn = pg_lsn_parse(PQgetvalue(result, last, 0));
-    session_in_force(client, PQgetvalue(result, last, 2), PQgetvalue(result, last, 3),
-                     statement_timeline(PQgetvalue(result, last, 1)));
+    if (!server_take_row(client, result))
+        server_take_in_force(client, result);
 }
 
 /* The intent is in the ledger before a byte of the COMMIT leaves. */
@@ -344,7 +412,7 @@ static void begun(struct client *client, bool lost)
     client->last_seq = client->seq;
     client->commit_ns = clock_boot_ns();
     client_arm(client, client->commit_ns + client->worker->plan->commit_timeout_ms * NS_PER_MS);
-    if (!client_send(client, "COMMIT"))
+    if (!client_send(client, statement_commit(&client->worker->statement, client_style(client))))
         conclude(client, true);
 }
 
@@ -419,6 +487,7 @@ static const struct {
                            .replied = session_set_up,
                            .expired = session_expired},
     [CLIENT_IDLE] = {.ready = idle_ready, .expired = rest},
+    [CLIENT_CHECKING] = {.rows = checked_row, .replied = checked, .expired = transaction_expired},
     [CLIENT_BEGINNING] = {.rows = inserted_row, .replied = begun, .expired = transaction_expired},
     [CLIENT_COMMITTING] = {.replied = conclude, .expired = transaction_expired},
     [CLIENT_READING] = {.rows = read_rows, .replied = have_read, .expired = read_expired},
@@ -445,7 +514,7 @@ static void on_timer(void *argument)
         states[client->state].expired(client);
 }
 
-/* --- for the probe on warm connections ------------------------------------------------------- */
+/* --- for the probes -------------------------------------------------------------------------- */
 
 static bool is_free(struct client *client)
 {
@@ -459,7 +528,32 @@ static void take(struct client *client, int64_t scheduled_ns)
     begin(client);
 }
 
-static void missed(struct client *client, uint64_t count)
+void client_attempt(struct client *client, int64_t scheduled_ns)
+{
+    client->scheduled_ns = scheduled_ns;
+    client->has_start = true;
+    session_open(client);
+}
+
+void client_give_up(struct client *client)
+{
+    if (client->state == CLIENT_CONNECTING || client->state == CLIENT_SETTING_UP) {
+        session_close(client);
+        client_refused(client, "");
+    } else {
+        client_abandon(client);
+    }
+}
+
+static void renew(struct client *client)
+{
+    client_give_up(client);
+    client->failures = 0;
+    if (client->state == CLIENT_WAITING)
+        reconnect(client);
+}
+
+void client_missed(struct client *client, uint64_t count)
 {
     record_missed(client, count, clock_boot_ns());
 }
@@ -467,7 +561,8 @@ static void missed(struct client *client, uint64_t count)
 const struct warm_hands client_hands = {.is_free = is_free,
                                         .take = take,
                                         .found_no_host = found_no_host,
-                                        .missed = missed,
+                                        .missed = client_missed,
+                                        .renew = renew,
                                         .arm = client_arm};
 
 /* --- orders ---------------------------------------------------------------------------------- */
@@ -475,14 +570,19 @@ const struct warm_hands client_hands = {.is_free = is_free,
 void client_init(struct client *client, struct worker *worker, const struct load_group *group,
                  size_t index, uint32_t id)
 {
+    const struct load_plan *plan = worker->plan;
+    uint16_t first = plan->has_address ? plan->address : plan->endpoint[0];
+    uint16_t node = group->node >= 0 ? (uint16_t) group->node : first;
+
     *client = (struct client){.worker = worker,
                               .group = group,
                               .id = id,
                               .index = index,
                               .fd = -1,
                               .next_seq = 1,
-                              .node = group->node >= 0 ? (uint16_t) group->node
-                                                       : worker->plan->endpoint[0]};
+                              .state = CLIENT_WAITING,
+                              .peer = node,
+                              .node = node};
     client->timer = (struct timer){.call = on_timer, .argument = client};
 }
 
@@ -491,6 +591,11 @@ void client_start(struct client *client, int64_t begin_ns)
     const struct load_group *group = client->group;
     size_t place = group->offset + (client->id - group->first_client);
 
+    if (group->pace == LOAD_FRESH) {
+        if (place == 0)
+            fresh_start(&client->worker->fresh, client, begin_ns);
+        return;
+    }
     schedule_init(&client->schedule, begin_ns, group->rate, group->of, place);
     if (group->pace == LOAD_TICK) {
         client->state = CLIENT_TICKING;
@@ -534,7 +639,7 @@ void client_stop(struct client *client)
 
 void client_abandon(struct client *client)
 {
-    if (client->state == CLIENT_BEGINNING || client->state == CLIENT_COMMITTING)
+    if (client->state >= CLIENT_CHECKING && client->state <= CLIENT_COMMITTING)
         conclude(client, true);
     else if (client->state == CLIENT_READING)
         have_read(client, true);

@@ -4,6 +4,7 @@
  *
  *     waiting -> connecting -> setting up -> idle -> beginning -> committing -> idle ...
  *                                                 -> reading -> idle
+ *                                                 -> checking -> beginning or idle
  *
  * One that ticks has no connection and stays what it is until it stops (agents/load/warm.h).
  *
@@ -19,9 +20,11 @@
 
 #include "agents/load/schedule.h"
 #include "agents/load/worker.h"
+#include "lib/ledger_server.h"
 
 enum {
     CONNECT_MS = 1000,     /* TCP, TLS, authentication and set-up of one host together */
+    RESOLVE_MS = 6000,     /* the C library asks the next name server after 5 s */
     STATEMENT_MS = 5000,   /* begin and insert, or a read */
     SILENT_HOST_MS = 2000, /* sent, and not even acknowledged by the other host's kernel */
     BACKOFF_MIN_MS = 20,
@@ -36,6 +39,7 @@ enum client_state {
     CLIENT_CONNECTING,
     CLIENT_SETTING_UP,
     CLIENT_IDLE,
+    CLIENT_CHECKING, /* asks how many writes of its group still wait on the server */
     CLIENT_BEGINNING,
     CLIENT_COMMITTING,
     CLIENT_READING,
@@ -65,9 +69,14 @@ struct client {
     bool warnings_hidden; /* in this transaction, whatever the session was set to */
     bool answered;        /* the host, since the deadline of connecting was set */
     bool has_start;
-    size_t host; /* place in the endpoint's list */
+    size_t first_host, host; /* the attempt's start in the endpoint's list; hosts tried since */
+    struct resolver_addresses addresses; /* of the host, if it has a name */
+    size_t address;                      /* the one that is being tried */
     unsigned failures;
-    uint16_t node;
+    uint16_t peer;   /* in plan->nodes: what it connects to */
+    uint16_t node;   /* and what it has reached: the same, except through an endpoint address */
+    uint64_t server; /* identity (lib/ledger_server.h), 0 unknown */
+    enum ledger_sync_set sync_set;
     uint32_t timeline;
     enum ledger_level level;
 
@@ -80,6 +89,7 @@ struct client {
     uint64_t read_clients[2], read_seqs[2];
     struct client_reply reply;
     bool in_recovery, set_up; /* what the set-up query said */
+    unsigned backlog;         /* what the server said when checking */
 };
 
 void client_init(struct client *client, struct worker *worker, const struct load_group *group,
@@ -97,12 +107,17 @@ void client_rerouted(struct client *client);
 void client_stop(struct client *client);
 /* The time to finish is over: what is in flight is left. */
 void client_abandon(struct client *client);
+/* End the connection attempt or the write that is under way, as its deadline would. */
+void client_give_up(struct client *client);
+/* For the probe on new connections: connect and write, for the start at that instant. */
+void client_attempt(struct client *client, int64_t scheduled_ns);
+void client_missed(struct client *client, uint64_t count);
 /* For the probe on warm connections. */
 extern const struct warm_hands client_hands;
 /* Read back with this client, if it is idle and there is a token to look for. */
 bool client_read(struct client *client);
 
-/* --- between client.c, client_reply.c and client_session.c ----------------------------------- */
+/* --- between the files client*.c ------------------------------------------------------------ */
 
 /* Take what has come, rows first of all; true when the reply is whole. */
 bool reply_take(struct client *client, void (*rows)(struct client *client, const PGresult *result));
@@ -115,6 +130,8 @@ void read_rows(struct client *client, const PGresult *result);
 
 /* A record of this client about its present session. */
 struct ledger_record client_about(const struct client *client, enum ledger_kind kind);
+bool client_uses_address(const struct client *client);
+struct statement_style client_style(const struct client *client);
 void client_arm(struct client *client, int64_t at_ns);
 /* Send a text and forget the reply to the one before; false when the connection is gone. */
 bool client_send(struct client *client, const char *text);
@@ -130,6 +147,7 @@ bool session_awaits_turn(const struct client *client);
 void session_open(struct client *client);
 /* The endpoint has moved: an attempt at another host begins anew at the right one. */
 void session_reroute(struct client *client);
+void session_resolved(struct client *client, const struct resolver_answer *answer);
 void session_connecting(struct client *client);        /* the socket is ready */
 void session_set_up(struct client *client, bool lost); /* the reply to the set-up is whole */
 void session_set_up_row(struct client *client, const PGresult *result);
@@ -137,10 +155,14 @@ void session_set_up_row(struct client *client, const PGresult *result);
 void session_expired(struct client *client);
 /* This host took too long or said no (sqlstate, or empty): the next one. */
 void session_host_failed(struct client *client, const char *sqlstate);
-/* Note the durability and timeline in force; a change begins a new session record. */
-void session_in_force(struct client *client, const char *level, const char *client_min_messages,
-                      uint32_t timeline);
 void session_close(struct client *client);
+/*
+ * Take the row of STATEMENT_SERVER (false: this is another result) or of STATEMENT_IN_FORCE. A
+ * change within a session is a new SESSION record.
+ */
+bool server_take_row(struct client *client, const PGresult *result);
+void server_take_in_force(struct client *client, const PGresult *result);
+void server_record_session(struct client *client);
 void client_opened(struct client *client);
 void client_refused(struct client *client, const char *sqlstate);
 

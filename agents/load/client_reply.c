@@ -88,12 +88,14 @@ bool read_choose(struct client *client)
 
 bool read_send(struct client *client)
 {
-    return client_send(client, statement_read(&client->worker->statement, client->read_clients,
-                                              client->read_seqs));
+    return client_send(client, statement_read(&client->worker->statement, client_style(client),
+                                              client->read_clients, client->read_seqs));
 }
 
 void read_rows(struct client *client, const PGresult *result)
 {
+    if (server_take_row(client, result))
+        return;
     for (int row = 0; row < PQntuples(result) && PQnfields(result) == 2; row++) {
         struct ledger_record record = client_about(client, LEDGER_READ);
         record.lsn = strtoull(PQgetvalue(result, row, 0), NULL, 10);

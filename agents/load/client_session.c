@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Connections of a client: which host, how far, and when to give up. */
+#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
@@ -85,16 +86,19 @@ static int pick_host(const struct client *client)
 
     if (client->group->node >= 0)
         return client->group->node;
+    if (plan->has_address)
+        return plan->address;
     if (plan->managed)
         return atomic_load_explicit(&client->worker->shared->route, memory_order_relaxed);
-    return plan->endpoint[client->host];
+    return plan->endpoint[(client->first_host + client->host) % plan->endpoint_count];
 }
 
 static bool has_choice(const struct client *client)
 {
     const struct load_plan *plan = client->worker->plan;
 
-    return client->group->node < 0 && !plan->managed && plan->endpoint_count > 1;
+    return client->group->node < 0 && !plan->managed && !plan->has_address &&
+           plan->endpoint_count > 1;
 }
 
 static bool more_hosts(const struct client *client)
@@ -109,34 +113,90 @@ static void await_host(struct client *client, int64_t patience_ns)
     client_arm(client, clock_boot_ns() + patience_ns);
 }
 
-/* False when not even a beginning could be made. */
-static bool start_connecting(struct client *client, int host)
+static void note_problem(struct client *client, const char *host, const char *text)
 {
     struct load_counters *counters = client->worker->counters;
-    struct error err = {0};
 
-    client->node = (uint16_t) host;
+    snprintf(counters->problem, sizeof(counters->problem), "%.255s: %.760s", host, text);
+}
+
+static void forget_server(struct client *client)
+{
+    client->node = client->peer;
+    client->server = 0;
     client->timeline = 0;
     client->level = LEDGER_LEVEL_UNKNOWN;
+    client->sync_set = LEDGER_SYNC_UNKNOWN;
     memset(&client->reply, 0, sizeof(client->reply));
-    if (pg_connect_start(&client->worker->plan->nodes[host].target, &client->connection, &err) !=
-        STATUS_OK) {
+}
+
+/* To the host's present address. False when not even a beginning could be made. */
+static bool start_connecting(struct client *client)
+{
+    struct pg_target target = client->worker->plan->nodes[client->peer].target;
+    struct error err = {0};
+
+    if (client->addresses.count > 0)
+        target.address = client->addresses.texts[client->address];
+    if (pg_connect_start(&target, &client->connection, &err) != STATUS_OK) {
         client->connection = NULL;
-        snprintf(counters->problem, sizeof(counters->problem), "%s", err.message);
+        note_problem(client, target.host, err.message);
         return false;
     }
-    client->state = CLIENT_CONNECTING;
-    client->worker->hosts[host].latest = client;
     await_host(client, CONNECT_MS * NS_PER_MS);
     watch(client, EPOLLOUT);
     return true;
+}
+
+/* False when the host has no further address. */
+static bool try_addresses(struct client *client, size_t first)
+{
+    for (client->address = first; client->address < client->addresses.count; client->address++)
+        if (start_connecting(client))
+            return true;
+    return false;
+}
+
+/* While its name is looked up, a client is connecting and has no connection yet. */
+static bool start_host(struct client *client, int host)
+{
+    struct worker *worker = client->worker;
+    const char *name = worker->plan->nodes[host].target.host;
+
+    client->peer = (uint16_t) host;
+    client->addresses.count = 0;
+    client->state = CLIENT_CONNECTING;
+    worker->hosts[host].latest = client;
+    forget_server(client);
+    if (!resolver_is_needed(name))
+        return start_connecting(client);
+    if (!resolver_ask(&worker->resolver, name,
+                      (uint64_t) client->generation << 32 | client->index)) {
+        note_problem(client, name, "too many host name lookups are waiting for an answer");
+        return false;
+    }
+    await_host(client, RESOLVE_MS * NS_PER_MS);
+    return true;
+}
+
+void session_resolved(struct client *client, const struct resolver_answer *answer)
+{
+    if (answer->error != 0) {
+        note_problem(client, client->worker->plan->nodes[client->peer].target.host,
+                     gai_strerror(answer->error));
+        session_host_failed(client, LEDGER_UNRESOLVED);
+        return;
+    }
+    client->addresses = answer->addresses;
+    if (!try_addresses(client, 0))
+        session_host_failed(client, "");
 }
 
 static void try_hosts(struct client *client, const char *sqlstate)
 {
     int host = pick_host(client);
 
-    while (host >= 0 && !start_connecting(client, host)) {
+    while (host >= 0 && !start_host(client, host)) {
         if (!more_hosts(client)) {
             host = LOAD_ROUTE_CLOSED;
         } else {
@@ -155,12 +215,14 @@ bool session_awaits_turn(const struct client *client)
     if (node < 0 || has_choice(client) || !client->worker->hosts[node].not_ready)
         return false;
     const struct client *other = client->worker->hosts[node].latest;
-    return other->node == node &&
+    return other->peer == node &&
            (other->state == CLIENT_CONNECTING || other->state == CLIENT_SETTING_UP);
 }
 
 void session_open(struct client *client)
 {
+    client->first_host =
+        client->group->pace == LOAD_FRESH ? fresh_first_host(&client->worker->fresh) : 0;
     client->host = 0;
     client->attempt_ns = clock_boot_ns();
     try_hosts(client, "");
@@ -168,19 +230,24 @@ void session_open(struct client *client)
 
 void session_reroute(struct client *client)
 {
-    if (pick_host(client) == client->node)
+    if (pick_host(client) == client->peer)
         return;
     drop_connection(client);
     session_open(client);
 }
 
+/* An address that says nothing does not replace what an earlier one of the same name said. */
 void session_host_failed(struct client *client, const char *sqlstate)
 {
     char kept[sizeof(client->reply.sqlstate)]; /* it may lie in the connection */
 
-    snprintf(kept, sizeof(kept), "%s", sqlstate);
-    client->worker->hosts[client->node].not_ready = strcmp(kept, PG_CANNOT_CONNECT_NOW) == 0;
+    snprintf(kept, sizeof(kept), "%s", sqlstate[0] != '\0' ? sqlstate : client->reply.sqlstate);
+    memcpy(client->reply.sqlstate, kept, sizeof(kept));
+    client->worker->hosts[client->peer].not_ready = strcmp(kept, PG_CANNOT_CONNECT_NOW) == 0;
     drop_connection(client);
+    client->state = CLIENT_CONNECTING;
+    if (try_addresses(client, client->address + 1))
+        return;
     if (more_hosts(client)) {
         client->host++;
         try_hosts(client, kept);
@@ -200,7 +267,7 @@ void session_expired(struct client *client)
     if (client->answered)
         await_host(client, own_ns < CONNECT_MS * NS_PER_MS ? own_ns : CONNECT_MS * NS_PER_MS);
     else
-        session_host_failed(client, "");
+        session_host_failed(client, client->connection == NULL ? LEDGER_UNRESOLVED : "");
 }
 
 /* An answer that the server's kernel never acknowledges is waited for SILENT_HOST_MS, not for ever.
@@ -226,14 +293,16 @@ static void send_set_up(struct client *client)
     set_socket(PQsocket(client->connection));
     PQsetErrorVerbosity(client->connection, PQERRORS_DEFAULT);
     PQsetNoticeReceiver(client->connection, on_notice, client);
+    forget_server(client);
     client->set_up = false;
     client->state = CLIENT_SETTING_UP; /* the deadline is still that of connecting */
-    if (PQsetnonblocking(client->connection, 1) != 0 || !client_send(client, STATEMENT_SETUP))
+    if (PQsetnonblocking(client->connection, 1) != 0 || !client_send(client, STATEMENT_SERVER))
         session_host_failed(client, "");
 }
 
 void session_connecting(struct client *client)
 {
+    char sqlstate[PG_SQLSTATE_SIZE];
     int64_t begun_ns = clock_boot_ns();
     PostgresPollingStatusType polled = PQconnectPoll(client->connection);
 
@@ -250,70 +319,41 @@ void session_connecting(struct client *client)
         send_set_up(client);
         break;
     default:
-        pg_connect_sqlstate(client->connection, client->reply.sqlstate);
-        session_host_failed(client, client->reply.sqlstate);
+        if (pg_connect_sqlstate(client->connection, sqlstate))
+            forget_server(client);
+        session_host_failed(client, sqlstate);
     }
 }
 
 /* --- the session ----------------------------------------------------------------------------- */
 
-/* Everything but these is above a warning. */
-static bool hides_warnings(const char *client_min_messages)
-{
-    return strcmp(client_min_messages, "warning") != 0 &&
-           strcmp(client_min_messages, "notice") != 0 && strcmp(client_min_messages, "log") != 0 &&
-           strncmp(client_min_messages, "debug", 5) != 0;
-}
-
 void session_set_up_row(struct client *client, const PGresult *result)
 {
-    if (PQntuples(result) != 1 || PQnfields(result) != 4)
-        return;
-    client->set_up = !hides_warnings(PQgetvalue(result, 0, 0));
-    client->level = ledger_level_from_name(PQgetvalue(result, 0, 1));
-    client->in_recovery = PQgetvalue(result, 0, 2)[0] == 't';
-    client->timeline = statement_timeline(PQgetvalue(result, 0, 3));
-}
-
-static void record_session(struct client *client)
-{
-    struct ledger_record record = client_about(client, LEDGER_SESSION);
-
-    record.class = (uint8_t) client->level;
-    record.done_ns = clock_boot_ns();
-    client->in_session = true;
-    worker_record(client->worker, record);
+    client->set_up = server_take_row(client, result);
 }
 
 /* An endpoint leads to who takes writes; a client of one node takes it as it is. */
 void session_set_up(struct client *client, bool lost)
 {
-    bool wanted = client->group->node >= 0 || !client->in_recovery;
+    bool by_address = client_uses_address(client);
 
-    if (lost || !client->set_up || !wanted) {
+    if (lost || !client->set_up) {
         session_host_failed(client, client->reply.sqlstate);
         return;
     }
-    client->failures = 0;
-    client->worker->hosts[client->node].not_ready = false;
-    record_session(client);
-    client_opened(client);
-}
-
-/* Where warnings are hidden nobody knows what an acknowledgement is worth. */
-void session_in_force(struct client *client, const char *level_name,
-                      const char *client_min_messages, uint32_t timeline)
-{
-    enum ledger_level level = ledger_level_from_name(level_name);
-
-    client->warnings_hidden = hides_warnings(client_min_messages);
-    if (client->warnings_hidden)
-        level = LEDGER_LEVEL_UNKNOWN;
-    if (level == client->level && timeline == client->timeline)
+    if (client->in_recovery && (by_address || client->group->node < 0)) {
+        if (by_address) { /* a wrong route, where a host list expects standbys */
+            snprintf(client->reply.sqlstate, sizeof(client->reply.sqlstate), LEDGER_READ_ONLY);
+            server_record_session(client);
+            session_close(client);
+        }
+        session_host_failed(client, "");
         return;
-    client->level = level;
-    client->timeline = timeline;
-    record_session(client);
+    }
+    client->failures = 0;
+    client->worker->hosts[client->peer].not_ready = false;
+    server_record_session(client);
+    client_opened(client);
 }
 
 void session_close(struct client *client)
@@ -326,6 +366,5 @@ void session_close(struct client *client)
         client->in_session = false;
         worker_record(client->worker, record);
     }
-    if (client->connection != NULL)
-        drop_connection(client);
+    drop_connection(client);
 }

@@ -125,6 +125,16 @@ static struct load_sums sum_up(const struct load *load)
     return sums;
 }
 
+/* NULL before the first acknowledgement, and when its server could not be identified. */
+static const char *writer_name(const struct load_plan *plan, uint64_t writer)
+{
+    size_t node = (size_t) (writer >> 32) - 1;
+
+    if (writer == 0 || (plan->has_address && node == plan->address))
+        return NULL;
+    return plan->nodes[node].name;
+}
+
 static json_t *status_params(struct load *load)
 {
     const struct load_state *now = take_state(load);
@@ -133,7 +143,7 @@ static json_t *status_params(struct load *load)
     double seconds = (double) (now->at_ns - before->at_ns) / (double) NS_PER_SECOND;
     double rate = seconds > 0 ? (double) (now->acked - before->acked) / seconds : 0;
     struct histogram window = now->latency;
-    const char *writer = sums.writer != 0 ? load->plan.nodes[(sums.writer >> 32) - 1].name : NULL;
+    const char *writer = writer_name(&load->plan, sums.writer);
 
     histogram_subtract(&window, &before->latency);
     return json_pack("{s:I, s:I, s:f, s:I, s:I, s:I, s:s?, s:I, s:I, s:I, s:I, s:I}", "now_ns",
@@ -295,17 +305,34 @@ static enum status start_worker(struct load *load, size_t index, struct error *e
 
 /* --- from session to plan -------------------------------------------------------------------- */
 
+static struct pg_target load_target(const struct session *session, const char *address)
+{
+    struct pg_target target = session_target(session, address, SESSION_WORKLOAD);
+
+    target.application = "ordeal-load";
+    return target;
+}
+
+static enum status add_address(struct load_plan *plan, const struct session *session,
+                               struct error *err)
+{
+    struct pg_target target = load_target(session, session->endpoint_address);
+
+    if (session->endpoint_port != 0)
+        target.port = session->endpoint_port;
+    return load_plan_address(plan, target, err);
+}
+
 static enum status add_node(struct load *load, const struct session *session,
                             const struct fault_peer *peer, struct error *err)
 {
     struct load_plan *plan = &load->plan;
-    struct pg_target target = session_target(session, peer->address, SESSION_WORKLOAD);
+    struct pg_target target = load_target(session, peer->address);
 
     if (plan->node_count == LEDGER_NODES_MAX)
         return error_set(err, STATUS_INVALID, "a ledger holds at most %d nodes", LEDGER_NODES_MAX);
     if (strlen(peer->name) >= sizeof(((struct ledger_header *) NULL)->nodes[0]))
         return error_set(err, STATUS_INVALID, "node name %s is too long for a ledger", peer->name);
-    target.application = "ordeal-load";
     plan->nodes[plan->node_count++] = (struct load_node){.name = peer->name, .target = target};
     return STATUS_OK;
 }
@@ -339,6 +366,8 @@ static enum status plan_session(struct load *load, const struct session *session
     plan->managed = session->endpoint_managed;
     for (size_t i = 0; i < session->peer_count && status == STATUS_OK; i++)
         status = add_node(load, session, &session->peers[i], err);
+    if (status == STATUS_OK && session->endpoint_address != NULL)
+        status = add_address(plan, session, err);
     if (status != STATUS_OK)
         return status;
     keep_texts(load);

@@ -7,13 +7,18 @@
 #include <string.h>
 
 #include "lib/json.h"
+#include "lib/ledger_server.h"
 #include "lib/owned.h"
 #include "lib/param.h"
 
 enum {
     PROBE_PAYLOAD = 8,
-    NEW_INTERVAL_MS = 100, /* endpoint: a new connection this often, */
-    NEW_SLOTS = 8,         /* at most so many at once */
+    NEW_INTERVAL_MS = 50, /* endpoint: a new connection this often */
+    NEW_BACKLOG = 8,
+    NEW_SLOTS_PER_HOST = 24, /* attempts that wait a second for a silent host, and a margin */
+    NEW_HOSTS_MIN = 3,       /* a host name may have several addresses */
+    NEW_HOSTS_MAX = 10,
+    DIRECT_BACKLOG = 2,
     DIRECT_NEW_INTERVAL_MS = 1000,
     DIRECT_NEW_SLOTS = 5 /* so that a connection may take its whole second */
 };
@@ -66,6 +71,21 @@ int load_plan_node(const struct load_plan *plan, const char *name)
         if (strcmp(plan->nodes[i].name, name) == 0)
             return (int) i;
     return -1;
+}
+
+enum status load_plan_address(struct load_plan *plan, struct pg_target target, struct error *err)
+{
+    if (plan->node_count == LEDGER_NODES_MAX)
+        return error_set(err, STATUS_INVALID,
+                         "with an endpoint address a ledger holds at most %d nodes",
+                         LEDGER_NODES_MAX - 1);
+    target.pooled = true;
+    plan->has_address = true;
+    plan->managed = false;
+    plan->address = (uint16_t) plan->node_count;
+    plan->nodes[plan->node_count++] =
+        (struct load_node){.name = LEDGER_UNKNOWN_NODE, .target = target};
+    return STATUS_OK;
 }
 
 static double per_second(int64_t interval_ms)
@@ -123,8 +143,11 @@ static void add_probe(struct load_worker_plan *worker, struct load_group group, 
 static void plan_direct(struct load_worker_plan *kept, struct load_worker_plan *made, int node,
                         int64_t interval_ms, uint32_t *next)
 {
-    struct load_group group = {
-        .role = LEDGER_DIRECT, .clients = 1, .rate = per_second(interval_ms), .node = node};
+    struct load_group group = {.role = LEDGER_DIRECT,
+                               .clients = 1,
+                               .rate = per_second(interval_ms),
+                               .node = node,
+                               .backlog = DIRECT_BACKLOG};
 
     add_probe(kept, group, next);
     group.clients = DIRECT_NEW_SLOTS;
@@ -147,10 +170,30 @@ static void plan_warm(const struct load_plan *plan, struct load_worker_plan *war
     group.pace = LOAD_WARM;
     group.rate = 0;
     group.clients = (size_t) json_number(values, "connections", 0);
-    for (size_t i = 0; i < plan->endpoint_count; i++) {
-        group.node = plan->endpoint[i];
+    group.backlog = (unsigned) group.clients;
+    for (size_t i = 0; i < (plan->has_address ? 1 : plan->endpoint_count); i++) {
+        group.node = plan->has_address ? plan->address : plan->endpoint[i];
         add_probe(warm, group, next);
     }
+}
+
+static void plan_fresh(const struct load_plan *plan, struct load_worker_plan *made, uint32_t *next)
+{
+    size_t hosts = plan->endpoint_count;
+
+    if (plan->has_address || hosts < NEW_HOSTS_MIN)
+        hosts = NEW_HOSTS_MIN;
+    if (hosts > NEW_HOSTS_MAX)
+        hosts = NEW_HOSTS_MAX;
+    add_probe(made,
+              (struct load_group){.role = LEDGER_ENDPOINT_NEW,
+                                  .pace = LOAD_FRESH,
+                                  .clients = NEW_BACKLOG + NEW_SLOTS_PER_HOST * hosts,
+                                  .rate = per_second(NEW_INTERVAL_MS),
+                                  .node = -1,
+                                  .one_shot = true,
+                                  .backlog = NEW_BACKLOG},
+              next);
 }
 
 static enum status plan_probes(struct load_plan *plan, const json_t *values, unsigned last_worker,
@@ -166,13 +209,7 @@ static enum status plan_probes(struct load_plan *plan, const json_t *values, uns
     const json_t *nodes = json_object_get(values, "nodes");
 
     plan_warm(plan, warm, values, &next);
-    add_probe(made,
-              (struct load_group){.role = LEDGER_ENDPOINT_NEW,
-                                  .clients = NEW_SLOTS,
-                                  .rate = per_second(NEW_INTERVAL_MS),
-                                  .node = -1,
-                                  .one_shot = true},
-              &next);
+    plan_fresh(plan, made, &next);
     for (size_t i = 0; nodes == NULL && i < plan->endpoint_count; i++)
         plan_direct(kept, made, plan->endpoint[i], interval_ms, &next);
     for (size_t i = 0; i < json_array_size(nodes) && i < LEDGER_NODES_MAX; i++) {
@@ -244,7 +281,7 @@ enum status load_plan_fill(struct load_plan *plan, struct arena *arena,
     plan->seed = request->seed;
     plan->drain_ms = 5000;
     plan->commit_timeout_ms = 10000;
-    if (plan->endpoint_count == 0)
+    if (plan->endpoint_count == 0 && !plan->has_address)
         return error_set(err, STATUS_INVALID, "the topology has no endpoint to write to");
     if (status == STATUS_OK && request->workload != NULL) {
         status = complete("workload", workload_params, request->workload, arena, &values, err);

@@ -30,7 +30,8 @@ enum {
 enum load_pace {
     LOAD_OWN,  /* each client has its part of the group's schedule */
     LOAD_TICK, /* one client without a connection: it has the schedule of the warm ones */
-    LOAD_WARM  /* they begin when the ticks say so: see agents/load/warm.h */
+    LOAD_WARM, /* they begin when the ticks say so: see agents/load/warm.h */
+    LOAD_FRESH /* whichever is free takes the group's next start: see agents/load/fresh.h */
 };
 
 /* Clients that do the same thing. */
@@ -44,6 +45,7 @@ struct load_group {
     unsigned rows, payload; /* of a transaction; bytes of text in each row */
     int node;               /* index of the one node that it connects to; -1: the endpoint */
     bool one_shot;          /* a new connection for each transaction */
+    unsigned backlog;       /* most writes of the group that may wait on one server; 0: no limit */
 };
 
 struct load_worker_plan {
@@ -66,6 +68,8 @@ struct load_plan {
     uint16_t endpoint[LEDGER_NODES_MAX]; /* indexes of nodes, in the order in which to try them */
     bool managed;                        /* only the node that load.route opened */
     int route;                           /* managed, at the start: node or LOAD_ROUTE_CLOSED */
+    bool has_address; /* the endpoint is one address; its hosts are only probed directly */
+    uint16_t address; /* then: index of LEDGER_UNKNOWN_NODE, whose target is that address */
     uint64_t seed;
     int64_t commit_timeout_ms, drain_ms;
     size_t worker_count;
@@ -85,6 +89,9 @@ struct load_request {
 MUST_CHECK enum status load_plan_fill(struct load_plan *plan, struct arena *arena,
                                       const struct load_request *request, const char *spool,
                                       struct error *err);
+/* Make `target` the endpoint. Call it after the last node is set, before load_plan_fill(). */
+MUST_CHECK enum status load_plan_address(struct load_plan *plan, struct pg_target target,
+                                         struct error *err);
 /* Index of a node by name, or -1. */
 int load_plan_node(const struct load_plan *plan, const char *name);
 /* Number of the last ledger of this node in the spool, 0 when there is none. */

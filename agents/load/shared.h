@@ -2,7 +2,7 @@
 /*
  * The page that the agent shares with its load workers: orders one way, live counters the other.
  *
- * Every field has one writer. Counters are for people and for the run engine's live view; what is
+ * A counter has one writer. Counters are for people and for the run engine's live view; what is
  * judged stands in the ledgers.
  */
 #ifndef ORDEAL_AGENTS_LOAD_SHARED_H
@@ -30,6 +30,9 @@ struct load_shared {
     _Atomic int32_t route;     /* written by the agent: node index or LOAD_ROUTE_CLOSED */
     _Atomic int64_t routed_ns; /* and just before that: the route before it held until then */
     _Atomic int64_t stop_ns;   /* 0: run; else what is in flight may go on until then */
+    /* written by any direct connection: identity of each node's server (lib/ledger_server.h) */
+    _Atomic uint64_t servers[LEDGER_NODES_MAX];
+    _Atomic int64_t served_ns; /* start of the latest new connection whose write was acknowledged */
     struct load_counters workers[LOAD_WORKERS_MAX];
 };
 

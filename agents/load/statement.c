@@ -8,7 +8,7 @@
 
 #include "lib/ledger.h"
 
-enum { FIXED_SIZE = 512, ROW_SIZE = 128 }; /* without payload: six numbers and punctuation */
+enum { FIXED_SIZE = 1536, ROW_SIZE = 128 }; /* without payload: six numbers and punctuation */
 
 void statement_init(struct statement *statement, struct arena *arena, unsigned rows,
                     unsigned payload)
@@ -64,26 +64,61 @@ static void put_row(struct statement *statement, uint64_t client, uint64_t seq, 
     put(statement, "')");
 }
 
-const char *statement_insert(struct statement *statement, bool rollback_first, uint64_t client,
-                             uint64_t seq, unsigned rows, unsigned payload)
+static void put_mark(struct statement *statement, uint32_t mark)
+{
+    char text[32];
+
+    snprintf(text, sizeof(text), "/*ordeal %" PRIu32 "*/", mark);
+    if (mark != 0)
+        put(statement, text);
+}
+
+const char *statement_insert(struct statement *statement, struct statement_style style,
+                             uint64_t client, uint64_t seq, unsigned rows, unsigned payload)
 {
     statement->length = 0;
-    if (rollback_first)
+    put_mark(statement, style.mark);
+    if (style.rollback_first)
         put(statement, "ROLLBACK;");
-    put(statement, "BEGIN;INSERT INTO ordeal.journal(client,seq,row,rows,digest,payload)VALUES");
+    put(statement, "BEGIN;");
+    if (style.pooled)
+        put(statement, "SET LOCAL client_min_messages=warning;SET LOCAL "
+                       "search_path=pg_catalog;" STATEMENT_SERVER ";");
+    put(statement, "INSERT INTO ordeal.journal(client,seq,row,rows,digest,payload)VALUES");
     for (unsigned row = 1; row <= rows; row++)
         put_row(statement, client, seq, row, rows, payload);
     put(statement, STATEMENT_IN_FORCE);
     return statement->text;
 }
 
-const char *statement_read(struct statement *statement, const uint64_t clients[2],
-                           const uint64_t seqs[2])
+const char *statement_commit(struct statement *statement, struct statement_style style)
+{
+    statement->length = 0;
+    put_mark(statement, style.mark);
+    put(statement, "COMMIT");
+    return statement->text;
+}
+
+const char *statement_backlog(struct statement *statement, struct statement_style style)
+{
+    statement->length = 0;
+    if (style.rollback_first)
+        put(statement, "ROLLBACK;");
+    put(statement, "SELECT pg_catalog.count(*)FROM pg_catalog.pg_stat_get_activity(NULL)"
+                   "WHERE state='active' AND pg_catalog.starts_with(query,'");
+    put_mark(statement, style.mark);
+    put(statement, "')");
+    return statement->text;
+}
+
+const char *statement_read(struct statement *statement, struct statement_style style,
+                           const uint64_t clients[2], const uint64_t seqs[2])
 {
     int length = snprintf(statement->text, statement->room,
-                          "SELECT client,seq FROM ordeal.journal WHERE(client,seq)IN((%" PRIu64
+                          "%sSELECT client,seq FROM ordeal.journal WHERE(client,seq)IN((%" PRIu64
                           ",%" PRIu64 "),(%" PRIu64 ",%" PRIu64 "))GROUP BY client,seq",
-                          clients[0], seqs[0], clients[1], seqs[1]);
+                          style.pooled ? STATEMENT_SERVER ";" : "", clients[0], seqs[0], clients[1],
+                          seqs[1]);
 
     statement->length = (size_t) length;
     return statement->text;

@@ -22,13 +22,24 @@ struct statement {
     size_t room, length;
 };
 
-/* What must be known of a session before it is used. */
-#define STATEMENT_SETUP                                                                            \
-    "SET client_min_messages = warning;"                                                           \
-    "SELECT pg_catalog.current_setting('client_min_messages'),"                                    \
-    " pg_catalog.current_setting('synchronous_commit'), pg_catalog.pg_is_in_recovery(),"           \
-    " CASE WHEN NOT pg_catalog.pg_is_in_recovery() THEN"                                           \
-    " pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_lsn()) END"
+/* Which server this is and what it does: asked before a connection is used. */
+#define STATEMENT_SERVER                                                                           \
+    "SELECT(pg_catalog.date_part('epoch',pg_catalog.pg_postmaster_start_time())*1e6)::bigint,"     \
+    "pg_catalog.inet_server_addr(),pg_catalog.inet_server_port(),pg_catalog.pg_is_in_recovery(),"  \
+    "CASE WHEN NOT pg_catalog.pg_is_in_recovery()THEN"                                             \
+    " pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_lsn())END,"                             \
+    "pg_catalog.current_setting('synchronous_commit'),"                                            \
+    "pg_catalog.current_setting('synchronous_standby_names')"
+enum {
+    SERVER_IDENTITY,
+    SERVER_ADDRESS,
+    SERVER_PORT,
+    SERVER_IN_RECOVERY,
+    SERVER_WAL_FILE,
+    SERVER_LEVEL,
+    SERVER_SYNC_SET,
+    SERVER_FIELDS
+};
 
 /*
  * What is in force for the COMMIT that follows. Triggers may set it for their transaction alone, at
@@ -38,17 +49,39 @@ struct statement {
     ";SET CONSTRAINTS ALL IMMEDIATE;SELECT pg_catalog.pg_current_wal_insert_lsn(),"                \
     "pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_lsn()),"                                 \
     "pg_catalog.current_setting('synchronous_commit'),"                                            \
-    "pg_catalog.current_setting('client_min_messages')"
+    "pg_catalog.current_setting('client_min_messages'),"                                           \
+    "pg_catalog.current_setting('synchronous_standby_names')"
+enum {
+    IN_FORCE_LSN,
+    IN_FORCE_WAL_FILE,
+    IN_FORCE_LEVEL,
+    IN_FORCE_MESSAGES,
+    IN_FORCE_SYNC_SET,
+    IN_FORCE_FIELDS
+};
+
+struct statement_style {
+    bool rollback_first; /* the connection is in a failed transaction block */
+    /*
+     * Behind a pooler each transaction may run in another session, on another server: it makes its
+     * own settings and starts with STATEMENT_SERVER.
+     */
+    bool pooled;
+    uint32_t mark; /* a leading comment by which statement_backlog() finds a write; 0: none */
+};
 
 /* For transactions of at most `rows` rows with `payload` bytes each. */
 void statement_init(struct statement *statement, struct arena *arena, unsigned rows,
                     unsigned payload);
 /* Rows are numbered from 1; their payload follows from client, token and row alone. */
-const char *statement_insert(struct statement *statement, bool rollback_first, uint64_t client,
-                             uint64_t seq, unsigned rows, unsigned payload);
+const char *statement_insert(struct statement *statement, struct statement_style style,
+                             uint64_t client, uint64_t seq, unsigned rows, unsigned payload);
+const char *statement_commit(struct statement *statement, struct statement_style style);
+/* Counts the writes with the style's mark that the server is still executing. */
+const char *statement_backlog(struct statement *statement, struct statement_style style);
 /* Two tokens to read back; a token of client 0 is none. */
-const char *statement_read(struct statement *statement, const uint64_t clients[2],
-                           const uint64_t seqs[2]);
+const char *statement_read(struct statement *statement, struct statement_style style,
+                           const uint64_t clients[2], const uint64_t seqs[2]);
 /* Timeline in the first eight digits of a WAL file's name; 0 when it is none. */
 uint32_t statement_timeline(const char *walfile);
 

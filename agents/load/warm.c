@@ -4,7 +4,7 @@
 #include "agents/load/client.h"
 #include "lib/clock.h"
 
-enum { NO_HOST = -1 };
+enum { NO_HOST = -1, STUCK_MS = 250 /* a slower answer is not waited for when others come */ };
 
 struct warm_host {
     int node;
@@ -16,8 +16,9 @@ struct warm {
     struct worker *worker;
     const struct warm_hands *hands;
     struct client *ticker;
-    bool closed; /* managed endpoint: as it was seen last */
-    int writer;  /* endpoint by hosts: who took the last write, or NO_HOST */
+    bool closed;       /* managed endpoint: as it was seen last */
+    int writer;        /* endpoint by hosts: who took the last write, or NO_HOST */
+    int64_t served_ns; /* endpoint address: shared->served_ns at the last renewal */
     size_t host_count;
     struct warm_host hosts[LEDGER_NODES_MAX];
 };
@@ -118,6 +119,37 @@ static bool serve_hosts(struct warm *warm)
     return (writer != NO_HOST && begin_on(warm, writer)) || begin_on(warm, NO_HOST);
 }
 
+/* Since when a client has been waiting for the endpoint; 0 while it pauses between attempts. */
+static int64_t stuck_since(const struct client *client)
+{
+    if (client->state == CLIENT_WAITING)
+        return 0;
+    if (client->state == CLIENT_IDLE)
+        return INT64_MAX;
+    return client->state < CLIENT_IDLE ? client->attempt_ns : client->begun_ns;
+}
+
+/*
+ * A proxy keeps connections to a silent server open. They must not hide that the endpoint works
+ * again: each success of the probe on new connections renews one that it has overtaken.
+ */
+static void renew_overtaken(struct warm *warm)
+{
+    const struct warm_host *host = &warm->hosts[0];
+    struct client *clients = &warm->worker->clients[host->first];
+    struct client *oldest = clients;
+    int64_t served_ns = atomic_load(&warm->worker->shared->served_ns);
+
+    if (served_ns == warm->served_ns)
+        return;
+    warm->served_ns = served_ns;
+    for (size_t i = 1; i < host->count; i++)
+        if (stuck_since(&clients[i]) < stuck_since(oldest))
+            oldest = &clients[i];
+    if (stuck_since(oldest) < served_ns - STUCK_MS * NS_PER_MS)
+        warm->hands->renew(oldest);
+}
+
 static void serve(struct warm *warm)
 {
     struct client *ticker = warm->ticker;
@@ -140,6 +172,8 @@ void warm_tick(struct warm *warm)
         ticker->scheduled_ns = scheduled_ns;
         ticker->has_start = true;
         serve(warm);
+        if (ticker->has_start && warm->worker->plan->has_address)
+            renew_overtaken(warm);
     }
     warm->hands->arm(ticker, ticker->schedule.next_ns);
 }
@@ -168,24 +202,26 @@ void warm_idle(struct warm *warm)
 void warm_outcome(struct warm *warm, const struct client *client, enum ledger_class class)
 {
     if (class == LEDGER_ACKED || class == LEDGER_WEAK)
-        warm->writer = client->node;
-    else if (warm->writer == client->node)
+        warm->writer = client->group->node;
+    else if (warm->writer == client->group->node)
         warm->writer = NO_HOST;
 }
 
 bool warm_is_wanted(const struct warm *warm, const struct client *client)
 {
     if (warm->worker->plan->managed)
-        return open_host(warm) == client->node;
-    return warm->writer == NO_HOST || warm->writer == client->node;
+        return open_host(warm) == client->group->node;
+    return warm->writer == NO_HOST || warm->writer == client->group->node;
 }
 
 /* With other hosts to choose from, a refusal of one says nothing of the endpoint. */
 bool warm_take_refused(struct warm *warm, const struct client *client, int64_t *ret_scheduled_ns)
 {
+    const struct load_plan *plan = warm->worker->plan;
     struct client *ticker = warm->ticker;
 
-    if (!ticker->has_start || !warm->worker->plan->managed || !warm_is_wanted(warm, client))
+    if (!ticker->has_start || !(plan->managed || plan->has_address) ||
+        !warm_is_wanted(warm, client))
         return false;
     ticker->has_start = false;
     *ret_scheduled_ns = ticker->scheduled_ns;

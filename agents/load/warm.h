@@ -14,6 +14,8 @@
  *   it moves there is one tick more at once.
  * - Endpoint by hosts: of the host that took the last write. When that one refuses, is gone or has
  *   no connection free (it is silent), each tick is tried on every host, until one takes it.
+ * - Endpoint address: all warm clients connect there. When none is free although a later attempt on
+ *   a new connection has succeeded, the one that has been stuck longest connects again.
  *
  * A warm client has a number and tokens of its own, so that a token is sent to one host only. A
  * tick waits for a free connection until the next one comes, and is missed then. An attempt at a
@@ -40,6 +42,7 @@ struct warm_hands {
     /* of the client that ticks; it has no start any more when its outcome could be stored */
     void (*found_no_host)(struct client *client, int64_t looked_ns);
     void (*missed)(struct client *client, uint64_t count);
+    void (*renew)(struct client *client); /* give up what it waits for, and connect now */
     void (*arm)(struct client *client, int64_t at_ns);
 };
 

@@ -26,7 +26,7 @@ enum {
 };
 
 /* Sources of events that are no clients. */
-enum { SOURCE_CLOCK = 0xFFFFFF00, SOURCE_CONTROL, SOURCE_FLUSHED, SOURCE_FLUSHER };
+enum { SOURCE_CLOCK = 0xFFFFFF00, SOURCE_CONTROL, SOURCE_FLUSHED, SOURCE_FLUSHER, SOURCE_RESOLVER };
 
 void worker_break(struct worker *worker, const char *format, ...)
 {
@@ -102,6 +102,17 @@ static void on_control(struct worker *worker, int control)
         all_clients(worker, client_rerouted);
 }
 
+static void on_resolved(struct worker *worker)
+{
+    struct resolver_answer answer;
+
+    while (resolver_take(&worker->resolver, &answer)) {
+        struct client *client = &worker->clients[(uint32_t) answer.ticket];
+        if (client->generation == (uint32_t) (answer.ticket >> 32))
+            session_resolved(client, &answer);
+    }
+}
+
 static void on_event(struct worker *worker, int control, const struct epoll_event *event)
 {
     uint32_t index = (uint32_t) event->data.u64;
@@ -123,6 +134,9 @@ static void on_event(struct worker *worker, int control, const struct epoll_even
     case SOURCE_FLUSHER:
         epoll_ctl(worker->epoll, EPOLL_CTL_DEL, ledger_writer_flusher(worker->ledger), NULL);
         worker_break(worker, "the process that flushes ledger %s is gone", worker->own->path);
+        break;
+    case SOURCE_RESOLVER:
+        on_resolved(worker);
         break;
     default:
         if (worker->clients[index].generation == (uint32_t) (event->data.u64 >> 32))
@@ -216,7 +230,7 @@ static void make_clients(struct worker *worker)
     worker->clients = arena_array(worker->arena, worker->client_count, sizeof(struct client));
     worker->running = worker->client_count;
     statement_init(&worker->statement, worker->arena, rows, payload);
-    timers_init(&worker->timers, worker->arena, worker->client_count + 2);
+    timers_init(&worker->timers, worker->arena, worker->client_count + 3);
     for (size_t i = 0; i < own->group_count; i++)
         for (size_t j = 0; j < own->groups[i].clients; j++, index++)
             client_init(&worker->clients[index], worker, &own->groups[i], index,
@@ -246,6 +260,9 @@ static enum status open_loop(struct worker *worker, int control, struct error *e
     worker->clock = timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
     if (worker->epoll < 0 || worker->clock < 0)
         return error_system(err, "making the event loop of a load worker");
+    if (resolver_open(&worker->resolver, err) != STATUS_OK)
+        return STATUS_SYSTEM;
+    watch(worker, worker->resolver.answers, EPOLLIN, SOURCE_RESOLVER);
     watch(worker, worker->clock, EPOLLIN, SOURCE_CLOCK);
     watch(worker, control, EPOLLIN, SOURCE_CONTROL);
     watch(worker, ledger_writer_descriptor(worker->ledger), EPOLLIN, SOURCE_FLUSHED);
@@ -274,10 +291,19 @@ static enum status reserve_tokens(struct worker *worker, struct error *err)
     return STATUS_OK;
 }
 
+static int64_t settle_ms(const struct load_worker_plan *own)
+{
+    int64_t total_ms = SETTLE_MS;
+
+    for (size_t i = 0; i < own->group_count; i++)
+        if (own->groups[i].pace != LOAD_FRESH)
+            total_ms += (int64_t) own->groups[i].clients * SETTLE_PER_CLIENT_MS;
+    return total_ms;
+}
+
 static void start_clients(struct worker *worker)
 {
-    int64_t settle_ms = SETTLE_MS + (int64_t) worker->client_count * SETTLE_PER_CLIENT_MS;
-    int64_t begin_ns = deadline_in_ms(settle_ms);
+    int64_t begin_ns = deadline_in_ms(settle_ms(worker->own));
 
     worker->beat = (struct timer){.call = beat, .argument = worker};
     worker->read_tick = (struct timer){.call = read_tick, .argument = worker};

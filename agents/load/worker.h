@@ -9,7 +9,9 @@
 #ifndef ORDEAL_AGENTS_LOAD_WORKER_H
 #define ORDEAL_AGENTS_LOAD_WORKER_H
 
+#include "agents/load/fresh.h"
 #include "agents/load/ledger_writer.h"
+#include "agents/load/resolver.h"
 #include "agents/load/shared.h"
 #include "agents/load/statement.h"
 #include "agents/load/timers.h"
@@ -23,6 +25,11 @@ struct warm;
 struct worker_host {
     bool not_ready;              /* the last attempt ended with PG_CANNOT_CONNECT_NOW */
     const struct client *latest; /* began the last attempt; NULL: nobody yet */
+};
+
+/* Writes of a group that may occupy a backend. Closing a connection does not end a waiting one. */
+struct worker_backlog {
+    unsigned in_flight, abandoned;
 };
 
 struct worker {
@@ -40,6 +47,9 @@ struct worker {
     size_t client_count, reader; /* reader: whose turn it is to read back */
     struct client *clients;
     struct worker_host hosts[LEDGER_NODES_MAX];
+    struct worker_backlog backlogs[LOAD_GROUPS_MAX];
+    struct resolver resolver;
+    struct fresh fresh;
     struct warm *warm; /* NULL when no client ticks */
     size_t running;    /* clients that have not stopped */
     bool stopping;     /* nothing new begins */

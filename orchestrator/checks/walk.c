@@ -79,12 +79,69 @@ static size_t slot_of(struct walk *walk, uint32_t client)
     return slot;
 }
 
+bool walk_node_is_known(const struct walk *walk, uint16_t node)
+{
+    return strcmp(walk->nodes[node], LEDGER_UNKNOWN_NODE) != 0;
+}
+
+static int unknown_index(const struct ledger_header *header)
+{
+    for (uint32_t i = 0; i < header->node_count && i < LEDGER_NODES_MAX; i++)
+        if (strcmp(header->nodes[i], LEDGER_UNKNOWN_NODE) == 0)
+            return (int) i;
+    return -1;
+}
+
 static void open_file(struct walk *walk)
 {
     const struct ledger_header *header = &walk->record->ledgers[walk->file].ledger.header;
 
     for (uint32_t i = 0; i < header->node_count && i < LEDGER_NODES_MAX; i++)
         walk->map[i] = walk_node(walk, header->nodes[i]);
+    walk->unknown = unknown_index(header);
+}
+
+static const char *node_of_server(const struct walk *walk, uint64_t identity)
+{
+    for (size_t i = 0; i < walk->server_count; i++)
+        if (walk->servers[i].identity == identity)
+            return walk->servers[i].node;
+    return NULL;
+}
+
+static void read_servers(struct walk *walk, const struct ledger *ledger)
+{
+    int unknown = unknown_index(&ledger->header);
+
+    for (size_t i = 0; i < ledger->count; i++) {
+        const struct ledger_record *at = &ledger->records[i];
+        if (at->kind != LEDGER_SESSION || at->lsn == 0 || at->node == unknown ||
+            node_of_server(walk, at->lsn) != NULL)
+            continue;
+        size_t count = walk->server_count++;
+        if ((count & (count - 1)) == 0) /* full at each power of two */
+            walk->servers = arena_grow(walk->arena, walk->servers, count,
+                                       count == 0 ? 1 : 2 * count, sizeof *walk->servers);
+        walk->servers[count] = (struct walk_server){at->lsn, ledger->header.nodes[at->node]};
+    }
+}
+
+/* After a restart, the endpoint may reach a server before a direct probe has identified it. */
+static void identify_node(struct walk *walk)
+{
+    const struct ledger_record *at = walk->at;
+
+    if (at->kind != LEDGER_SESSION) {
+        if (walk->client->connected)
+            walk->node = walk->client->node;
+        return;
+    }
+    for (size_t i = 0; !walk->servers_read && i < walk->record->ledger_count; i++)
+        read_servers(walk, &walk->record->ledgers[i].ledger);
+    walk->servers_read = true;
+    const char *name = node_of_server(walk, at->lsn);
+    if (name != NULL)
+        walk->node = walk_node(walk, name);
 }
 
 static void follow_session(struct walk *walk)
@@ -97,6 +154,9 @@ static void follow_session(struct walk *walk)
         client->level = (enum ledger_level) at->class;
         client->node = walk->node;
         client->timeline = at->timeline;
+        client->server = at->lsn;
+        client->sync_set =
+            at->seq <= LEDGER_SYNC_EMPTY ? (enum ledger_sync_set) at->seq : LEDGER_SYNC_UNKNOWN;
         client->connected = true;
     } else if (at->kind == LEDGER_SESSION_END) {
         client->connected = false;
@@ -127,6 +187,8 @@ bool walk_next(struct walk *walk)
     walk->client = &walk->clients[walk->slot];
     if (walk->client->file != walk->file)
         walk->shared++;
+    if (walk->at->node == walk->unknown)
+        identify_node(walk);
     follow_session(walk);
     return true;
 }

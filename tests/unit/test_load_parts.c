@@ -175,7 +175,8 @@ START_TEST(insert_carries_its_digests)
     char expected[64];
 
     statement_init(&statement, arena, 3, 100);
-    const char *at = statement_insert(&statement, true, 4294967295, INT64_MAX, 3, 100);
+    const char *at = statement_insert(&statement, (struct statement_style){.rollback_first = true},
+                                      4294967295, INT64_MAX, 3, 100);
     at = skip(at, "ROLLBACK;BEGIN;INSERT INTO "
                   "ordeal.journal(client,seq,row,rows,digest,payload)VALUES");
     for (unsigned row = 1; row <= 3; row++) {
@@ -199,14 +200,14 @@ START_TEST(payloads_differ)
 
     statement_init(&first, arena, 1, 64);
     statement_init(&second, arena, 1, 64);
-    statement_insert(&first, false, 1, 1, 1, 64);
+    statement_insert(&first, (struct statement_style){0}, 1, 1, 1, 64);
     for (uint64_t seq = 2; seq < 100; seq++) {
-        statement_insert(&second, false, 1, seq, 1, 64);
+        statement_insert(&second, (struct statement_style){0}, 1, seq, 1, 64);
         ck_assert_str_ne(strchr(first.text, '\''), strchr(second.text, '\''));
     }
-    statement_insert(&second, false, 1, 1, 1, 64);
+    statement_insert(&second, (struct statement_style){0}, 1, 1, 1, 64);
     ck_assert_str_eq(first.text, second.text);
-    statement_insert(&second, false, 1, 1, 1, 0);
+    statement_insert(&second, (struct statement_style){0}, 1, 1, 1, 0);
     ck_assert_ptr_nonnull(strstr(second.text, ",'')" STATEMENT_IN_FORCE));
 }
 END_TEST
@@ -302,7 +303,7 @@ START_TEST(plan_cuts_clients_into_workers)
             ck_assert_uint_le(group->first_client + group->clients,
                               next_probe + LOAD_PROBES_PER_START);
         }
-    ck_assert_uint_eq(seen, 1 + 2 * 8 + 8 + 2 * (1 + 5));
+    ck_assert_uint_eq(seen, 1 + 2 * 8 + 80 + 2 * (1 + 5));
     /* the ticks first, then as many warm connections to each host of the endpoint */
     const struct load_group *warm = plan->workers[3].groups;
     ck_assert_uint_eq(plan->workers[3].group_count, 3);

@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: MIT */
+#include "agents/load/fresh.h"
+
+#include "agents/load/client.h"
+#include "lib/clock.h"
+
+/*
+ * Each standby ahead of the primary in the host list costs a handshake. While writes succeed, the
+ * list is walked from its start only this often.
+ */
+enum { WRITER_KNOWN_MS = 500 };
+
+/*
+ * The first free client, or else the one with the oldest attempt. Not each in turn: a commit is
+ * placed in the WAL by the next position that the same client reads.
+ */
+static struct client *choose(const struct fresh *fresh)
+{
+    struct client *oldest = &fresh->clients[0];
+
+    for (size_t i = 0; i < fresh->count; i++) {
+        struct client *client = &fresh->clients[i];
+        if (!client->has_start)
+            return client;
+        if (client->scheduled_ns < oldest->scheduled_ns)
+            oldest = client;
+    }
+    return oldest;
+}
+
+static void tick(void *argument)
+{
+    struct fresh *fresh = argument;
+    struct worker *worker = fresh->clients->worker;
+    uint64_t missed = 0;
+
+    if (worker->stopping)
+        return;
+    int64_t scheduled_ns = schedule_take_newest(&fresh->schedule, clock_boot_ns(), &missed);
+    struct client *client = choose(fresh);
+    if (client->has_start)
+        client_give_up(client);
+    if (client->has_start) /* it waits for tokens */
+        missed++;
+    else
+        client_attempt(client, scheduled_ns);
+    client_missed(client, missed);
+    timer_arm(&worker->timers, &fresh->timer, fresh->schedule.next_ns);
+}
+
+void fresh_start(struct fresh *fresh, struct client *clients, int64_t begin_ns)
+{
+    *fresh = (struct fresh){.clients = clients,
+                            .count = clients->group->clients,
+                            .timer = {.call = tick, .argument = fresh}};
+    schedule_init(&fresh->schedule, begin_ns, clients->group->rate, 1, 0);
+    timer_arm(&clients->worker->timers, &fresh->timer, begin_ns);
+}
+
+size_t fresh_first_host(const struct fresh *fresh)
+{
+    return deadline_passed(fresh->writer_until_ns) ? 0 : fresh->writer;
+}
+
+void fresh_outcome(struct fresh *fresh, const struct client *client, enum ledger_class class)
+{
+    _Atomic int64_t *served_ns = &client->worker->shared->served_ns;
+
+    if (class != LEDGER_ACKED) {
+        fresh->writer_until_ns = 0;
+        return;
+    }
+    if (client->attempt_ns > atomic_load(served_ns))
+        atomic_store(served_ns, client->attempt_ns);
+    if (client->first_host == 0) {
+        fresh->writer = client->host;
+        fresh->writer_until_ns = deadline_in_ms(WRITER_KNOWN_MS);
+    }
+}

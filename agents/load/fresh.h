@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The probe on new connections. Each tick starts a connection and a write on a free client of its
+ * group, whatever became of earlier attempts. When no client is free, the oldest attempt is given
+ * up, so that the number of sockets is bounded and the schedule is kept.
+ */
+#ifndef ORDEAL_AGENTS_LOAD_FRESH_H
+#define ORDEAL_AGENTS_LOAD_FRESH_H
+
+#include "agents/load/schedule.h"
+#include "agents/load/timers.h"
+#include "lib/ledger.h"
+
+struct client;
+
+struct fresh {
+    struct client *clients; /* NULL: this worker has no such probe */
+    size_t count;
+    struct schedule schedule;
+    struct timer timer;
+    size_t writer;           /* place in the host list of the host that takes writes, */
+    int64_t writer_until_ns; /* which attempts try first until then */
+};
+
+/* `clients` are all those of one group with pace LOAD_FRESH. */
+void fresh_start(struct fresh *fresh, struct client *clients, int64_t begin_ns);
+/* Place in the endpoint's host list at which an attempt starts. */
+size_t fresh_first_host(const struct fresh *fresh);
+void fresh_outcome(struct fresh *fresh, const struct client *client, enum ledger_class class);
+
+#endif

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * What a ledger says about the server behind a connection. Ledgers that were written without these
+ * values have zeros in their place.
+ *
+ * In a SESSION record, `lsn` is the server's identity: pg_postmaster_start_time() in microseconds.
+ * `seq` is an enum ledger_sync_set.
+ */
+#ifndef ORDEAL_LIB_LEDGER_SERVER_H
+#define ORDEAL_LIB_LEDGER_SERVER_H
+
+/*
+ * The last node of a ledger that was written through an endpoint address. It stands for no server
+ * (the connection failed) or one that could not be identified. No real node can have this name.
+ */
+#define LEDGER_UNKNOWN_NODE "(unknown)"
+
+/* synchronous_standby_names, as the transaction read it in its last statement before COMMIT. */
+enum ledger_sync_set { LEDGER_SYNC_UNKNOWN, LEDGER_SYNC_NAMED, LEDGER_SYNC_EMPTY };
+
+/* SQLSTATE of an outcome: the server is read-only, or the endpoint address led to a standby. */
+#define LEDGER_READ_ONLY "25006"
+/* Ordeal's own: a probe did not write, because too many of its writes still wait on that server. */
+#define LEDGER_BACKLOG "OR001"
+/* Ordeal's own: the host name could not be resolved. */
+#define LEDGER_UNRESOLVED "OR002"
+
+#endif
