@@ -128,6 +128,12 @@ static enum status observe(const struct fault_context *context, const json_t *re
     return STATUS_OK;
 }
 
+static enum fault_failure failure(const json_t *values)
+{
+    (void) values;
+    return FAILURE_HANG;
+}
+
 const struct fault fault_disk_freeze = {
     .abi = FAULT_ABI,
     .name = "disk.freeze",
@@ -145,4 +151,5 @@ const struct fault fault_disk_freeze = {
     .inject = inject,
     .observe = observe,
     .undo = undo,
+    .failure = failure,
 };

@@ -15,6 +15,7 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
+#include "faults/daemons.h"
 #include "faults/disk_device.h"
 #include "lib/clock.h"
 #include "lib/json.h"
@@ -129,60 +130,6 @@ static enum status let_clear_itself(const char *source, bool clears, struct erro
     return STATUS_OK;
 }
 
-/* ---- the record ---- */
-
-static enum status refuse_mount(const struct fault_volume *volume, const char *why,
-                                const char *other, struct error *err)
-{
-    error_set(err, STATUS_UNSUPPORTED, "volume %s, %s, could not be mounted again: %s%s",
-              volume->name, volume->path, why, other);
-    error_hint(err, "List the mount point of a whole file system as the volume.");
-    return STATUS_UNSUPPORTED;
-}
-
-enum status disk_remount_record(const struct fault_context *context,
-                                const struct fault_volume *volume, json_t **ret_record,
-                                struct error *err)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-    const char *dependent = NULL;
-    struct disk_mount mount;
-    char boot_id[BOOT_ID_SIZE];
-    enum status status = clock_boot_id(boot_id, err);
-
-    if (status == STATUS_OK)
-        status = disk_find_mount(arena, volume->path, &mount, err);
-    if (status == STATUS_OK)
-        status = disk_find_dependent(arena, &mount, &dependent, err);
-    if (status != STATUS_OK)
-        return status;
-    if (strcmp(mount.root, "/") != 0)
-        return refuse_mount(volume, "it shows only a part of its file system, ", mount.root, err);
-    if (dependent != NULL)
-        return refuse_mount(volume, "the mount on it or of the same device stays, ", dependent,
-                            err);
-    const char *sysfs = context->sysfs != NULL ? context->sysfs : "/sys";
-    *ret_record =
-        json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:b, s:s?, s:s, s:o*}", "boot_id", boot_id,
-                  "volume", volume->name, "path", mount.point, "source", mount.source, "type",
-                  mount.type, "options", mount.options, "super", mount.super, "clears_itself",
-                  clears_itself(mount.source), "data_directory", context->data_directory, "sysfs",
-                  sysfs, "disk", disk_device_mark(sysfs, mount.device));
-    return STATUS_OK;
-}
-
-enum status disk_remount_check_mark(const json_t *record, struct error *err)
-{
-    if (json_object_get(record, "disk") != NULL)
-        return STATUS_OK;
-    error_set(err, STATUS_UNSUPPORTED,
-              "the disk of volume %s, %s, has no serial number or the like: nobody would find it "
-              "under another name",
-              json_text(record, "volume", ""), json_text(record, "source", ""));
-    error_hint(err, "Give a virtual disk a serial number, or use disk.shutdown.");
-    return STATUS_UNSUPPORTED;
-}
-
 /* ---- who holds it ---- */
 
 static bool leads_below(const char *link, const char *point)
@@ -233,6 +180,99 @@ static void name_holders(const char *point, struct buffer *text)
     }
     if (text->length == 0)
         buffer_puts(text, "none that is seen here");
+}
+
+/* ---- the record ---- */
+
+static enum status refuse_mount(const struct fault_volume *volume, const char *why,
+                                const char *other, struct error *err)
+{
+    error_set(err, STATUS_UNSUPPORTED, "volume %s, %s, could not be mounted again: %s%s",
+              volume->name, volume->path, why, other);
+    error_hint(err, "List the mount point of a whole file system as the volume.");
+    return STATUS_UNSUPPORTED;
+}
+
+/* A daemon that outlives the fault would keep the dead volume busy, and the undo would fail. */
+static enum status check_daemon(const struct fault_volume *volume, const char *point,
+                                const char *name, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct daemon_processes found = {0};
+
+    if (name == NULL || daemon_find(arena, name, &found, NULL) != STATUS_OK)
+        return STATUS_OK;
+    for (size_t i = 0; i < found.count; i++) {
+        if (!holds(found.items[i].pid, point))
+            continue;
+        error_set(err, STATUS_UNSUPPORTED,
+                  "volume %s, %s, could not be mounted again: %s (pid %d) has its working "
+                  "directory or an open file on it",
+                  volume->name, volume->path, name, (int) found.items[i].pid);
+        error_hint(
+            err,
+            "Move the working directory, log and data of %s off this volume, or use disk.freeze.",
+            name);
+        return STATUS_UNSUPPORTED;
+    }
+    return STATUS_OK;
+}
+
+static enum status check_daemons(const struct fault_context *context,
+                                 const struct fault_volume *volume, const char *point,
+                                 struct error *err)
+{
+    const char *const names[] = {context->ha.process, "etcd", "haproxy", "pgbouncer"};
+    enum status status = STATUS_OK;
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0] && status == STATUS_OK; i++)
+        status = check_daemon(volume, point, names[i], err);
+    return status;
+}
+
+enum status disk_remount_record(const struct fault_context *context,
+                                const struct fault_volume *volume, json_t **ret_record,
+                                struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *dependent = NULL;
+    struct disk_mount mount;
+    char boot_id[BOOT_ID_SIZE];
+    enum status status = clock_boot_id(boot_id, err);
+
+    if (status == STATUS_OK)
+        status = disk_find_mount(arena, volume->path, &mount, err);
+    if (status == STATUS_OK)
+        status = disk_find_dependent(arena, &mount, &dependent, err);
+    if (status == STATUS_OK)
+        status = check_daemons(context, volume, mount.point, err);
+    if (status != STATUS_OK)
+        return status;
+    if (strcmp(mount.root, "/") != 0)
+        return refuse_mount(volume, "it shows only a part of its file system, ", mount.root, err);
+    if (dependent != NULL)
+        return refuse_mount(volume, "the mount on it or of the same device stays, ", dependent,
+                            err);
+    const char *sysfs = context->sysfs != NULL ? context->sysfs : "/sys";
+    *ret_record =
+        json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:b, s:s?, s:s, s:o*}", "boot_id", boot_id,
+                  "volume", volume->name, "path", mount.point, "source", mount.source, "type",
+                  mount.type, "options", mount.options, "super", mount.super, "clears_itself",
+                  clears_itself(mount.source), "data_directory", context->data_directory, "sysfs",
+                  sysfs, "disk", disk_device_mark(sysfs, mount.device));
+    return STATUS_OK;
+}
+
+enum status disk_remount_check_mark(const json_t *record, struct error *err)
+{
+    if (json_object_get(record, "disk") != NULL)
+        return STATUS_OK;
+    error_set(err, STATUS_UNSUPPORTED,
+              "the disk of volume %s, %s, has no serial number or the like: nobody would find it "
+              "under another name",
+              json_text(record, "volume", ""), json_text(record, "source", ""));
+    error_hint(err, "Give a virtual disk a serial number, or use disk.shutdown.");
+    return STATUS_UNSUPPORTED;
 }
 
 /* ---- the server ---- */

@@ -17,7 +17,7 @@
  * The part of a record that mounts the volume again: {"boot_id", "volume", "path", "source",
  * "type", "options", "super", "clears_itself", "data_directory", "sysfs"}, and "disk", the mark of
  * disk_device.h, when it has one. STATUS_UNSUPPORTED when it could not be brought back: other
- * mounts depend on it, or it is a part of a file system only.
+ * mounts depend on it, a daemon such as Patroni holds it, or it is a part of a file system only.
  */
 MUST_CHECK enum status disk_remount_record(const struct fault_context *context,
                                            const struct fault_volume *volume, json_t **ret_record,

@@ -33,7 +33,7 @@ enum status freeze_read(struct arena *arena, const json_t *record, struct freeze
                        .start_ticks = (uint64_t) json_number(postmaster, "start_ticks", 0)},
     };
     freeze->tree = is_tree(freeze->process);
-    if (freeze->data_directory == NULL)
+    if (freeze->data_directory == NULL && !process_word_is_daemon(freeze->process))
         return error_set(err, STATUS_INVALID, "record: no data_directory");
     if ((freeze->group == NULL) != (freeze->home == NULL))
         return error_set(err, STATUS_INVALID, "record: a group without its home, or the reverse");
@@ -45,16 +45,21 @@ enum status freeze_read(struct arena *arena, const json_t *record, struct freeze
 
 /*
  * A process of that data directory that is not in the record: does it belong to the server of the
- * record? When that postmaster is dead, to it belong all but a new postmaster and its children.
+ * record? When that postmaster is dead, only its orphans do. What a manager has started since has
+ * no process title (a postmaster, `postgres --single`) or a parent in the same directory.
  */
 static bool belongs(const struct freeze *freeze, const struct pg_processes *now,
                     struct process_id id)
 {
     if (freeze->has_postmaster && process_alive(freeze->postmaster))
         return process_parent(id) == freeze->postmaster.pid;
-    bool restarted = now->count > 0 && now->items[0].class == PG_POSTMASTER;
-    pid_t postmaster = restarted ? now->items[0].id.pid : 0;
-    return !restarted || (id.pid != postmaster && process_parent(id) != postmaster);
+    pid_t parent = process_parent(id);
+    enum pg_class class;
+    for (size_t i = 0; i < now->count; i++)
+        if (now->items[i].id.pid == parent)
+            return false;
+    /* a child that was frozen right after its fork has no title yet */
+    return pg_process_class(id.pid, &class) || freeze_is_stopped(id);
 }
 
 bool freeze_is_stopped(struct process_id id)

@@ -501,6 +501,12 @@ static enum status witness(const struct fault_context *context, const json_t *re
     return process_witness_death(context, record, what_is_chosen(record), ret_observation, err);
 }
 
+static enum fault_failure failure(const json_t *values)
+{
+    return process_word_has_postmaster(json_text(values, "process", "")) ? FAILURE_POSTGRES
+                                                                         : FAILURE_OTHER;
+}
+
 const struct fault fault_memory_oom = {
     .abi = FAULT_ABI,
     .name = "memory.oom",
@@ -521,4 +527,5 @@ const struct fault fault_memory_oom = {
     .observe = observe,
     .undo = undo,
     .witness = witness,
+    .failure = failure,
 };

@@ -5,6 +5,8 @@
  */
 #include "faults/partition.h"
 
+#include <string.h>
+
 #include "lib/json.h"
 #include "lib/owned.h"
 
@@ -12,6 +14,7 @@ static const struct param params[] = {
     {.name = "peers",
      .type = PARAM_NODES,
      .required = true,
+     .may_be_empty = true,
      .help = "the nodes that this one is cut off from"},
     {.name = "direction",
      .type = PARAM_CHOICE,
@@ -28,8 +31,36 @@ static const struct param params[] = {
      .minimum = 1,
      .maximum = 65535,
      .help = "only TCP to and from this port, on either side"},
+    {.name = "dcs-hosts",
+     .type = PARAM_BOOLEAN,
+     .fallback = "no",
+     .help = "also cut the DCS hosts that have no agent; set by peers: dcs and peers: others"},
+    {.name = "only",
+     .type = PARAM_CHOICE,
+     .choices = "all|dcs",
+     .fallback = "all",
+     .help = "dcs: cut only this node's client connections to the DCS, local ones included"},
     {0},
 };
+
+static bool is_dcs_only(const json_t *values)
+{
+    return strcmp(json_text(values, "only", "all"), "dcs") == 0;
+}
+
+static enum status validate(const json_t *values, struct error *err)
+{
+    if (is_dcs_only(values) && json_object_get(values, "port") != NULL) {
+        error_set(err, STATUS_INVALID, "port cannot be combined with only: dcs");
+        error_hint(err, "The DCS port is taken from the topology.");
+        return STATUS_INVALID;
+    }
+    if (json_array_size(json_object_get(values, "peers")) == 0 &&
+        !json_flag(values, "dcs-hosts", false))
+        return error_set(err, STATUS_INVALID,
+                         "parameter peers names no node, and dcs-hosts is not set");
+    return STATUS_OK;
+}
 
 static enum status make_record(const struct fault_context *context, const json_t *values,
                                json_t **ret_record, struct error *err)
@@ -39,6 +70,8 @@ static enum status make_record(const struct fault_context *context, const json_t
         .direction = json_text(values, "direction", "both"),
         .action = json_text(values, "action", "drop"),
         .port = (int) json_number(values, "port", 0),
+        .dcs_hosts = json_flag(values, "dcs-hosts", false),
+        .dcs_only = is_dcs_only(values),
     };
 
     return partition_record(context, &order, ret_record, err);
@@ -68,6 +101,11 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     return status;
 }
 
+static enum fault_failure failure(const json_t *values)
+{
+    return is_dcs_only(values) ? FAILURE_DCS_LINK : FAILURE_OTHER;
+}
+
 const struct fault fault_network_partition = {
     .abi = FAULT_ABI,
     .name = "network.partition",
@@ -79,10 +117,12 @@ const struct fault fault_network_partition = {
              "synchronous setting does not wait for",
     .excludes = "network",
     .params = params,
+    .validate = validate,
     .supported = supported,
     .prepare = prepare,
     .inject = partition_inject,
     .observe = partition_observe,
     .undo = partition_undo,
     .witness = partition_witness,
+    .failure = failure,
 };

@@ -11,6 +11,12 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     return power_off_prepare(context, values, "off", ret_record, err);
 }
 
+static enum fault_failure failure(const json_t *values)
+{
+    (void) values;
+    return FAILURE_NODE;
+}
+
 const struct fault fault_node_crash = {
     .abi = FAULT_ABI,
     .name = "node.crash",
@@ -28,4 +34,5 @@ const struct fault fault_node_crash = {
     .observe = power_off_observe,
     .undo = power_off_undo,
     .witness = power_off_witness,
+    .failure = failure,
 };

@@ -283,6 +283,13 @@ static enum status observe(const struct fault_context *context, const json_t *re
     return status;
 }
 
+/* Of other volumes the parameters do not say whether PostgreSQL needs them. */
+static enum fault_failure failure(const json_t *values)
+{
+    return strcmp(json_text(values, "volume", "data"), "data") == 0 ? FAILURE_POSTGRES
+                                                                    : FAILURE_OTHER;
+}
+
 const struct fault fault_node_erase = {
     .abi = FAULT_ABI,
     .name = "node.erase",
@@ -299,4 +306,5 @@ const struct fault fault_node_erase = {
     .inject = inject,
     .observe = observe,
     .undo = undo,
+    .failure = failure,
 };

@@ -14,7 +14,8 @@ static const struct param params[] = {{0}};
 static enum status make_record(const struct fault_context *context, json_t **ret_record,
                                struct error *err)
 {
-    const struct partition_order everybody = {.direction = "both", .action = "drop"};
+    const struct partition_order everybody = {
+        .everybody = true, .direction = "both", .action = "drop"};
 
     return partition_record(context, &everybody, ret_record, err);
 }
@@ -38,6 +39,12 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     return make_record(context, ret_record, err);
 }
 
+static enum fault_failure failure(const json_t *values)
+{
+    (void) values;
+    return FAILURE_NODE;
+}
+
 const struct fault fault_node_isolate = {
     .abi = FAULT_ABI,
     .name = "node.isolate",
@@ -55,4 +62,5 @@ const struct fault fault_node_isolate = {
     .observe = partition_observe,
     .undo = partition_undo,
     .witness = partition_witness,
+    .failure = failure,
 };

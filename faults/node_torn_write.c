@@ -328,7 +328,12 @@ static enum status check_still(const struct fault_context *context, const struct
                          "a checkpoint ended just before the server did: its recovery begins at %s "
                          "and not at %s, and would not come to the page",
                          control.redo, page->redo);
-    if (pg_postmaster(page->data_directory) != 0)
+    /* not only a postmaster: Patroni runs crash recovery in single-user mode before a rewind */
+    struct pg_processes running = {0};
+    status = pg_processes_list(arena, page->data_directory, &running, err);
+    if (status != STATUS_OK)
+        return status;
+    if (running.count > 0)
         return error_set(err, STATUS_CONFLICT,
                          "somebody started the server again before its page could be torn");
     return STATUS_OK;
@@ -410,6 +415,12 @@ static enum status witness(const struct fault_context *context, const json_t *re
     return process_witness_death(context, record, "the server", ret_observation, err);
 }
 
+static enum fault_failure failure(const json_t *values)
+{
+    (void) values;
+    return FAILURE_POSTGRES;
+}
+
 const struct fault fault_node_torn_write = {
     .abi = FAULT_ABI,
     .name = "node.torn-write",
@@ -427,4 +438,5 @@ const struct fault fault_node_torn_write = {
     .observe = observe,
     .undo = undo,
     .witness = witness,
+    .failure = failure,
 };

@@ -7,15 +7,28 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "faults/dcs_link.h"
 #include "faults/needs.h"
 #include "faults/nft.h"
 #include "faults/tcp_probe.h"
+#include "faults/tcp_table.h"
 #include "lib/clock.h"
 #include "lib/json.h"
 #include "lib/kill_point.h"
 #include "lib/owned.h"
 
 enum { PROBE_MS = 300, SCRIPT_MAX = 256 * 1024, PRIORITY = -450 };
+
+enum peer_kind {
+    PEER_NODE,
+    PEER_DCS_HOST, /* has no agent */
+    PEER_LOCAL     /* this node, by any of its addresses */
+};
+
+struct peer {
+    const char *name, *address;
+    enum peer_kind kind;
+};
 
 /* A record, read. */
 struct partition {
@@ -27,8 +40,10 @@ struct partition {
     int port;          /* 0: everything */
     bool served_here;  /* port: the node listens on it */
     bool served_there; /* port: one of the peers accepted a connection */
-    size_t count;
-    struct fault_peer *peers;
+    int dcs_port;
+    const json_t *dcs_link; /* only DCS clients are cut, and `port` is dcs_port; else NULL */
+    size_t count, dcs_hosts;
+    struct peer *peers;
 };
 
 static bool is_table_name(const char *name)
@@ -43,12 +58,16 @@ static enum status read_peers(struct arena *arena, const json_t *list, struct pa
     partition->peers = arena_array(arena, json_array_size(list), sizeof *partition->peers);
     for (size_t i = 0; i < json_array_size(list); i++) {
         const json_t *item = json_array_get(list, i);
-        struct fault_peer peer = {.name = json_text(item, "name", ""),
-                                  .address = json_text(item, "address", "")};
+        struct peer peer = {.name = json_text(item, "name", ""),
+                            .address = json_text(item, "address", ""),
+                            .kind = json_flag(item, "local", false)      ? PEER_LOCAL
+                                    : json_flag(item, "dcs_host", false) ? PEER_DCS_HOST
+                                                                         : PEER_NODE};
         if (tcp_address_family(peer.address) == 0)
             return error_set(err, STATUS_INVALID, "node %s: not an address in numbers: \"%s\"",
                              peer.name, peer.address);
         partition->peers[partition->count++] = peer;
+        partition->dcs_hosts += peer.kind == PEER_DCS_HOST;
     }
     if (partition->count == 0)
         return error_set(err, STATUS_INVALID, "record: no peers");
@@ -75,6 +94,8 @@ static enum status read_record(struct arena *arena, const json_t *record,
         .port = (int) json_number(record, "port", 0),
         .served_here = json_flag(record, "served_here", false),
         .served_there = json_flag(record, "served_there", false),
+        .dcs_port = (int) json_number(record, "dcs_port", 0),
+        .dcs_link = json_object_get(record, "dcs_link"),
     };
     if (!is_table_name(partition->table))
         return error_set(err, STATUS_INVALID, "record: \"%s\" is no table of Ordeal's",
@@ -105,22 +126,24 @@ static void write_verdict(const struct partition *partition, const char *match, 
                       match, counter);
 }
 
-/* side: "saddr" in the input chain, "daddr" in the output chain. */
-static void write_peer(const struct partition *partition, size_t index, const char *side,
+static void write_peer(const struct partition *partition, const struct peer *peer, bool input,
                        const char *counter, struct buffer *script)
 {
-    static const char *const ends[] = {"sport", "dport"};
-    const char *address = partition->peers[index].address;
-    char match[160];
+    /* first the peer as the server, which is all that a DCS link is; then this node */
+    const char *const ends[] = {input ? "sport" : "dport", input ? "dport" : "sport"};
+    char host[96], match[160];
 
+    if (peer->kind == PEER_LOCAL)
+        snprintf(host, sizeof host, "%s \"lo\"", input ? "iif" : "oif");
+    else
+        snprintf(host, sizeof host, "%s %s %s", family_word(peer->address),
+                 input ? "saddr" : "daddr", peer->address);
     if (partition->port == 0) {
-        snprintf(match, sizeof match, "%s %s %s", family_word(address), side, address);
-        write_verdict(partition, match, counter, script);
+        write_verdict(partition, host, counter, script);
         return;
     }
-    for (size_t i = 0; i < 2; i++) {
-        snprintf(match, sizeof match, "%s %s %s tcp %s %d", family_word(address), side, address,
-                 ends[i], partition->port);
+    for (size_t i = 0; i < (partition->dcs_link != NULL ? 1U : 2U); i++) {
+        snprintf(match, sizeof match, "%s tcp %s %d", host, ends[i], partition->port);
         write_verdict(partition, match, counter, script);
     }
 }
@@ -139,14 +162,17 @@ static void write_chain(const struct partition *partition, bool input, struct bu
     buffer_puts(script, "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept\n");
     /* what the reject rules answer must come through: to ourselves, and to the peer */
     if (partition->reject && input)
-        buffer_puts(script, "iif \"lo\" accept\n");
+        buffer_printf(script, "iif \"lo\" %saccept\n",
+                      partition->dcs_link != NULL ? "tcp flags & rst == rst " : "");
     if (partition->reject && !input)
         buffer_puts(script, "tcp flags & rst == rst accept\n"
                             "icmp type destination-unreachable accept\n"
                             "icmpv6 type destination-unreachable accept\n");
+    if (partition->dcs_link != NULL)
+        dcs_link_write_exemption(partition->port, input, script);
     for (size_t i = 0; i < partition->count; i++) {
         snprintf(counter, sizeof counter, "%s_%zu", word, i);
-        write_peer(partition, i, side, counter, script);
+        write_peer(partition, &partition->peers[i], input, counter, script);
     }
     if (partition->everybody)
         buffer_printf(script, "%s != \"lo\" drop\n", input ? "iifname" : "oifname");
@@ -166,6 +192,8 @@ static enum status write_ruleset(const struct partition *partition, struct buffe
 {
     nft_write_removal(partition->table, script);
     buffer_printf(script, "table inet %s {\n", partition->table);
+    if (partition->dcs_link != NULL)
+        dcs_link_write_objects(partition->dcs_link, partition->port, PRIORITY - 1, script);
     if (partition->in)
         write_counters(partition, "in", script);
     if (partition->out)
@@ -193,12 +221,14 @@ static enum status write_script(const json_t *record, struct buffer *script, str
 /* How many rules write_ruleset() makes. */
 static size_t rules_expected(const struct partition *partition)
 {
-    size_t of_peer = partition->port != 0 || partition->reject ? 2 : 1;
-    size_t both = 2 + partition->count * of_peer + (partition->everybody ? 1 : 0);
+    bool link = partition->dcs_link != NULL;
+    size_t of_peer = !link && (partition->port != 0 || partition->reject) ? 2 : 1;
+    size_t both = 2 + partition->count * of_peer + (partition->everybody || link ? 1 : 0);
     size_t incoming = both + (partition->reject ? 1 : 0);
     size_t outgoing = both + (partition->reject ? 3 : 0);
 
-    return (partition->in ? incoming : 0) + (partition->out ? outgoing : 0);
+    return (partition->in ? incoming : 0) + (partition->out ? outgoing : 0) +
+           (link ? dcs_link_object_rules(partition->dcs_link) : 0);
 }
 
 /* --- the record, and what it needs -------------------------------------------------------------
@@ -217,11 +247,32 @@ static enum status add_peer(const struct fault_context *context, const char *nam
     return STATUS_OK;
 }
 
-static enum status add_peers(const struct fault_context *context, const json_t *names,
-                             json_t *record, struct error *err)
+static bool has_address(const json_t *peers, const char *address)
 {
+    for (size_t i = 0; i < json_array_size(peers); i++)
+        if (strcmp(json_text(json_array_get(peers, i), "address", ""), address) == 0)
+            return true;
+    return false;
+}
+
+/* A second rule for one address would never match, and its peer would never count as cut. */
+static void add_dcs_hosts(const struct fault_context *context, json_t *peers)
+{
+    const char *own = context_address(context, context->node);
+
+    for (const char *const *host = context->ha.dcs; host != NULL && *host != NULL; host++)
+        if (!has_address(peers, *host) && !tcp_address_is_loopback(*host) &&
+            (own == NULL || strcmp(own, *host) != 0))
+            json_array_append_new(peers, json_pack("{s:s, s:s, s:b}", "name", *host, "address",
+                                                   *host, "dcs_host", true));
+}
+
+static enum status add_peers(const struct fault_context *context,
+                             const struct partition_order *order, json_t *record, struct error *err)
+{
+    const json_t *names = order->names;
     json_t *peers = json_array();
-    size_t count = names != NULL ? json_array_size(names) : context->peer_count;
+    size_t count = order->everybody ? context->peer_count : json_array_size(names);
     enum status status = STATUS_OK;
 
     json_object_set_new(record, "peers", peers);
@@ -230,6 +281,11 @@ static enum status add_peers(const struct fault_context *context, const json_t *
                           names != NULL ? json_string_value(json_array_get(names, i))
                                         : context->peers[i].name,
                           peers, err);
+    if (order->dcs_hosts || order->dcs_only)
+        add_dcs_hosts(context, peers);
+    if (order->dcs_only)
+        json_array_append_new(peers, json_pack("{s:s, s:s, s:b}", "name", context->node, "address",
+                                               "127.0.0.1", "local", true));
     if (status != STATUS_OK || json_array_size(peers) > 0)
         return status;
     return error_set(err, STATUS_INVALID, "peers: no node but %s itself", context->node);
@@ -246,14 +302,22 @@ enum status partition_record(const struct fault_context *context,
         error_hint(err, "Without it the connection cannot be exempted. Connect over TCP.");
         return STATUS_UNSUPPORTED;
     }
+    if (order->dcs_only && context->ha.dcs_port <= 0) {
+        error_set(err, STATUS_UNSUPPORTED, "the topology has no DCS port");
+        error_hint(err, "only: dcs needs an HA manager that uses a DCS, such as patroni.");
+        return STATUS_UNSUPPORTED;
+    }
     nft_table_name(context->uid, table);
     OWNED_JSON json_t *record = json_pack(
-        "{s:s, s:s, s:s?, s:s, s:i, s:i, s:s, s:s, s:i, s:b}", "table", table, "node",
+        "{s:s, s:s, s:s?, s:s, s:i, s:i, s:s, s:s, s:i, s:b, s:i}", "table", table, "node",
         context->node, "address", context_address(context, context->node), "control_address",
         context->control_address, "control_port", context->control_port, "database_port",
         context->database_port, "direction", order->direction, "action", order->action, "port",
-        order->port, "everybody", order->names == NULL);
-    enum status status = add_peers(context, order->names, record, err);
+        order->dcs_only ? context->ha.dcs_port : order->port, "everybody", order->everybody,
+        "dcs_port", context->ha.dcs_port);
+    enum status status = add_peers(context, order, record, err);
+    if (status == STATUS_OK && order->dcs_only)
+        status = dcs_link_record(context, record, err);
     if (status == STATUS_OK)
         *ret_record = json_incref(record);
     return status;
@@ -283,27 +347,12 @@ enum status partition_check(const struct fault_context *context, const json_t *r
     return STATUS_UNSUPPORTED;
 }
 
-/* proc_net_tcp(5): "sl: address:PORT address:port STATE ..." in hexadecimal; 0A is LISTEN. */
-static bool is_listener(const char *line, int port)
+static int port_to_probe(const struct partition *partition, const struct peer *peer)
 {
-    const char *local = strchr(line, ':');
-    const char *colon = local == NULL ? NULL : strchr(local + 1, ':');
-    const char *remote = colon == NULL ? NULL : strchr(colon + 1, ':');
-    const char *state = remote == NULL ? NULL : strchr(remote, ' ');
-
-    return state != NULL && strtoul(colon + 1, NULL, 16) == (unsigned long) port &&
-           strtoul(state, NULL, 16) == 0x0a;
-}
-
-static bool listens_in(const char *path, int port)
-{
-    OWNED_FILE FILE *file = fopen(path, "re");
-    char line[512];
-
-    while (file != NULL && fgets(line, sizeof line, file) != NULL)
-        if (is_listener(line, port))
-            return true;
-    return false;
+    if (partition->port != 0)
+        return partition->port;
+    return peer->kind == PEER_DCS_HOST && partition->dcs_port > 0 ? partition->dcs_port
+                                                                  : partition->control_port;
 }
 
 static enum status probe_peers(struct arena *arena, const struct partition *partition,
@@ -313,8 +362,7 @@ static enum status probe_peers(struct arena *arena, const struct partition *part
 
     for (size_t i = 0; i < partition->count; i++)
         probes[i] = (struct tcp_probe){.address = partition->peers[i].address,
-                                       .port = partition->port != 0 ? partition->port
-                                                                    : partition->control_port};
+                                       .port = port_to_probe(partition, &partition->peers[i])};
     *ret_probes = probes;
     return tcp_probe_all(probes, partition->count, PROBE_MS, err);
 }
@@ -324,18 +372,22 @@ enum status partition_look_who_serves(json_t *record, struct error *err)
     OWNED_ARENA struct arena *arena = arena_new();
     struct partition partition;
     struct tcp_probe *probes = NULL;
-    bool there = false;
+    struct tcp_table sockets = {0};
+    bool here = false, there = false;
     enum status status = read_record(arena, record, &partition, err);
 
     if (status != STATUS_OK || partition.port == 0)
         return status;
     status = probe_peers(arena, &partition, &probes, err);
+    if (status == STATUS_OK)
+        status = tcp_table_read(arena, &sockets, err);
     if (status != STATUS_OK)
         return status;
     for (size_t i = 0; i < partition.count; i++)
         there = there || probes[i].outcome == TCP_CONNECTED;
-    bool here = listens_in("/proc/self/net/tcp", partition.port) ||
-                listens_in("/proc/self/net/tcp6", partition.port);
+    for (size_t i = 0; i < sockets.count; i++)
+        here =
+            here || (sockets.items[i].listening && sockets.items[i].local_port == partition.port);
     json_object_set_new(record, "served_here", json_boolean(here));
     json_object_set_new(record, "served_there", json_boolean(there));
     return STATUS_OK;
@@ -437,6 +489,15 @@ static bool cuts_nothing(const struct partition *partition, struct observation *
     return true;
 }
 
+static const char *scope_of(const struct partition *partition)
+{
+    if (partition->everybody || partition->dcs_link != NULL)
+        return "";
+    return partition->dcs_hosts > 0
+               ? "; hosts outside the topology are not cut, except its DCS hosts"
+               : "; hosts outside the topology are not cut";
+}
+
 static void describe(const struct partition *partition, const struct tcp_probe *probes,
                      const json_t *objects, struct observation *observation)
 {
@@ -455,9 +516,9 @@ static void describe(const struct partition *partition, const struct tcp_probe *
     json_object_set_new(numbers, "connects", connects);
     observation_set(observation, judge(partition, &tally, rules == expected), numbers,
                     "%zu of %zu peers are cut off, %zu still answer, %lld packets matched, %zu of "
-                    "%zu rules in place",
+                    "%zu rules in place%s",
                     tally.cut, partition->count, tally.open, (long long) tally.packets, rules,
-                    expected);
+                    expected, scope_of(partition));
 }
 
 enum status partition_observe(const struct fault_context *context, const json_t *record,
@@ -483,6 +544,8 @@ enum status partition_observe(const struct fault_context *context, const json_t 
         status = nft_list(partition.table, context->deadline_ns, &after, err);
     if (status == STATUS_OK)
         describe(&partition, probes, after, ret_observation);
+    if (status == STATUS_OK && partition.dcs_link != NULL)
+        status = dcs_link_observe(record, ret_observation, err);
     return status;
 }
 
@@ -504,6 +567,8 @@ static int port_to_call(const struct fault_context *context, const struct partit
 {
     const char *own = context_address(context, context->node);
 
+    if (partition->dcs_link != NULL) /* others still reach this node's DCS member */
+        return 0;
     if (partition->port != 0)
         return partition->served_here ? partition->port : 0;
     if (own == NULL || strcmp(own, partition->control_address) != 0)

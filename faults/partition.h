@@ -18,7 +18,10 @@
 #include "faults/fault.h"
 
 struct partition_order {
-    const json_t *names; /* of the peers; NULL: everybody, known to the topology or not */
+    const json_t *names; /* of the peers; NULL: none */
+    bool everybody;      /* instead: every host, known to the topology or not */
+    bool dcs_hosts;      /* also the DCS hosts that have no agent */
+    bool dcs_only;       /* only this node's client connections to the DCS (dcs_link.h) */
     const char *direction, *action; /* in, out, both; drop, reject */
     int port;                       /* 0: everything */
 };

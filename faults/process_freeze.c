@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * process.freeze: processes of PostgreSQL stand still and go on later, by SIGSTOP or in a freezer
- * group of their own.
+ * process.freeze: processes of PostgreSQL, or of a daemon beside it, stand still and go on later,
+ * by SIGSTOP or in a freezer group of their own.
  *
  * The postmaster is stopped first, so that nothing new is born; then it is looked again until
  * nobody runs. The record names the postmaster, so that undo finds what was born between the look
@@ -27,9 +27,10 @@ static const struct param params[] = {
      .type = PARAM_CHOICE,
      .required = true,
      .choices = "postmaster|backend|checkpointer|walwriter|walsender|walreceiver|startup|children|"
-                "everything",
-     .help = "which processes of the server, all of that kind; children: all but the postmaster, "
-             "everything: both"},
+                "everything|" PROCESS_DAEMONS,
+     .help = "which processes of the server, all of that kind, or which daemon; children: all but "
+             "the postmaster, "
+             "everything: both; manager: the HA manager's daemon"},
     {.name = "method",
      .type = PARAM_CHOICE,
      .choices = "signal|cgroup",
@@ -48,7 +49,7 @@ static bool uses_cgroup(const json_t *values)
 static enum status supported(const struct fault_context *context, const json_t *values,
                              struct error *err)
 {
-    enum status status = needs_database(context, err);
+    enum status status = process_word_needs(context, json_text(values, "process", ""), err);
 
     if (status == STATUS_OK)
         status = needs_pidfd(err);
@@ -117,12 +118,12 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     OWNED_ARENA struct arena *arena = arena_new();
     struct process_choice choice = {.process = json_text(values, "process", "")};
     struct pg_processes chosen = {0}, all = {0};
-    enum status status = needs_database(context, err);
+    enum status status = process_word_needs(context, choice.process, err);
 
-    if (status == STATUS_OK)
+    if (status == STATUS_OK && !process_word_is_daemon(choice.process))
         status = pg_processes_list(arena, context->data_directory, &all, err);
     if (status == STATUS_OK)
-        status = process_choose(arena, context->data_directory, &choice, &chosen, err);
+        status = process_choose_on_node(arena, context, &choice, &chosen, err);
     if (status != STATUS_OK)
         return status;
     OWNED_JSON json_t *record =
@@ -247,8 +248,8 @@ static enum status witness(const struct fault_context *context, const json_t *re
     bool answered = false;
 
     if (!process_word_has_postmaster(json_text(record, "process", "")) || address == NULL) {
-        observation_set(ret_observation, EFFECT_UNKNOWN, NULL,
-                        "%s cannot see that a child of the postmaster stands still", context->node);
+        observation_set(ret_observation, EFFECT_UNKNOWN, NULL, "%s cannot see that %s stands still",
+                        context->node, json_text(record, "daemon", "a child of the postmaster"));
         return STATUS_OK;
     }
     enum status status = tcp_probe_postgres(address, port, WITNESS_MS, &outcome, &answered, err);
@@ -266,10 +267,19 @@ static enum status witness(const struct fault_context *context, const json_t *re
     return STATUS_OK;
 }
 
+static enum fault_failure failure(const json_t *values)
+{
+    const char *process = json_text(values, "process", "");
+
+    if (process_word_is_manager(process))
+        return FAILURE_MANAGER;
+    return process_word_has_postmaster(process) ? FAILURE_HANG : FAILURE_OTHER;
+}
+
 const struct fault fault_process_freeze = {
     .abi = FAULT_ABI,
     .name = "process.freeze",
-    .summary = "processes of PostgreSQL stand still, with their connections open, and go on later",
+    .summary = "processes of PostgreSQL, Patroni, etcd or a proxy hang with their connections open",
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
@@ -283,4 +293,5 @@ const struct fault fault_process_freeze = {
     .observe = observe,
     .undo = undo,
     .witness = witness,
+    .failure = failure,
 };

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * process.kill: processes of PostgreSQL get a signal, alone or all at the same time.
+ * process.kill: processes of PostgreSQL, or of a daemon beside it, get a signal, alone or all at
+ * the same time.
  *
  * Pidfds of all victims are open before the first signal, so that "everything" is one tight loop,
  * the postmaster first: nothing is left that could restart a child or clean up after one. Children
@@ -13,6 +14,7 @@
 #include <string.h>
 #include <sys/syscall.h>
 
+#include "faults/daemons.h"
 #include "faults/fault.h"
 #include "faults/needs.h"
 #include "faults/process_set.h"
@@ -28,9 +30,11 @@ static const struct param params[] = {
      .type = PARAM_CHOICE,
      .required = true,
      .choices = "postmaster|backend|checkpointer|walwriter|walsender|walreceiver|archiver|startup|"
-                "archive-command|children|everything",
-     .help = "which process of the server; archive-command: what the archiver has called just now; "
-             "children: all but the postmaster, everything: both"},
+                "archive-command|children|everything|" PROCESS_DAEMONS,
+     .help =
+         "which process of the server, or which daemon; archive-command: what the archiver has "
+         "called just now; "
+         "children: all but the postmaster, everything: both; manager: the HA manager's daemon"},
     {.name = "signal",
      .type = PARAM_CHOICE,
      .choices = "kill|term|quit|int|abort|segv",
@@ -91,9 +95,8 @@ static enum status validate(const json_t *values, struct error *err)
 static enum status supported(const struct fault_context *context, const json_t *values,
                              struct error *err)
 {
-    enum status status = needs_database(context, err);
+    enum status status = process_word_needs(context, json_text(values, "process", ""), err);
 
-    (void) values;
     if (status == STATUS_OK)
         status = needs_pidfd(err);
     if (status == STATUS_OK)
@@ -113,10 +116,8 @@ static enum status prepare(const struct fault_context *context, const json_t *va
         .spared = context->own_session,
     };
     struct pg_processes chosen = {0};
-    enum status status = needs_database(context, err);
+    enum status status = process_choose_on_node(arena, context, &choice, &chosen, err);
 
-    if (status == STATUS_OK)
-        status = process_choose(arena, context->data_directory, &choice, &chosen, err);
     if (status != STATUS_OK)
         return status;
     json_t *record = process_record(context, choice.process, process_set_to_json(&chosen));
@@ -201,11 +202,9 @@ static enum status wait_gone(const struct pg_processes *set, int64_t deadline_ns
 }
 
 /* Children that were born between the look and the signals, until none is left. */
-static enum status sweep(const char *data_directory, int signal, int64_t deadline_ns,
-                         int64_t *silenced_ns, struct error *err)
+static enum status sweep(const char *data_directory, int signal, uint64_t dead_ticks,
+                         int64_t deadline_ns, int64_t *silenced_ns, struct error *err)
 {
-    uint64_t dead_ticks = process_ticks_now();
-
     for (;;) {
         OWNED_ARENA struct arena *arena = arena_new();
         struct pg_processes all = {0};
@@ -251,12 +250,16 @@ static enum status inject(const struct fault_context *context, const json_t *rec
     if (status != STATUS_OK)
         return status;
     int64_t deadline_ns = earlier(deadline_in_ms(WAIT_GONE_MS), context->deadline_ns);
-    status = wait_gone(&set, deadline_ns, err);
+    /* a manager may restart the server while the old children are still exiting */
+    status = wait_gone(&(struct pg_processes){.count = 1, .items = set.items}, deadline_ns, err);
+    uint64_t dead_ticks = process_ticks_now();
+    if (status == STATUS_OK)
+        status = wait_gone(&set, deadline_ns, err);
     if (status != STATUS_OK || !signals[signal].fatal ||
         strcmp(json_text(record, "process", ""), PROCESS_EVERYTHING) != 0)
         return status;
-    status = sweep(json_text(record, "data_directory", ""), signals[signal].number, deadline_ns,
-                   &silenced_ns, err);
+    status = sweep(json_text(record, "data_directory", ""), signals[signal].number, dead_ticks,
+                   deadline_ns, &silenced_ns, err);
     if (context->ret_silenced_ns != NULL)
         *context->ret_silenced_ns = silenced_ns;
     return status;
@@ -281,18 +284,31 @@ static enum status look_for_restart(struct arena *arena, const json_t *record,
     return STATUS_OK;
 }
 
+/* Only for the text: the effect is that the recorded processes have exited. */
+static bool daemon_restarted(struct arena *arena, const char *name, const struct pg_processes *set)
+{
+    struct daemon_processes now = {0};
+
+    return set->count > 0 && daemon_find(arena, name, &now, NULL) == STATUS_OK &&
+           !process_alive(set->items[0].id) &&
+           now.items[now.count - 1].start_ticks > set->items[set->count - 1].id.start_ticks;
+}
+
 static enum status observe(const struct fault_context *context, const json_t *record,
                            struct observation *ret_observation, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct pg_processes set = {0};
+    const char *daemon = json_text(record, "daemon", NULL);
     bool restarted = false;
     size_t gone = 0;
     enum status status =
         process_set_from_json(arena, json_object_get(record, "processes"), &set, err);
 
     (void) context;
-    if (status == STATUS_OK)
+    if (status == STATUS_OK && daemon != NULL)
+        restarted = daemon_restarted(arena, daemon, &set);
+    else if (status == STATUS_OK)
         status = look_for_restart(arena, record, &set, &restarted, err);
     if (status != STATUS_OK)
         return status;
@@ -303,8 +319,12 @@ static enum status observe(const struct fault_context *context, const json_t *re
                                              : EFFECT_PARTIAL;
     json_t *numbers = json_pack("{s:I, s:I, s:b}", "signalled", (json_int_t) set.count, "gone",
                                 (json_int_t) gone, "restarted", restarted);
-    observation_set(ret_observation, effect, numbers, "%zu of %zu processes are gone%s", gone,
-                    set.count, restarted ? ", a new postmaster runs" : "");
+    if (daemon != NULL)
+        observation_set(ret_observation, effect, numbers, "%zu of %zu %s processes exited%s", gone,
+                        set.count, daemon, restarted ? ", a new one is running" : "");
+    else
+        observation_set(ret_observation, effect, numbers, "%zu of %zu processes are gone%s", gone,
+                        set.count, restarted ? ", a new postmaster runs" : "");
     return STATUS_OK;
 }
 
@@ -323,18 +343,30 @@ static enum status undo(const struct fault_context *context, const json_t *recor
 static enum status witness(const struct fault_context *context, const json_t *record,
                            struct observation *ret_observation, struct error *err)
 {
-    return process_witness_death(context, record, "a child of the postmaster", ret_observation,
-                                 err);
+    return process_witness_death(context, record,
+                                 json_text(record, "daemon", "a child of the postmaster"),
+                                 ret_observation, err);
+}
+
+/* SIGTERM and SIGINT ask for a shutdown, which takes as long as it takes. */
+static enum fault_failure failure(const json_t *values)
+{
+    const char *signal = json_text(values, "signal", "kill");
+    bool crash = strcmp(signal, "term") != 0 && strcmp(signal, "int") != 0;
+
+    return crash && process_word_has_postmaster(json_text(values, "process", "")) ? FAILURE_POSTGRES
+                                                                                  : FAILURE_OTHER;
 }
 
 const struct fault fault_process_kill = {
     .abi = FAULT_ABI,
     .name = "process.kill",
-    .summary = "processes of PostgreSQL get a signal, one or all at the same time",
+    .summary = "processes of PostgreSQL, Patroni, etcd or a proxy get a signal",
     .executor = EXECUTE_NODE,
     .holds = false,
     .reversible = false,
-    .restores = "restart, by PostgreSQL itself after the death of a child, else by the HA manager",
+    .restores = "restart, by PostgreSQL itself after the death of a child, else by the HA manager; "
+                "a daemon by its service manager",
     .loses = "sessions and transactions in flight; with synchronous_commit = off also the last "
              "acknowledged commits",
     .params = params,
@@ -345,4 +377,5 @@ const struct fault fault_process_kill = {
     .observe = observe,
     .undo = undo,
     .witness = witness,
+    .failure = failure,
 };

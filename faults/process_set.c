@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "faults/daemons.h"
 #include "faults/needs.h"
 #include "faults/tcp_probe.h"
 #include "lib/json.h"
@@ -18,6 +19,34 @@ bool process_word_is_many(const char *word)
 bool process_word_has_postmaster(const char *word)
 {
     return strcmp(word, "postmaster") == 0 || strcmp(word, PROCESS_EVERYTHING) == 0;
+}
+
+bool process_word_is_manager(const char *word)
+{
+    return strcmp(word, PROCESS_MANAGER) == 0 || strcmp(word, "patroni") == 0;
+}
+
+bool process_word_is_daemon(const char *word)
+{
+    return process_word_is_manager(word) || strcmp(word, "etcd") == 0 ||
+           strcmp(word, "haproxy") == 0 || strcmp(word, "pgbouncer") == 0;
+}
+
+static const char *daemon_name(const struct fault_context *context, const char *word)
+{
+    return strcmp(word, PROCESS_MANAGER) == 0 ? context->ha.process : word;
+}
+
+enum status process_word_needs(const struct fault_context *context, const char *word,
+                               struct error *err)
+{
+    if (!process_word_is_daemon(word))
+        return needs_database(context, err);
+    if (daemon_name(context, word) != NULL)
+        return STATUS_OK;
+    error_set(err, STATUS_UNSUPPORTED, "the topology's HA manager has no daemon that Ordeal knows");
+    error_hint(err, "process: manager needs a manager such as patroni under ha in the topology.");
+    return STATUS_UNSUPPORTED;
 }
 
 static enum status is_meant(const char *word, enum pg_class class, bool *ret_meant,
@@ -143,6 +172,40 @@ enum status process_choose(struct arena *arena, const char *data_directory,
     return STATUS_OK;
 }
 
+static enum status choose_daemon(struct arena *arena, const struct fault_context *context,
+                                 const char *word, struct pg_processes *ret_chosen,
+                                 struct error *err)
+{
+    const char *name = daemon_name(context, word);
+    struct daemon_processes found = {0};
+    enum status status =
+        process_word_is_manager(word)
+            ? daemon_find_manager(arena, name, context->data_directory, &found, err)
+            : daemon_find(arena, name, &found, err);
+
+    if (status != STATUS_OK)
+        return status;
+    ret_chosen->count = found.count;
+    ret_chosen->items = arena_array(arena, found.count, sizeof *ret_chosen->items);
+    for (size_t i = 0; i < found.count; i++)
+        ret_chosen->items[i] =
+            (struct pg_process){.id = found.items[i], .class = PG_OTHER, .title = name};
+    return STATUS_OK;
+}
+
+enum status process_choose_on_node(struct arena *arena, const struct fault_context *context,
+                                   const struct process_choice *choice,
+                                   struct pg_processes *ret_chosen, struct error *err)
+{
+    enum status status = process_word_needs(context, choice->process, err);
+
+    if (status != STATUS_OK)
+        return status;
+    if (process_word_is_daemon(choice->process))
+        return choose_daemon(arena, context, choice->process, ret_chosen, err);
+    return process_choose(arena, context->data_directory, choice, ret_chosen, err);
+}
+
 json_t *process_set_to_json(const struct pg_processes *set)
 {
     json_t *list = json_array();
@@ -192,10 +255,13 @@ bool process_set_has(const struct pg_processes *set, struct process_id id)
 
 json_t *process_record(const struct fault_context *context, const char *process, json_t *processes)
 {
-    return json_pack("{s:s, s:s, s:s, s:s?, s:i, s:o}", "process", process, "data_directory",
-                     context->data_directory, "node", context->node, "address",
-                     context_address(context, context->node), "port", context->database_port,
-                     "processes", processes);
+    bool daemon = process_word_is_daemon(process);
+
+    return json_pack("{s:s, s:s, s:s, s:s?, s:i, s:o}", "process", process,
+                     daemon ? "daemon" : "data_directory",
+                     daemon ? daemon_name(context, process) : context->data_directory, "node",
+                     context->node, "address", context_address(context, context->node), "port",
+                     context->database_port, "processes", processes);
 }
 
 enum status process_witness_death(const struct fault_context *context, const json_t *record,

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Which processes of PostgreSQL a process fault means, and how a record names them: by pid and
- * start time, so that a reused pid is never hit.
+ * Which processes (of PostgreSQL, or of a daemon beside it) a process fault means, and how a record
+ * names them: by pid and start time, so that a reused pid is never hit.
  */
 #ifndef ORDEAL_FAULTS_PROCESS_SET_H
 #define ORDEAL_FAULTS_PROCESS_SET_H
@@ -13,6 +13,8 @@
 #define PROCESS_CHILDREN "children"         /* all but the postmaster */
 #define PROCESS_EVERYTHING "everything"     /* the postmaster and its children */
 #define PROCESS_ARCHIVING "archive-command" /* what the archiver has called, while that runs */
+#define PROCESS_MANAGER "manager"           /* the HA manager's daemon, whichever that is */
+#define PROCESS_DAEMONS "patroni|etcd|haproxy|pgbouncer|" PROCESS_MANAGER
 
 struct process_choice {
     const char *process; /* a class or one of these words */
@@ -33,6 +35,17 @@ bool process_word_has_postmaster(const char *word);
 MUST_CHECK enum status process_choose(struct arena *arena, const char *data_directory,
                                       const struct process_choice *choice,
                                       struct pg_processes *ret_chosen, struct error *err);
+/* One of PROCESS_DAEMONS: no process of PostgreSQL. */
+bool process_word_is_daemon(const char *word);
+bool process_word_is_manager(const char *word);
+/* STATUS_UNSUPPORTED when this node cannot have such a process. */
+MUST_CHECK enum status process_word_needs(const struct fault_context *context, const char *word,
+                                          struct error *err);
+/* process_choose(), or every process of the daemon that the choice names. */
+MUST_CHECK enum status process_choose_on_node(struct arena *arena,
+                                              const struct fault_context *context,
+                                              const struct process_choice *choice,
+                                              struct pg_processes *ret_chosen, struct error *err);
 /* [{"pid", "start_ticks", "class"}] and back; titles are not kept. */
 json_t *process_set_to_json(const struct pg_processes *set);
 MUST_CHECK enum status process_set_from_json(struct arena *arena, const json_t *json,
@@ -41,7 +54,8 @@ bool process_set_has(const struct pg_processes *set, struct process_id id);
 
 /*
  * The part that the records of process faults have in common: {"process", "data_directory",
- * "node", "address", "port", "processes"}. Takes `processes`.
+ * "node", "address", "port", "processes"}; for a daemon, its name as "daemon" instead of
+ * "data_directory". Takes `processes`.
  */
 json_t *process_record(const struct fault_context *context, const char *process, json_t *processes);
 /*

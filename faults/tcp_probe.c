@@ -43,6 +43,11 @@ int tcp_address_family(const char *address)
     return inet_pton(AF_INET6, address, &any) == 1 ? AF_INET6 : 0;
 }
 
+bool tcp_address_is_loopback(const char *address)
+{
+    return strncmp(address, "127.", 4) == 0 || strcmp(address, "::1") == 0;
+}
+
 static enum status resolve(const char *address, int port, struct destination *ret_destination,
                            struct error *err)
 {

@@ -40,5 +40,6 @@ MUST_CHECK enum status tcp_probe_postgres(const char *address, int port, int tim
 const char *tcp_outcome_name(enum tcp_outcome outcome);
 /* Is the text an address in numbers, and of which family (AF_INET, AF_INET6; 0: it is none)? */
 int tcp_address_family(const char *address);
+bool tcp_address_is_loopback(const char *address);
 
 #endif

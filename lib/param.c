@@ -202,7 +202,7 @@ static bool has_type(const struct param *param, const json_t *value)
     case PARAM_PERCENTAGE:
         return json_is_number(value);
     case PARAM_NODES:
-        return json_is_array(value) && json_array_size(value) > 0;
+        return json_is_array(value) && (json_array_size(value) > 0 || param->may_be_empty);
     case PARAM_END:
         break;
     }

@@ -36,6 +36,7 @@ struct param {
     const char *name;
     enum param_type type;
     bool required;
+    bool may_be_empty;        /* PARAM_NODES: a list without a node is a value */
     const char *choices;      /* PARAM_CHOICE: "in|out|both" */
     const char *fallback;     /* as a person would write it; NULL: absent when not given */
     int64_t minimum, maximum; /* in the type's unit; both 0: no bound */

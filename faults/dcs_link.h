@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * What a partition with `only: dcs` needs beyond the rules of partition.h.
+ *
+ * It cuts TCP to the DCS port on loopback, too. But etcd serves its JSON API, which Patroni uses,
+ * through a gRPC connection to its own client port: cutting that one would take the member away
+ * from every other node. So etcd's connections to itself are exempt: those that exist, by their
+ * ports, and later ones by etcd's user, provided that the HA manager runs as another user.
+ */
+#ifndef ORDEAL_FAULTS_DCS_LINK_H
+#define ORDEAL_FAULTS_DCS_LINK_H
+
+#include "faults/fault.h"
+#include "lib/buffer.h"
+
+/* Adds "dcs_link": {"own_ports", "own_uid"?, "known"} to the record of a partition. */
+MUST_CHECK enum status dcs_link_record(const struct fault_context *context, json_t *record,
+                                       struct error *err);
+/* The set of exempt ports and the chain that adds to it; and how many rules that chain has. */
+void dcs_link_write_objects(const json_t *link, int port, int priority, struct buffer *script);
+size_t dcs_link_object_rules(const json_t *link);
+/* One rule for the input or output chain. */
+void dcs_link_write_exemption(int port, bool input, struct buffer *script);
+/*
+ * Completes an observation of new connections with the established ones. One that leads to a DCS
+ * host unknown to the topology is not cut, which makes the effect partial.
+ */
+MUST_CHECK enum status dcs_link_observe(const json_t *record, struct observation *observation,
+                                        struct error *err);
+
+#endif

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: MIT */
+/* The listening and established TCP sockets of this network namespace, from /proc. */
+#ifndef ORDEAL_FAULTS_TCP_TABLE_H
+#define ORDEAL_FAULTS_TCP_TABLE_H
+
+#include <netinet/in.h>
+#include <stdbool.h>
+#include <sys/types.h>
+
+#include "lib/arena.h"
+#include "lib/error.h"
+
+struct tcp_socket {
+    struct in6_addr local, remote; /* IPv4 as mapped addresses */
+    int local_port, remote_port;
+    bool listening; /* else established */
+    uid_t uid;
+    unsigned long inode;
+};
+
+struct tcp_table {
+    size_t count;
+    struct tcp_socket *items;
+};
+
+MUST_CHECK enum status tcp_table_read(struct arena *arena, struct tcp_table *ret_table,
+                                      struct error *err);
+/* Is `address` (numeric, IPv4 or IPv6) the remote end? */
+bool tcp_socket_leads_to(const struct tcp_socket *socket, const char *address);
+void tcp_socket_remote_text(const struct tcp_socket *socket, char text[INET6_ADDRSTRLEN]);
+/* Are both ends on this host? */
+bool tcp_socket_is_local(const struct tcp_socket *socket);
+bool tcp_socket_is_held_by(const struct tcp_socket *socket, pid_t pid);
+
+#endif
