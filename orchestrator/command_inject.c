@@ -71,21 +71,18 @@ static enum status read_hold(struct inject *inject, struct error *err)
 static enum status resolve_peers(struct inject *inject, const char *param, struct target target,
                                  struct error *err)
 {
-    struct target_scope scope = {.topology = inject->single.topology,
-                                 .state = &inject->state,
-                                 .exclude = inject->single.nodes.nodes,
-                                 .exclude_count = inject->single.nodes.count,
-                                 .random = &inject->random};
-    struct target_nodes found;
+    struct target_scope scope = {
+        .topology = inject->single.topology, .state = &inject->state, .random = &inject->random};
+    json_t *names = NULL;
 
     if (target.mode == TARGET_ONE)
         target.mode = TARGET_ALL;
-    enum status status = target_resolve(inject->arena, &target, &scope, &found, err);
+    enum status status =
+        target_peers(inject->arena, &target, &scope, &inject->single.nodes, &names, err);
     if (status != STATUS_OK)
         return status;
-    json_t *names = json_array();
-    for (size_t i = 0; i < found.count; i++)
-        json_array_append_new(names, json_string(found.nodes[i]->name));
+    if (json_object_get(inject->params, "dcs-hosts") == NULL)
+        target_add_dcs_hosts(&target, inject->single.fault->params, inject->params);
     json_object_set_new(inject->params, param, names);
     return STATUS_OK;
 }

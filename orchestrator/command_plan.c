@@ -7,13 +7,13 @@
 #include "orchestrator/plan.h"
 #include "topologies/ha/ha.h"
 
-static enum status ask(struct arena *arena, const struct topology *topology,
-                       struct cluster *cluster, struct ha_state *ret_state, struct error *err)
+/* A plan has no journal. */
+static void drop_event(void *argument, const char *event, const char *node, json_t *details)
 {
-    struct ha ha = {
-        .driver = ha_find(topology->ha.manager), .cluster = cluster, .topology = topology};
-
-    return ha_ask(&ha, arena, ret_state, err);
+    (void) argument;
+    (void) event;
+    (void) node;
+    json_decref(details);
 }
 
 static void print_cluster(const struct topology *topology, const struct ha_state *state)
@@ -24,13 +24,18 @@ static void print_cluster(const struct topology *topology, const struct ha_state
     fputs(buffer_text(&text), stdout);
 }
 
-static enum status print_plan(struct arena *arena, const struct scenario *scenario,
-                              const struct topology *topology, const struct ha_state *state,
+static enum status print_plan(struct arena *arena, const struct scenario *written,
+                              const struct ha *inspected, const struct ha_state *state,
                               uint64_t seed, struct error *err)
 {
     OWNED_BUFFER struct buffer text = BUFFER(1024 * 1024);
-    enum status status = plan_text(arena, scenario, topology, state, seed, &text, err);
+    struct ha ha = *inspected;
+    const struct scenario *scenario = scenario_resolve(arena, written, ha.topology, &ha.settings);
+    enum status status = plan_text(arena, scenario, ha.topology, state, seed, &text, err);
 
+    ha.driver = ha_of(ha.topology, scenario->manager_must);
+    if (status == STATUS_OK)
+        plan_outlook(arena, scenario, &ha, state, seed, &text);
     fputs(buffer_text(&text), stdout);
     return status;
 }
@@ -48,10 +53,17 @@ static enum status plan(struct arena *arena, const struct invocation *invocation
         status = files_scenario(arena, invocation_argument(invocation, 0), topology, &file, err);
     if (status == STATUS_OK)
         status = files_connect(arena, topology, "plan", true, &cluster, err);
-    if (status == STATUS_OK)
-        status = ask(arena, topology, cluster, &state, err);
+    if (status != STATUS_OK)
+        return status;
+    struct ha ha = {.driver = ha_of(topology, false),
+                    .cluster = cluster,
+                    .topology = topology,
+                    .event = drop_event};
+    status = ha_ask(&ha, arena, &state, err);
     if (status == STATUS_OK)
         print_cluster(topology, &state);
+    if (status == STATUS_OK)
+        status = ha_inspect(&ha, arena, err);
     size_t count = file.profile != NULL ? file.profile->count : 1;
     for (size_t i = 0; status == STATUS_OK && i < count; i++) {
         const struct scenario *scenario =
@@ -59,7 +71,7 @@ static enum status plan(struct arena *arena, const struct invocation *invocation
 
         status = files_seed(invocation, scenario, &seed, err);
         if (status == STATUS_OK)
-            status = print_plan(arena, scenario, topology, &state, seed, err);
+            status = print_plan(arena, scenario, &ha, &state, seed, err);
     }
     cluster_free(cluster);
     return status;

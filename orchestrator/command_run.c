@@ -110,7 +110,8 @@ static enum status run_part(struct running *running, const struct scenario *scen
     if (status == STATUS_OK)
         status = part_run(running->arena, &options, folder, part, &result, err);
     if (status == STATUS_OK)
-        read_result(running, scenario->optional && result.unsupported, part);
+        read_result(running, (scenario->optional || result.unrecoverable) && result.unsupported,
+                    part);
     return status;
 }
 

@@ -273,7 +273,8 @@ struct engine *engine_new(const struct engine_options *options)
     engine->arena = arena;
     engine->options = options;
     engine->topology = options->topology;
-    engine->scenario = options->scenario;
+    engine->scenario = scenario_resolve(arena, options->scenario, options->topology, NULL);
+    engine->limits = limits_of(options->topology, NULL);
     engine->random = options->seed;
     engine->members = json_object();
     engine->fingerprints = json_object();
@@ -300,6 +301,7 @@ void engine_free(struct engine *engine)
         json_decref(injection->result);
         json_decref(injection->witness);
         json_decref(injection->standbys);
+        json_decref(injection->doubted);
     }
     json_decref(engine->members);
     json_decref(engine->ledgers);
@@ -350,8 +352,11 @@ static bool clocks_known(void *argument)
 static enum status begin(struct engine *engine, struct error *err)
 {
     engine_phase(engine, "preflight");
-    enum status status = engine_connect(engine, err);
+    enum status status = fit_topology(engine, err);
 
+    if (status != STATUS_OK)
+        return status;
+    status = engine_connect(engine, err);
     if (status != STATUS_OK) {
         preflight_find(engine, "refuse", "connect", NULL, err->message, err->hint);
         return status;
@@ -359,6 +364,8 @@ static enum status begin(struct engine *engine, struct error *err)
     status = cluster_wait(engine->cluster, clocks_known, engine, deadline_in_ms(CONNECT_MS), err);
     if (status == STATUS_OK)
         status = preflight_run(engine, err);
+    if (status == STATUS_OK)
+        status = fit_settings(engine, err);
     if (status == STATUS_OK)
         status = settings_check(engine, err);
     if (status == STATUS_OK)
@@ -450,7 +457,7 @@ static bool all_skipped(const struct engine *engine)
          injection = injection->next)
         if (injection->sent || injection->failed)
             return false;
-    return engine->skipped && strcmp(engine->outcome, "completed") == 0;
+    return engine->skipped && engine->switchovers == 0 && strcmp(engine->outcome, "completed") == 0;
 }
 
 /* A verdict that says more than "could not be done" stands: fail, aborted, not recovered. */
@@ -482,7 +489,8 @@ static enum status run_blocked(const struct engine_options *options,
     *ret_result = (struct engine_result){.exit_code = exit_code,
                                          .outcome = engine->outcome,
                                          .interrupted = engine->signals > 0,
-                                         .unsupported = engine_unsupported(engine, exit_code)};
+                                         .unsupported = engine_unsupported(engine, exit_code),
+                                         .unrecoverable = engine->unrecoverable};
     engine_free(engine);
     return STATUS_OK;
 }

@@ -32,6 +32,7 @@ struct engine_result {
     const char *outcome; /* completed, refused, aborted */
     bool interrupted;    /* a signal asked for an end, be it during the report: no further run */
     bool unsupported;    /* nothing was done, only because this cluster cannot do it */
+    bool unrecoverable;  /* nor could it recover: a profile skips it, optional or not */
 };
 
 /*

@@ -13,6 +13,7 @@
 
 enum { PREPARE_MS = 30000, START_MS = 30000, FIRST_ACK_MS = 20000, STOP_MARGIN_MS = 20000 };
 enum { OF_LATE_MS = 2000 }; /* ten load.status */
+enum { STALLED_MS = 1000 };
 
 /* ---- what the client nodes say ---- */
 
@@ -69,6 +70,8 @@ static void take_status(struct engine *engine, struct load_node *load, const jso
     load->blind_ms = json_number(params, "blind_ms", 0);
     load->timeline = (uint32_t) json_number(params, "timeline", 0);
     snprintf(load->writer, sizeof load->writer, "%s", writer);
+    engine->writer = load_writer(engine, NULL);
+    engine->moved = load_moved(engine);
     keep_sample(engine);
     view_load(engine->view, load_rate(engine), worst_p99_us(engine));
 }
@@ -154,29 +157,82 @@ struct probe_view load_view(const struct engine *engine, const struct ha_state *
         acknowledged = acknowledged && engine->loads[i].rate > 0;
     }
     return (struct probe_view){.state = state,
+                               .durability = engine->topology->promise.durability,
                                .silent_ms = last_ns == 0 ? -1 : (now_ns - last_ns) / NS_PER_MS,
                                .rate = told ? load_rate(engine) : -1,
                                .p99_us = told && acknowledged ? worst_p99_us(engine) : -1};
 }
 
-void load_expect_move(struct engine *engine, uint32_t timeline)
+bool load_stalled(const struct engine *engine)
 {
+    int64_t last_ns = load_last_ack_ns(engine), now_ns = clock_boot_ns();
+    bool running = false;
+
+    for (size_t i = 0; i < engine->load_count; i++) {
+        const struct load_node *load = &engine->loads[i];
+
+        running = running || (load->running && !load->ended &&
+                              now_ns - load->told_ns < OF_LATE_MS * NS_PER_MS);
+    }
+    return running && last_ns != 0 && now_ns - last_ns >= STALLED_MS * NS_PER_MS;
+}
+
+/* ---- who takes the writes ---- */
+
+/* Behind a proxy a client may know only the timeline: the surveys say who is primary on it. */
+static struct writer writer_of(const struct engine *engine, const struct load_node *load)
+{
+    struct writer writer = {topology_node(engine->topology, load->writer), load->timeline};
+    const char *name;
+    json_t *member;
+
+    json_object_foreach(engine->members, name, member)
+    {
+        if (writer.node == NULL && strcmp(json_text(member, "role", ""), "primary") == 0 &&
+            json_number(member, "timeline", 0) == load->timeline)
+            writer.node = topology_node(engine->topology, name);
+    }
+    return writer;
+}
+
+struct writer load_writer(const struct engine *engine, const struct ha_state *state)
+{
+    struct writer newest = {0};
+
+    for (size_t i = 0; state != NULL && i < state->count; i++)
+        if (state->members[i].primary && state->members[i].timeline > newest.timeline)
+            newest = (struct writer){state->members[i].node, state->members[i].timeline};
     for (size_t i = 0; i < engine->load_count; i++)
-        if (engine->loads[i].timeline > timeline)
-            timeline = engine->loads[i].timeline;
-    if (timeline > engine->left_timeline)
-        engine->left_timeline = timeline;
+        if (engine->loads[i].timeline > newest.timeline)
+            newest = writer_of(engine, &engine->loads[i]);
+    /* a primary that is down is in no survey any more */
+    if (newest.node == NULL && newest.timeline == engine->writer.timeline)
+        return engine->writer;
+    return newest;
+}
+
+bool load_left(const struct engine *engine, const struct writer *writer)
+{
+    for (size_t i = 0; i < engine->load_count; i++) {
+        struct writer now = writer_of(engine, &engine->loads[i]);
+
+        /* an older timeline: that client has not reached the writer yet */
+        if (engine->loads[i].last_ack_ns != 0 && now.timeline > writer->timeline &&
+            now.node != NULL && now.node != writer->node)
+            return true;
+    }
+    return false;
+}
+
+void load_expect_move(struct engine *engine, const struct writer *writer)
+{
+    engine->left = *writer;
+    engine->moved = false;
 }
 
 bool load_moved(const struct engine *engine)
 {
-    for (size_t i = 0; i < engine->load_count; i++) {
-        const struct load_node *load = &engine->loads[i];
-
-        if (load->timeline > engine->left_timeline && load->last_ack_ns != 0)
-            return true;
-    }
-    return false;
+    return engine->moved || load_left(engine, &engine->left);
 }
 
 /* ---- start ---- */
@@ -314,18 +370,34 @@ static void journal_baseline(struct engine *engine, int64_t from_ns, int64_t ack
                             (json_int_t) worst_p99_us(engine)));
 }
 
+static void explain_silence(const struct engine *engine, struct error *err)
+{
+    const struct topology *topology = engine->topology;
+
+    if (topology->endpoint.address == NULL) {
+        error_set(err, STATUS_TIMEOUT, "no write through the endpoint was acknowledged within %d s",
+                  FIRST_ACK_MS / 1000);
+        error_hint(err, "Does the workload's user reach its database from the client node, and "
+                        "does a standby of the sync set stream?");
+        return;
+    }
+    error_set(err, STATUS_TIMEOUT,
+              "the endpoint %s:%" PRId64
+              " takes no writes although %s is primary: none was acknowledged within %d s",
+              topology->endpoint.address, topology->endpoint.port, engine->first_writer,
+              FIRST_ACK_MS / 1000);
+    error_hint(err, "Is the proxy (HAProxy, PgBouncer) down, or does it route to a standby? Check "
+                    "that the client node reaches that address.");
+}
+
 enum status load_baseline(struct engine *engine, struct error *err)
 {
     engine_phase(engine, "baseline");
     enum status status =
         cluster_wait(engine->cluster, acknowledged, engine, deadline_in_ms(FIRST_ACK_MS), err);
 
-    if (status == STATUS_TIMEOUT) {
-        error_set(err, STATUS_TIMEOUT, "no write through the endpoint was acknowledged within %d s",
-                  FIRST_ACK_MS / 1000);
-        error_hint(err, "Does the workload's user reach its database from the client node, and "
-                        "does a standby of the sync set stream?");
-    }
+    if (status == STATUS_TIMEOUT)
+        explain_silence(engine, err);
     if (status != STATUS_OK)
         return status;
     int64_t from_ns = engine->loads[0].now_ns;
@@ -334,7 +406,7 @@ enum status load_baseline(struct engine *engine, struct error *err)
     status = engine_pause(engine, engine->scenario->baseline_ms, err);
     if (status != STATUS_OK)
         return status;
-    engine->left_timeline = engine->loads[0].timeline;
+    load_expect_move(engine, &engine->writer);
     journal_baseline(engine, from_ns, acked_total(engine) - acked);
     return STATUS_OK;
 }

@@ -12,14 +12,7 @@
 #include "lib/units.h"
 #include "orchestrator/engine_state.h"
 
-enum {
-    ATTEND_MS = 50,
-    SURVEY_EVERY_MS = 1000,
-    SURVEY_MS = 2000,
-    STOP_EVERY_MS = 200,
-    FAILOVER_MS = 60000, /* an expected failover is waited for, when none is promised */
-    BESIDE_MS = 10000    /* beside twice the promise, to tell late from never */
-};
+enum { ATTEND_MS = 50, SURVEY_EVERY_MS = 1000, SURVEY_MS = 2000, STOP_EVERY_MS = 200 };
 
 /* ---- scheduling ---- */
 
@@ -36,7 +29,7 @@ static int64_t due_ns(const struct engine *engine, const struct step_run *run)
     if (step->timing == STEP_AT_START)
         return engine->method_ns + step->offset_ms * NS_PER_MS;
     if (step->timing == STEP_AFTER)
-        return other->ended_ns;
+        return other->ended_ns == 0 ? 0 : other->ended_ns + step->offset_ms * NS_PER_MS;
     /* so long into its effect: what has to be prepared first is not in it */
     int64_t from_ns =
         step->offset_ms == 0 || (other->state == STEP_ENDED && other->effective_ns == 0)
@@ -190,8 +183,8 @@ static enum status attend(struct engine *engine, char last[1024], struct error *
 /* The last one that is expected is waited for, when something was injected that could cause it. */
 static bool failover_pending(const struct engine *engine)
 {
-    return scenario_expects_failover(engine->scenario) && count_bitten(engine) > 0 &&
-           !load_moved(engine);
+    return scenario_expects_failover(engine->scenario) &&
+           count_bitten(engine) + engine->switchovers > 0 && !load_moved(engine);
 }
 
 static enum status turn(struct engine *engine, char last[1024], struct error *err)
@@ -231,19 +224,32 @@ static bool never(const struct engine *engine)
     return false;
 }
 
+/* After the last step; the time for which a step has waited for the failover itself counts. */
+static int64_t failover_deadline_ns(const struct engine *engine)
+{
+    int64_t from_ns = engine->method_ns;
+
+    for (size_t i = 0; i < engine->scenario->step_count; i++) {
+        const struct step_run *run = &engine->steps[i];
+        int64_t at_ns = run->step->until_failover ? run->effective_ns : run->ended_ns;
+
+        if (at_ns > from_ns)
+            from_ns = at_ns;
+    }
+    return from_ns + engine->limits.failover_ms * NS_PER_MS;
+}
+
 static enum status attend_steps(struct engine *engine, struct error *err)
 {
-    int64_t promise_ms = engine->topology->promise.failover_ms;
-    int64_t wait_ms = promise_ms > 0 ? promise_ms * 2 + BESIDE_MS : FAILOVER_MS;
     enum status status = turn_until(engine, all_ended, INT64_MAX, err);
 
     if (status == STATUS_OK) {
-        view_until(engine->view, deadline_in_ms(wait_ms));
-        status = turn_until(engine, failover_done, deadline_in_ms(wait_ms), err);
+        view_until(engine->view, failover_deadline_ns(engine));
+        status = turn_until(engine, failover_done, failover_deadline_ns(engine), err);
     }
     if (status == STATUS_OK && failover_pending(engine))
         journal_note(engine->journal, "the expected failover was not seen within %" PRId64 " ms",
-                     wait_ms);
+                     engine->limits.failover_ms);
     if (status == STATUS_OK) {
         view_until(engine->view, deadline_in_ms(engine->scenario->settle_ms));
         status = turn_until(engine, never, deadline_in_ms(engine->scenario->settle_ms), err);

@@ -112,6 +112,21 @@ static void journal_recovered(struct engine *engine, int64_t began_ns, int64_t l
                   json_pack("{s:I, s:I}", "ms", ms, "resolution_ms", resolution_ms));
 }
 
+/* Both ends of a replication connection that is dead may still report it as streaming. */
+static bool is_recovered(const struct engine *engine, const struct ha_state *state,
+                         struct error *why)
+{
+    if (!ha_healthy(state, why) || !ha_caught_up(state, why))
+        return false;
+    if (engine->resumed || !load_stalled(engine))
+        return true;
+    error_set(why, STATUS_FAILED,
+              "no write through the endpoint is acknowledged, although %s is primary and its "
+              "standbys stream",
+              state->primary->name);
+    return false;
+}
+
 /* The driver says that it is done; the look that follows decides. */
 static enum status confirm(struct engine *engine, int64_t began_ns, int64_t deadline_ns,
                            struct error *err)
@@ -126,7 +141,7 @@ static enum status confirm(struct engine *engine, int64_t began_ns, int64_t dead
         if (status != STATUS_OK)
             return status;
         keep_primary(engine, &state);
-        if (ha_healthy(&state, &why) && ha_caught_up(&state, &why)) {
+        if (is_recovered(engine, &state, &why)) {
             engine_journal_members(engine, &state, true);
             journal_recovered(engine, began_ns, looked_ns);
             return STATUS_OK;
@@ -176,6 +191,7 @@ static void undo_everything(struct engine *engine)
 
     if (injections_undo_all(engine, &error) != STATUS_OK)
         engine->clean = false;
+    switchovers_end(engine);
     recovery_reach_nodes(engine);
     settings_end(engine);
     recover_nodes(engine);

@@ -29,7 +29,7 @@ struct load_node {
     int64_t now_ns, acked, p50_us, p99_us, last_ack_ns, blind_ms; /* of load.status */
     double rate;
     uint32_t timeline;
-    char writer[40];
+    char writer[TOPOLOGY_NAME_MAX + 1];
 };
 
 struct load_sample {
@@ -43,7 +43,8 @@ struct open_stop {
 struct engine {
     const struct engine_options *options;
     const struct topology *topology;
-    const struct scenario *scenario;
+    const struct scenario *scenario; /* resolved; again after the preflight */
+    struct limits limits;
     struct arena *arena;
     char run[80], prefix[16];
     uint64_t random;
@@ -69,8 +70,11 @@ struct engine {
     struct open_stop *stops;
     struct error failed; /* of a step; ends the method */
     json_t *members;     /* last event per node */
-    char first_writer[40];
-    uint32_t left_timeline; /* that the failover which is expected last leaves behind */
+    char first_writer[TOPOLOGY_NAME_MAX + 1];
+    struct writer writer; /* the newest that the load has reported */
+    struct writer left;   /* by the failover that is expected last */
+    bool moved;           /* that failover was seen */
+    size_t switchovers;   /* requested and not refused */
 
     json_t *fingerprints; /* before, per node */
     json_t *halted;       /* names of nodes whose lever was pulled during the run */
@@ -82,9 +86,10 @@ struct engine {
     bool leavable;       /* a part of the winding up that undoes nothing */
     bool changed;        /* something on a node was changed */
     bool clean;          /* every node confirmed */
-    bool refused_lack;   /* by the preflight, for want of a power driver or an archive alone */
+    bool refused_lack;   /* only for what the topology or its HA driver lacks */
+    bool unrecoverable;  /* refused because the cluster could not recover from the scenario */
     bool skipped;        /* a step, because a node cannot do it */
-    char final_primary[40];
+    char final_primary[TOPOLOGY_NAME_MAX + 1];
     size_t faults_before_survey;
     struct engine_archive archive;
 };
@@ -134,14 +139,22 @@ int64_t load_last_ack_ns(const struct engine *engine); /* orchestrator's clock, 
 int64_t load_acked_last_second(const struct engine *engine);
 double load_rate(const struct engine *engine);
 struct probe_view load_view(const struct engine *engine, const struct ha_state *state);
-/*
- * A failover is expected from here on: what the load and a look at the primary (0: none) tell as
- * the newest timeline is the one that it leaves behind. Before the first of them it is the
- * baseline's.
- */
-void load_expect_move(struct engine *engine, uint32_t timeline);
-/* Writes are acknowledged on a newer timeline: the failover that was expected last was seen. */
+/* The newest writer that the load or this state of the cluster knows of. */
+struct writer load_writer(const struct engine *engine, const struct ha_state *state);
+/* Does another node acknowledge writes now? A new timeline on the same node does not count. */
+bool load_left(const struct engine *engine, const struct writer *writer);
+/* A failover away from this writer is expected from here on; at first from the baseline's. */
+void load_expect_move(struct engine *engine, const struct writer *writer);
+/* The failover that was expected last has been seen. */
 bool load_moved(const struct engine *engine);
+/* The load runs and has had writes acknowledged, but none within the last second. */
+bool load_stalled(const struct engine *engine);
+
+/* ---- engine_fit.c ---- */
+/* Needs no connection: refuses what the topology or its HA driver cannot do or recover from. */
+MUST_CHECK enum status fit_topology(struct engine *engine, struct error *err);
+/* After the preflight: resolves the limits, and refuses what the nodes' policies then forbid. */
+MUST_CHECK enum status fit_settings(struct engine *engine, struct error *err);
 
 /* ---- engine_method.c ---- */
 MUST_CHECK enum status method_run(struct engine *engine, struct error *err);

@@ -14,10 +14,11 @@
 #include "lib/owned.h"
 #include "orchestrator/engine_state.h"
 #include "orchestrator/owners.h"
+#include "orchestrator/step_outlook.h"
 #include "orchestrator/together.h"
 
 enum { SUPPORTED_MS = 5000, INJECT_MS = 60000, WITNESS_MS = 5000, IN_FLIGHT_MS = 15000 };
-enum { OBSERVE_MS = 15000 };
+enum { OBSERVE_MS = 15000, BOOT_MS = 300000 };
 
 /* ---- the end of one ---- */
 
@@ -94,6 +95,7 @@ static void journal_undone(struct injection *injection, const char *clock, int64
     struct engine *engine = injection->run->engine;
 
     injection->undone = true;
+    looks_undone(injection, by);
     if (!injection->heard)
         journal_heartbeats(injection);
     journal_event(engine->journal, "fault.undone",
@@ -321,11 +323,15 @@ static void on_booted(void *argument, enum status status, const json_t *result,
 void injections_connected(struct engine *engine, const struct topology_node *node)
 {
     for (struct injection *injection = engine->injections; injection != NULL;
-         injection = injection->next)
-        if (injection->booting && injection->agent == node)
+         injection = injection->next) {
+        if (injection->agent != node)
+            continue;
+        injection->reconnected = injection->sent;
+        if (injection->booting)
             cluster_post(engine->cluster, node->name, "fault.observe",
                          json_pack("{s:s}", "uid", injection->uid), OBSERVE_MS, on_booted,
                          injection);
+    }
 }
 
 static bool booted_have_answered(void *argument)
@@ -382,14 +388,12 @@ static void on_injected(void *argument, enum status status, const json_t *result
 
 /* ---- before ---- */
 
-static void journal_exposure(struct injection *injection)
+void step_journal_exposure(struct engine *engine, const char *uid, json_t *standbys)
 {
-    struct engine *engine = injection->run->engine;
-
     journal_event(engine->journal, "exposure",
-                  json_pack("{s:s, s:I, s:f, s:O}", "uid", injection->uid, "acked_last_second",
+                  json_pack("{s:s, s:I, s:f, s:o}", "uid", uid, "acked_last_second",
                             (json_int_t) load_acked_last_second(engine), "rate", load_rate(engine),
-                            "standbys", injection->standbys));
+                            "standbys", standbys));
 }
 
 /* What is about to be done, for whoever reads the journal of a run that died. */
@@ -413,7 +417,7 @@ static void send_inject(struct injection *injection, int64_t at_ns)
     together_begin(engine->cluster, injection->agent->name, at_ns, params);
     injection->sent = true;
     if (strcmp(run->step->expect_failover, "yes") == 0)
-        load_expect_move(engine, injection->timeline);
+        load_expect_move(engine, &run->writer);
     cluster_post(engine->cluster, injection->agent->name, "fault.inject", params, INJECT_MS,
                  on_injected, injection);
 }
@@ -455,7 +459,7 @@ void step_asked(struct step_run *run)
         if (injection->run != run || !injection->able)
             continue;
         any = true;
-        journal_exposure(injection);
+        step_journal_exposure(engine, injection->uid, json_incref(injection->standbys));
         journal_inject(injection);
     }
     if (any)
@@ -485,7 +489,7 @@ static void on_supported(void *argument, enum status status, const json_t *resul
     step_asked(run);
 }
 
-static json_t *gaps_json(const struct ha_state *state)
+json_t *step_standbys_json(const struct ha_state *state)
 {
     json_t *standbys = json_array();
 
@@ -500,17 +504,6 @@ static json_t *gaps_json(const struct ha_state *state)
                                         gap >= 0 ? json_integer(gap) : json_null()));
     }
     return standbys;
-}
-
-/* Of those that write; 0 when nobody does. */
-static uint32_t newest_timeline(const struct ha_state *state)
-{
-    uint32_t newest = 0;
-
-    for (size_t i = 0; i < state->count; i++)
-        if (state->members[i].primary && state->members[i].timeline > newest)
-            newest = state->members[i].timeline;
-    return newest;
 }
 
 static void ask_supported(struct injection *injection)
@@ -580,8 +573,7 @@ void injection_start(struct step_run *run, const struct topology_node *node, jso
         return;
     }
     /* the look at the cluster is gone when the answer comes: keep what the exposure needs */
-    injection->standbys = gaps_json(state);
-    injection->timeline = newest_timeline(state);
+    injection->standbys = step_standbys_json(state);
     looks_before(injection);
     if (power)
         ask_permission(injection);
@@ -597,17 +589,32 @@ static bool must_undo(const struct injection *injection)
            (injection->run->step->fault->holds || injection->result == NULL);
 }
 
+/* A host that its watchdog has reset takes a whole boot to answer again. */
+static enum status call_undo(struct engine *engine, const struct injection *injection,
+                             json_t **ret_result, struct error *err)
+{
+    int64_t patience_ms =
+        outlook_resets(injection->run->step, &engine->ha.settings) ? BOOT_MS : UNDO_MS;
+    enum status status = cluster_wait_connected(engine->cluster, injection->agent->name,
+                                                deadline_in_ms(patience_ms), err);
+
+    if (status != STATUS_OK)
+        return status;
+    return cluster_call(engine->cluster, injection->agent->name, "fault.undo",
+                        undo_params(injection), UNDO_MS, ret_result, err);
+}
+
 static enum status undo_one(struct engine *engine, struct injection *injection, struct error *err)
 {
+    bool connected = cluster_connected(engine->cluster, injection->agent->name);
     json_t *result = NULL;
 
     journal_event(engine->journal, "fault.undo", injection_json(injection));
-    enum status status = cluster_wait_connected(engine->cluster, injection->agent->name,
-                                                deadline_in_ms(UNDO_MS), err);
+    enum status status = call_undo(engine, injection, &result, err);
 
-    if (status == STATUS_OK)
-        status = cluster_call(engine->cluster, injection->agent->name, "fault.undo",
-                              undo_params(injection), UNDO_MS, &result, err);
+    /* a reset closes no connection: its loss may show only now */
+    if (status == STATUS_UNREACHABLE && connected)
+        status = call_undo(engine, injection, &result, err);
     if (never_recorded(injection, status)) {
         injection->undone = true;
         return STATUS_OK;

@@ -18,6 +18,13 @@
 
 struct engine;
 struct step_run;
+struct switchover;
+
+/* Who takes the writes at some moment: a failover leads away from that. */
+struct writer {
+    const struct topology_node *node; /* NULL: not known */
+    uint32_t timeline;
+};
 
 /* One fault on one node. */
 struct injection {
@@ -27,7 +34,9 @@ struct injection {
     const struct topology_node *node;             /* that it acts on */
     const struct topology_node *agent;            /* that executes it; its clock is f0's and f1's */
     json_t *params, *result, *witness, *standbys; /* owned; standbys: gaps before it */
-    uint32_t timeline;                            /* of the primary before it, 0: there was none */
+    json_t *doubted;  /* owned; an observation that a reboot of its node would explain */
+    int64_t since_ns; /* when its hold began */
+    bool reconnected; /* its agent was away after it was sent */
     size_t witnesses_open;
     int64_t heartbeats, slowest_ns; /* that its agent answered since it was sent */
     int64_t guardian_slowest_ns;    /* that the guardian there took for an answer meanwhile */
@@ -54,9 +63,11 @@ struct step_run {
     int64_t due_ns, started_ns, ended_ns;
     int64_t effective_ns; /* its first fault was injected; 0: none was so far */
     loop_handle timer;
-    size_t open;   /* injections that are not over */
-    size_t asking; /* questions without an answer: can a node do it? what else is on it? */
-    int surveys;   /* looks at the cluster so far */
+    size_t open;          /* injections that are not over */
+    size_t asking;        /* questions without an answer: can a node do it? what else is on it? */
+    struct writer writer; /* at its start */
+    struct switchover *switchover; /* that it has requested, or NULL */
+    int surveys;                   /* looks at the cluster so far */
 };
 
 void step_begin(void *argument);
@@ -65,6 +76,15 @@ void step_ended(struct step_run *run);
 bool step_may_wait(const struct ha_state *state, int64_t waited_ms);
 /* On this node, for this reason: never a pass of the step. */
 void step_skip(struct step_run *run, const char *node, const char *reason);
+/* How far behind each standby is; the caller owns it. */
+json_t *step_standbys_json(const struct ha_state *state);
+/* What is at stake just before a fault or a switchover; takes `standbys`. */
+void step_journal_exposure(struct engine *engine, const char *uid, json_t *standbys);
+/* From the primary of `state`; `to` may be NULL. The step ends with the manager's answer. */
+MUST_CHECK enum status switchover_start(struct step_run *run, const struct topology_node *to,
+                                        const struct ha_state *state, struct error *err);
+/* Blocking, at the end: a switchover that is under way is waited for. */
+void switchovers_end(struct engine *engine);
 void injection_start(struct step_run *run, const struct topology_node *node, json_t *params,
                      const struct ha_state *state);
 void injection_undo(struct injection *injection);
@@ -75,6 +95,8 @@ void step_asked(struct step_run *run);
 
 /* It is there: look at it again before its end, and then undo it. */
 void looks_hold(struct injection *injection);
+/* It is undone, by whom: settles what the last observation left open. */
+void looks_undone(struct injection *injection, const char *by);
 /* Its step waits for a look at what is on its node already: it may end what that is on. */
 void looks_before(const struct injection *next);
 /*

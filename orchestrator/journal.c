@@ -14,6 +14,7 @@
 
 #include "lib/buffer.h"
 #include "lib/clock.h"
+#include "lib/json.h"
 #include "lib/owned.h"
 #include "lib/process.h"
 
@@ -239,6 +240,59 @@ void journal_schedule(struct journal *journal, int64_t offset_ms, const char *st
     buffer_printf(&line, "%" PRId64 " %s %s %s %s %s\n", offset_ms, step, action, fault, node,
                   text != NULL ? text : "{}");
     write_line(journal, journal->schedule, "schedule.txt", &line);
+}
+
+/* ---- the first event, amended ---- */
+
+static enum status copy_amended(const char *path, int fd, const char *member, const json_t *value,
+                                struct error *err)
+{
+    OWNED_FILE FILE *file = fopen(path, "re");
+    OWNED_MEMORY char *line = NULL;
+    OWNED_JSON json_t *start = NULL;
+    size_t size = 0;
+    ssize_t length = file != NULL ? getline(&line, &size, file) : -1;
+
+    if (length <= 0)
+        return error_system(err, "reading %s", path);
+    enum status status = json_parse_text(line, (size_t) length, &start, err);
+    if (status != STATUS_OK)
+        return status;
+    json_object_set_new(start, member, json_deep_copy(value));
+    bool written = json_dumpfd(start, fd, JSON_COMPACT | JSON_REAL_PRECISION(12)) == 0 &&
+                   write(fd, "\n", 1) == 1;
+    while (written && (length = getline(&line, &size, file)) > 0)
+        written = write(fd, line, (size_t) length) == length;
+    if (!written || ferror(file) || fdatasync(fd) != 0)
+        return error_system(err, "copying %s", path);
+    return STATUS_OK;
+}
+
+enum status journal_amend_start(struct journal *journal, const char *folder, const char *member,
+                                const json_t *value, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *path = arena_printf(arena, "%s/journal.ndjson", folder);
+    const char *next = arena_printf(arena, "%s.new", path);
+    OWNED_FD int directory = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int fd = -1;
+    enum status status =
+        open_file(folder, "journal.ndjson.new", O_WRONLY | O_CREAT | O_EXCL, &fd, err);
+
+    if (status != STATUS_OK)
+        return status;
+    status = copy_amended(path, fd, member, value, err);
+    if (status == STATUS_OK && rename(next, path) != 0)
+        status = error_system(err, "renaming %s", next);
+    if (status != STATUS_OK) {
+        close(fd);
+        unlink(next);
+        return status;
+    }
+    close(journal->events);
+    journal->events = fd;
+    return directory >= 0 && fsync(directory) == 0 ? STATUS_OK
+                                                   : error_system(err, "syncing %s", folder);
 }
 
 /* ---- durable ---- */

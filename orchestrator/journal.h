@@ -35,6 +35,13 @@ void journal_leave_loop(struct journal *journal);
 void journal_close(struct journal *journal);
 /* Takes `members` (NULL: none). */
 void journal_event(struct journal *journal, const char *event, json_t *members);
+/*
+ * Replaces one member of the first event, by renaming a new file over the journal. Only before the
+ * first journal_sync(): for what run.start has to say and the preflight finds out.
+ */
+MUST_CHECK enum status journal_amend_start(struct journal *journal, const char *folder,
+                                           const char *member, const json_t *value,
+                                           struct error *err);
 void journal_note(struct journal *journal, const char *format, ...) PRINTF_LIKE(2, 3);
 /* One line of schedule.txt; `offset_ms` from the start of the method. */
 void journal_schedule(struct journal *journal, int64_t offset_ms, const char *step,

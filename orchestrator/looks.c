@@ -8,7 +8,7 @@
 #include "orchestrator/engine_state.h"
 
 enum { LOOK_MS = 400, LOOK_MOST_MS = 1500, LOOK_PATIENCE_MS = 1000, AGAIN_MS = 200 };
-enum { BETWEEN_MS = 5000 };
+enum { BETWEEN_MS = 5000, POLL_MS = 50 };
 
 /* ---- the last look: did it hold until its end? ---- */
 
@@ -27,6 +27,31 @@ static void journal_unseen(struct injection *injection, const char *why)
                                           json_sprintf("nobody could look: %s", why), "numbers");
 
     journal_observed(injection, effect);
+}
+
+/* On a node that was away, the undo will tell whether a reboot has ended the fault. */
+static void take_observed(struct injection *injection, const json_t *effect)
+{
+    json_decref(injection->doubted);
+    injection->doubted = NULL;
+    if (!injection->reconnected || strcmp(json_text(effect, "state", ""), "active") == 0) {
+        journal_observed(injection, effect);
+        return;
+    }
+    injection->doubted = json_deep_copy(effect);
+    journal_unseen(injection, "the node may have rebooted");
+}
+
+void looks_undone(struct injection *injection, const char *by)
+{
+    OWNED_JSON json_t *over =
+        json_pack("{s:s, s:s, s:{s:b}}", "state", "absent", "text",
+                  "it ended with a reboot of its node", "numbers", "over", true);
+
+    if (injection->result != NULL && strcmp(by, "boot") == 0)
+        journal_observed(injection, over);
+    else if (injection->doubted != NULL)
+        journal_observed(injection, injection->doubted);
 }
 
 static void on_patience_over(void *argument)
@@ -73,7 +98,7 @@ static void on_observed(void *argument, enum status status, const json_t *result
     if (injection->undone || injection->undoing)
         return; /* it saw the end of the fault, not the fault */
     if (status == STATUS_OK)
-        journal_observed(injection, result);
+        take_observed(injection, result);
     else if (status != STATUS_UNREACHABLE)
         journal_unseen(injection, error->message);
     else /* its node has ended, and it with it: what was seen before counts */
@@ -122,13 +147,39 @@ static void on_last_look(void *argument)
     look(injection, left_ms + LOOK_PATIENCE_MS);
 }
 
+/* for: until-failover. The undo follows the last observation at once. */
+static void on_poll(void *argument)
+{
+    struct injection *injection = argument;
+    const struct step_run *run = injection->run;
+    struct loop *loop = cluster_loop(run->engine->cluster);
+    int64_t held_ms = (clock_boot_ns() - injection->since_ns) / NS_PER_MS;
+
+    injection->timer = 0;
+    if (injection->undone)
+        return;
+    if (held_ms + POLL_MS >= run->step->hold_ms - look_ms(injection)) {
+        on_last_look(injection);
+    } else if (held_ms < run->step->settle_ms || !load_left(run->engine, &run->writer)) {
+        injection->timer = loop_at(loop, deadline_in_ms(POLL_MS), on_poll, injection);
+    } else {
+        injection->held = true;
+        injection->timer = loop_at(loop, deadline_in_ms(LOOK_MOST_MS + LOOK_PATIENCE_MS),
+                                   on_patience_over, injection);
+        look(injection, LOOK_MOST_MS + LOOK_PATIENCE_MS);
+    }
+}
+
 void looks_hold(struct injection *injection)
 {
     const struct step *step = injection->run->step;
     struct loop *loop = cluster_loop(injection->run->engine->cluster);
 
-    injection->timer =
-        loop_at(loop, deadline_in_ms(step->hold_ms - look_ms(injection)), on_last_look, injection);
+    injection->since_ns = clock_boot_ns();
+    injection->timer = step->until_failover
+                           ? loop_at(loop, deadline_in_ms(POLL_MS), on_poll, injection)
+                           : loop_at(loop, deadline_in_ms(step->hold_ms - look_ms(injection)),
+                                     on_last_look, injection);
 }
 
 /* ---- a look before the next fault on that node, which may end what this one is on ---- */
@@ -145,7 +196,7 @@ static void on_seen_between(void *argument, enum status status, const json_t *re
 
     (void) error; /* the last look is still to come */
     if (status == STATUS_OK && !between->at->undone && !between->at->undoing)
-        journal_observed(between->at, result);
+        take_observed(between->at, result);
     if (between->next->state == STEP_RUNNING)
         step_asked(between->next);
 }

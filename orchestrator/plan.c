@@ -6,6 +6,7 @@
 
 #include "lib/owned.h"
 #include "lib/units.h"
+#include "orchestrator/step_outlook.h"
 
 enum mark { MARK_NEW, MARK_OPEN, MARK_DONE };
 
@@ -38,7 +39,7 @@ static enum status start_of(struct planning *planning, size_t index, int64_t *re
     if (step->timing == STEP_AT_STEP)
         *ret_start_ms = planning->spans[other].start_ms + step->offset_ms;
     else
-        *ret_start_ms = planning->spans[other].end_ms;
+        *ret_start_ms = planning->spans[other].end_ms + step->offset_ms;
     return STATUS_OK;
 }
 
@@ -131,6 +132,12 @@ struct writing {
     struct buffer *text;
 };
 
+static const char *lack_of(const struct writing *writing, const struct step *step)
+{
+    return outlook_lack(step, writing->topology,
+                        ha_of(writing->topology, writing->scenario->manager_must));
+}
+
 static enum status resolve_step(struct writing *writing, size_t index, struct error *err)
 {
     const struct step *step = &writing->scenario->steps[index];
@@ -196,8 +203,12 @@ bool plan_needs_power(const struct step *step)
 
 static void write_unsupported(struct writing *writing, const struct step *step)
 {
-    if (plan_needs_power(step) && !topology_has_power(writing->topology))
-        buffer_printf(writing->text, "  cannot   the topology has no power driver: %s\n",
+    const char *lack = plan_needs_power(step) && !topology_has_power(writing->topology)
+                           ? "the topology has no power driver"
+                           : lack_of(writing, step);
+
+    if (lack != NULL)
+        buffer_printf(writing->text, "  cannot   %s: %s\n", lack,
                       step->optional ? "the step is skipped" : "the run is refused");
 }
 
@@ -209,7 +220,8 @@ static void write_fault(struct writing *writing, const struct step *step, size_t
 
     buffer_printf(text, "  fault    %s", fault->name);
     if (step->hold_ms > 0)
-        buffer_printf(text, " for %s", units_duration_text(step->hold_ms, hold, sizeof hold));
+        buffer_printf(text, " %s %s", step->until_failover ? "until a failover, at most" : "for",
+                      units_duration_text(step->hold_ms, hold, sizeof hold));
     buffer_puts(text, step->optional ? " (optional)\n  with     " : "\n  with     ");
     write_params(writing, step);
     buffer_printf(text, "\n  target   %s", target_text(writing->arena, &step->target));
@@ -228,6 +240,17 @@ static void write_fault(struct writing *writing, const struct step *step, size_t
                   step->expect_writes);
 }
 
+static void write_switchover(struct writing *writing, const struct step *step, size_t index)
+{
+    buffer_puts(writing->text, "  switch   over from the primary");
+    if (writing->targets[index].count > 0)
+        buffer_printf(writing->text, " (now: %s)", writing->targets[index].nodes[0]->name);
+    buffer_printf(writing->text, " to %s\n  expect   failover %s, writes %s\n",
+                  step->node_count > 0 ? target_text(writing->arena, &step->nodes[0].target)
+                                       : "the standby that the HA manager picks",
+                  step->expect_failover, step->expect_writes);
+}
+
 static void write_step(struct writing *writing, size_t index)
 {
     const struct step *step = &writing->scenario->steps[index];
@@ -241,6 +264,8 @@ static void write_step(struct writing *writing, size_t index)
     } else if (step->kind == STEP_POWER) {
         buffer_printf(writing->text, "  power    on, %s\n",
                       target_text(writing->arena, &step->target));
+    } else if (step->kind == STEP_SWITCHOVER) {
+        write_switchover(writing, step, index);
     } else {
         write_fault(writing, step, index);
     }
@@ -293,7 +318,7 @@ enum status plan_text(struct arena *arena, const struct scenario *scenario,
     writing.targets = arena_array(arena, scenario->step_count + 1, sizeof *writing.targets);
     enum status status = plan_spans(arena, scenario, &writing.spans, err);
     for (size_t i = 0; status == STATUS_OK && state != NULL && i < scenario->step_count; i++)
-        if (scenario->steps[i].kind != STEP_PAUSE)
+        if (scenario->steps[i].kind != STEP_PAUSE && lack_of(&writing, &scenario->steps[i]) == NULL)
             status = resolve_step(&writing, i, err);
     if (status != STATUS_OK)
         return status;
@@ -306,4 +331,79 @@ enum status plan_text(struct arena *arena, const struct scenario *scenario,
     for (size_t i = 0; i < scenario->step_count; i++)
         write_step(&writing, i);
     return refuse_overlap(&writing, err);
+}
+
+/* ---- what the HA manager's settings mean ---- */
+
+static void write_window(const struct step *step, const struct ha *ha, enum fault_failure failure,
+                         struct buffer *text)
+{
+    struct ha_window window = {0};
+
+    if (failure == FAILURE_OTHER || ha->driver->predict == NULL ||
+        !ha->driver->predict(ha, failure, &window))
+        return;
+    buffer_printf(text, "predicted  step %s (%s): writes return after %.1f to %.1f s\n", step->name,
+                  outlook_failure_name(failure), (double) window.min_ms / 1000,
+                  (double) window.max_ms / 1000);
+    for (size_t i = 0; i < window.count; i++)
+        buffer_printf(text, "           %5.1f to %5.1f s  %s\n",
+                      (double) window.phases[i].min_ms / 1000,
+                      (double) window.phases[i].max_ms / 1000, window.phases[i].name);
+}
+
+/* FAILURE_OTHER also for a step that would not hit the primary now. */
+static enum fault_failure failure_now(struct arena *arena, const struct step *step,
+                                      const struct target_scope *scope)
+{
+    OWNED_JSON json_t *params = NULL;
+    struct target_nodes nodes;
+    struct error ignored;
+
+    if (step->kind == STEP_PAUSE ||
+        target_resolve(arena, &step->target, scope, &nodes, &ignored) != STATUS_OK ||
+        !target_includes(&nodes, scope->state->primary) ||
+        outlook_params(arena, step, scope, &nodes, &params, &ignored) != STATUS_OK)
+        return FAILURE_OTHER;
+    return outlook_failure(step, params, scope->topology, scope->state->primary);
+}
+
+static bool may_hit_database(const struct step *step, const struct ha_state *state)
+{
+    for (size_t i = 0; i < state->count; i++)
+        if (target_may_be(&step->target, state->members[i].node))
+            return true;
+    return false;
+}
+
+void plan_outlook(struct arena *arena, const struct scenario *scenario, const struct ha *ha,
+                  const struct ha_state *state, uint64_t seed, struct buffer *text)
+{
+    const struct target_scope scope = {.topology = ha->topology, .state = state, .random = &seed};
+    const char *loss = outlook_unrecoverable(arena, scenario, ha->topology, ha->driver);
+    int64_t manager_until_ms = 0;
+    struct plan_span *spans;
+    struct error ignored;
+    char after[32];
+
+    if (plan_spans(arena, scenario, &spans, &ignored) != STATUS_OK)
+        return;
+    for (size_t i = 0; i < scenario->step_count; i++) {
+        const struct step *step = &scenario->steps[i];
+        enum fault_failure failure = failure_now(arena, step, &scope);
+
+        if (failure == FAILURE_MANAGER)
+            manager_until_ms = spans[i].end_ms;
+        else if (failure == FAILURE_POSTGRES && spans[i].start_ms < manager_until_ms)
+            failure = FAILURE_NODE; /* nothing restarts PostgreSQL */
+        write_window(step, ha, failure, text);
+        if (outlook_resets(step, &ha->settings) && may_hit_database(step, state))
+            buffer_printf(text,
+                          "watchdog   step %s: the primary's host will be reset after %s; its "
+                          "policy must allow node.reboot\n",
+                          step->name,
+                          units_duration_text(ha->settings.watchdog_ms, after, sizeof after));
+    }
+    if (loss != NULL)
+        buffer_printf(text, "cannot     %s: the run is refused\n", loss);
 }

@@ -26,6 +26,9 @@ void plan_check(struct arena *arena, const struct scenario *scenario, struct yam
 MUST_CHECK enum status plan_text(struct arena *arena, const struct scenario *scenario,
                                  const struct topology *topology, const struct ha_state *state,
                                  uint64_t seed, struct buffer *text, struct error *err);
+/* Lines below a plan: what the HA manager's settings mean for its steps. */
+void plan_outlook(struct arena *arena, const struct scenario *scenario, const struct ha *ha,
+                  const struct ha_state *state, uint64_t seed, struct buffer *text);
 /* Lines above the plans: the cluster as it is now, and whose work it is to keep it alive. */
 void plan_cluster(const struct topology *topology, const struct ha_state *state,
                   struct buffer *text);

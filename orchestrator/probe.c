@@ -5,7 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/owned.h"
 #include "orchestrator/survey.h"
+#include "topologies/ha/quorum.h"
 
 enum { AVAILABLE_MS = 1000 };
 
@@ -47,6 +49,21 @@ static double streaming(const struct probe_view *view)
     for (size_t i = 0; i < view->state->count; i++)
         count += view->state->members[i].streaming;
     return (double) count;
+}
+
+static double as_promised(const struct probe_view *view)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct quorum_set set;
+    struct error ignored;
+
+    if (view->state == NULL || view->state->primary == NULL)
+        return not_known;
+    if (strcmp(view->durability, "quorum") != 0 && strcmp(view->durability, "no-loss") != 0)
+        return streaming(view) >= 1;
+    if (quorum_parse(arena, view->state->sync_set, &set, &ignored) != STATUS_OK)
+        return not_known;
+    return set.k > 0 && sync_copies(view) >= (double) set.k;
 }
 
 /* Of the standby that is furthest behind: of all of them, or nobody knows which one that is. */
@@ -112,6 +129,16 @@ static const struct probe streaming_probe = {
     .value = streaming,
 };
 
+static const struct probe as_promised_probe = {
+    .name = "replication.as-promised",
+    .summary = "as many standbys stream as the promised durability needs, and at least one",
+    .unit = "",
+    .bound = PARAM_BOOLEAN,
+    .needs_state = true,
+    .least = 1,
+    .value = as_promised,
+};
+
 static const struct probe lag_probe = {
     .name = "replication.lag",
     .summary = "bytes of WAL that the standby furthest behind has not received",
@@ -122,13 +149,8 @@ static const struct probe lag_probe = {
 };
 
 static const struct probe *const probes[] = {
-    &writes_available_probe,
-    &writes_rate_probe,
-    &writes_p99_probe,
-    &sync_copies_probe,
-    &streaming_probe,
-    &lag_probe,
-    NULL,
+    &writes_available_probe, &writes_rate_probe, &writes_p99_probe, &sync_copies_probe,
+    &streaming_probe,        &as_promised_probe, &lag_probe,        NULL,
 };
 
 const struct probe *const *probe_list(void)

@@ -9,11 +9,13 @@
 
 #include "lib/error.h"
 #include "lib/param.h"
+#include "orchestrator/scenario_limits.h"
 #include "topologies/ha/ha.h"
 
 /* What a probe looks at. */
 struct probe_view {
     const struct ha_state *state; /* NULL: not asked */
+    const char *durability;       /* that the topology promises */
     int64_t silent_ms;            /* since the last acknowledged write; -1: none is known */
     /* Of all client nodes; -1: one has not told of late, or has nothing to tell of. */
     double rate; /* acknowledged writes per second */
@@ -35,6 +37,7 @@ struct probe_use {
     bool has_least, has_most;
     double least, most;
     int64_t false_for_ms; /* stop condition: so long */
+    struct limit_use false_for;
 };
 
 const struct probe *probe_find(const char *name);

@@ -88,6 +88,10 @@ static enum status check_step(const struct replay *replay, const json_t *step, s
         return error_set(err, STATUS_REFUSED,
                          "run %s was recorded by a version that did not keep its offsets",
                          run_of(replay));
+    if (json_object_get(step, "pause") == NULL &&
+        json_array_size(json_object_get(event, "targets")) == 0)
+        return error_set(err, STATUS_REFUSED, "step %s was skipped without a target in run %s",
+                         name, run_of(replay));
     if (fault != NULL && fault_find(fault) == NULL)
         return error_set(err, STATUS_REFUSED, "step %s: this version has no fault %s", name, fault);
     return check_nodes(replay, json_object_get(event, "targets"), name, err);
@@ -267,13 +271,34 @@ static json_t *duration(int64_t ms)
     return json_sprintf("%lldms", (long long) ms);
 }
 
+static json_t *fault_with(const struct replay *replay, const json_t *step, const json_t *event)
+{
+    const json_t *recorded = json_object_get(step, "with");
+    const json_t *peers = json_object_get(recorded, "peers");
+    json_t *with = with_file(replay, fault_find(json_text(step, "fault", "")),
+                             json_object_get(event, "params"));
+
+    /* no list can say it: it may be empty, or hold the step's own nodes */
+    if (strcmp(json_text(peers, "role", ""), "dcs") == 0 &&
+        strcmp(json_text(peers, "mode", ""), "all") == 0 && json_object_get(peers, "zone") == NULL)
+        json_object_set_new(with, "peers", json_string("dcs"));
+    return with;
+}
+
 static void add_action(const struct replay *replay, const json_t *step, const json_t *event,
                        json_t *file)
 {
     const char *fault = json_text(step, "fault", NULL);
+    const json_t *to = json_object_get(json_object_get(event, "params"), "to");
 
     if (json_object_get(step, "pause") != NULL) {
         json_object_set_new(file, "pause", duration(json_number(step, "pause", 0)));
+        return;
+    }
+    if (json_object_get(step, "switchover") != NULL) {
+        json_object_set_new(file, "switchover",
+                            to != NULL ? json_pack("{s:o}", "to", names_now(replay, to))
+                                       : json_object());
         return;
     }
     json_object_set_new(file, "target", names_now(replay, json_object_get(event, "targets")));
@@ -282,20 +307,35 @@ static void add_action(const struct replay *replay, const json_t *step, const js
         return;
     }
     json_object_set_new(file, "fault", json_string(fault));
-    json_object_set_new(file, "with",
-                        with_file(replay, fault_find(fault), json_object_get(event, "params")));
-    if (json_object_get(step, "for") != NULL)
+    json_object_set_new(file, "with", fault_with(replay, step, event));
+    if (json_flag(step, "until-failover", false))
+        json_object_set_new(file, "for", json_string("until-failover"));
+    else if (json_object_get(step, "for") != NULL)
         json_object_set_new(file, "for", duration(json_number(step, "for", 0)));
+}
+
+/* A step that waited for a failover or a switchover waits for it again. */
+static void add_timing(const json_t *step, const json_t *event, json_t *file)
+{
+    const char *key = json_object_get(step, "at") != NULL ? "at" : "after";
+    const char *other = json_text(step, key, NULL);
+
+    if (!json_flag(event, "relative", false))
+        json_object_set_new(file, "at", duration(json_number(event, "offset_ms", 0)));
+    else if (other != NULL)
+        json_object_set_new(
+            file, key,
+            json_sprintf("%s + %lldms", other, (long long) json_number(step, "offset", 0)));
 }
 
 static json_t *step_file(const struct replay *replay, const json_t *step)
 {
     const json_t *event = begun(replay, json_text(step, "name", ""));
     json_t *file =
-        json_pack("{s:O, s:o, s:O, s:O}", "name", json_object_get(step, "name"), "at",
-                  duration(json_number(event, "offset_ms", 0)), "expect",
+        json_pack("{s:O, s:O, s:O}", "name", json_object_get(step, "name"), "expect",
                   json_object_get(step, "expect"), "optional", json_object_get(step, "optional"));
 
+    add_timing(step, event, file);
     add_action(replay, step, event, file);
     return file;
 }

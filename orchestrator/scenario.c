@@ -15,7 +15,6 @@
 enum {
     BASELINE_MS = 5000,
     SETTLE_MS = 3000,
-    RECOVERY_MS = 60000,
     SPREAD_MS = 2000,
     REPEAT_MAX = 1000,
     SCENARIOS_MAX = 100
@@ -86,12 +85,6 @@ static const struct yaml_field baseline_fields[] = {
     {.type = YAML_END},
 };
 
-static const struct yaml_field recovery_fields[] = {
-    MEMBER("timeout", YAML_DURATION, recovery_ms, .minimum = 1000, .maximum = 24 * HOUR_MS),
-    MEMBER("settle", YAML_DURATION, settle_ms, .minimum = 0, .maximum = HOUR_MS),
-    {.type = YAML_END},
-};
-
 static void read_repeat(struct scenario_reading *reading, const struct yaml_node *node)
 {
     static const struct yaml_field times = {.name = "repeat",
@@ -125,6 +118,33 @@ static void read_part(struct scenario_reading *reading, const struct yaml_node *
 {
     if (node != NULL)
         yaml_read(node, fields, reading->scenario, reading->errors);
+}
+
+struct recovery_fields {
+    const struct yaml_node *timeout;
+    int64_t settle_ms;
+};
+
+static void read_recovery(struct scenario_reading *reading, const struct yaml_node *node)
+{
+    static const struct limit_field timeout = {"timeout", 1000, 24 * HOUR_MS};
+    static const struct yaml_field fields[] = {
+        {.name = "timeout", .type = YAML_NODE, .offset = offsetof(struct recovery_fields, timeout)},
+        {.name = "settle",
+         .type = YAML_DURATION,
+         .offset = offsetof(struct recovery_fields, settle_ms),
+         .maximum = HOUR_MS},
+        {.type = YAML_END},
+    };
+    struct scenario *scenario = reading->scenario;
+    struct recovery_fields given = {.settle_ms = SETTLE_MS};
+
+    if (node != NULL)
+        yaml_read(node, fields, &given, reading->errors);
+    scenario->settle_ms = given.settle_ms;
+    if (given.timeout != NULL)
+        scenario->recovery_ms = limit_read(given.timeout, &timeout, reading->topology,
+                                           reading->errors, &scenario->recovery);
 }
 
 struct ha_fields {
@@ -263,7 +283,7 @@ static void read_load_probes(struct scenario_reading *reading, const struct yaml
 
 struct use_fields {
     const char *probe, *least, *most;
-    int64_t false_for_ms;
+    const struct yaml_node *false_for;
 };
 
 #define USE(key, kind, member, ...)                                                                \
@@ -282,8 +302,7 @@ static const struct yaml_field stop_fields[] = {
     USE("probe", YAML_TEXT, probe, .required = true),
     USE("at-least", YAML_TEXT, least),
     USE("at-most", YAML_TEXT, most),
-    USE("false-for", YAML_DURATION, false_for_ms, .required = true, .minimum = 200,
-        .maximum = HOUR_MS),
+    USE("false-for", YAML_NODE, false_for, .required = true),
     {.type = YAML_END},
 };
 
@@ -331,16 +350,19 @@ static bool read_bound(struct scenario_reading *reading, const struct yaml_node 
 static void read_use(struct scenario_reading *reading, const struct yaml_node *node, bool stop,
                      struct probe_use *use)
 {
+    static const struct limit_field false_for = {"false-for", 200, HOUR_MS};
     struct use_fields fields = {0};
 
     yaml_read(node, stop ? stop_fields : steady_fields, &fields, reading->errors);
+    if (fields.false_for != NULL)
+        use->false_for_ms = limit_read(fields.false_for, &false_for, reading->topology,
+                                       reading->errors, &use->false_for);
     if (fields.probe == NULL)
         return;
     const struct probe *probe = find_probe(reading, yaml_get(node, "probe"), fields.probe);
     if (probe == NULL)
         return;
     use->probe = probe;
-    use->false_for_ms = fields.false_for_ms;
     use->has_least = read_bound(reading, node, "at-least", probe, &use->least);
     use->has_most = read_bound(reading, node, "at-most", probe, &use->most);
     if (!use->has_least && !use->has_most && probe->least == 0)
@@ -401,7 +423,7 @@ static void read_sections(struct scenario_reading *reading, const struct yaml_no
     scenario->steady = read_uses(reading, sections.steady, false, &scenario->steady_count);
     scenario->stops = read_uses(reading, sections.stops, true, &scenario->stop_count);
     read_part(reading, sections.baseline, baseline_fields);
-    read_part(reading, sections.recovery, recovery_fields);
+    read_recovery(reading, sections.recovery);
     read_ha(reading, sections.ha);
     if (sections.method != NULL)
         scenario_read_steps(reading, sections.method);
@@ -422,8 +444,8 @@ static struct scenario *read_scenario(struct arena *arena, const char *path,
                                   .repeat = 1,
                                   .spread_ms = SPREAD_MS,
                                   .baseline_ms = BASELINE_MS,
-                                  .settle_ms = SETTLE_MS,
-                                  .recovery_ms = RECOVERY_MS};
+                                  .recovery = {.name = LIMIT_RECOVERY},
+                                  .recovery_ms = limits_of(topology, NULL).recovery_ms};
     read_sections(&reading, root);
     if (errors->count == before)
         plan_check(arena, scenario, errors);
@@ -453,14 +475,21 @@ static const struct yaml_field profile_fields[] = {
 };
 
 /* The bounds of a profile go over those of its scenarios. */
-static void put_over(json_t *checks, const json_t *bounds, const struct yaml_node *given)
+static void put_over(struct scenario *scenario, const struct scenario *bounds,
+                     const struct yaml_node *given)
 {
     const char *name;
     json_t *params;
 
-    json_object_foreach((json_t *) (uintptr_t) bounds, name, params)
+    for (size_t i = 0; i < LIMITED_CHECKS; i++) {
+        const struct yaml_node *written = yaml_get(given, scenario_limited_checks[i]);
+
+        if (written != NULL && yaml_get(written, "max") != NULL)
+            scenario->check_max[i] = bounds->check_max[i];
+    }
+    json_object_foreach(bounds->checks, name, params)
     {
-        json_t *mine = json_object_get(checks, name);
+        json_t *mine = json_object_get(scenario->checks, name);
         const struct yaml_node *written = yaml_get(given, name);
 
         if (mine == NULL)
@@ -532,7 +561,8 @@ static struct profile *read_profile(struct arena *arena, const char *path,
     struct profile *profile = arena_alloc(arena, sizeof *profile);
     struct profile_fields fields = {0};
     struct scenario bounds = {.name = "profile"};
-    struct scenario_reading reading = {.arena = arena, .errors = errors, .scenario = &bounds};
+    struct scenario_reading reading = {
+        .arena = arena, .errors = errors, .topology = topology, .scenario = &bounds};
 
     yaml_read(root, profile_fields, &fields, errors);
     if (fields.checks != NULL)
@@ -552,7 +582,7 @@ static struct profile *read_profile(struct arena *arena, const char *path,
         if (scenario == NULL)
             continue;
         if (bounds.checks != NULL)
-            put_over(scenario->checks, bounds.checks, fields.checks);
+            put_over(scenario, &bounds, fields.checks);
         scenario->optional = is_named(arena, fields.scenarios[i], fields.optional);
         profile->scenarios[profile->count++] = scenario;
     }

@@ -14,18 +14,20 @@
 #include "faults/fault.h"
 #include "lib/yaml.h"
 #include "orchestrator/probe.h"
+#include "orchestrator/scenario_limits.h"
 #include "orchestrator/target.h"
 #include "topologies/topology.h"
 
-enum step_kind { STEP_FAULT, STEP_POWER, STEP_PAUSE };
+enum step_kind { STEP_FAULT, STEP_POWER, STEP_PAUSE, STEP_SWITCHOVER };
 enum step_timing {
     STEP_IN_TURN,  /* after the step before has ended; the first at once */
     STEP_AT_START, /* offset from the start of the method */
     STEP_AT_STEP,  /* with another step, or so long after its fault was there */
-    STEP_AFTER     /* after another step has ended */
+    STEP_AFTER     /* after another step has ended, or so long after that */
 };
 
-/* A parameter that names nodes: resolved when the step starts. */
+/* A parameter that names nodes (`peers`, or `to` of a switchover): resolved when the step starts.
+ */
 struct step_nodes {
     const char *name;
     struct target target;
@@ -40,15 +42,23 @@ struct step {
     json_t *params; /* without those that name nodes */
     size_t node_count;
     struct step_nodes *nodes;
-    int64_t hold_ms;  /* for: */
-    int64_t pause_ms; /* of a pause */
+    int64_t hold_ms;         /* for: */
+    int64_t pause_ms;        /* of a pause */
+    struct limit_use length; /* of either */
+    bool until_failover;     /* hold_ms is the longest hold */
+    int64_t settle_ms;       /* that its fault needs to take effect */
+    bool needs_manager;      /* only-if: manager */
     enum step_timing timing;
     size_t reference; /* index of the other step */
     int64_t offset_ms;
     const char *expect_failover; /* "yes", "no", "any" */
-    const char *expect_writes;   /* "continue", "stall", "any" */
+    const char *expect_writes;   /* "continue", "stall", "may-stall", "auto", "any" */
     bool optional;
 };
+
+/* The checks whose `max` may be a named duration. */
+enum { LIMITED_CHECKS = 2 };
+extern const char *const scenario_limited_checks[LIMITED_CHECKS];
 
 struct scenario {
     const char *file, *name, *title, *description;
@@ -58,6 +68,7 @@ struct scenario {
     json_t *workload, *probes; /* as load.start takes them */
     const char *rate_text;     /* as written */
     int64_t baseline_ms, settle_ms, recovery_ms;
+    struct limit_use recovery, check_max[LIMITED_CHECKS];
     bool manager_must; /* ha: { acts: no } */
     bool optional;     /* the profile that it is part of goes on without it */
     int64_t minimum_exposure;
@@ -88,6 +99,15 @@ MUST_CHECK enum status scenario_load(struct arena *arena, const char *path,
                                      const struct topology *topology,
                                      struct scenario_file *ret_file, struct yaml_errors *errors,
                                      struct error *err);
+/*
+ * A copy as it runs on this cluster: named durations have their values (`settings` as for
+ * limits_of()), and steps whose `only-if` does not hold are left out.
+ */
+struct scenario *scenario_resolve(struct arena *arena, const struct scenario *written,
+                                  const struct topology *topology,
+                                  const struct ha_settings *settings);
+/* The longest time for which the step holds its fault. */
+int64_t scenario_hold_ms(const struct step *step, const struct limits *limits);
 /* "primary-kill" -> the shipped file; a path stays what it is. */
 const char *scenario_find(struct arena *arena, const char *name);
 /* The whole resolved scenario for the journal. */

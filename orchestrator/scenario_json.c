@@ -26,7 +26,7 @@ static void add_timing(json_t *json, const struct scenario *scenario, const stru
 {
     const char *other = scenario->steps[step->reference].name;
 
-    if (step->timing == STEP_AT_START || step->timing == STEP_AT_STEP)
+    if (step->timing == STEP_AT_START || step->timing == STEP_AT_STEP || step->offset_ms > 0)
         json_object_set_new(json, "offset", json_integer(step->offset_ms));
     if (step->timing == STEP_AT_STEP)
         json_object_set_new(json, "at", json_string(other));
@@ -44,6 +44,14 @@ static void add_fault(json_t *json, const struct step *step)
     json_object_set_new(json, "with", with);
     if (step->hold_ms > 0)
         json_object_set_new(json, "for", json_integer(step->hold_ms));
+    if (step->until_failover)
+        json_object_set_new(json, "until-failover", json_true());
+}
+
+static json_t *switchover_json(const struct step *step)
+{
+    return step->node_count > 0 ? json_pack("{s:o}", "to", target_json(&step->nodes[0].target))
+                                : json_object();
 }
 
 static json_t *step_json(const struct scenario *scenario, const struct step *step)
@@ -56,6 +64,8 @@ static json_t *step_json(const struct scenario *scenario, const struct step *ste
         add_fault(json, step);
     else if (step->kind == STEP_POWER)
         json_object_set_new(json, "power", json_string("on"));
+    else if (step->kind == STEP_SWITCHOVER)
+        json_object_set_new(json, "switchover", switchover_json(step));
     else
         json_object_set_new(json, "pause", json_integer(step->pause_ms));
     if (step->kind != STEP_PAUSE)

@@ -4,6 +4,7 @@
  * checks.
  */
 #include <ctype.h>
+#include <inttypes.h>
 #include <stddef.h>
 #include <string.h>
 
@@ -19,9 +20,8 @@ enum { STEPS_MAX = 200, NODES_PARAMS_MAX = 4, WORDS_MAX = 200 };
 #define HOLD_MAX_MS 86400000
 
 struct step_fields {
-    const char *name, *fault, *power, *at, *after, *with_step;
-    int64_t pause_ms, hold_ms;
-    const struct yaml_node *target, *with, *expect;
+    const char *name, *fault, *power, *at, *after, *with_step, *only_if;
+    const struct yaml_node *pause, *hold, *switchover, *target, *with, *expect;
     bool optional;
 };
 
@@ -34,15 +34,17 @@ static const struct yaml_field step_fields[] = {
     FIELD("name", YAML_TEXT, name),
     FIELD("fault", YAML_TEXT, fault),
     FIELD("power", YAML_CHOICE, power, .choices = "on"),
-    FIELD("pause", YAML_DURATION, pause_ms, .minimum = 1, .maximum = HOLD_MAX_MS),
+    FIELD("pause", YAML_NODE, pause),
+    FIELD("switchover", YAML_NODE, switchover),
     FIELD("target", YAML_NODE, target),
     FIELD("with", YAML_NODE, with),
-    FIELD("for", YAML_DURATION, hold_ms, .minimum = HOLD_MIN_MS, .maximum = HOLD_MAX_MS),
+    FIELD("for", YAML_NODE, hold),
     FIELD("at", YAML_TEXT, at),
     FIELD("after", YAML_TEXT, after),
     FIELD("with-step", YAML_TEXT, with_step),
     FIELD("expect", YAML_NODE, expect),
     FIELD("optional", YAML_BOOLEAN, optional),
+    FIELD("only-if", YAML_CHOICE, only_if, .choices = "manager"),
     {.type = YAML_END},
 };
 
@@ -56,7 +58,7 @@ static const struct yaml_field expect_fields[] = {
     {.name = "writes",
      .type = YAML_CHOICE,
      .offset = offsetof(struct step, expect_writes),
-     .choices = "continue|stall|any"},
+     .choices = "continue|stall|may-stall|auto|any"},
     {.type = YAML_END},
 };
 
@@ -161,27 +163,48 @@ static void read_nodes_params(struct scenario_reading *reading, struct step *ste
         if (node == NULL)
             continue;
         target_read(node, reading->topology, TARGET_ALL, reading->errors, &slot->target);
+        if (yaml_get(with, "dcs-hosts") == NULL)
+            target_add_dcs_hosts(&slot->target, step->fault->params, step->params);
         step->node_count++;
     }
 }
 
 /* The fault's own validation; node lists are not resolved yet, so a stand-in takes their place. */
-static void validate_fault(struct scenario_reading *reading, const struct step *step)
+static void validate_fault(struct scenario_reading *reading, struct step *step)
 {
+    const struct limits limits = limits_of(reading->topology, NULL);
     OWNED_JSON json_t *params = json_deep_copy(step->params);
     struct error error = {0};
 
     for (size_t i = 0; i < step->node_count; i++)
         json_object_set_new(params, step->nodes[i].name, json_pack("[s]", "node"));
-    if (fault_validate(step->fault, params, &error) != STATUS_OK ||
-        fault_check_settled(step->fault, params, step->hold_ms, &error) != STATUS_OK)
+    enum status status = fault_validate(step->fault, params, &error);
+    if (status == STATUS_OK) {
+        step->settle_ms = fault_settle_ms(step->fault, params);
+        step->hold_ms = scenario_hold_ms(step, &limits);
+        status = fault_check_settled(step->fault, params, step->hold_ms, &error);
+    }
+    if (status != STATUS_OK)
         yaml_complain(reading->errors, step->at, "%s%s%s", error.message,
                       error.hint[0] != '\0' ? "; " : "", error.hint);
 }
 
+static void read_hold(struct scenario_reading *reading, struct step *step,
+                      const struct yaml_node *node)
+{
+    static const struct limit_field field = {"for", HOLD_MIN_MS, HOLD_MAX_MS};
+
+    if (node == NULL)
+        return;
+    step->until_failover = node->kind == YAML_SCALAR && strcmp(node->text, "until-failover") == 0;
+    if (step->until_failover)
+        node = scalar_at(reading->arena, node, "failover-limit");
+    step->hold_ms = limit_read(node, &field, reading->topology, reading->errors, &step->length);
+}
+
 static void check_hold(struct scenario_reading *reading, const struct step *step)
 {
-    if (step->fault->holds && step->hold_ms == 0)
+    if (step->fault->holds && yaml_get(step->at, "for") == NULL)
         yaml_complain(reading->errors, step->at,
                       "fault %s lasts until it is undone: `for` is missing", step->fault->name);
     if (!step->fault->holds && step->hold_ms != 0)
@@ -199,7 +222,7 @@ static void read_fault_step(struct scenario_reading *reading, struct step *step,
         yaml_complain(reading->errors, step->at, "step %s has no target", step->name);
     else
         target_read(fields->target, reading->topology, TARGET_ONE, reading->errors, &step->target);
-    step->hold_ms = fields->hold_ms;
+    read_hold(reading, step, fields->hold);
     if (step->fault == NULL)
         return;
     const struct yaml_node *with =
@@ -214,7 +237,7 @@ static void read_fault_step(struct scenario_reading *reading, struct step *step,
         validate_fault(reading, step);
 }
 
-/* ---- power and pause ---- */
+/* ---- power, pause and switchover ---- */
 
 static void refuse_extra(struct scenario_reading *reading, const struct step *step, const char *key)
 {
@@ -238,10 +261,50 @@ static void read_power_step(struct scenario_reading *reading, struct step *step,
 static void read_pause_step(struct scenario_reading *reading, struct step *step,
                             const struct step_fields *fields)
 {
+    static const struct limit_field field = {"pause", 1, HOLD_MAX_MS};
+
     refuse_extra(reading, step, "target");
     refuse_extra(reading, step, "with");
     refuse_extra(reading, step, "for");
-    step->pause_ms = fields->pause_ms;
+    step->pause_ms =
+        limit_read(fields->pause, &field, reading->topology, reading->errors, &step->length);
+}
+
+static void read_candidate(struct scenario_reading *reading, struct step *step,
+                           const struct yaml_node *node)
+{
+    struct step_nodes *to = arena_alloc(reading->arena, sizeof *to);
+    const struct target *target = &to->target;
+
+    to->name = "to";
+    target_read(node, reading->topology, TARGET_ONE, reading->errors, &to->target);
+    step->nodes = to;
+    step->node_count = 1;
+    bool one = target->nodes != NULL && target->nodes[0] != NULL ? target->nodes[1] == NULL
+                                                                 : target->mode == TARGET_ONE;
+    if (!one || target->process != NULL || target->link != NULL ||
+        target_has_role(target, "primary"))
+        yaml_complain(reading->errors, node, "to: a switchover goes to one standby");
+}
+
+static void read_switchover_step(struct scenario_reading *reading, struct step *step,
+                                 const struct yaml_node *node)
+{
+    static const struct yaml_field fields[] = {{.name = "to", .type = YAML_NODE},
+                                               {.type = YAML_END}};
+    const struct yaml_node *to = NULL;
+
+    refuse_extra(reading, step, "target");
+    refuse_extra(reading, step, "with");
+    refuse_extra(reading, step, "for");
+    step->target = (struct target){.role = "primary", .mode = TARGET_ONE};
+    if (node->kind == YAML_MAPPING)
+        yaml_read(node, fields, &to, reading->errors);
+    else if (node->kind != YAML_SCALAR ||
+             (strcmp(node->text, "yes") != 0 && strcmp(node->text, "true") != 0))
+        yaml_complain(reading->errors, node, "switchover is either yes or { to: TARGET }");
+    if (to != NULL)
+        read_candidate(reading, step, to);
 }
 
 /* ---- when ---- */
@@ -288,26 +351,34 @@ static const char *trimmed(struct arena *arena, const char *from, size_t length)
     return arena_strndup(arena, from, length);
 }
 
-/* "30s", "STEP" or "STEP + 20s". */
-static void read_at(struct scenario_reading *reading, struct step *step, const char *text)
+/* "STEP" or "STEP + 20s". */
+static void read_reference(struct scenario_reading *reading, struct step *step, const char *key,
+                           const char *text)
 {
     const char *plus = strchr(text, '+');
-    const char *first =
-        trimmed(reading->arena, text, plus != NULL ? (size_t) (plus - text) : strlen(text));
     struct error error = {0};
 
-    if (plus == NULL && isdigit((unsigned char) *first)) {
-        step->timing = STEP_AT_START;
-        if (units_duration(first, &step->offset_ms, &error) != STATUS_OK)
-            yaml_complain(reading->errors, yaml_get(step->at, "at"), "at: %s", error.message);
-        return;
-    }
-    step->timing = STEP_AT_STEP;
-    refer(reading, step, "at", first);
+    refer(reading, step, key, trimmed(reading->arena, text, strcspn(text, "+")));
     if (plus == NULL)
         return;
     const char *offset = trimmed(reading->arena, plus + 1, strlen(plus + 1));
     if (units_duration(offset, &step->offset_ms, &error) != STATUS_OK)
+        yaml_complain(reading->errors, yaml_get(step->at, key), "%s: %s", key, error.message);
+}
+
+/* "30s", or another step. */
+static void read_at(struct scenario_reading *reading, struct step *step, const char *text)
+{
+    const char *whole = trimmed(reading->arena, text, strlen(text));
+    struct error error = {0};
+
+    if (strchr(text, '+') != NULL || !isdigit((unsigned char) *whole)) {
+        step->timing = STEP_AT_STEP;
+        read_reference(reading, step, "at", text);
+        return;
+    }
+    step->timing = STEP_AT_START;
+    if (units_duration(whole, &step->offset_ms, &error) != STATUS_OK)
         yaml_complain(reading->errors, yaml_get(step->at, "at"), "at: %s", error.message);
 }
 
@@ -322,7 +393,7 @@ static void read_timing(struct scenario_reading *reading, struct step *step,
         read_at(reading, step, fields->at);
     } else if (fields->after != NULL) {
         step->timing = STEP_AFTER;
-        refer(reading, step, "after", fields->after);
+        read_reference(reading, step, "after", fields->after);
     } else if (fields->with_step != NULL) {
         step->timing = STEP_AT_STEP;
         refer(reading, step, "with-step", fields->with_step);
@@ -349,15 +420,17 @@ static void check_name(struct scenario_reading *reading, const struct step *step
 static void read_step(struct scenario_reading *reading, struct step *step,
                       const struct step_fields *fields)
 {
-    int kinds = (fields->fault != NULL) + (fields->power != NULL) + (fields->pause_ms != 0);
+    int kinds = (fields->fault != NULL) + (fields->power != NULL) + (fields->pause != NULL) +
+                (fields->switchover != NULL);
 
     if (kinds != 1) {
-        yaml_complain(reading->errors, step->at, "step %s needs one of fault, power and pause",
-                      step->name);
+        yaml_complain(reading->errors, step->at,
+                      "step %s needs one of fault, power, pause and switchover", step->name);
         return;
     }
     step->optional = fields->optional;
-    step->expect_failover = "any";
+    step->needs_manager = fields->only_if != NULL;
+    step->expect_failover = fields->switchover != NULL ? "yes" : "any";
     step->expect_writes = "any";
     if (fields->expect != NULL)
         yaml_read(fields->expect, expect_fields, step, reading->errors);
@@ -368,6 +441,9 @@ static void read_step(struct scenario_reading *reading, struct step *step,
     } else if (fields->power != NULL) {
         step->kind = STEP_POWER;
         read_power_step(reading, step, fields);
+    } else if (fields->switchover != NULL) {
+        step->kind = STEP_SWITCHOVER;
+        read_switchover_step(reading, step, fields->switchover);
     } else {
         step->kind = STEP_PAUSE;
         read_pause_step(reading, step, fields);
@@ -417,6 +493,31 @@ static void complain_check(struct scenario_reading *reading, const struct yaml_n
                       key->text);
 }
 
+/* The parameters with a named `max` replaced by its value, for the check's own table. */
+static const struct yaml_node *read_named_max(struct scenario_reading *reading,
+                                              const struct check *check,
+                                              const struct yaml_node *params,
+                                              struct limit_use *ret_use)
+{
+    const struct param *param = param_find(check->params, "max");
+    const struct limit_field field = {"max", param->minimum, param->maximum};
+    const struct yaml_node *max = yaml_get(params, "max");
+
+    if (max == NULL || max->kind != YAML_SCALAR || !isalpha((unsigned char) max->text[0]))
+        return params;
+    int64_t ms = limit_read(max, &field, reading->topology, reading->errors, ret_use);
+    struct yaml_node *copy = arena_alloc(reading->arena, sizeof *copy);
+    *copy = *params;
+    copy->items = arena_array(reading->arena, params->count, sizeof(struct yaml_node *));
+    for (size_t i = 0; i < params->count; i++)
+        copy->items[i] = params->items[i] != max
+                             ? params->items[i]
+                             : scalar_at(reading->arena, max,
+                                         arena_printf(reading->arena, "%" PRId64 "ms",
+                                                      ms > 0 ? ms : param->maximum));
+    return copy;
+}
+
 static void read_check(struct scenario_reading *reading, const struct yaml_node *key,
                        const struct yaml_node *value)
 {
@@ -427,6 +528,9 @@ static void read_check(struct scenario_reading *reading, const struct yaml_node 
         complain_check(reading, key);
         return;
     }
+    for (size_t i = 0; i < LIMITED_CHECKS; i++)
+        if (strcmp(check->name, scenario_limited_checks[i]) == 0)
+            value = read_named_max(reading, check, value, &reading->scenario->check_max[i]);
     json_t *params = yaml_read_params(empty ? empty_at(reading->arena, value) : value,
                                       check->params, reading->errors);
     json_object_set_new(reading->scenario->checks, check->name, params);

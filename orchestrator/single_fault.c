@@ -53,7 +53,7 @@ static bool all_answered(void *argument)
 
 static json_t *params_for(const struct single_node *on)
 {
-    json_t *params = json_deep_copy(on->single->params);
+    json_t *params = target_without_self(on->single->params, on->node);
 
     if (on->single->fault->executor == EXECUTE_POWER)
         json_object_set_new(params, "node", json_string(on->node->name));

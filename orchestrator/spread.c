@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lib/json.h"
+#include "lib/owned.h"
 #include "orchestrator/measures.h"
 
 static int by_value(const void *left, const void *right)
@@ -55,6 +56,25 @@ static struct figure resolution_of(const struct part *part)
     return part->resolution;
 }
 
+/* {"runs", "inside"} of the runs that had a predicted window; null when none had. */
+static json_t *predicted_json(struct arena *arena, const struct part *parts, size_t count)
+{
+    json_int_t runs = 0, inside = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        OWNED_JSON json_t *result = NULL;
+        struct error ignored;
+
+        if (json_read_file(arena_printf(arena, "%s/result.json", parts[i].folder), &result,
+                           &ignored) != STATUS_OK)
+            continue;
+        const json_t *predicted = json_object_get(json_object_get(result, "failover"), "predicted");
+        runs += json_is_object(predicted);
+        inside += json_flag(predicted, "inside", false);
+    }
+    return runs > 0 ? json_pack("{s:I, s:I}", "runs", runs, "inside", inside) : json_null();
+}
+
 /* ---- what steps measured ---- */
 
 static json_t *measure_json(struct arena *arena, const struct measures *runs, size_t count,
@@ -94,9 +114,10 @@ static json_t *measures_json(struct arena *arena, const struct part *parts, size
 
 json_t *spread_json(struct arena *arena, const struct part *parts, size_t count)
 {
-    return json_pack("{s:o, s:o, s:o}", "failover", figure_json(arena, parts, count, failover_of),
-                     "resolution", figure_json(arena, parts, count, resolution_of), "measures",
-                     measures_json(arena, parts, count));
+    return json_pack(
+        "{s:o, s:o, s:o, s:o}", "failover", figure_json(arena, parts, count, failover_of),
+        "resolution", figure_json(arena, parts, count, resolution_of), "measures",
+        measures_json(arena, parts, count), "predicted", predicted_json(arena, parts, count));
 }
 
 /* ---- for people ---- */
@@ -120,11 +141,15 @@ static void put_figure(const char *what, const json_t *spread, struct buffer *te
 
 void spread_text(const json_t *spread, struct buffer *text)
 {
+    const json_t *predicted = json_object_get(spread, "predicted");
     const char *name;
     json_t *measure;
 
     put_figure("failover time", json_object_get(spread, "failover"), text);
     put_figure("resolution", json_object_get(spread, "resolution"), text);
+    if (json_is_object(predicted))
+        buffer_printf(text, "inside the predicted window: %" PRId64 " of %" PRId64 " runs\n",
+                      json_number(predicted, "inside", 0), json_number(predicted, "runs", 0));
     json_object_foreach(json_object_get(spread, "measures"), name, measure)
     {
         const char *unit = json_text(measure, "unit", "");

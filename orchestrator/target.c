@@ -47,6 +47,11 @@ static bool is_dcs(const struct candidate *candidate)
     return (candidate->node->roles & ROLE_DCS) != 0;
 }
 
+static bool is_proxy(const struct candidate *candidate)
+{
+    return (candidate->node->roles & ROLE_PROXY) != 0;
+}
+
 static bool is_archive(const struct candidate *candidate)
 {
     return (candidate->node->roles & ROLE_ARCHIVE) != 0;
@@ -70,6 +75,7 @@ static const struct {
     {"database", is_database, is_database},
     {"client", is_client, is_client},
     {"dcs", is_dcs, is_dcs},
+    {"proxy", is_proxy, is_proxy},
     {"archive", is_archive, is_archive},
     {"others", is_other, is_other},
 };
@@ -247,7 +253,11 @@ static void take_word(const struct reading *reading, const char *word)
 {
     struct target *target = reading->target;
 
-    if (find_role(word) >= 0) {
+    /* a topology may have had a node named proxy before that was a role */
+    bool node = strcmp(word, "proxy") == 0 && reading->topology != NULL &&
+                topology_node(reading->topology, word) != NULL;
+
+    if (find_role(word) >= 0 && !node) {
         target->role = word;
         if (strcmp(word, "others") == 0)
             target->mode = TARGET_ALL;
@@ -549,6 +559,64 @@ enum status target_resolve(struct arena *arena, const struct target *target,
     draw(&nodes, count, scope->random);
     *ret_nodes = nodes;
     return STATUS_OK;
+}
+
+bool target_has_role(const struct target *target, const char *role)
+{
+    return target->role != NULL && strcmp(target->role, role) == 0;
+}
+
+bool target_includes(const struct target_nodes *nodes, const struct topology_node *node)
+{
+    for (size_t i = 0; i < nodes->count; i++)
+        if (nodes->nodes[i] == node)
+            return true;
+    return false;
+}
+
+/* ---- peers ---- */
+
+static bool is_all_of(const struct target *target, const char *role)
+{
+    return target_has_role(target, role) && target->mode == TARGET_ALL && target->zone == NULL;
+}
+
+enum status target_peers(struct arena *arena, const struct target *target,
+                         const struct target_scope *scope, const struct target_nodes *nodes,
+                         json_t **ret_names, struct error *err)
+{
+    const char *const *hosts = scope->topology->ha.dcs;
+    bool dcs = is_all_of(target, "dcs");
+    struct target_scope without = *scope;
+    struct target_nodes found = {0};
+
+    without.exclude = nodes->nodes;
+    without.exclude_count = dcs && nodes->count > 1 ? 0 : nodes->count;
+    enum status status = target_resolve(arena, target, &without, &found, err);
+    if (status != STATUS_OK && !(dcs && hosts != NULL && hosts[0] != NULL))
+        return status;
+    *ret_names = json_array();
+    for (size_t i = 0; i < found.count; i++)
+        json_array_append_new(*ret_names, json_string(found.nodes[i]->name));
+    return STATUS_OK;
+}
+
+json_t *target_without_self(const json_t *params, const struct topology_node *node)
+{
+    json_t *copy = json_deep_copy(params);
+    json_t *peers = json_object_get(copy, "peers");
+
+    for (size_t i = json_array_size(peers); i > 0; i--)
+        if (strcmp(json_string_value(json_array_get(peers, i - 1)), node->name) == 0)
+            json_array_remove(peers, i - 1);
+    return copy;
+}
+
+void target_add_dcs_hosts(const struct target *peers, const struct param *table, json_t *params)
+{
+    if (param_find(table, "dcs-hosts") != NULL &&
+        (is_all_of(peers, "dcs") || is_all_of(peers, "others")))
+        json_object_set_new(params, "dcs-hosts", json_true());
 }
 
 /* ---- for people and machines ---- */

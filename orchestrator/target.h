@@ -16,6 +16,7 @@
 #include <jansson.h>
 #include <stdint.h>
 
+#include "lib/param.h"
 #include "lib/yaml.h"
 #include "topologies/ha/ha.h"
 #include "topologies/topology.h"
@@ -66,6 +67,21 @@ struct target_nodes {
 MUST_CHECK enum status target_resolve(struct arena *arena, const struct target *target,
                                       const struct target_scope *scope,
                                       struct target_nodes *ret_nodes, struct error *err);
+/*
+ * The names of the peers of `nodes`, which are never among their own peers. The exception is
+ * `dcs`: it stays complete for several nodes, since each is cut from the members on the others
+ * (target_without_self()), and is empty where only hosts without an agent run the DCS.
+ */
+MUST_CHECK enum status target_peers(struct arena *arena, const struct target *target,
+                                    const struct target_scope *scope,
+                                    const struct target_nodes *nodes, json_t **ret_names,
+                                    struct error *err);
+/* A copy of a fault's parameters in which this node is not among the peers. */
+json_t *target_without_self(const json_t *params, const struct topology_node *node);
+/* Peers given as `dcs` or `others` include the DCS hosts that have no agent. */
+void target_add_dcs_hosts(const struct target *peers, const struct param *table, json_t *params);
+bool target_has_role(const struct target *target, const char *role);
+bool target_includes(const struct target_nodes *nodes, const struct topology_node *node);
 /* May this node be hit, whoever is primary by then? */
 bool target_may_be(const struct target *target, const struct topology_node *node);
 json_t *target_json(const struct target *target);

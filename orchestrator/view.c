@@ -14,7 +14,7 @@
 #include "lib/owned.h"
 #include "orchestrator/residue.h"
 
-enum { NAME_SIZE = 48, FAULTS_MAX = 32, LINE_SIZE = 512, DRAW_MS = 100 };
+enum { NAME_SIZE = 128, FAULTS_MAX = 32, LINE_SIZE = 512, DRAW_MS = 100 };
 
 struct view {
     bool terminal, colour, drawn;
@@ -223,6 +223,22 @@ static void tell_observed(struct view *view, const json_t *event, struct buffer 
                   json_text(effect, "text", ""));
 }
 
+static void tell_limits(struct view *view, const json_t *event, struct buffer *line)
+{
+    (void) view;
+    buffer_printf(line, "limits: failover %.1f s, recovery %.1f s",
+                  (double) json_number(event, "failover_ms", 0) / 1000,
+                  (double) json_number(event, "recovery_ms", 0) / 1000);
+}
+
+static void tell_prediction(struct view *view, const json_t *event, struct buffer *line)
+{
+    (void) view;
+    buffer_printf(line, "predicted (%s): writes return after %.1f to %.1f s",
+                  json_text(event, "failure", "?"), (double) json_number(event, "min_ms", 0) / 1000,
+                  (double) json_number(event, "max_ms", 0) / 1000);
+}
+
 static void tell_failed(struct view *view, const json_t *event, struct buffer *line)
 {
     (void) view;
@@ -308,6 +324,9 @@ static const struct {
     {"step.start", tell_step},
     {"step.skipped", tell_skipped},
     {"fault.injected", tell_injected},
+    {"switchover", tell_injected},
+    {"limits", tell_limits},
+    {"ha.prediction", tell_prediction},
     {"fault.observed", tell_observed},
     {"fault.failed", tell_failed},
     {"fault.undone", tell_undone},

@@ -69,40 +69,55 @@ END_TEST
 
 /* ---- which failover is waited for? ---- */
 
+static const struct topology_node trio[] = {{.name = "n1"}, {.name = "n2"}, {.name = "n3"}};
+static const struct topology three = {.nodes = trio, .node_count = 3};
+
+static struct load_node acked_by(const char *writer, uint32_t timeline)
+{
+    struct load_node load = {.timeline = timeline, .last_ack_ns = 1};
+
+    snprintf(load.writer, sizeof load.writer, "%s", writer);
+    return load;
+}
+
 START_TEST(the_last_failover_is_waited_for)
 {
-    struct load_node loads[2] = {{.timeline = 1, .last_ack_ns = 1},
-                                 {.timeline = 1, .last_ack_ns = 1}};
-    struct engine engine = {.loads = loads, .load_count = 2, .left_timeline = 1};
+    struct load_node loads[2] = {acked_by("n1", 1), acked_by("n1", 1)};
+    struct engine engine = {.topology = &three, .loads = loads, .load_count = 2};
 
-    load_expect_move(&engine, 1);
+    load_expect_move(&engine, &(struct writer){&trio[0], 1});
     ck_assert(!load_moved(&engine));
-    loads[1].timeline = 2;
+    loads[1] = acked_by("n1", 2);
+    ck_assert_msg(!load_moved(&engine), "the same node has promoted itself again");
+    loads[1] = acked_by("n2", 3);
     ck_assert_msg(load_moved(&engine), "the first failover");
-    load_expect_move(&engine, 2);
-    ck_assert_msg(!load_moved(&engine), "the first failover is not the second");
-    loads[0].timeline = 2;
-    ck_assert_msg(!load_moved(&engine), "a client that comes late to the first one");
-    loads[0].timeline = 3;
+    load_expect_move(&engine, &(struct writer){&trio[1], 3});
+    ck_assert_msg(!load_moved(&engine), "a client that is still on the first primary");
+    loads[0] = acked_by("n1", 4);
     ck_assert_msg(load_moved(&engine), "the second failover");
 }
 END_TEST
 
-/* The load may tell it late, and there may be no primary to look at. */
+/* The load may tell it late, may not know the node, and there may be no primary to look at. */
 START_TEST(the_newest_timeline_counts)
 {
-    struct load_node load = {.timeline = 1, .last_ack_ns = 1};
-    struct engine engine = {.loads = &load, .load_count = 1, .left_timeline = 1};
+    struct ha_member second = {.node = &trio[1], .primary = true, .timeline = 2};
+    const struct ha_state state = {.count = 1, .members = &second}, nobody = {0};
+    struct load_node load = acked_by("n1", 1);
+    OWNED_JSON json_t *surveyed = json_object();
+    struct engine engine = {
+        .topology = &three, .loads = &load, .load_count = 1, .members = surveyed};
+    struct writer writer = load_writer(&engine, &state);
 
-    load_expect_move(&engine, 2); /* the look is newer */
-    load.timeline = 2;
-    ck_assert(!load_moved(&engine));
-    load.timeline = 3;
-    ck_assert(load_moved(&engine));
-    load_expect_move(&engine, 0); /* nobody writes: what the load said last */
-    ck_assert(!load_moved(&engine));
-    load.timeline = 4;
-    ck_assert(load_moved(&engine));
+    ck_assert_ptr_eq(writer.node, &trio[1]);
+    ck_assert_ptr_eq(load_writer(&engine, &nobody).node, &trio[0]);
+    load = acked_by("", 3);
+    ck_assert_msg(!load_left(&engine, &writer), "nobody knows who is primary on it");
+    json_object_set_new(surveyed, "n2", json_pack("{s:s, s:i}", "role", "primary", "timeline", 3));
+    ck_assert(!load_left(&engine, &writer));
+    json_object_set_new(surveyed, "n3", json_pack("{s:s, s:i}", "role", "primary", "timeline", 4));
+    load = acked_by("", 4);
+    ck_assert(load_left(&engine, &writer));
 }
 END_TEST
 
@@ -268,8 +283,12 @@ START_TEST(one_node_is_not_permitted)
 {
     const struct step step = {
         .name = "crash", .fault = fault_find("node.crash"), .expect_failover = "yes"};
-    struct step_run run = {
-        .engine = &engine, .step = &step, .state = STEP_RUNNING, .open = 2, .asking = 1};
+    struct step_run run = {.engine = &engine,
+                           .step = &step,
+                           .state = STEP_RUNNING,
+                           .open = 2,
+                           .asking = 1,
+                           .writer.timeline = 7};
     struct injection able = {.run = &run,
                              .uid = "e-s1-1",
                              .node = &nodes[0],
@@ -277,7 +296,6 @@ START_TEST(one_node_is_not_permitted)
                              .params = json_object(),
                              .witness = json_array(),
                              .standbys = json_array(),
-                             .timeline = 7,
                              .able = true};
     const struct ha_state state = {0};
     struct error err = {0};
@@ -290,7 +308,7 @@ START_TEST(one_node_is_not_permitted)
                   "%zu open, %zu asking: %s", run.open, run.asking, err.message);
     ck_assert_uint_eq(run.asking, 0);
     ck_assert_msg(able.sent, "the node that can do it was left out");
-    ck_assert_uint_eq(engine.left_timeline, 7);
+    ck_assert_uint_eq(engine.left.timeline, 7);
     ck_assert(engine.injections != &able && engine.injections->failed);
     engine.injections->next = NULL; /* that one is not on the heap */
     json_decref(able.params);

@@ -120,8 +120,9 @@ START_TEST(empty_target_is_named)
 {
     OWNED_BUFFER struct buffer text = BUFFER(65536);
     struct error err = {0};
-    struct scenario *scenario = load("  - { name: kill, fault: process.kill, target: { role: dcs, "
-                                     "process: backend } }\n");
+    struct scenario *scenario =
+        load("  - { name: kill, fault: process.kill, target: { role: archive, "
+             "process: backend } }\n");
 
     ck_assert_int_eq(plan_text(arena, scenario, &topology, &state, 1, &text, &err),
                      STATUS_NOT_FOUND);
