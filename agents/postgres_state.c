@@ -54,7 +54,8 @@ static const char state_query[] =
     "'slots', (SELECT coalesce(json_agg(json_build_object('name', slot_name, 'active', active,"
     " 'restart_lsn', restart_lsn::text) ORDER BY slot_name), '[]') FROM pg_replication_slots),"
     "'settings', (SELECT json_object_agg(name, reset_val) FROM pg_settings WHERE name IN"
-    " ('archive_mode', 'fsync', 'full_page_writes', 'hot_standby', 'max_connections',"
+    " ('archive_mode', 'data_checksums', 'fsync', 'full_page_writes', 'hot_standby',"
+    " 'max_connections',"
     " 'primary_slot_name', 'recovery_min_apply_delay', 'server_version', 'wal_level',"
     " 'wal_log_hints', 'wal_receiver_timeout', 'wal_sender_timeout')))"
     " FROM (SELECT pg_is_in_recovery() AS r) AS recovery";

@@ -153,13 +153,49 @@ static void amcheck(struct examination *all, const char *node)
                    status == STATUS_OK ? NULL : &error);
 }
 
-/* A cluster's own manager would take a standby that we stop for one that failed. */
-static void leave_running(struct examination *all, const char *node)
+static void skip_checksums(struct examination *all, const char *node, const char *reason)
 {
     journal_event(
         all->engine->journal, "integrity",
-        json_pack("{s:s, s:s, s:s}", "node", node, "method", "checksums", "skipped",
-                  "the server would have to be stopped, which only its HA manager may do"));
+        json_pack("{s:s, s:s, s:s}", "node", node, "method", "checksums", "skipped", reason));
+}
+
+/* False also when the server does not answer: pg_checksums then gives its own error. */
+static bool checksums_disabled(const struct ha_member *member)
+{
+    const json_t *settings = json_object_get(member->state, "settings");
+
+    return strcmp(json_text(settings, "data_checksums", ""), "off") == 0;
+}
+
+/*
+ * The base backup has verified the primary's checksums, if it has any. A cluster's own manager
+ * would take a standby that we stop for one that failed.
+ */
+static void check_pages(struct examination *all, const char *primary)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct engine *engine = all->engine;
+    struct ha_state state;
+    struct error error = {0};
+
+    if (engine->ha.driver->state(&engine->ha, arena, &state, &error) != STATUS_OK) {
+        journal_note(engine->journal, "asking the members: %s", error.message);
+        return;
+    }
+    for (size_t i = 0; i < state.count && engine_completed(engine); i++) {
+        const char *node = state.members[i].node->name;
+
+        if (checksums_disabled(&state.members[i]))
+            skip_checksums(all, node, "data_checksums is off, so damaged pages cannot be detected");
+        else if (strcmp(node, primary) == 0)
+            continue;
+        else if (ha_may(engine->ha.driver, HA_STOP_SERVER))
+            checksums(all, node);
+        else
+            skip_checksums(all, node,
+                           "the server would have to be stopped, which only its HA manager may do");
+    }
 }
 
 void integrity_run(struct engine *engine, const char *primary)
@@ -174,16 +210,6 @@ void integrity_run(struct engine *engine, const char *primary)
         amcheck(&all, primary);
     if (json_flag(params, "verify", true) && engine_completed(engine))
         verify(&all, primary);
-    for (size_t i = 0; json_flag(params, "checksums", true) && i < engine->topology->node_count &&
-                       engine_completed(engine);
-         i++) {
-        const struct topology_node *node = &engine->topology->nodes[i];
-
-        if ((node->roles & ROLE_DATABASE) == 0 || strcmp(node->name, primary) == 0)
-            continue;
-        if (ha_may(engine->ha.driver, HA_STOP_SERVER))
-            checksums(&all, node->name);
-        else
-            leave_running(&all, node->name);
-    }
+    if (json_flag(params, "checksums", true) && engine_completed(engine))
+        check_pages(&all, primary);
 }

@@ -50,6 +50,19 @@ static enum status read_journal(struct arena *arena, struct record *record, stru
     return STATUS_OK;
 }
 
+/* Older runs recorded only the HA manager's name, and Ordeal repointed standbys under `manual`. */
+static void upgrade_topology(json_t *topology)
+{
+    json_t *ha = json_object_get(topology, "ha");
+
+    if (!json_is_object(topology) || json_object_get(ha, "ordeal_repoints") != NULL)
+        return;
+    bool manual = strcmp(json_text(ha, "manager", "manual"), "manual") == 0;
+    json_t *added = json_pack("{s:{s:b, s:b}}", "ha", "ordeal_repoints", manual, "uses_dcs", false);
+    json_object_update_recursive(topology, added);
+    json_decref(added);
+}
+
 static enum status understand_journal(struct record *record, struct error *err)
 {
     size_t count = json_array_size(record->events);
@@ -65,6 +78,7 @@ static enum status understand_journal(struct record *record, struct error *err)
     if (json_number(first, "version", 0) != 1)
         return error_set(err, STATUS_INVALID, "%s has version %lld, this program reads version 1",
                          record->folder, (long long) json_number(first, "version", 0));
+    upgrade_topology(json_object_get(first, "topology"));
     record->start = first;
     record->complete = strcmp(json_text(last, "event", ""), "run.end") == 0;
     record->client = json_text(record_last(record, "load.start"), "node", NULL);

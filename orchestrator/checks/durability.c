@@ -14,6 +14,7 @@
 #include "orchestrator/checks/loss.h"
 #include "orchestrator/checks/present_sets.h"
 #include "orchestrator/checks/token_counts.h"
+#include "orchestrator/checks/unreplicated.h"
 
 struct durability {
     const struct record *record;
@@ -28,8 +29,9 @@ struct durability {
     struct exposure exposure;
     struct loss loss;
     struct token_counts counts;
-    bool holes;  /* a ledger may hide something */
-    bool judged; /* the final primary's present set was compared */
+    uint64_t unreplicated; /* acknowledged without the quorum that was promised */
+    bool holes;            /* a ledger may hide something */
+    bool judged;           /* the final primary's present set was compared */
     struct present primary;
     const char *primary_file;
     struct reasons wrong;    /* found defects */
@@ -170,22 +172,14 @@ static void judge_standbys(struct durability *d)
 
 /* --- the sentence ----------------------------------------------------------------------------- */
 
-/*
- * How long before the end of service the oldest of them was acknowledged: before the fault that
- * followed the newest, or that one itself.
- */
 static int64_t lost_ns(const struct durability *d)
 {
-    int64_t newest_ns = d->loss.newest_ack_ns, end_ns = INT64_MAX;
+    return loss_rpo_ns(&d->loss, &d->tokens, &d->faults);
+}
 
-    if (newest_ns == 0)
-        return 0;
-    for (size_t i = 0; i < d->faults.count; i++) {
-        const struct evidence_fault *fault = &d->faults.items[i];
-        if (fault->placed && fault->f0_ns >= newest_ns && fault->f0_ns < end_ns)
-            end_ns = fault->f0_ns;
-    }
-    return (end_ns == INT64_MAX ? newest_ns : end_ns) - d->loss.oldest_ack_ns;
+static bool exceeds_rpo(const struct durability *d)
+{
+    return d->rpo_ns > 0 && lost_ns(d) > d->rpo_ns;
 }
 
 /* A cluster that came back from its archive lacks what that did not have yet, and nothing else. */
@@ -206,7 +200,8 @@ static uint64_t forbidden_losses(const struct durability *d)
 
     if (is_within_rpo(d))
         return 0;
-    if (strcmp(d->promise, "quorum") == 0 || loss->present_after > 0) /* not the tail alone */
+    if (tokens_promises_standby(d->promise) || exceeds_rpo(d) ||
+        loss->present_after > 0) /* not the tail alone */
         return d->counts.lost;
     if (strcmp(d->promise, "none") == 0)
         return loss->misplaced;
@@ -232,6 +227,20 @@ static const char *weakest_level(const struct loss *loss)
     return "unknown";
 }
 
+static uint64_t lost_at_weak_level(const struct durability *d)
+{
+    uint64_t count = 0;
+
+    for (int level = LEDGER_OFF; level < (int) tokens_promised_level(d->promise); level++)
+        count += d->loss.by_level[level];
+    return count;
+}
+
+static bool lost_with_empty_sync_set(const struct durability *d)
+{
+    return d->counts.below_promise_lost > lost_at_weak_level(d);
+}
+
 static const char *loss_cause(struct durability *d)
 {
     const struct token_counts *counts = &d->counts;
@@ -248,13 +257,16 @@ static const char *loss_cause(struct durability *d)
                             "CORRUPTION: not the tail, %" PRIu64
                             " commits from behind the fork of timeline %u are present",
                             loss->present_after, d->history.timeline);
-    if (counts->below_promise_lost == counts->lost && d->tokens.alone > 0)
-        return "all acknowledged below the promise, most while synchronous_standby_names was empty";
-    if (counts->below_promise_lost == counts->lost)
+    if (counts->below_promise_lost == counts->lost && !lost_with_empty_sync_set(d))
         return arena_printf(d->arena,
                             "all acknowledged below the promise (synchronous_commit = %s, promise "
                             "%s)",
                             weakest_level(loss), d->promise);
+    if (lost_with_empty_sync_set(d))
+        return arena_printf(d->arena,
+                            "asynchronous replication: %" PRIu64 " of them were acknowledged while "
+                            "synchronous_standby_names was empty",
+                            counts->below_promise_lost - lost_at_weak_level(d));
     if (loss->branch > 0)
         return arena_printf(d->arena,
                             "%" PRIu64 " on a timeline that is no ancestor of timeline %u: two "
@@ -270,6 +282,31 @@ static const char *loss_cause(struct durability *d)
                         d->history.timeline);
 }
 
+static const char *rpo_text(const struct durability *d)
+{
+    const char *text = arena_printf(d->arena, "RPO %.3f s (%" PRIu64 " commits lost)",
+                                    evidence_ms(lost_ns(d)) / 1000, d->counts.lost);
+
+    if (d->rpo_ns == 0)
+        return text;
+    return arena_printf(d->arena, "%s, limit %.3f s", text, evidence_ms(d->rpo_ns) / 1000);
+}
+
+/* Also a detail, since a long reason is cut. */
+static void name_advice(struct durability *d)
+{
+    const char *advice = unreplicated_advice(d->record);
+    size_t length = strlen(advice);
+
+    if ((d->unreplicated == 0 || d->tokens.alone == 0) &&
+        (forbidden_losses(d) == 0 || !lost_with_empty_sync_set(d)))
+        return;
+    evidence_detail(d->result, "advice", json_string(advice));
+    if (length > 0 && advice[length - 1] == '.')
+        length--;
+    reasons_add(&d->wrong, "%.*s", (int) length, advice);
+}
+
 static void name_losses(struct durability *d)
 {
     const struct token_counts *counts = &d->counts;
@@ -277,6 +314,10 @@ static void name_losses(struct durability *d)
     if (forbidden_losses(d) > 0)
         reasons_add(&d->wrong, "lost %" PRIu64 " of %" PRIu64 " acknowledged (%s)", counts->lost,
                     counts->acked, loss_cause(d));
+    if (exceeds_rpo(d))
+        reasons_add(&d->wrong, "%s", rpo_text(d));
+    d->unreplicated = unreplicated_report(&d->tokens, &d->faults, &d->wrong, d->result);
+    name_advice(d);
     if (counts->vanished > 0)
         reasons_add(&d->wrong, "%" PRIu64 " vanished after they had been read", counts->vanished);
     if (counts->resurrected > 0)
@@ -330,7 +371,9 @@ static const char *tally(struct durability *d)
         text = arena_printf(d->arena, "%s, weak %" PRIu64 " (%" PRIu64 " lost)", text, counts->weak,
                             counts->weak_lost);
     if (counts->below_promise > 0)
-        text = arena_printf(d->arena, "%s, below the promise %" PRIu64 " (%" PRIu64 " lost)", text,
+        text = arena_printf(d->arena, "%s, %s %" PRIu64 " (%" PRIu64 " lost)", text,
+                            strcmp(d->promise, "no-loss") == 0 ? "without a synchronous standby"
+                                                               : "below the promise",
                             counts->below_promise, counts->below_promise_lost);
     if (counts->exposed > 0)
         text = arena_printf(d->arena,
@@ -348,12 +391,20 @@ static json_t *rpo_json(const struct durability *d)
                      (json_int_t) d->loss.rpo_bytes, "ms", evidence_json_ms(lost_ns(d)));
 }
 
+/* Those without the quorum that are not counted as forbidden losses already. */
+static uint64_t other_unreplicated(const struct durability *d)
+{
+    if (d->unreplicated == 0 || forbidden_losses(d) == 0)
+        return d->unreplicated;
+    return d->unreplicated - d->counts.below_promise_lost;
+}
+
 static void describe(struct durability *d)
 {
     struct check_result *result = d->result;
     uint64_t violations = forbidden_losses(d) + d->counts.vanished + d->counts.resurrected +
                           d->counts.duplicate + d->counts.torn + d->counts.garbage +
-                          d->counts.standby_differences;
+                          d->counts.standby_differences + other_unreplicated(d);
 
     result->value = d->judged ? json_integer((json_int_t) violations) : NULL;
     result->bound = json_integer(0);
@@ -388,6 +439,8 @@ static void conclude(struct durability *d)
             "%s; the oldest that is lost was acknowledged %.1f s before the fault, bound "
             "%.1f s",
             tally(d), evidence_ms(lost_ns(d)) / 1000, evidence_ms(d->rpo_ns) / 1000);
+    else if (!tokens_promises_standby(d->promise))
+        check_conclude(d->result, VERDICT_PASS, "%s; %s", rpo_text(d), tally(d));
     else
         check_conclude(d->result, VERDICT_PASS, "%s", tally(d));
 }
@@ -441,8 +494,8 @@ static const struct param params[] = {
      .fallback = "0s",
      .minimum = 0,
      .maximum = INT64_C(604800000),
-     .help = "of a cluster that comes back from its archive alone: so much of the tail before the "
-             "fault may be lost"},
+     .help = "longest time span of commits that a failover or a restore may lose; 0s: none may be "
+             "lost under the promises quorum and no-loss, no limit under local and none"},
     {.name = "budget",
      .type = PARAM_DURATION,
      .fallback = "120s",

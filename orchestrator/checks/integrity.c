@@ -12,7 +12,7 @@
 
 struct integrity {
     const struct record *record;
-    struct reasons bad, doubtful;
+    struct reasons bad, doubtful, skipped;
     int64_t examined, problems;
     size_t done;
 };
@@ -27,6 +27,7 @@ static void take(struct integrity *all, const json_t *event, struct check_result
 
     if (skipped != NULL) {
         evidence_unjudged(result, "%s on %s: %s", method, node, skipped);
+        reasons_add(&all->skipped, "%s on %s", method, node);
     } else if (json_is_object(error) || json_is_string(error)) {
         reasons_add(&all->doubtful, "%s on %s did not finish: %s", method, node,
                     json_is_string(error) ? json_string_value(error)
@@ -84,14 +85,16 @@ static void conclude(struct integrity *all, struct check_result *result)
         check_conclude(result, VERDICT_INCONCLUSIVE, "nothing was examined");
     else
         check_conclude(result, VERDICT_PASS,
-                       "%zu examinations, %" PRId64 " blocks, files and relations, no problem",
-                       all->done, all->examined);
+                       "%zu examinations, %" PRId64 " blocks, files and relations, no problem%s%s",
+                       all->done, all->examined, all->skipped.count > 0 ? "; not checked: " : "",
+                       reasons_text(&all->skipped));
 }
 
 static enum status judge(const struct record *record, const json_t *params, struct arena *arena,
                          struct check_result *ret_result, struct error *err)
 {
-    struct integrity all = {.record = record, .bad.arena = arena, .doubtful.arena = arena};
+    struct integrity all = {
+        .record = record, .bad.arena = arena, .doubtful.arena = arena, .skipped.arena = arena};
     const char *primary = json_text(record_last(record, "timeline"), "node", NULL);
     const char *const *nodes = evidence_database_nodes(record, arena);
     size_t index = 0;

@@ -18,13 +18,22 @@ struct examination {
     struct walk walk;
 };
 
+static struct loss_span *span_of(struct loss *loss, uint32_t timeline)
+{
+    for (size_t i = 0; i < loss->span_count; i++)
+        if (loss->spans[i].timeline == timeline)
+            return &loss->spans[i];
+    if (loss->span_count < LOSS_SPANS_MAX)
+        loss->spans[loss->span_count++].timeline = timeline;
+    return &loss->spans[loss->span_count - 1];
+}
+
 static void note_lost(struct loss *loss, const struct pending *pending)
 {
     const struct ledger_record *outcome = &pending->outcome;
 
     loss->by_level[pending->level]++;
-    if (outcome->done_ns > loss->newest_ack_ns)
-        loss->newest_ack_ns = outcome->done_ns;
+    commit_span_add(&span_of(loss, outcome->timeline)->commits, outcome->done_ns);
     if (loss->oldest_ack_ns != 0 && loss->oldest_ack_ns <= outcome->done_ns)
         return;
     loss->oldest_ack_ns = outcome->done_ns;
@@ -130,6 +139,34 @@ static void examine_read(struct examination *exam)
     else if (evidence_timeline_end(exam->history, at->timeline, &end) &&
              at->done_ns < deposed_at(exam->tokens, at->timeline))
         *state |= TOKEN_READ_LEGIT;
+}
+
+static int64_t end_of_service(const struct loss_span *span, const struct tokens *tokens,
+                              const struct evidence_faults *faults)
+{
+    int64_t newest_ns = span->commits.last_ns, deposed_ns = deposed_at(tokens, span->timeline);
+    int64_t end_ns = deposed_ns;
+
+    for (size_t i = 0; i < faults->count; i++) {
+        const struct evidence_fault *fault = &faults->items[i];
+        if (fault->placed && fault->f0_ns >= newest_ns && fault->f0_ns < end_ns)
+            end_ns = fault->f0_ns;
+    }
+    return end_ns == deposed_ns ? newest_ns : end_ns;
+}
+
+int64_t loss_rpo_ns(const struct loss *loss, const struct tokens *tokens,
+                    const struct evidence_faults *faults)
+{
+    int64_t longest_ns = 0;
+
+    for (size_t i = 0; i < loss->span_count; i++) {
+        const struct loss_span *span = &loss->spans[i];
+        int64_t length_ns = end_of_service(span, tokens, faults) - span->commits.first_ns;
+        if (length_ns > longest_ns)
+            longest_ns = length_ns;
+    }
+    return longest_ns;
 }
 
 void loss_examine(struct tokens *tokens, const struct evidence_history *history,

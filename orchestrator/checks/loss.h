@@ -13,6 +13,8 @@
 
 #include "orchestrator/checks/tokens.h"
 
+enum { LOSS_SPANS_MAX = 32 };
+
 struct loss {
     uint64_t tail;      /* acknowledged, absent, may lie behind the fork */
     uint64_t misplaced; /* acknowledged, absent, certainly before the fork or on the final
@@ -22,8 +24,12 @@ struct loss {
     uint64_t unplaced;  /* acknowledged, absent, position not recorded */
     uint64_t present_after; /* present, though certainly written behind the fork */
     uint64_t rpo_bytes;     /* at least: highest lost position minus the end of its timeline */
-    /* Of the acknowledged and absent ones; 0 when there are none. */
-    int64_t oldest_ack_ns, newest_ack_ns;
+    int64_t oldest_ack_ns;  /* of the acknowledged and absent ones; 0 when there are none */
+    size_t span_count;
+    struct loss_span { /* the same ones by timeline; the last span takes all further timelines */
+        uint32_t timeline;
+        struct commit_span commits;
+    } spans[LOSS_SPANS_MAX];
     uint64_t by_level[LEDGER_REMOTE_APPLY + 1]; /* acknowledged and absent, by level in force */
     struct {
         uint32_t client, timeline;
@@ -34,5 +40,12 @@ struct loss {
 /* The final primary's present set must be marked. Sets TOKEN_BEFORE_FORK and TOKEN_READ_*. */
 void loss_examine(struct tokens *tokens, const struct evidence_history *history,
                   struct loss *ret_loss);
+/*
+ * The RPO as a time: from the oldest lost commit of a timeline to the end of service on it, the
+ * longest of all timelines. Service ended with the newest lost commit, or with the next fault if
+ * that came before the failover.
+ */
+int64_t loss_rpo_ns(const struct loss *loss, const struct tokens *tokens,
+                    const struct evidence_faults *faults);
 
 #endif

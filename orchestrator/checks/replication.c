@@ -5,12 +5,12 @@
  * seen to be acknowledged by the quorum.
  */
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "lib/json.h"
-#include "orchestrator/checks/evidence.h"
-#include "orchestrator/checks/walk.h"
+#include "lib/slot_name.h"
+#include "orchestrator/checks/tokens.h"
+#include "topologies/ha/quorum.h"
 
 struct replication {
     const struct record *record;
@@ -84,27 +84,19 @@ static uint64_t primary_position(const json_t *event)
     return highest;
 }
 
-/* Standbys that a sync set asks for: "ANY 1 (a, b)", "FIRST 2 (a, b)", "2 (a, b)", "a, b". */
-static int64_t wanted_by(const char *sync_set)
-{
-    const char *number = strpbrk(sync_set, "0123456789(,");
-    char *end = NULL;
-
-    if (sync_set[0] == '\0')
-        return 0;
-    if (number == NULL || strchr(number, '(') == NULL || *number == '(' || *number == ',')
-        return 1;
-    long long wanted = strtoll(number, &end, 10);
-    return wanted > 0 && strspn(end, " (") > 0 ? wanted : 1;
-}
-
 static void judge_sync_set(struct replication *all)
 {
     const json_t *list = json_object_get(all->event, "standbys");
     const char *sync_set = json_text(all->event, "sync_set", "");
-    int64_t wanted = wanted_by(sync_set);
+    struct quorum_set set;
+    struct error problem = {0};
     int64_t got = 0;
 
+    if (quorum_parse(all->arena, sync_set, &set, &problem) != STATUS_OK) {
+        reasons_add(&all->doubtful, "%s", problem.message);
+        return;
+    }
+    int64_t wanted = (int64_t) set.k;
     if (wanted == 0) {
         reasons_add(&all->bad, "%s waits for no standby (synchronous_standby_names is empty)",
                     all->primary);
@@ -136,22 +128,38 @@ static void judge_quorum_wait(struct replication *all)
                     json_text(wait, "node", "?"), all->primary);
 }
 
-/* The slot of a standby is its node name with '-' turned into '_'. */
-static bool is_slot_of(const char *slot, const char *node)
+static bool ha_flag(const struct replication *all, const char *name)
 {
-    for (; *slot != '\0' && *node != '\0'; slot++, node++)
-        if (*slot != (*node == '-' ? '_' : *node))
-            return false;
-    return *slot == *node;
+    const json_t *topology = json_object_get(all->record->start, "topology");
+
+    return json_is_true(json_object_get(json_object_get(topology, "ha"), name));
 }
 
-static bool belongs_to_standby(const struct replication *all, const char *slot)
+static const char *application_name(const struct replication *all, const char *name)
 {
-    const char *const *nodes = evidence_database_nodes(all->record, all->arena);
+    const json_t *topology = json_object_get(all->record->start, "topology");
+    const json_t *node;
+    size_t index;
 
-    for (size_t i = 0; nodes[i] != NULL; i++)
-        if (strcmp(nodes[i], all->primary) != 0 && is_slot_of(slot, nodes[i]))
+    json_array_foreach(json_object_get(topology, "nodes"), index, node)
+    {
+        if (strcmp(json_text(node, "name", ""), name) == 0)
+            return json_text(node, "application_name", name);
+    }
+    return name;
+}
+
+/* Is it the slot of a database node other than the one that holds it? */
+static bool is_member_slot(const struct replication *all, const char *slot, const char *holder)
+{
+    const char *const *databases = evidence_database_nodes(all->record, all->arena);
+
+    for (size_t i = 0; databases[i] != NULL; i++) {
+        const char *member = application_name(all, databases[i]);
+        if (strcmp(databases[i], holder) != 0 &&
+            strcmp(slot, slot_name_of(all->arena, member)) == 0)
             return true;
+    }
     return false;
 }
 
@@ -164,7 +172,7 @@ static void judge_slots(struct replication *all, struct check_result *result)
     for (size_t i = 0; i < json_array_size(slots); i++) {
         const json_t *slot = json_array_get(slots, i);
         const char *name = json_text(slot, "name", "?");
-        if (!belongs_to_standby(all, name))
+        if (!is_member_slot(all, name, all->primary))
             evidence_unjudged(result, "slot %s: of no standby of the topology", name);
         else if (!json_flag(slot, "active", false))
             reasons_add(&all->bad, "slot %s is not active", name);
@@ -187,14 +195,12 @@ static int64_t first_ack(const struct replication *all)
 
 /*
  * Our own manager drops what a deposed primary had; others may keep slots on standbys and move them
- * on.
+ * on. Patroni does so for every other member, to have the slots ready after a failover.
  */
 static void judge_idle_slots(struct replication *all, struct check_result *result)
 {
-    const json_t *topology = json_object_get(all->record->start, "topology");
     const json_t *list = json_object_get(all->event, "standbys");
-    bool ours =
-        strcmp(json_text(json_object_get(topology, "ha"), "manager", "manual"), "manual") == 0;
+    bool ours = ha_flag(all, "ordeal_repoints");
 
     for (size_t i = 0; i < json_array_size(list); i++) {
         const json_t *standby = json_array_get(list, i);
@@ -207,7 +213,7 @@ static void judge_idle_slots(struct replication *all, struct check_result *resul
             if (ours)
                 reasons_add(&all->bad, "nobody uses slot %s on %s: it keeps WAL from %s", name,
                             node, lsn);
-            else
+            else if (!ha_flag(all, "uses_dcs") || !is_member_slot(all, name, node))
                 evidence_unjudged(result,
                                   "slot %s on %s, a standby: nobody uses it, and it keeps WAL from "
                                   "%s unless the manager moves it on",
@@ -258,6 +264,9 @@ static void conclude(struct replication *all, struct check_result *result)
         check_conclude(result, VERDICT_FAIL, "%s", reasons_text(&all->bad));
     else if (all->doubtful.count > 0)
         check_conclude(result, VERDICT_INCONCLUSIVE, "%s", reasons_text(&all->doubtful));
+    else if (!tokens_promises_standby(evidence_promise(all->record)))
+        check_conclude(result, VERDICT_PASS, "%zu/%zu standbys streaming on timeline %u",
+                       all->whole, all->standbys, all->timeline);
     else
         check_conclude(result, VERDICT_PASS,
                        "%zu of %zu standbys stream on timeline %u by their own word, sync set %s, "
@@ -292,7 +301,7 @@ static enum status judge(const struct record *record, const json_t *params, stru
     for (size_t i = 0; nodes[i] != NULL; i++)
         if (strcmp(nodes[i], all.primary) != 0)
             judge_standby(&all, nodes[i]);
-    if (strcmp(evidence_promise(record), "quorum") == 0) {
+    if (tokens_promises_standby(evidence_promise(record))) {
         judge_sync_set(&all);
         judge_quorum_wait(&all);
     }

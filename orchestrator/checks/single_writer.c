@@ -25,6 +25,7 @@ enum {
 
 struct writer {
     uint16_t node;
+    bool identified; /* false: some server behind the endpoint address */
     uint32_t timeline;
     uint64_t rows;
     int64_t first_ns, last_ns; /* first and last acknowledgement */
@@ -78,8 +79,11 @@ static size_t writer_of(struct single_writer *all)
         all->too_many = true;
         return WRITERS_MAX - 1;
     }
-    all->writers[all->count] = (struct writer){
-        .node = node, .timeline = timeline, .first_ns = INT64_MAX, .last_ns = INT64_MIN};
+    all->writers[all->count] = (struct writer){.node = node,
+                                               .identified = walk_node_is_known(&all->walk, node),
+                                               .timeline = timeline,
+                                               .first_ns = INT64_MAX,
+                                               .last_ns = INT64_MIN};
     return all->count++;
 }
 
@@ -116,14 +120,17 @@ static void read_ledgers(struct single_writer *all)
 
 /* --- overlaps --------------------------------------------------------------------------------- */
 
-/* Must `writer` be silent once `other` has begun? */
+/*
+ * Must `writer` be silent once `other` has begun? A server behind the endpoint that was not
+ * identified may be the other one itself: only a newer timeline tells them apart.
+ */
 static bool must_yield(const struct writer *writer, const struct writer *other)
 {
-    if (writer->node == other->node)
+    if (writer->node == other->node && writer->identified)
         return false;
     if (writer->timeline != 0 && other->timeline != 0 && writer->timeline != other->timeline)
         return other->timeline > writer->timeline;
-    return other->first_ns >= writer->first_ns;
+    return writer->identified && other->identified && other->first_ns >= writer->first_ns;
 }
 
 static void compare_write(struct single_writer *all)
@@ -238,6 +245,8 @@ static void measure_fencing(struct single_writer *all, const struct evidence_fau
 
     for (size_t i = 0; i < all->count; i++) {
         const struct writer *writer = &all->writers[i];
+        if (!writer->identified)
+            continue;
         if (writer->first_ns <= fault->f0_ns && (old == NULL || writer->first_ns > old->first_ns))
             old = writer;
         if (newest == NULL || writer->timeline > newest->timeline)

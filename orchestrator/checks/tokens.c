@@ -6,9 +6,23 @@
 
 #include "lib/json.h"
 
+void commit_span_add(struct commit_span *span, int64_t done_ns)
+{
+    if (span->count == 0 || done_ns < span->first_ns)
+        span->first_ns = done_ns;
+    if (span->count == 0 || done_ns > span->last_ns)
+        span->last_ns = done_ns;
+    span->count++;
+}
+
+bool tokens_promises_standby(const char *promise)
+{
+    return strcmp(promise, "quorum") == 0 || strcmp(promise, "no-loss") == 0;
+}
+
 enum ledger_level tokens_promised_level(const char *promise)
 {
-    if (strcmp(promise, "quorum") == 0)
+    if (tokens_promises_standby(promise))
         return LEDGER_ON;
     if (strcmp(promise, "local") == 0)
         return LEDGER_LOCAL;
@@ -86,6 +100,35 @@ static void merge_intent(struct tokens *tokens)
         *state |= TOKEN_INTENT;
 }
 
+/* Each transaction reads the setting before its COMMIT; older ledgers have only the samples. */
+static bool had_empty_sync_set(struct tokens *tokens)
+{
+    const struct walk *walk = &tokens->walk;
+
+    if (walk->client->sync_set != LEDGER_SYNC_UNKNOWN)
+        return walk->client->sync_set == LEDGER_SYNC_EMPTY;
+    tokens->writers[walk->node].needs_samples = true;
+    return sync_set_was_empty(&tokens->sync_set, walk->nodes[walk->node], walk->at->done_ns);
+}
+
+/* Counts an acknowledged commit for its node. True when it is below the promise. */
+static bool count_acknowledged(struct tokens *tokens, enum ledger_level promised)
+{
+    const struct walk *walk = &tokens->walk;
+    struct token_writer *writer = &tokens->writers[walk->node];
+    enum ledger_level level = walk->client->level;
+
+    if (promised > LEDGER_LOCAL && had_empty_sync_set(tokens)) {
+        commit_span_add(&writer->alone, walk->at->done_ns);
+        tokens->alone++;
+        return true;
+    }
+    if (level == LEDGER_LEVEL_UNKNOWN || level >= promised)
+        return false;
+    commit_span_add(&writer->below[level], walk->at->done_ns);
+    return true;
+}
+
 static void merge_outcome(struct tokens *tokens, enum ledger_level promised)
 {
     const struct ledger_record *at = tokens->walk.at;
@@ -107,10 +150,7 @@ static void merge_outcome(struct tokens *tokens, enum ledger_level promised)
         *state |= TOKEN_UNLEVELLED;
     if (class != TOKEN_ACKED)
         return;
-    bool alone =
-        sync_set_was_empty(&tokens->sync_set, tokens->walk.nodes[tokens->walk.node], at->done_ns);
-    tokens->alone += alone;
-    if ((level != LEDGER_LEVEL_UNKNOWN && level < promised) || alone)
+    if (count_acknowledged(tokens, promised))
         *state |= TOKEN_BELOW;
     if (at->timeline != 0)
         note_timeline(tokens, at->timeline, at->done_ns);

@@ -41,6 +41,18 @@ struct token_list {  /* of one client */
     uint64_t reserved; /* highest token that the worker may have sent */
 };
 
+/* Acknowledged commits, and the first and last acknowledgement on the client node's clock. */
+struct commit_span {
+    uint64_t count;
+    int64_t first_ns, last_ns;
+};
+
+struct token_writer {         /* what one node acknowledged, where the promise is more than that */
+    struct commit_span alone; /* with an empty synchronous_standby_names */
+    struct commit_span below[LEDGER_ON]; /* the others, by their synchronous_commit */
+    bool needs_samples; /* its ledger records do not say whether the setting was empty */
+};
+
 struct tokens {
     struct walk walk; /* at its end; its slots index `lists` */
     size_t list_count, list_room;
@@ -56,8 +68,12 @@ struct tokens {
     } timelines[32];
     struct sync_set sync_set;
     uint64_t alone; /* acknowledged by a server that asked for no standby */
+    struct token_writer writers[WALK_NODES_MAX]; /* by index in walk.nodes */
 };
 
+void commit_span_add(struct commit_span *span, int64_t done_ns);
+/* Must an acknowledged commit survive the loss of the primary (`quorum`, `no-loss`)? */
+bool tokens_promises_standby(const char *promise);
 enum ledger_level tokens_promised_level(const char *promise);
 /* Merge all ledgers; never fails: what does not fit together is counted. */
 void tokens_merge(struct tokens *tokens, const struct record *record, struct arena *arena);

@@ -569,7 +569,7 @@ static const struct calibration rows[] = {
 
     {.planted = "one role weakened, nothing lost",
      .plant = weakened,
-     DURABLE("below the promise 8"),
+     BROKEN("commits without the quorum (synchronous_commit = local)"),
      COUNTS("below_promise_lost", 0)},
     {.planted = "one role weakened, its tail lost",
      .plant = weakened_and_lost,
@@ -590,7 +590,7 @@ static const struct calibration rows[] = {
      COUNTS("below_promise_lost", 20)},
     {.planted = "all weakened, nothing lost",
      .plan = {.level = LEDGER_LOCAL},
-     UNCLEAR("too little was at stake")},
+     BROKEN("commits without the quorum (synchronous_commit = local)")},
     {.planted = "warnings hidden by client_min_messages",
      .plant = warnings_hidden,
      UNCLEAR("durability in force is not known")},

@@ -229,8 +229,8 @@ END_TEST
 /* Nothing lost, but nothing was at stake at the promised level either. */
 START_TEST(below_the_promise_is_no_exposure)
 {
-    expect(run_standard(&(struct run_plan){.level = LEDGER_LOCAL}), VERDICT_INCONCLUSIVE,
-           "too little was at stake");
+    expect(run_standard(&(struct run_plan){.level = LEDGER_LOCAL, .promise = "no-loss"}),
+           VERDICT_INCONCLUSIVE, "too little was at stake");
 }
 END_TEST
 
