@@ -14,21 +14,24 @@
 #include "agents/fault_record.h"
 #include "agents/server.h"
 #include "lib/arena.h"
+#include "lib/clock.h"
+#include "lib/host_lookup.h"
 #include "lib/log.h"
 #include "lib/own_process.h"
 #include "lib/owned.h"
 #include "lib/units.h"
 #include "lib/version.h"
 
-enum { EXIT_USAGE = 64, EXIT_BROKEN = 70 };
+enum { EXIT_USAGE = 64, EXIT_BROKEN = 70, LOOKUP_MS = 6000 };
 
 static const char usage_text[] =
-    "usage: ordeald --node NAME --listen ADDRESS:PORT --ca FILE --certificate FILE --key FILE\n"
+    "usage: ordeald --node NAME --listen HOST:PORT --ca FILE --certificate FILE --key FILE\n"
     "               --state FOLDER [--protect PATH]...\n"
     "       ordeald --version\n"
     "\n"
     "The agent of Ordeal on one node. FOLDER keeps the journal of open faults; it must not lie on\n"
-    "a volume under test. A volume on the file system of a --protect PATH is refused as well.\n";
+    "a volume under test. A volume on the file system of a --protect PATH is refused as well.\n"
+    "HOST is an IP address or a host name; of several addresses the first IPv4 one is used.\n";
 
 static const struct option option_names[] = {
     {"node", required_argument, NULL, 'n'},    {"listen", required_argument, NULL, 'l'},
@@ -49,6 +52,19 @@ static enum status parse_listen(struct arena *arena, const char *text,
     options->address = bracketed ? arena_strndup(arena, text + 1, (size_t) (colon - text) - 2)
                                  : arena_strndup(arena, text, (size_t) (colon - text));
     options->port = (int) port;
+    return STATUS_OK;
+}
+
+static enum status resolve_listen(struct arena *arena, struct agent_options *options,
+                                  struct error *err)
+{
+    struct host_lookup lookup = {.host = options->address};
+
+    host_lookup_all(arena, &lookup, 1, deadline_in_ms(LOOKUP_MS));
+    if (lookup.count == 0)
+        return error_set(err, STATUS_UNREACHABLE, "--listen: cannot resolve host name %s: %s",
+                         lookup.host, lookup.problem);
+    options->address = lookup.addresses[0];
     return STATUS_OK;
 }
 
@@ -116,8 +132,8 @@ static int fail(const struct error *err)
 }
 
 /* The guardian takes this process's place and starts us again with the same arguments. */
-static enum status become_guardian(struct arena *arena, const struct agent_options *options,
-                                   int argc, char **argv, struct error *err)
+static enum status become_guardian(struct arena *arena, struct agent_options *options, int argc,
+                                   char **argv, struct error *err)
 {
     char guardian[PATH_MAX], self[PATH_MAX];
     enum status status = own_program_beside(guardian, sizeof guardian, "ordeal-guardian", err);
@@ -136,6 +152,13 @@ static enum status become_guardian(struct arena *arena, const struct agent_optio
     arguments[count++] = arena_strdup(arena, "--");
     for (int i = 1; i < argc; i++)
         arguments[count++] = argv[i];
+    /*
+     * The last --listen counts, so an agent that is restarted during a fault needs no name server.
+     * Without one the guardian must still start and undo what is left; the agent reports the error.
+     */
+    if (!host_is_numeric(options->address) && resolve_listen(arena, options, NULL) == STATUS_OK)
+        arguments[count++] =
+            arena_printf(arena, "--listen=[%s]:%d", options->address, options->port);
     execv(guardian, arguments);
     error_system(err, "starting the guardian %s", guardian);
     error_hint(err, "Install ordeal-guardian beside ordeald.");
@@ -149,6 +172,8 @@ static int run_agent(struct arena *arena, int argc, char **argv)
     char who[80];
 
     enum status status = parse_options(arena, argc, argv, &options, &err);
+    if (status == STATUS_OK)
+        status = resolve_listen(arena, &options, &err);
     if (status != STATUS_OK)
         return fail(&err);
     snprintf(who, sizeof who, "ordeald %s", options.node);

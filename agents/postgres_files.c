@@ -214,7 +214,7 @@ static enum status write_auto_conf(struct arena *arena, const struct session *se
         line += length + (line[length] == '\n' ? 1 : 0);
     }
     add_setting(&text, "primary_conninfo", conninfo);
-    add_setting(&text, "primary_slot_name", postgres_slot_name(arena, session->node));
+    add_setting(&text, "primary_slot_name", postgres_slot_name(arena, session));
     if (text.overflow)
         return error_set(err, STATUS_INVALID, "%s is larger than %d bytes", path, FILE_MAX);
     return postgres_write_file(session, path, buffer_text(&text), text.length, err);

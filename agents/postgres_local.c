@@ -15,6 +15,7 @@
 #include "lib/clock.h"
 #include "lib/json.h"
 #include "lib/owned.h"
+#include "lib/slot_name.h"
 
 enum { TURN_MS = 10, PASSWORD_SIZE = 512, CONNINFO_MAX = 4096, COMMAND_MAX = 8192 };
 
@@ -138,14 +139,17 @@ const char *postgres_parent(struct arena *arena, const struct session *session)
     return path;
 }
 
-const char *postgres_slot_name(struct arena *arena, const char *node)
+/* A restored server is no node of the session. */
+static const char *application_name(const struct session *session)
 {
-    char *name = arena_strdup(arena, node);
+    const struct fault_peer *own = session_peer(session, session->node);
 
-    for (char *at = name; *at != '\0'; at++)
-        if (*at == '-')
-            *at = '_';
-    return name;
+    return own != NULL ? own->application_name : session->node;
+}
+
+const char *postgres_slot_name(struct arena *arena, const struct session *session)
+{
+    return slot_name_of(arena, application_name(session));
 }
 
 enum status postgres_peer(const struct session *session, const char *name,
@@ -301,7 +305,8 @@ const char *postgres_conninfo(struct arena *arena, const struct session *session
     if (user == SESSION_SUPERUSER)
         add_keyword(&text, "dbname", "postgres");
     add_keyword(&text, "passfile", passfile);
-    add_keyword(&text, "application_name", application != NULL ? application : session->node);
+    add_keyword(&text, "application_name",
+                application != NULL ? application : application_name(session));
     add_keyword(&text, "sslmode", database->ssl_root != NULL ? "verify-ca" : "prefer");
     add_keyword(&text, "sslrootcert", database->ssl_root);
     /* a source that vanishes without a word is given up after five seconds */

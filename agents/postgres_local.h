@@ -41,8 +41,8 @@ const char *postgres_command(struct arena *arena, const char *command, const cha
                              const char *name);
 /* Folder that holds the data folder. */
 const char *postgres_parent(struct arena *arena, const struct session *session);
-/* Slot name of a node: "-" turned into "_". */
-const char *postgres_slot_name(struct arena *arena, const char *node);
+/* The slot that this node uses as a standby. */
+const char *postgres_slot_name(struct arena *arena, const struct session *session);
 /* Node of the session by name; STATUS_NOT_FOUND. */
 MUST_CHECK enum status postgres_peer(const struct session *session, const char *name,
                                      const struct fault_peer **ret_peer, struct error *err);

@@ -97,7 +97,7 @@ static enum status begin(struct rejoin *rejoin, int *ret_lock, struct error *err
         status = postgres_peer(rejoin->session, source, &rejoin->source, err);
     if (status == STATUS_OK && strcmp(source, rejoin->session->node) == 0)
         status = error_set(err, STATUS_INVALID, "%s cannot be its own source", source);
-    rejoin->slot = postgres_slot_name(rejoin->arena, rejoin->session->node);
+    rejoin->slot = postgres_slot_name(rejoin->arena, rejoin->session);
     if (status == STATUS_OK)
         status = postgres_files_parents(rejoin->arena, rejoin->session, err);
     if (status == STATUS_OK)

@@ -175,7 +175,7 @@ static enum status point_receiver(const struct method_call *call, PGconn *connec
         return status;
     const char *conninfo =
         postgres_conninfo(arena, session, peer, SESSION_REPLICATION, NULL, passfile);
-    status = alter_system(connection, "primary_slot_name", postgres_slot_name(arena, session->node),
+    status = alter_system(connection, "primary_slot_name", postgres_slot_name(arena, session),
                           call->deadline_ns, err);
     if (status == STATUS_OK)
         status = alter_system(connection, "primary_conninfo", conninfo, call->deadline_ns, err);

@@ -82,12 +82,16 @@ struct wanted {
 static enum status check_name(const char *name, struct error *err)
 {
     size_t length = strlen(name);
-    bool fine = length > 0 && length <= NAME_MAX_LENGTH && isalnum((unsigned char) name[0]) &&
-                strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789.-") == length;
+    bool fine =
+        length > 0 && length <= NAME_MAX_LENGTH && name[0] != '.' && name[0] != '-' &&
+        strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-") == length;
 
     if (!fine)
-        return error_set(err, STATUS_INVALID,
-                         "name '%s': 1 to 63 of a-z, 0-9, '.' and '-' are allowed", name);
+        return error_set(
+            err, STATUS_INVALID,
+            "name '%s': 1 to 63 letters, digits, '_', '.' and '-' are allowed, and it must not "
+            "begin with '.' or '-'",
+            name);
     if (strcmp(name, "ca") == 0)
         return error_set(err, STATUS_INVALID, "name 'ca' is that of the CA itself");
     return STATUS_OK;

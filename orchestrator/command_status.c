@@ -42,6 +42,8 @@ static void print_member(const struct ha_member *member)
 
 static void print_others(const struct topology *topology, const struct cluster *cluster)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
+
     for (size_t i = 0; i < topology->node_count; i++) {
         const struct topology_node *node = &topology->nodes[i];
 
@@ -49,8 +51,13 @@ static void print_others(const struct topology *topology, const struct cluster *
                (node->roles & ROLE_DATABASE) != 0 ? "database"
                : (node->roles & ROLE_CLIENT) != 0 ? "client"
                : (node->roles & ROLE_POWER) != 0  ? "power"
+               : (node->roles & ROLE_PROXY) != 0  ? "proxy"
+               : (node->roles & ROLE_DCS) != 0    ? "dcs"
                                                   : "other",
-               cluster_connected(cluster, node->name) ? "agent answers" : "agent does not answer");
+               cluster_connected(cluster, node->name) ? "agent answers"
+               : cluster_address(cluster, node->name) != NULL
+                   ? "agent does not answer"
+                   : arena_printf(arena, "cannot resolve host name %s", node->address));
     }
 }
 

@@ -211,14 +211,14 @@ static enum status wait_replayed(struct engine *engine, uint64_t lsn, struct err
     }
 }
 
-static const json_t *row_of(const struct ha_member *primary, const char *name)
+static const json_t *row_of(const struct ha_member *primary, const char *application_name)
 {
     const json_t *row;
     size_t index;
 
     json_array_foreach(json_object_get(primary->state, "standbys"), index, row)
     {
-        if (strcmp(json_text(row, "name", ""), name) == 0)
+        if (strcasecmp(json_text(row, "name", ""), application_name) == 0)
             return row;
     }
     return NULL;
@@ -242,7 +242,7 @@ static json_t *idle_slots(const struct ha_member *member)
 /* What the primary says of a standby, and what the standby says of itself. */
 static json_t *standby_json(const struct ha_member *primary, const struct ha_member *member)
 {
-    const json_t *row = row_of(primary, member->node->name);
+    const json_t *row = row_of(primary, member->node->application_name);
 
     return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:b, s:I, s:o}", "node", member->node->name,
                      "state", json_text(row, "state", ""), "sync_state",

@@ -229,7 +229,7 @@ static void on_hello(void *argument, enum status status, const json_t *result,
         link_ready(link);
         return;
     }
-    json_t *params = topology_session(cluster->topology, link->node, cluster->options.run,
+    json_t *params = topology_session(&cluster->resolved, link->resolved, cluster->options.run,
                                       cluster->options.lease_ms);
     if (cluster->options.production)
         json_object_set_new(params, "production", json_true());
@@ -293,20 +293,35 @@ void link_lost(struct link *link, const struct error *reason)
         cluster->options.events.connection(cluster->options.argument, link->node, false, &why);
 }
 
-/* A socket belongs to the network namespace in which it was made. */
-static enum status dial_inside(struct cluster *cluster, const struct topology_node *node,
-                               int *ret_fd, struct error *err)
+enum status cluster_enter_network(const struct cluster *cluster, struct error *err)
 {
     if (cluster->network >= 0 && setns(cluster->network, CLONE_NEWNET) != 0)
         return error_system(err, "entering the network namespace %s",
                             cluster->topology->control.network_namespace);
-    enum status status = rpc_dial(node->address, (int) node->agent_port, ret_fd, err);
-    if (cluster->network >= 0 && setns(cluster->own_network, CLONE_NEWNET) != 0) {
-        if (status == STATUS_OK)
-            close(*ret_fd);
+    return STATUS_OK;
+}
+
+enum status cluster_leave_network(const struct cluster *cluster, struct error *err)
+{
+    if (cluster->network >= 0 && setns(cluster->own_network, CLONE_NEWNET) != 0)
         return error_system(err, "returning to our network namespace");
+    return STATUS_OK;
+}
+
+static enum status dial_inside(const struct link *link, int *ret_fd, struct error *err)
+{
+    if (link->unresolved.code != STATUS_OK) {
+        *err = link->unresolved;
+        return err->code;
     }
-    return status;
+    enum status status = cluster_enter_network(link->cluster, err);
+    if (status != STATUS_OK)
+        return status;
+    status = rpc_dial(link->resolved->address, (int) link->node->agent_port, ret_fd, err);
+    enum status left = cluster_leave_network(link->cluster, err);
+    if (left != STATUS_OK && status == STATUS_OK)
+        close(*ret_fd);
+    return left != STATUS_OK ? left : status;
 }
 
 static void dial(void *argument)
@@ -318,7 +333,7 @@ static void dial(void *argument)
 
     link->retry = 0;
     link->state = LINK_DIALLING;
-    if (dial_inside(cluster, link->node, &fd, &error) != STATUS_OK) {
+    if (dial_inside(link, &fd, &error) != STATUS_OK) {
         link_lost(link, &error);
     } else if (rpc_new(cluster->loop, cluster->tls, fd, false, link->node->name, HANDSHAKE_MS,
                        &link_events, link, &link->rpc, &error) != STATUS_OK) {
@@ -347,21 +362,6 @@ static enum status open_namespaces(struct cluster *cluster, struct error *err)
     return STATUS_OK;
 }
 
-static enum status open_all(struct cluster *cluster, struct error *err)
-{
-    const struct topology *topology = cluster->topology;
-    struct tls_files files = {.ca = topology->control.ca,
-                              .certificate = topology->control.certificate,
-                              .key = topology->control.key};
-    enum status status = open_namespaces(cluster, err);
-
-    if (status == STATUS_OK)
-        status = tls_context(TLS_ORCHESTRATOR, &files, &cluster->tls, err);
-    if (status == STATUS_OK)
-        status = loop_new(&cluster->loop, err);
-    return status;
-}
-
 static void make_links(struct cluster *cluster)
 {
     cluster->count = cluster->topology->node_count;
@@ -376,6 +376,24 @@ static void make_links(struct cluster *cluster)
     }
     if (!cluster->options.no_session)
         cluster->beat = loop_every(cluster->loop, cluster->options.heartbeat_ms, beat_all, cluster);
+}
+
+static enum status open_all(struct cluster *cluster, struct error *err)
+{
+    const struct topology *topology = cluster->topology;
+    struct tls_files files = {.ca = topology->control.ca,
+                              .certificate = topology->control.certificate,
+                              .key = topology->control.key};
+    enum status status = open_namespaces(cluster, err);
+
+    if (status == STATUS_OK)
+        status = tls_context(TLS_ORCHESTRATOR, &files, &cluster->tls, err);
+    if (status == STATUS_OK)
+        status = loop_new(&cluster->loop, err);
+    if (status != STATUS_OK)
+        return status;
+    make_links(cluster);
+    return cluster_resolve(cluster, err);
 }
 
 static void release(struct cluster *cluster)
@@ -411,7 +429,6 @@ enum status cluster_new(const struct topology *topology, const struct cluster_op
         release(cluster);
         return error_context(err, "connecting to topology %s", topology->name);
     }
-    make_links(cluster);
     *ret_cluster = cluster;
     return STATUS_OK;
 }
@@ -494,6 +511,7 @@ bool cluster_connected(const struct cluster *cluster, const char *node)
 struct connect_wait {
     const struct cluster *cluster;
     const char *node; /* NULL: all */
+    bool unresolved;  /* the name of one did not resolve */
     bool hopeless;    /* one was refused in a way that another attempt will not change */
 };
 
@@ -519,6 +537,10 @@ static bool connect_over(void *argument)
 
         if (!concerns(wait, link) || link->state == LINK_READY)
             continue;
+        if (link->unresolved.code != STATUS_OK) { /* waiting will not help, but the others count */
+            wait->unresolved = true;
+            continue;
+        }
         all = false;
         if (link->state == LINK_WAITING && is_final(link->reason.code))
             wait->hopeless = true;
@@ -562,7 +584,12 @@ enum status cluster_wait_connected(struct cluster *cluster, const char *node, in
     if (node != NULL && cluster_link(cluster, node) == NULL)
         return error_set(err, STATUS_NOT_FOUND, "unknown node %s", node);
     enum status status = cluster_wait(cluster, connect_over, &wait, deadline_ns, err);
-    if (status == STATUS_TIMEOUT || wait.hopeless)
+    if (status == STATUS_TIMEOUT || wait.hopeless || (status == STATUS_OK && wait.unresolved))
         return say_missing(&wait, err);
+    if (status == STATUS_OK && node == NULL && cluster->misaddressed.code != STATUS_OK) {
+        if (err != NULL)
+            *err = cluster->misaddressed;
+        return cluster->misaddressed.code;
+    }
     return status;
 }

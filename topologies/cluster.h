@@ -58,7 +58,10 @@ struct cluster_options {
     void *argument;
 };
 
-/* Enters the topology's network namespace, dials every node; returns at once. */
+/*
+ * Resolves host names, then dials every node from the topology's network namespace without waiting.
+ * A node whose name does not resolve never connects; the others are not held up by it.
+ */
 MUST_CHECK enum status cluster_new(const struct topology *topology,
                                    const struct cluster_options *options,
                                    struct cluster **ret_cluster, struct error *err);
@@ -67,10 +70,15 @@ struct loop *cluster_loop(struct cluster *cluster);
 /* The run id that was given: member `run` of the methods that change a node. Never added by calls.
  */
 const char *cluster_run(const struct cluster *cluster);
-/* Wait until every node (or the one named) is connected; the error names those that are not. */
+/*
+ * Wait until every node (or the one named) is connected; the error names those that are not. For
+ * every node it is also an error when a DCS host or a node has no address that the others can use.
+ */
 MUST_CHECK enum status cluster_wait_connected(struct cluster *cluster, const char *node,
                                               int64_t deadline_ns, struct error *err);
 bool cluster_connected(const struct cluster *cluster, const char *node);
+/* The numeric address by which the agents know a node; NULL when its name did not resolve. */
+const char *cluster_address(const struct cluster *cluster, const char *node);
 /* STATUS_NOT_FOUND while there is no estimate. */
 MUST_CHECK enum status cluster_clock(const struct cluster *cluster, const char *node,
                                      int64_t *ret_offset_ns, int64_t *ret_error_ns,

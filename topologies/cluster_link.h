@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Insides of the cluster, shared by cluster.c (connections, sessions, heartbeats, clocks) and
- * cluster_call.c (requests and who waits for them). Nobody else includes this.
+ * Insides of the cluster, shared by cluster.c (connections, sessions, heartbeats, clocks),
+ * cluster_call.c (requests and who waits for them) and cluster_resolve.c (host names). Nobody else
+ * includes this.
  */
 #ifndef ORDEAL_TOPOLOGIES_CLUSTER_LINK_H
 #define ORDEAL_TOPOLOGIES_CLUSTER_LINK_H
@@ -41,6 +42,8 @@ struct pending {
 struct link {
     struct cluster *cluster;
     const struct topology_node *node;
+    const struct topology_node *resolved; /* the same with a numeric address */
+    struct error unresolved;              /* why it has none; STATUS_OK: it has */
     enum link_state state;
     struct rpc *rpc;
     loop_handle retry;
@@ -58,6 +61,8 @@ struct link {
 struct cluster {
     struct arena *arena; /* owns this */
     const struct topology *topology;
+    struct topology resolved;  /* what agents are told: a copy with numeric addresses */
+    struct error misaddressed; /* why faults could not rely on those; STATUS_OK: they can */
     struct cluster_options options;
     struct loop *loop;
     SSL_CTX *tls;
@@ -73,6 +78,11 @@ struct cluster {
 };
 
 struct link *cluster_link(const struct cluster *cluster, const char *node);
+/* Sockets belong to the network namespace in which they are made: make them between these two. */
+MUST_CHECK enum status cluster_enter_network(const struct cluster *cluster, struct error *err);
+MUST_CHECK enum status cluster_leave_network(const struct cluster *cluster, struct error *err);
+/* Fills `resolved` of the cluster and its links. A name that does not resolve is no error yet. */
+MUST_CHECK enum status cluster_resolve(struct cluster *cluster, struct error *err);
 /* Send on this link whatever its state; calls `done` once, later. */
 void link_request(struct link *link, const char *method, json_t *params, int64_t timeout_ms,
                   request_done *done, void *argument);

@@ -455,7 +455,8 @@ const struct session *postgres_fixture_session(struct postgres_fixture *fixture,
 
     for (size_t i = 0; i < fixture->count; i++)
         peers[i] = (struct fault_peer){.name = fixture->servers[i].name,
-                                       .address = fixture->servers[i].address};
+                                       .address = fixture->servers[i].address,
+                                       .application_name = fixture->servers[i].name};
     *session = (struct session){
         .arena = arena,
         .run = fixture->run,

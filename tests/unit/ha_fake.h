@@ -158,6 +158,15 @@ enum status cluster_wait(struct cluster *cluster, bool (*done)(void *argument), 
     return STATUS_OK;
 }
 
+const char *cluster_address(const struct cluster *cluster, const char *node)
+{
+    (void) cluster;
+    for (size_t i = 0; i < sizeof model_nodes / sizeof model_nodes[0]; i++)
+        if (strcmp(model_nodes[i].name, node) == 0)
+            return model_nodes[i].address;
+    return NULL;
+}
+
 bool cluster_connected(const struct cluster *cluster, const char *node)
 {
     const struct model_node *at = model_find(node);

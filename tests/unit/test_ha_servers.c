@@ -142,6 +142,12 @@ enum status cluster_wait(struct cluster *cluster, bool (*done)(void *argument), 
     return STATUS_OK;
 }
 
+const char *cluster_address(const struct cluster *cluster, const char *node)
+{
+    (void) cluster;
+    return topology_node(&topology, node)->address;
+}
+
 bool cluster_connected(const struct cluster *cluster, const char *node)
 {
     (void) cluster;
@@ -202,11 +208,13 @@ static void setup(void)
     fixture = postgres_fixture_new(SERVERS);
     for (size_t i = 0; i < SERVERS; i++) {
         nodes[i] = (struct topology_node){.name = fixture->servers[i].name,
+                                          .application_name = fixture->servers[i].name,
                                           .address = fixture->servers[i].address,
                                           .roles = ROLE_DATABASE};
         set_sync_set(i);
     }
-    nodes[SERVERS] = (struct topology_node){.name = "c1", .roles = ROLE_CLIENT};
+    nodes[SERVERS] =
+        (struct topology_node){.name = "c1", .application_name = "c1", .roles = ROLE_CLIENT};
     topology = (struct topology){.name = "servers", .node_count = SERVERS + 1, .nodes = nodes};
     topology.promise.durability = "quorum";
     topology.ha.fence = "control";

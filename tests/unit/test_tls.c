@@ -304,7 +304,7 @@ END_TEST
 
 START_TEST(a_second_ca_and_bad_names_are_refused)
 {
-    static const char *const names[] = {"", "ca", "../n1", "N1", "-n", ".n", "a/b", "n1 ", NULL};
+    static const char *const names[] = {"", "ca", "../n1", "n,1", "-n", ".n", "a/b", "n1 ", NULL};
     struct error err = {0};
 
     ck_assert_int_eq(pki_init(folder, DAYS, &err), STATUS_EXISTS);

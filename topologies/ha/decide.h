@@ -61,10 +61,11 @@ enum repair {
 /* What is remembered of a member that is being brought back. */
 struct patient {
     const struct topology_node *node;
-    bool deposed;     /* its data folder is that of a replaced primary, or half a copy */
-    unsigned failed;  /* steps that failed, and starts, since another one worked */
-    enum repair last; /* step that was taken last since it last followed */
-    int64_t since_ms; /* how long ago that was, or since it last moved forward */
+    bool deposed;                /* its data folder is that of a replaced primary, or half a copy */
+    unsigned failed;             /* steps that failed, and starts, since another one worked */
+    enum repair last;            /* step that was taken last since it last followed */
+    int64_t since_ms;            /* how long ago that was, or since it last moved forward */
+    const char *primary_address; /* what the primary's host name resolves to, or NULL */
 };
 
 /*

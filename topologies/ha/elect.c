@@ -48,7 +48,7 @@ static size_t heard_of(const struct election *election, const struct quorum_set 
 
     for (size_t i = 0; i < election->count; i++)
         heard += election->candidates[i].vote &&
-                 quorum_names(set, election->candidates[i].member->node->name);
+                 quorum_names(set, election->candidates[i].member->node->application_name);
     return heard;
 }
 
@@ -88,7 +88,8 @@ static void weigh(const struct memory *memory, const struct ha_state *state, con
         snprintf(election->reason, sizeof election->reason, "%.500s", err.message);
         return;
     }
-    size_t needed = quorum_needed(&set, memory->primary->name), heard = heard_of(election, &set);
+    const char *primary = memory->primary->application_name;
+    size_t needed = quorum_needed(&set, primary), heard = heard_of(election, &set);
     if (!first && needed + election->heard <= election->needed + heard)
         return;
     election->set = setting;
@@ -96,7 +97,7 @@ static void weigh(const struct memory *memory, const struct ha_state *state, con
     election->heard = heard;
     if (heard < needed) {
         election->safe = false;
-        explain(election, setting, &set, quorum_size(&set, memory->primary->name));
+        explain(election, setting, &set, quorum_size(&set, primary));
     }
 }
 

@@ -11,6 +11,7 @@
 #include "lib/clock.h"
 #include "lib/json.h"
 #include "lib/owned.h"
+#include "lib/slot_name.h"
 #include "topologies/ha/runbook.h"
 
 enum {
@@ -104,12 +105,7 @@ json_t *runbook_timed_params(struct runbook *runbook, int64_t timeout_ms)
 
 char *runbook_slot(struct arena *arena, const struct topology_node *node)
 {
-    char *slot = arena_strdup(arena, node->name);
-
-    for (char *c = slot; *c != '\0'; c++)
-        if (*c == '-')
-            *c = '_';
-    return slot;
+    return slot_name_of(arena, node->application_name);
 }
 
 static bool never(void *argument)
@@ -171,15 +167,19 @@ enum status runbook_look(struct runbook *runbook, struct arena *arena, struct ha
     return STATUS_OK;
 }
 
+bool runbook_needs_standby(const struct runbook *runbook)
+{
+    const char *promise = runbook->ha->topology->promise.durability;
+
+    return promise == NULL || strcmp(promise, "quorum") == 0 || strcmp(promise, "no-loss") == 0;
+}
+
 enum status runbook_judge_commit(const struct runbook *runbook, const json_t *result,
                                  struct error *err)
 {
-    const char *promise = runbook->ha->topology->promise.durability;
-    bool quorum = promise == NULL || strcmp(promise, "quorum") == 0;
-
     if (json_number(result, "ack_ns", 0) <= 0)
         return error_set(err, STATUS_FAILED, "the commit was not acknowledged");
-    if (quorum && !json_flag(result, "waited", false))
+    if (runbook_needs_standby(runbook) && !json_flag(result, "waited", false))
         return error_set(err, STATUS_FAILED,
                          "the commit was acknowledged and nothing shows that it waited for a "
                          "standby");

@@ -6,11 +6,15 @@
 
 enum { START_TRIES = 2, POINT_TRIES = 3 };
 
-static bool points_to(const struct ha_member *member, const struct ha_member *primary)
+/* primary_conninfo may name the primary as the topology does, or by its numeric address. */
+static bool points_to(const struct patient *patient, const struct ha_member *member,
+                      const struct ha_member *primary)
 {
     const char *host = json_text(member->state, "primary_conninfo_host", "");
 
-    return strcmp(host, primary->node->address) == 0 || strcmp(host, primary->node->name) == 0;
+    return strcasecmp(host, primary->node->address) == 0 ||
+           strcasecmp(host, primary->node->name) == 0 ||
+           (patient->primary_address != NULL && strcmp(host, patient->primary_address) == 0);
 }
 
 /* A server that does not come up or does not follow: rewind it, and then build it anew. */
@@ -39,7 +43,7 @@ static enum repair repair_standby(const struct patient *patient, const struct ha
 {
     if (primary == NULL)
         return REPAIR_WAIT;
-    if (!points_to(member, primary))
+    if (!points_to(patient, member, primary))
         return patient->failed < POINT_TRIES ? REPAIR_POINT : harder(patient);
     if (member->streaming && member->timeline == primary->timeline)
         return REPAIR_NOTHING;

@@ -70,6 +70,8 @@ json_t *runbook_params(struct runbook *runbook);
 json_t *runbook_timed_params(struct runbook *runbook, int64_t timeout_ms);
 /* The slot of a standby: its name with "-" turned into "_". */
 char *runbook_slot(struct arena *arena, const struct topology_node *node);
+/* Does the promise count on a synchronous standby? */
+bool runbook_needs_standby(const struct runbook *runbook);
 /* Turn the loop for that long. */
 MUST_CHECK enum status runbook_pause(struct runbook *runbook, int64_t ms, struct error *err);
 struct care *runbook_care(struct runbook *runbook, const struct topology_node *node);

@@ -159,11 +159,10 @@ static void tell_election(struct runbook *runbook, const struct election *electi
 static enum status check_own_set(const struct runbook *runbook, const struct ha_member *chosen,
                                  struct arena *arena, struct error *err)
 {
-    const char *promise = runbook->ha->topology->promise.durability;
     const char *setting = json_text(chosen->state, "sync_set", "");
     struct quorum_set set;
 
-    if (promise != NULL && strcmp(promise, "quorum") != 0)
+    if (!runbook_needs_standby(runbook))
         return STATUS_OK;
     enum status status = quorum_parse(arena, setting, &set, err);
     if (status != STATUS_OK)
@@ -173,7 +172,7 @@ static enum status check_own_set(const struct runbook *runbook, const struct ha_
                          "synchronous_standby_names of %s is empty: it would acknowledge without "
                          "a standby",
                          chosen->node->name);
-    if (!set.wildcard && quorum_size(&set, chosen->node->name) < set.k)
+    if (!set.wildcard && quorum_size(&set, chosen->node->application_name) < set.k)
         return error_set(err, STATUS_REFUSED,
                          "synchronous_standby_names of %s is '%s': too few others in it",
                          chosen->node->name, setting);

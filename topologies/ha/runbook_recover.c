@@ -209,6 +209,8 @@ static enum status treat(struct runbook *runbook, const struct ha_member *member
     note_movement(care, member);
     bool has_power = runbook->ha->topology->power.on != NULL &&
                      !cluster_connected(runbook->ha->cluster, member->node->name);
+    care->patient.primary_address =
+        primary != NULL ? cluster_address(runbook->ha->cluster, primary->node->name) : NULL;
     enum repair repair = repair_next(&care->patient, member, primary, has_power, PATIENCE_MS);
     if (repair == REPAIR_NOTHING && member != primary)
         note_follows(runbook, care);
