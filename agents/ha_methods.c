@@ -3,7 +3,10 @@
 #include <string.h>
 
 #include "agents/method.h"
+#include "faults/daemons.h"
 #include "faults/patroni_api.h"
+#include "faults/patroni_watchdog.h"
+#include "lib/clock.h"
 #include "lib/json.h"
 #include "lib/owned.h"
 
@@ -40,17 +43,39 @@ static enum status request(const struct method_call *call, json_t **ret_result, 
 static enum status switchover(const struct method_call *call, json_t **ret_result,
                               struct error *err)
 {
-    const char *run = json_text(call->params, "run", "");
     OWNED_JSON json_t *body =
         json_pack("{s:s, s:s*}", "leader", json_text(call->params, "leader", ""), "candidate",
                   json_text(call->params, "candidate", NULL));
 
-    if (strcmp(run, call->session->run) != 0)
-        return error_set(err, STATUS_REFUSED, "run %s is not that of the session, %s", run,
-                         call->session->run);
     return ask(call, "POST", "/switchover", body, ret_result, err);
 }
 
+static enum status watchdog(const struct method_call *call, json_t **ret_result, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct session *session = call->session;
+    struct daemon_processes found = {0};
+    char boot_id[BOOT_ID_SIZE];
+    const char *device = NULL;
+
+    if (session->ha.process == NULL)
+        return error_set(err, STATUS_UNSUPPORTED, "the topology's HA manager has no known daemon");
+    enum status status =
+        daemon_find_manager(arena, session->ha.process,
+                            session->is_database ? session->database.data : NULL, &found, err);
+    for (size_t i = 0; status == STATUS_OK && device == NULL && i < found.count; i++) {
+        status = patroni_watchdog_of(arena, found.items[i].pid, &device, err);
+        if (i > 0 && !process_alive(found.items[i])) /* a child that has exited meanwhile */
+            status = STATUS_OK;
+    }
+    if (status == STATUS_OK)
+        status = clock_boot_id(boot_id, err);
+    if (status == STATUS_OK)
+        *ret_result = json_pack("{s:s?, s:s}", "device", device, "boot_id", boot_id);
+    return status;
+}
+
+static const struct method_param watchdog_params[] = {{"timeout_ms", 'i', false}, {0}};
 static const struct method_param request_params[] = {
     {"path", 's', true}, {"timeout_ms", 'i', false}, {0}};
 static const struct method_param switchover_params[] = {{"run", 's', true},
@@ -70,5 +95,10 @@ const struct method ha_methods[] = {
      .timeout_ms = SWITCHOVER_MS,
      .params = switchover_params,
      .call = switchover},
+    {.name = "ha.watchdog",
+     .job = true,
+     .timeout_ms = REQUEST_MS,
+     .params = watchdog_params,
+     .call = watchdog},
     {0},
 };
