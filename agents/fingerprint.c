@@ -110,6 +110,7 @@ static const struct {
     {"files", fingerprint_files},
     {"open records", section_open_records},
     {"PostgreSQL", fingerprint_postgres},
+    {"Patroni", fingerprint_patroni},
 };
 
 /* --- the one from before, kept ---------------------------------------------------------------- */

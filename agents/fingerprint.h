@@ -35,6 +35,7 @@ fingerprint_section fingerprint_iptables;                   /* .._iptables.c */
 fingerprint_section fingerprint_cgroups;                    /* .._cgroups.c; four sections */
 fingerprint_section fingerprint_sysctls, fingerprint_files; /* .._sysctls.c, .._files.c */
 fingerprint_section fingerprint_postgres;                   /* .._postgres.c; all of them */
+fingerprint_section fingerprint_patroni; /* .._patroni.c; after fingerprint_postgres */
 
 /* Add an item; a key that is there already gets " #2", " #3" behind it. Takes the item. */
 void fingerprint_add(json_t *section, const char *key, json_t *item);

@@ -247,3 +247,16 @@ enum status patroni_get(const struct patroni_target *target, const char *path, i
     *ret_body = json_incref(answer.body);
     return STATUS_OK;
 }
+
+enum status patroni_get_config(const struct patroni_target *target, int64_t deadline_ns,
+                               json_t **ret_config, json_t **ret_cluster, struct error *err)
+{
+    OWNED_JSON json_t *cluster = NULL;
+    enum status status = patroni_get(target, "/cluster", deadline_ns, &cluster, err);
+
+    if (status == STATUS_OK)
+        status = patroni_get(target, "/config", deadline_ns, ret_config, err);
+    if (status == STATUS_OK && ret_cluster != NULL)
+        *ret_cluster = json_incref(cluster);
+    return status;
+}

@@ -34,5 +34,12 @@ enum status patroni_unexpected(const struct patroni_target *target, const char *
 /* GET of a JSON object, with status 200. */
 MUST_CHECK enum status patroni_get(const struct patroni_target *target, const char *path,
                                    int64_t deadline_ns, json_t **ret_body, struct error *err);
+/*
+ * The dynamic configuration, which may hold secrets. Fails when the member cannot read the DCS,
+ * where /config alone would answer from memory. `ret_cluster` (may be NULL) gets /cluster.
+ */
+MUST_CHECK enum status patroni_get_config(const struct patroni_target *target, int64_t deadline_ns,
+                                          json_t **ret_config, json_t **ret_cluster,
+                                          struct error *err);
 
 #endif

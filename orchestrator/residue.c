@@ -47,11 +47,11 @@ static json_t *compared(const json_t *item)
     return copy;
 }
 
-static bool same(const json_t *left, const json_t *right)
+bool residue_same(const json_t *left, const json_t *right)
 {
     OWNED_JSON json_t *one = compared(left), *other = compared(right);
 
-    return json_equal(one, other) != 0;
+    return one == other || json_equal(one, other) != 0;
 }
 
 /* How it was or is: a text, the only member, or all of them; null when it was not there. */
@@ -113,7 +113,7 @@ static void compare_item(const struct residue_class *class, struct residue_item 
     item->change = item->before == NULL  ? RESIDUE_ADDED
                    : item->after == NULL ? RESIDUE_REMOVED
                                          : RESIDUE_CHANGED;
-    if (item->change != RESIDUE_CHANGED || !same(item->before, item->after))
+    if (item->change != RESIDUE_CHANGED || !residue_same(item->before, item->after))
         judge(class, item, found);
 }
 
@@ -169,14 +169,22 @@ static void compare_class(const struct residue_class *class,
 
 json_t *residue_differences(const struct residue_question *question)
 {
-    static const struct residue_class *const tables[] = {
-        residue_host_classes, residue_network_classes, residue_postgres_classes};
+    static const struct {
+        const struct residue_class *classes;
+        bool database;
+    } tables[] = {{residue_host_classes, false},
+                  {residue_network_classes, false},
+                  {residue_patroni_classes, true},
+                  {residue_postgres_classes, true}};
     OWNED_ARENA struct arena *arena = arena_new();
     json_t *found = json_array();
 
     for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++)
-        for (const struct residue_class *class = tables[i]; class->name != NULL; class ++)
-            compare_class(class, question, tables[i] == residue_postgres_classes, arena, found);
+        for (const struct residue_class *class = tables[i].classes; class->name != NULL; class ++)
+            compare_class(class, question, tables[i].database, arena, found);
+    const char *why = residue_patroni_unknown(arena, question);
+    if (why != NULL)
+        json_array_append_new(found, unknown(residue_patroni_classes[0].name, why, NULL));
     return found;
 }
 

@@ -27,7 +27,8 @@ struct residue_question {
     /* What was known of the cluster before, by the server that was primary then; NULL: nothing. */
     const json_t *cluster_before;
     const struct topology *topology;
-    const struct ha_driver *manager; /* the HA driver of the run: what it changes is natural */
+    const struct topology_node *node; /* the one that is compared; NULL: remedies name none */
+    const struct ha_driver *manager;  /* the HA driver of the run: what it changes is natural */
 };
 
 /* An array, empty when the node is as it was; the caller's. */

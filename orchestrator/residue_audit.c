@@ -49,6 +49,7 @@ static json_t *compare(struct residue_audit *audit, const struct cluster_request
                                               .after = request->result,
                                               .cluster_before = cluster_before(audit),
                                               .topology = audit->topology,
+                                              .node = topology_node(audit->topology, request->node),
                                               .manager = audit->manager};
 
     if (request->status != STATUS_OK)

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * Insides of residue.c: what it knows of each section of a fingerprint. A new section gets one
- * entry in residue_host.c, residue_network.c or residue_postgres.c, and a line in docs/residue.md.
+ * entry in residue_host.c, residue_network.c, residue_postgres.c or residue_patroni.c, and a line
+ * in docs/residue.md.
  */
 #ifndef ORDEAL_ORCHESTRATOR_RESIDUE_CLASS_H
 #define ORDEAL_ORCHESTRATOR_RESIDUE_CLASS_H
@@ -35,12 +36,25 @@ struct residue_class {
 
 /* Each ends with an entry without a name. */
 extern const struct residue_class residue_host_classes[], residue_network_classes[],
-    residue_postgres_classes[];
+    residue_postgres_classes[], residue_patroni_classes[];
 
 /* A member of the item as it is, or as it was when it is gone. */
 const char *residue_member(const struct residue_item *item, const char *name);
 const char *residue_old(const struct residue_item *item, const char *name);
+/* Equal in all members that are compared; either may be NULL. */
+bool residue_same(const json_t *left, const json_t *right);
 bool residue_named_ours(const char *name); /* begins with "ordeal" */
+
+/* ---- residue_patroni.c ---- */
+/* Why Patroni's dynamic configuration cannot be compared on this node; NULL: it can, or need not.
+ */
+const char *residue_patroni_unknown(struct arena *arena, const struct residue_question *question);
+/* Patroni writes this node's postgresql.conf, whichever driver the topology names. */
+bool residue_is_under_patroni(const struct residue_question *question);
+/* The item is a slot that Patroni creates on every member (`slots` of its configuration). */
+bool residue_is_permanent_slot(const struct residue_item *item);
+/* patronictl with that command ("reload") for this member. */
+const char *residue_patronictl(const struct residue_item *item, const char *command);
 
 /* ---- residue_words.c ---- */
 const char *residue_shell(struct arena *arena, const char *word);

@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 /* Sections of the fingerprint that are about PostgreSQL: what counts, in words, and what undoes it.
  */
+#include <ctype.h>
 #include <inttypes.h>
 #include <string.h>
 
 #include "lib/json.h"
 #include "lib/owned.h"
 #include "orchestrator/residue_class.h"
+
+enum { SLOT_NAME_MAX = 63, SLOT_TEXT_MAX = 1024 };
 
 /* ---- the server ---- */
 
@@ -36,6 +39,23 @@ static bool is_in_auto_conf(const char *file)
     const char *slash = strrchr(file, '/');
 
     return strcmp(slash == NULL ? file : slash + 1, "postgresql.auto.conf") == 0;
+}
+
+/* Patroni adds these lines, with their defaults, when it first starts a node as a standby. */
+static bool is_default_recovery_target(const char *name, const json_t *line)
+{
+    const char *standard = strcmp(name, "recovery_target_timeline") == 0 ? "latest" : "";
+
+    if (strncmp(name, "recovery_target", strlen("recovery_target")) != 0)
+        return false;
+    return line == NULL || (strcmp(json_text(line, "value", "?"), standard) == 0 &&
+                            !is_in_auto_conf(json_text(line, "file", "")));
+}
+
+static bool file_setting_natural(const struct residue_item *item)
+{
+    return is_of_the_manager(item) || (is_default_recovery_target(item->key, item->before) &&
+                                       is_default_recovery_target(item->key, item->after));
 }
 
 /* Lists are written as they are, everything else as a text. */
@@ -91,6 +111,9 @@ static const char *file_setting_remedy(const struct residue_item *item)
 
     if (is_auto && !was_auto)
         return residue_psql(item, NULL, arena_printf(arena, "ALTER SYSTEM RESET %s", name), reload);
+    if (!was_auto &&
+        (json_flag(item->before, "_patroni", false) || json_flag(item->after, "_patroni", false)))
+        return residue_patronictl(item, "reload"); /* it writes that file anew */
     if (item->change != RESIDUE_ADDED &&
         strncmp(residue_old(item, "value"), digest, strlen(digest)) == 0)
         return NULL; /* what it was is known to its owner alone */
@@ -116,7 +139,7 @@ static bool setting_natural(const struct residue_item *item)
     const json_t *old = json_object_get(before, item->key);
     const json_t *new = json_object_get(after, item->key);
 
-    return is_of_the_manager(item) || !(old == new || json_equal(old, new));
+    return is_of_the_manager(item) || !residue_same(old, new);
 }
 
 static const char *setting_what(const struct residue_item *item)
@@ -130,6 +153,8 @@ static const char *setting_remedy(const struct residue_item *item)
 
     if (strcmp(json_text(item->after, "_context", ""), "postmaster") != 0)
         return residue_psql(item, NULL, reload, NULL);
+    if (residue_is_under_patroni(item->question))
+        return residue_patronictl(item, "restart");
     return arena_printf(item->arena, "runuser -u $(stat -c %%U %s) -- %s/pg_ctl -D %s restart",
                         residue_shell(item->arena, topology->database.data),
                         residue_shell(item->arena, topology->database.bin),
@@ -138,21 +163,34 @@ static const char *setting_remedy(const struct residue_item *item)
 
 /* ---- slots, replay ---- */
 
-/* The slot of a member: where the primary is, the manager has it, and drops it elsewhere. */
+/* As Patroni derives it (slot_name_from_member_name); the driver `manual` agrees on its names. */
+static bool is_slot_of(const char *slot, const char *member)
+{
+    OWNED_BUFFER struct buffer name = BUFFER(SLOT_TEXT_MAX);
+
+    for (; member != NULL && *member != '\0'; member++) {
+        int letter = tolower((unsigned char) *member);
+        if (strchr("-._", letter) != NULL)
+            buffer_puts(&name, "_");
+        else
+            buffer_printf(&name, isalnum(letter) ? "%c" : "u%04d", letter);
+    }
+    return strncmp(buffer_text(&name), slot, SLOT_NAME_MAX) == 0;
+}
+
+/* The manager creates and drops the slots of members, on the primary and on standbys. */
 static bool slot_natural(const struct residue_item *item)
 {
     const struct topology *topology = item->question->topology;
 
+    if (residue_is_permanent_slot(item))
+        return true;
     if (strcmp(residue_member(item, "type"), "physical") != 0)
         return false;
-    for (size_t i = 0; i < topology->node_count; i++) {
-        char *name = arena_strdup(item->arena, topology->nodes[i].name);
-        for (char *at = name; *at != '\0'; at++)
-            if (*at == '-')
-                *at = '_';
-        if (strcmp(name, item->key) == 0)
+    for (size_t i = 0; i < topology->node_count; i++)
+        if (is_slot_of(item->key, topology->nodes[i].name) ||
+            is_slot_of(item->key, topology->nodes[i].application_name))
             return true;
-    }
     return false;
 }
 
@@ -200,6 +238,12 @@ static const char *replay_what(const struct residue_item *item)
 static const char *replay_remedy(const struct residue_item *item)
 {
     return residue_psql(item, NULL, "SELECT pg_wal_replay_resume()", NULL);
+}
+
+/* Patroni empties it while there is no leader. The check `recovery` waits for streaming. */
+static bool receiver_natural(const struct residue_item *item)
+{
+    return ha_owns_setting(item->question->manager, "primary_conninfo");
 }
 
 /* Only a runbook stops a receiver so, before an election; under another manager it was not ours. */
@@ -404,12 +448,13 @@ static const char *subscription_remedy(const struct residue_item *item)
 
 const struct residue_class residue_postgres_classes[] = {
     {"postgres", RESIDUE_CHANGED, false, server_natural, NULL, NULL, server_what, NULL},
-    {"file_settings", RESIDUE_ANY, false, is_of_the_manager, NULL, NULL, file_setting_what,
+    {"file_settings", RESIDUE_ANY, false, file_setting_natural, NULL, NULL, file_setting_what,
      file_setting_remedy},
     {"settings", RESIDUE_CHANGED, false, setting_natural, NULL, NULL, setting_what, setting_remedy},
     {"slots", RESIDUE_ANY, false, slot_natural, key_ours, NULL, slot_what, slot_remedy},
     {"replay", RESIDUE_ADDED, false, NULL, NULL, NULL, replay_what, replay_remedy},
-    {"receiver", RESIDUE_ADDED, false, NULL, receiver_ours, NULL, receiver_what, receiver_remedy},
+    {"receiver", RESIDUE_ADDED, false, receiver_natural, receiver_ours, NULL, receiver_what,
+     receiver_remedy},
     {"role_settings", RESIDUE_ANY, true, NULL, NULL, NULL, role_setting_what, role_setting_remedy},
     {"prepared", RESIDUE_ADDED, true, NULL, key_ours, NULL, prepared_what, prepared_remedy},
     {"subscriptions", RESIDUE_ANY, true, NULL, name_ours, NULL, subscription_what,

@@ -64,15 +64,23 @@ const char *residue_psql(const struct residue_item *item, const char *database,
                          const char *statement, const char *second)
 {
     const struct topology *topology = item->question->topology;
+    const struct topology_node *node = item->question->node;
     const char *own = topology->database.superuser.database;
     struct arena *arena = item->arena;
 
     if (database == NULL)
         database = own != NULL ? own : "postgres";
-    const char *command =
-        arena_printf(arena, "psql -X -p %" PRId64 " -U %s -d %s -c %s", topology->database.port,
-                     residue_shell(arena, topology->database.superuser.user),
-                     residue_shell(arena, database), residue_shell(arena, statement));
+    const char *file = topology->database.superuser.password_file;
+    const char *password = file == NULL ? ""
+                                        : arena_printf(arena, "PGPASSWORD=\"$(head -n 1 %s)\" ",
+                                                       residue_shell(arena, file));
+    /* the agent's way in: on the Unix socket, peer authentication would refuse this user */
+    const char *host =
+        node == NULL ? "" : arena_printf(arena, " -h %s", residue_shell(arena, node->address));
+    const char *command = arena_printf(
+        arena, "%spsql -X -p %" PRId64 "%s -U %s -d %s -c %s", password, topology->database.port,
+        host, residue_shell(arena, topology->database.superuser.user),
+        residue_shell(arena, database), residue_shell(arena, statement));
     return second == NULL ? command
                           : arena_printf(arena, "%s -c %s", command, residue_shell(arena, second));
 }
