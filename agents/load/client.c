@@ -358,6 +358,7 @@ static void begin(struct client *client)
         return;
     }
     client->state = CLIENT_CHECKING;
+    client->backlog = 0; /* a server that refuses the question must not look unavailable */
     if (!client_send(client, statement_backlog(&client->worker->statement, client_style(client))))
         conclude(client, true);
 }
@@ -372,8 +373,8 @@ static void checked(struct client *client, bool lost)
 {
     struct worker_backlog *backlog = backlog_of(client);
 
-    if (lost || client->reply.severity[0] != '\0') {
-        conclude(client, lost);
+    if (lost) {
+        conclude(client, true);
     } else if (client->backlog >= client->group->backlog) {
         client->reply = (struct client_reply){.severity = "ERROR", .sqlstate = LEDGER_BACKLOG};
         conclude(client, false);
