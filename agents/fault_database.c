@@ -9,6 +9,14 @@ static json_t *login_json(const char *user, const char *password_file, const cha
                      database != NULL ? database : "postgres");
 }
 
+static json_t *endpoint_json(const struct session *session)
+{
+    if (session->endpoint_address == NULL)
+        return NULL;
+    return json_pack("{s:s, s:i}", "address", session->endpoint_address, "port",
+                     session->endpoint_port != 0 ? session->endpoint_port : session->database.port);
+}
+
 json_t *fault_database_json(const struct session *session)
 {
     const struct session_database *database = &session->database;
@@ -22,7 +30,7 @@ json_t *fault_database_json(const struct session *session)
         json_array_append_new(hosts, json_pack("{s:s, s:s}", "name", session->endpoint[i].name,
                                                "address", session->endpoint[i].address));
     return json_pack(
-        "{s:i, s:i, s:s, s:o, s:o, s:o, s:s*, s:o*}", "version", database->version, "port",
+        "{s:i, s:i, s:s, s:o, s:o, s:o, s:s*, s:o*, s:o*}", "version", database->version, "port",
         database->port, "bin", database->bin, "hosts", hosts, "superuser",
         login_json(database->superuser, database->superuser_password_file,
                    database->superuser_database),
@@ -32,7 +40,8 @@ json_t *fault_database_json(const struct session *session)
         "ssl_root", database->ssl_root, "replication",
         database->replication == NULL
             ? NULL
-            : login_json(database->replication, database->replication_password_file, NULL));
+            : login_json(database->replication, database->replication_password_file, NULL),
+        "endpoint", endpoint_json(session));
 }
 
 static struct fault_login read_login(const json_t *json)
@@ -45,6 +54,7 @@ static struct fault_login read_login(const json_t *json)
 const struct fault_database *fault_database_read(struct arena *arena, const json_t *json)
 {
     const json_t *hosts = json_object_get(json, "hosts");
+    const json_t *endpoint = json_object_get(json, "endpoint");
 
     if (json == NULL)
         return NULL;
@@ -61,6 +71,8 @@ const struct fault_database *fault_database_read(struct arena *arena, const json
         .bin = json_text(json, "bin", ""),
         .host_count = json_array_size(hosts),
         .hosts = list,
+        .endpoint_address = json_text(endpoint, "address", NULL),
+        .endpoint_port = (int) json_number(endpoint, "port", 0),
         .superuser = read_login(json_object_get(json, "superuser")),
         .workload = read_login(json_object_get(json, "workload")),
         .replication = read_login(json_object_get(json, "replication")),

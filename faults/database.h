@@ -22,6 +22,8 @@ struct fault_database {
     const char *bin;   /* folder of the server's programs, on nodes that serve a database */
     size_t host_count;
     const struct fault_peer *hosts; /* of the endpoint, in the order in which to try them */
+    const char *endpoint_address;   /* a proxy, virtual IP or DNS name in front of them, or NULL */
+    int endpoint_port;
     struct fault_login superuser, workload;
     struct fault_login replication; /* what standbys and base backups come as; user NULL: none */
     const char *ssl_root; /* CA file that the server's certificate is held against, or NULL */

@@ -195,15 +195,15 @@ void storm_fail(struct storm *storm, struct seat *seat, const struct wire_failur
 /* True when it goes on at once. */
 static bool be_let_in(struct storm *storm, struct seat *seat)
 {
-    bool several = storm->plan->host_count > 1;
+    bool wants_primary = storm->plan->host_count > 1 || storm->plan->routed;
     bool asked = seat->stage == CHECKING;
 
-    if (several && storm->plan->asks_role && !asked) {
+    if (wants_primary && storm->plan->asks_role && !asked) {
         wire_query(seat->wire, "SELECT pg_is_in_recovery()");
         seat->stage = CHECKING;
         return true;
     }
-    if (several &&
+    if (wants_primary &&
         (asked ? wire_answer(seat->wire)->first[0] == 't' : wire_on_standby(seat->wire))) {
         storm->counts.elsewhere++;
         look_elsewhere(storm, seat);

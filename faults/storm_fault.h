@@ -20,7 +20,7 @@
              "PostgreSQL 17 and later"},                                                           \
     {                                                                                              \
         .name = "port", .type = PARAM_INTEGER, .minimum = 1, .maximum = UINT16_MAX,                \
-        .help = "of the endpoint, such as a pooler's; when not given, the server's"                \
+        .help = "on the database hosts, such as a pooler's; when not given, the endpoint is used"  \
     }
 
 /*

@@ -19,7 +19,7 @@
 #include "lib/pg.h"
 #include "lib/process.h"
 
-enum { TELL_MS = 100, PASSWORD_SIZE = 512 };
+enum { TELL_MS = 100, PASSWORD_SIZE = 512, POOLER_TEST_MS = 2000 };
 
 /* --- where it goes --------------------------------------------------------------------------- */
 
@@ -31,22 +31,51 @@ static enum wire_encryption encryption_of(const char *tls, bool has_root)
                                                                                 : WIRE_PLAIN;
 }
 
+/*
+ * A pooler gives its clients a process ID of its own making; a TCP proxy passes on the server's. An
+ * endpoint that does not answer counts as a pooler, since what suits a pooler suits a server too.
+ */
+static bool endpoint_may_pool(const struct fault_database *database)
+{
+    struct pg_target target = {.host = database->endpoint_address,
+                               .port = database->endpoint_port,
+                               .database = database->workload.database,
+                               .user = database->workload.user,
+                               .password_file = database->workload.password_file,
+                               .sslmode = database->ssl_root != NULL ? "verify-ca" : NULL,
+                               .ssl_root = database->ssl_root,
+                               .pooled = true};
+    int64_t deadline_ns = deadline_in_ms(POOLER_TEST_MS);
+    OWNED_PG PGconn *connection = NULL;
+    char pid[16] = "";
+
+    return pg_connect(&target, deadline_ns, &connection, NULL) != STATUS_OK ||
+           pg_query_text(connection, "SELECT pg_catalog.pg_backend_pid()", deadline_ns, pid,
+                         sizeof pid, NULL) != STATUS_OK ||
+           strtol(pid, NULL, 10) != PQbackendPID(connection);
+}
+
 struct storm_target storm_target_read(struct arena *arena, const struct fault_context *context,
                                       const json_t *values)
 {
     const struct fault_database *database = context->database;
-    int port = (int) json_number(values, "port", database->port);
+    bool has_address = database->endpoint_address != NULL;
+    int port =
+        (int) json_number(values, "port", has_address ? database->endpoint_port : database->port);
+    bool routed = has_address && port == database->endpoint_port;
 
     return (struct storm_target){
         .database = database,
+        .address = routed ? database->endpoint_address : NULL,
         .port = port,
-        .pooled = port != database->port,
+        .pooled = routed ? endpoint_may_pool(database) : port != database->port,
         .application = arena_printf(arena, "ordeal %s", context->uid),
         .encryption = encryption_of(json_text(values, "tls", ""), database->ssl_root != NULL)};
 }
 
-static enum status resolve(const struct fault_peer *host, int port,
-                           struct sockaddr_storage *ret_address, struct error *err)
+/* Appends the host's addresses to `hosts`, until that has `most`. */
+static enum status resolve(const struct fault_peer *host, int port, struct sockaddr_storage *hosts,
+                           size_t *count, size_t most, struct error *err)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found = NULL;
     char service[16];
@@ -56,10 +85,29 @@ static enum status resolve(const struct fault_peer *host, int port,
     if (code != 0)
         return error_set(err, STATUS_UNREACHABLE, "address %s of %s: %s", host->address, host->name,
                          gai_strerror(code));
-    memset(ret_address, 0, sizeof *ret_address);
-    memcpy(ret_address, found->ai_addr, found->ai_addrlen);
+    for (const struct addrinfo *at = found; at != NULL && *count < most; at = at->ai_next)
+        memcpy(&hosts[(*count)++], at->ai_addr, at->ai_addrlen);
     freeaddrinfo(found);
     return STATUS_OK;
+}
+
+static enum status find_hosts(struct arena *arena, const struct storm_target *target,
+                              struct storm_plan *plan, struct error *err)
+{
+    const struct fault_database *database = target->database;
+    const struct fault_peer endpoint = {.name = "the endpoint", .address = target->address};
+    size_t room = target->address != NULL ? STORM_HOSTS_MAX : database->host_count;
+    struct sockaddr_storage *hosts = arena_array(arena, room, sizeof *hosts);
+    enum status status = STATUS_OK;
+
+    plan->hosts = hosts;
+    plan->host_count = 0;
+    plan->routed = target->address != NULL;
+    if (plan->routed)
+        return resolve(&endpoint, target->port, hosts, &plan->host_count, room, err);
+    for (size_t i = 0; i < room && status == STATUS_OK; i++)
+        status = resolve(&database->hosts[i], target->port, hosts, &plan->host_count, i + 1, err);
+    return status;
 }
 
 static enum status read_password(struct arena *arena, const char *file, const char **ret_password,
@@ -104,14 +152,9 @@ enum status storm_aim(struct arena *arena, const struct storm_target *target,
                       struct storm_plan *plan, struct error *err)
 {
     const struct fault_database *database = target->database;
-    struct sockaddr_storage *hosts = arena_array(arena, database->host_count, sizeof *hosts);
     struct wire_client *trial = NULL;
-    enum status status = STATUS_OK;
+    enum status status = find_hosts(arena, target, plan, err);
 
-    for (size_t i = 0; i < database->host_count && status == STATUS_OK; i++)
-        status = resolve(&database->hosts[i], target->port, &hosts[i], err);
-    plan->host_count = database->host_count;
-    plan->hosts = hosts;
     /* a pooler tells its clients what its server was when it first met it */
     plan->asks_role = database->version < 14 || target->pooled;
     plan->login = (struct wire_login){.user = database->workload.user,

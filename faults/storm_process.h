@@ -57,13 +57,18 @@ enum storm_number {
 /* Where a storm goes: the servers behind the endpoint, as the workload's user. */
 struct storm_target {
     const struct fault_database *database;
-    int port;    /* of the endpoint */
-    bool pooled; /* it is not the server's: a pooler's */
+    const char *address; /* of the endpoint; NULL: the database hosts */
+    int port;
+    bool pooled; /* a pooler answers there, or may */
     const char *application;
     enum wire_encryption encryption;
 };
 
-/* The parameters `tls` (topology, on, off, direct) and `port`, and the fault's uid. */
+/*
+ * The parameters `tls` (topology, on, off, direct) and `port`, and the fault's uid. The target is
+ * the endpoint's address, if there is one and `port` names no other port; one login finds out
+ * whether that is a pooler.
+ */
 struct storm_target storm_target_read(struct arena *arena, const struct fault_context *context,
                                       const json_t *values);
 /*

@@ -51,11 +51,17 @@ const char *stress_own(struct arena *arena, const struct fault_context *context,
 
 /* --- where it works -------------------------------------------------------------------------- */
 
+/* Sessions of a stress have settings of their own, so they go past an endpoint that is a pooler. */
 static enum status aim(struct arena *arena, const struct fault_context *context,
                        const json_t *values, struct storm_target *target, struct storm_plan *plan,
                        struct error *err)
 {
     *target = storm_target_read(arena, context, values);
+    if (target->address != NULL && target->pooled && json_object_get(values, "port") == NULL) {
+        target->address = NULL;
+        target->port = context->database->port;
+        target->pooled = false;
+    }
     plan->kind = STORM_WORK;
     plan->timeout_ms = TIMEOUT_MS;
     plan->retry_ms = RETRY_MS;
