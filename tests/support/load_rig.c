@@ -93,8 +93,7 @@ void load_rig_teardown(void)
 
 /* --- the load -------------------------------------------------------------------------------- */
 
-/* Node "n1" refuses, since nothing listens there; "n2" is the server. */
-void load_rig_make_plan(bool managed, const char *workload, const char *probes)
+void load_rig_fill_plan(const char *workload, const char *probes)
 {
     OWNED_JSON json_t *workload_json = NULL;
     OWNED_JSON json_t *probes_json = NULL;
@@ -105,6 +104,16 @@ void load_rig_make_plan(bool managed, const char *workload, const char *probes)
                          STATUS_OK);
     if (probes != NULL)
         ck_assert_int_eq(json_parse_text(probes, strlen(probes), &probes_json, NULL), STATUS_OK);
+    struct load_request request = {.workload = workload_json, .probes = probes_json, .seed = 7};
+    if (load_plan_fill(&load_rig_plan, load_rig_arena, &request, load_rig_spool, &err) != STATUS_OK)
+        ck_abort_msg("%s", err.message);
+    atomic_store(&load_rig_shared->route, load_rig_plan.route);
+    atomic_store(&load_rig_shared->stop_ns, 0);
+}
+
+/* Node "n1" refuses, since nothing listens there; "n2" is the server. */
+void load_rig_make_plan(bool managed, const char *workload, const char *probes)
+{
     load_rig_plan = (struct load_plan){.run = "run-1",
                                        .client_node = "c1",
                                        .node_count = 2,
@@ -116,11 +125,7 @@ void load_rig_make_plan(bool managed, const char *workload, const char *probes)
     load_rig_plan.nodes[1] = (struct load_node){
         "n2",
         {.host = "127.0.0.1", .port = THROWAWAY_PORT, .database = "postgres", .user = "postgres"}};
-    struct load_request request = {.workload = workload_json, .probes = probes_json, .seed = 7};
-    if (load_plan_fill(&load_rig_plan, load_rig_arena, &request, load_rig_spool, &err) != STATUS_OK)
-        ck_abort_msg("%s", err.message);
-    atomic_store(&load_rig_shared->route, load_rig_plan.route);
-    atomic_store(&load_rig_shared->stop_ns, 0);
+    load_rig_fill_plan(workload, probes);
 }
 
 void load_rig_start_workers(void)

@@ -34,6 +34,8 @@ void load_rig_setup(void);
 void load_rig_teardown(void);
 /* workload, probes: JSON as in load.start, or NULL. */
 void load_rig_make_plan(bool managed, const char *workload, const char *probes);
+/* The same for a load_rig_plan whose nodes and endpoint the test has set. */
+void load_rig_fill_plan(const char *workload, const char *probes);
 void load_rig_start_workers(void);
 void load_rig_poke(void);
 void load_rig_stop_workers(int64_t drain_ms); /* in order, and all of them complete */
