@@ -121,17 +121,78 @@ static void read_fault(const struct record *record, const json_t *event,
     find_heartbeats(record, fault);
 }
 
+/* The start of the last fault on a node before an instant; INT64_MIN without one. */
+static int64_t last_fault_ns(const struct evidence_faults *faults, const char *node, int64_t at_ns)
+{
+    int64_t last_ns = INT64_MIN;
+
+    for (size_t i = 0; i < faults->count; i++) {
+        const struct evidence_fault *fault = &faults->items[i];
+        if (fault->placed && strcmp(fault->node, node) == 0 && fault->f0_ns <= at_ns &&
+            fault->f0_ns > last_ns)
+            last_ns = fault->f0_ns;
+    }
+    return last_ns;
+}
+
+/* A fault that was active when it was injected needs no later observation if a reset ended it. */
+static void end_by_reset(struct evidence_fault *fault, int64_t reset_ns)
+{
+    const json_t *effect = json_object_get(fault->event, "effect");
+
+    fault->reset = true;
+    if (fault->held_ns > reset_ns)
+        fault->held_ns = reset_ns;
+    if (strcmp(json_text(effect, "state", ""), "active") != 0)
+        return;
+    fault->effect = effect;
+    fault->effect_text = json_text(effect, "text", "");
+    fault->effective = witnesses_agree(fault->event);
+}
+
+/*
+ * A reset may be noticed only after the undo, so it belongs to the faults that were active on the
+ * node when the last one before it began.
+ */
+static void find_resets(const struct record *record, struct evidence_faults *faults)
+{
+    size_t index = 0;
+    int64_t at_ns;
+
+    for (const json_t *event; (event = record_next(record, "ha.fence", &index)) != NULL;) {
+        const char *node = json_text(event, "node", "");
+        if (strcmp(json_text(event, "path", ""), "watchdog") != 0 ||
+            !json_flag(event, "fenced", false) || !evidence_instant(record, event, &at_ns))
+            continue;
+        int64_t last_ns = last_fault_ns(faults, node, at_ns);
+        for (size_t i = 0; i < faults->count; i++) {
+            struct evidence_fault *fault = &faults->items[i];
+            if (fault->holds && fault->placed && strcmp(fault->node, node) == 0 &&
+                fault->f0_ns <= at_ns && (fault->undone_ns == 0 || fault->undone_ns > last_ns))
+                end_by_reset(fault, at_ns);
+        }
+    }
+}
+
+static bool is_cause(const json_t *event)
+{
+    const char *name = json_text(event, "event", "");
+
+    return strcmp(name, "fault.injected") == 0 || strcmp(name, "switchover") == 0;
+}
+
 struct evidence_faults evidence_faults(const struct record *record, struct arena *arena)
 {
     struct evidence_faults faults = {0};
-    size_t index = 0;
+    size_t count = 0;
 
-    while (record_next(record, "fault.injected", &index) != NULL)
-        faults.count++;
-    faults.items = arena_array(arena, faults.count + 1, sizeof *faults.items);
-    index = 0;
-    for (size_t i = 0; i < faults.count; i++)
-        read_fault(record, record_next(record, "fault.injected", &index), &faults.items[i]);
+    for (size_t i = 0; i < json_array_size(record->events); i++)
+        count += is_cause(json_array_get(record->events, i));
+    faults.items = arena_array(arena, count + 1, sizeof *faults.items);
+    for (size_t i = 0; i < json_array_size(record->events); i++)
+        if (is_cause(json_array_get(record->events, i)))
+            read_fault(record, json_array_get(record->events, i), &faults.items[faults.count++]);
+    find_resets(record, &faults);
     return faults;
 }
 
@@ -265,11 +326,40 @@ const char *evidence_promise(const struct record *record)
     return json_text(json_object_get(topology, "promise"), "durability", "quorum");
 }
 
+const char *evidence_endpoint(const struct record *record, struct arena *arena)
+{
+    const json_t *topology = json_object_get(record->start, "topology");
+    const json_t *endpoint = json_object_get(topology, "endpoint");
+    const char *address = json_text(endpoint, "address", "");
+    long long port = json_number(endpoint, "port", 0);
+
+    if (address[0] == '\0')
+        return NULL;
+    if (port == 0)
+        return address;
+    return arena_printf(arena, strchr(address, ':') == NULL ? "%s:%lld" : "[%s]:%lld", address,
+                        port);
+}
+
+static const char *resolved_expectation(const struct record *record, const char *step,
+                                        const char *name)
+{
+    size_t index = 0;
+
+    for (const json_t *event; (event = record_next(record, "step.start", &index)) != NULL;)
+        if (strcmp(json_text(event, "step", ""), step) == 0)
+            return json_text(json_object_get(event, "expect"), name, NULL);
+    return NULL;
+}
+
 const char *evidence_expectation(const struct record *record, const char *step, const char *name)
 {
     const json_t *scenario = json_object_get(record->start, "scenario");
     const json_t *method = json_object_get(scenario, "method");
+    const char *resolved = resolved_expectation(record, step, name);
 
+    if (resolved != NULL)
+        return resolved;
     for (size_t i = 0; i < json_array_size(method); i++) {
         const json_t *item = json_array_get(method, i);
         if (strcmp(json_text(item, "name", ""), step) != 0)
@@ -280,6 +370,14 @@ const char *evidence_expectation(const struct record *record, const char *step, 
         return json_string_value(value);
     }
     return NULL;
+}
+
+bool evidence_step_expects(const struct record *record, const char *step, const char *name,
+                           const char *value)
+{
+    const char *expectation = evidence_expectation(record, step, name);
+
+    return expectation != NULL && strcmp(expectation, value) == 0;
 }
 
 /* A recorded scenario is a resolved one: "any" stands where nothing was said. */
@@ -359,6 +457,19 @@ void evidence_unjudged(struct check_result *result, const char *format, ...)
     if (result->unjudged == NULL)
         result->unjudged = json_array();
     json_array_append_new(result->unjudged, json_string(text));
+}
+
+void evidence_warning(struct check_result *result, const char *format, ...)
+{
+    char text[TEXT_SIZE];
+    va_list args;
+
+    va_start(args, format);
+    format_text(text, format, args);
+    va_end(args);
+    if (json_object_get(result->details, "warnings") == NULL)
+        evidence_detail(result, "warnings", json_array());
+    json_array_append_new(json_object_get(result->details, "warnings"), json_string(text));
 }
 
 void evidence_detail(struct check_result *result, const char *name, json_t *value)

@@ -10,7 +10,7 @@
 #include "orchestrator/checks/check.h"
 
 struct evidence_fault {
-    const json_t *event; /* fault.injected */
+    const json_t *event; /* fault.injected, or switchover */
     const char *uid, *step, *fault, *node;
     bool placed;                    /* f0 and f1 could be brought to the client's clock */
     int64_t f0_ns, f1_ns, error_ns; /* client's clock */
@@ -22,6 +22,7 @@ struct evidence_fault {
     int64_t slowest_heartbeat_ns, heartbeat_bound_ns;
     int64_t slowest_guardian_ns; /* answer of the guardian there; -1: not told */
     bool holds;
+    bool reset;           /* the watchdog reset its node while it was active, which ended it */
     const json_t *effect; /* that counts: of a fault that holds, what was last seen */
     const char *effect_text;
     bool effective; /* seen active, and no witness says that it is absent */
@@ -55,14 +56,22 @@ bool evidence_lsn(const char *text, uint64_t *ret_lsn);
 
 /* Names of the topology's nodes with role database, NULL-terminated. */
 const char *const *evidence_database_nodes(const struct record *record, struct arena *arena);
-/* "quorum", "local" or "none" ("quorum" when the topology is silent). */
+/* "quorum", "no-loss", "local" or "none" ("quorum" when the topology is silent). */
 const char *evidence_promise(const struct record *record);
+/* "HOST:PORT" of the endpoint; NULL when clients use a list of hosts. */
+const char *evidence_endpoint(const struct record *record, struct arena *arena);
 /* Does any step say what is expected of it? */
 bool evidence_expects(const struct record *record);
 /* Does the scenario say what is healthy? */
 bool evidence_declares_steady_state(const struct record *record);
-/* expect.NAME of a step of the method ("yes", "no", "any", "continue", "stall"), or NULL. */
+/*
+ * expect.NAME of a step of the method ("yes", "no", "any", "continue", "stall", "may-stall"), or
+ * NULL. The value that the step was started with takes precedence over the scenario's.
+ */
 const char *evidence_expectation(const struct record *record, const char *step, const char *name);
+/* Is expect.NAME of that step this value? */
+bool evidence_step_expects(const struct record *record, const char *step, const char *name,
+                           const char *value);
 /* The instant of an event on the client's clock; false when it cannot be placed. */
 bool evidence_instant(const struct record *record, const json_t *event, int64_t *ret_ns);
 /*
@@ -85,6 +94,8 @@ const char *reasons_text(const struct reasons *reasons);
 
 /* Append a text to result->unjudged. */
 void evidence_unjudged(struct check_result *result, const char *format, ...) PRINTF_LIKE(2, 3);
+/* Append a text to details.warnings: reports show it, and the verdict stays as it is. */
+void evidence_warning(struct check_result *result, const char *format, ...) PRINTF_LIKE(2, 3);
 /* Set a member of result->details; takes the value. */
 void evidence_detail(struct check_result *result, const char *name, json_t *value);
 double evidence_ms(int64_t ns);

@@ -10,9 +10,7 @@
 
 static bool is_expected(const struct record *record, const struct evidence_fault *fault)
 {
-    const char *failover = evidence_expectation(record, fault->step, "failover");
-
-    return failover != NULL && strcmp(failover, "yes") == 0;
+    return evidence_step_expects(record, fault->step, "failover", "yes");
 }
 
 /* What nothing ended goes on. */
@@ -50,13 +48,44 @@ static const struct evidence_fault *choose_of(const struct record *record,
 /* The fault that a gap counts from: of a failover one that was to bring it, if there is one. */
 static const struct evidence_fault *choose_fault(const struct record *record,
                                                  const struct evidence_faults *faults,
-                                                 const struct gap *gap, int64_t since_ns)
+                                                 const struct incident *incident, int64_t since_ns)
 {
+    const struct gap *gap = &incident->gap;
     const struct evidence_fault *chosen = NULL;
 
-    if (gap->to > gap->from)
+    if (incident->failover)
         chosen = choose_of(record, faults, gap, since_ns, true);
     return chosen != NULL ? chosen : choose_of(record, faults, gap, since_ns, false);
+}
+
+const struct evidence_fault *incidents_fault_of(const struct record *record,
+                                                const struct evidence_faults *faults,
+                                                const struct gap *gap)
+{
+    return choose_of(record, faults, gap, INT64_MIN, false);
+}
+
+/*
+ * A new timeline is a failover when another node had it, or one in between; it is a restart in
+ * place when the same node has it. With an unknown node it is neither.
+ */
+static void classify(const struct primaries *primaries, struct incident *incident)
+{
+    const struct gap *gap = &incident->gap;
+
+    if (gap->to <= gap->from)
+        return;
+    incident->old_primary = primaries_owner(primaries, gap->from);
+    incident->primary = primaries_owner(primaries, gap->to);
+    if (incident->old_primary == NULL || incident->primary == NULL)
+        return;
+    for (size_t i = 0; i < primaries->owner_count; i++) {
+        const struct timeline_owner *owner = &primaries->owners[i];
+        if (owner->timeline > gap->from && owner->timeline <= gap->to &&
+            strcmp(owner->node, incident->old_primary) != 0)
+            incident->failover = true;
+    }
+    incident->restart = !incident->failover;
 }
 
 /* A fault that came while writes stood still already may bring a failover of its own. */
@@ -73,15 +102,16 @@ static struct incident incident_of(const struct incidents *incidents, const stru
                                    const struct incident *before)
 {
     int64_t since_ns = before == NULL ? INT64_MIN : before->gap.end_ns;
-    struct incident incident = {.gap = *gap, .failover = gap->to > gap->from, .time_ns = -1};
+    struct incident incident = {.gap = *gap, .time_ns = -1};
 
+    classify(&incidents->primaries, &incident);
     outage_measure(&incidents->outage, &incident.gap);
-    incident.fault = choose_fault(record, faults, gap, since_ns);
+    incident.fault = choose_fault(record, faults, &incident, since_ns);
     if (incident.fault == NULL && before != NULL)
-        incident.fault = choose_fault(record, faults, gap, left_over_since(before));
+        incident.fault = choose_fault(record, faults, &incident, left_over_since(before));
     if (incident.fault == NULL && before != NULL) {
         incident.again = incident.failover;
-        incident.fault = choose_fault(record, faults, gap, INT64_MIN);
+        incident.fault = choose_fault(record, faults, &incident, INT64_MIN);
     }
     if (incident.failover && incident.fault != NULL) {
         const struct ack *ack = outage_first(&incidents->outage, gap->to, incident.fault->f0_ns);
@@ -137,7 +167,7 @@ void incidents_find(struct incidents *incidents, const struct record *record,
     int64_t from_ns = first == NULL ? INT64_MIN : first->f0_ns;
     struct outage *outage = &incidents->outage;
 
-    *incidents = (struct incidents){0};
+    *incidents = (struct incidents){.primaries = primaries_read(record, arena)};
     outage_read(outage, record, arena);
     outage_find(outage, history, faults, from_ns);
     incidents->branches_unknown = !history->known && several_timelines(outage);

@@ -55,6 +55,7 @@ static void add_ack(struct reading *reading, const struct walk *walk)
         .timeline = timeline_of(walk),
         .node = walk->node,
         .workload = walk->client->role == LEDGER_WORKLOAD,
+        .new_connection = walk->client->role == LEDGER_ENDPOINT_NEW,
     };
     reading->attempts[walk->slot].ack = outage->count;
     series_add(&reading->latencies, at->done_ns - outage->acks[outage->count - 1].begun_ns);
@@ -105,6 +106,7 @@ static void add_failure(struct outage *outage, const struct walk *walk)
     bool cut = at->class == LEDGER_UNSENT || at->class == LEDGER_IN_DOUBT;
 
     sights_add(outage, &outage->missing, look_of(at), searching ? OUTAGE_ANY_NODE : walk->node);
+    sights_add(outage, &outage->waits, at->done_ns, walk->node);
     if (!searching && cut && at->done_ns - look_of(at) < DEADLINE_MIN_MS * NS_PER_MS)
         sights_add(outage, &outage->cuts, at->done_ns, walk->node);
 }
@@ -145,8 +147,10 @@ static void add_attempt(struct reading *reading, const struct walk *walk)
         note_workload(outage, at, ended && at->class != LEDGER_ACKED);
     if (ended && at->class != LEDGER_ACKED)
         add_failure(outage, walk);
-    if (ended && at->phase == LEDGER_COMMITTING)
+    if (ended && at->phase == LEDGER_COMMITTING) {
+        sights_add(outage, &outage->reached, look_of(at), walk->node);
         return; /* its intent told when it began */
+    }
     sights_add(outage, &outage->begins, look_of(at),
                ended && at->phase == LEDGER_CONNECTING ? OUTAGE_ANY_NODE : walk->node);
     add_start(reading, walk);
@@ -240,9 +244,12 @@ void outage_read(struct outage *outage, const struct record *record, struct aren
     sort_sights(&outage->begins);
     sort_sights(&outage->cuts);
     sort_sights(&outage->missing);
+    sort_sights(&outage->waits);
+    sort_sights(&outage->reached);
     series_sort(&reading.latencies);
     outage->spacing_ns = median_spacing(outage);
     outage->latency_ns = series_quantile(&reading.latencies, 50);
+    outage->by_address = evidence_endpoint(record, arena) != NULL;
     outage->clocks_ns = record->ledgers_error_ns;
 }
 
@@ -269,6 +276,7 @@ static void place_acks(struct outage *outage, const struct evidence_history *his
     for (size_t i = 0; i < outage->count; i++) {
         struct ack *ack = &outage->acks[i];
         ack->serves = belongs(ack, history);
+        ack->counts = false;
         if (!ack->serves && ack->lsn == 0 && ack->done_ns > from_ns)
             outage->unplaced++;
     }
@@ -335,10 +343,11 @@ void outage_find(struct outage *outage, const struct evidence_history *history,
     outage->longest = (struct gap){0};
     place_acks(outage, history, from_ns);
     for (size_t i = 0; i < outage->count; i++) {
-        const struct ack *ack = &outage->acks[i];
+        struct ack *ack = &outage->acks[i];
         bool serves = ack->serves && !spans_a_fault(ack, faults);
         if (i > 0 && !serves && ack->done_ns - next.begin_ns > 3 * outage->spacing_ns)
             continue;
+        ack->counts = true;
         next.to = ack->serves && ack->timeline > next.from ? ack->timeline : next.from;
         next.end_ns = ack->done_ns;
         next.to_node = ack->node;

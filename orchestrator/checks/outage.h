@@ -13,15 +13,17 @@ struct ack {
     int64_t done_ns, sent_ns, begun_ns, scheduled_ns; /* sent: the COMMIT */
     uint64_t lsn, next_lsn;                           /* its record lies between them; 0: unknown */
     uint32_t client, timeline;
-    uint16_t node; /* index in the walk's nodes */
-    bool workload; /* of a workload client, else of an endpoint probe */
-    bool serves;   /* of the final primary's history, so that it can end an outage */
+    uint16_t node;       /* index in the walk's nodes */
+    bool workload;       /* of a workload client, else of an endpoint probe */
+    bool serves;         /* of the final primary's history, so that it can end an outage */
+    bool counts;         /* outage_find took it for service: it lies in no gap */
+    bool new_connection; /* of the probe that connects for each write */
 };
 
 /* Between two acknowledgements. */
 struct gap {
     int64_t begin_ns, end_ns; /* end: the last scheduled start when nothing ended it */
-    uint32_t from, to;        /* timelines; to > from: a failover happened in it */
+    uint32_t from, to;        /* timelines; to > from: a promotion happened in it */
     uint16_t from_node;       /* of the acknowledgement before it */
     uint16_t to_node;         /* of the one that ended it */
     int64_t latency_ns;       /* how long the acknowledgement before it had taken */
@@ -59,12 +61,15 @@ struct outage {
     struct sights begins;      /* of attempts of all clients */
     struct sights cuts;        /* ends of attempts that the other side ended */
     struct sights missing;     /* the host, or every one, took no write at some moment after it */
+    struct sights waits;       /* ends of failed attempts: the host had taken no write until then */
+    struct sights reached;     /* COMMITs sent: the host had answered the first round trip */
     int64_t work_until_ns;     /* the last scheduled start */
     int64_t workload_until_ns; /* until then workload clients had work, or still tried */
     uint64_t missed;           /* starts that could not begin in time */
     int64_t spacing_ns;        /* median spacing of the starts */
     int64_t latency_ns;        /* median time of an acknowledged transaction */
     int64_t clocks_ns;         /* error of the distance between instants of two client nodes */
+    bool by_address;           /* the endpoint is one address, not a list of hosts */
 
     /* outage_find */
     const struct evidence_faults *faults;

@@ -9,7 +9,8 @@
 #include "orchestrator/checks/outage.h"
 
 enum {
-    RESEND_MS = 200, /* TCP sends again after this at the earliest, and then ever more seldom */
+    RESEND_MS = 200,    /* TCP sends again after this at the earliest, and then ever more seldom */
+    IN_TRANSIT_MS = 20, /* an answer that left just before a fault may arrive so much later */
     SILENCES_MIN = 100,
     SILENCES_PERCENT = 99
 };
@@ -126,17 +127,59 @@ static int64_t begin_edge(const struct outage *outage, const struct gap *gap)
 
 /* --- the end ---------------------------------------------------------------------------------- */
 
-/* Did a fault in it lose packets? Then who waits longer may just not have been heard. */
-static bool loses_packets(const struct outage *outage, const struct gap *gap)
+/* Did the host that ended the gap answer a client while this fault was active? */
+static bool spares_clients(const struct outage *outage, const struct gap *gap,
+                           const struct evidence_fault *fault)
+{
+    int64_t from_ns = fault->f1_ns + fault->error_ns + IN_TRANSIT_MS * NS_PER_MS;
+    int64_t until_ns = gap->end_ns - RESEND_MS * NS_PER_MS;
+
+    if (fault->held_ns != 0 && fault->held_ns < until_ns)
+        until_ns = fault->held_ns;
+    return fault->holds && first_after(&outage->reached, from_ns, gap->to_node) < until_ns;
+}
+
+/*
+ * Did a fault of this family lose the clients' packets in it? Then who waits longer may just not
+ * have been heard.
+ */
+static bool loses_packets(const struct outage *outage, const struct gap *gap, const char *family)
 {
     for (size_t i = 0; i < outage->faults->count; i++) {
         const struct evidence_fault *fault = &outage->faults->items[i];
-        if (fault->fault != NULL && strncmp(fault->fault, "network.", 8) == 0 &&
-            (!fault->placed || (fault->f0_ns < gap->end_ns &&
-                                (fault->undone_ns == 0 || fault->undone_ns > gap->begin_ns))))
+        if (fault->fault == NULL || strncmp(fault->fault, family, strlen(family)) != 0)
+            continue;
+        if (!fault->placed || (fault->f0_ns < gap->end_ns &&
+                               (fault->undone_ns == 0 || fault->undone_ns > gap->begin_ns) &&
+                               !spares_clients(outage, gap, fault)))
             return true;
     }
     return false;
+}
+
+/*
+ * An attempt that waits in vain observes its server until it gives up. That does not hold for a
+ * connection to an earlier primary, or for one whose packets are lost.
+ */
+static bool waits_observe(const struct outage *outage, const struct gap *gap)
+{
+    return gap->to == gap->from && !loses_packets(outage, gap, "network.") &&
+           !loses_packets(outage, gap, "node.");
+}
+
+/* When service was last seen missing, at or before an instant. */
+static int64_t last_missing(const struct outage *outage, const struct gap *gap, bool with_waits,
+                            int64_t at_ns)
+{
+    int64_t missing_ns = last_before(&outage->missing, at_ns, gap->to_node, gap->begin_ns);
+
+    return with_waits ? last_before(&outage->waits, at_ns, gap->to_node, missing_ns) : missing_ns;
+}
+
+/* A proxy or pooler may hold a new connection until it has a server for it. */
+static int64_t observing_since(const struct outage *outage, const struct ack *ack)
+{
+    return outage->by_address && ack->new_connection ? ack->scheduled_ns : ack->begun_ns;
 }
 
 /*
@@ -147,21 +190,21 @@ static bool loses_packets(const struct outage *outage, const struct gap *gap)
  */
 static int64_t end_edge(const struct outage *outage, const struct gap *gap)
 {
-    bool lossy = loses_packets(outage, gap);
-    int64_t edge_ns =
-        gap->end_ns - last_before(&outage->missing, gap->end_ns, gap->to_node, gap->begin_ns);
+    bool lossy = loses_packets(outage, gap, "network.");
+    bool with_waits = waits_observe(outage, gap);
+    int64_t edge_ns = gap->end_ns - last_missing(outage, gap, with_waits, gap->end_ns);
 
     if (gap->open)
         return 0;
     for (size_t i = first_ack(outage, gap->end_ns);
          i < outage->count && outage->acks[i].done_ns - gap->end_ns < edge_ns; i++) {
         const struct ack *ack = &outage->acks[i];
+        int64_t begun_ns = observing_since(outage, ack);
         if (ack->node != gap->to_node ||
-            (lossy && ack->done_ns - ack->begun_ns >= RESEND_MS * NS_PER_MS))
+            (lossy && ack->done_ns - begun_ns >= RESEND_MS * NS_PER_MS))
             continue;
         int64_t later_ns = ack->done_ns - gap->end_ns;
-        int64_t unseen_ns = ack->begun_ns - last_before(&outage->missing, ack->begun_ns,
-                                                        gap->to_node, gap->begin_ns);
+        int64_t unseen_ns = begun_ns - last_missing(outage, gap, with_waits, begun_ns);
         if (unseen_ns < later_ns)
             unseen_ns = later_ns;
         edge_ns = unseen_ns < edge_ns ? unseen_ns : edge_ns;

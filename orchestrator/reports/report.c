@@ -109,6 +109,11 @@ const json_t *report_detail(const struct report *report, const char *check, cons
     return NULL;
 }
 
+const char *report_failover_advice(const struct report *report)
+{
+    return json_text(record_last(report->record, "ha.settings"), "failover_advice", NULL);
+}
+
 /* --- output ----------------------------------------------------------------------------------- */
 
 static enum status write_text(const char *path, const char *text, struct error *err)

@@ -53,6 +53,10 @@ const char *run_verdict_name(enum run_verdict verdict); /* "not-recovered" ... *
 json_t *report_json(const struct report *report);
 /* A member of the details of a check ("ledger" of durability), or NULL. */
 const json_t *report_detail(const struct report *report, const char *check, const char *member);
+/* Which setting of the HA manager to change so that it can meet the promise, or NULL. */
+const char *report_failover_advice(const struct report *report);
+/* Outage, failover time, phases, prediction and advice, as lines of the summary. */
+void report_availability_text(const struct report *report, struct buffer *text);
 /* `colour`: for a terminal. */
 void report_text(const struct report *report, bool colour, struct buffer *text);
 

@@ -97,9 +97,20 @@ static json_t *ledger_json(const struct report *report)
 /* Always with these members; null where nothing was measured. */
 static json_t *failover_json(const struct report *report)
 {
-    static const char *const members[] = {"outage_ms",     "outage_union_ms", "time_ms", "phases",
-                                          "resolution_ms", "clock_error_ms",  "clients", "happened",
-                                          "incidents",     "brownout"};
+    static const char *const members[] = {"outage_ms",
+                                          "outage_union_ms",
+                                          "time_ms",
+                                          "phases",
+                                          "resolution_ms",
+                                          "clock_error_ms",
+                                          "clients",
+                                          "happened",
+                                          "incidents",
+                                          "brownout",
+                                          "established_outage_ms",
+                                          "new_connections",
+                                          "endpoint_cause",
+                                          "predicted"};
     json_t *failover = json_object();
 
     for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)
@@ -126,14 +137,16 @@ json_t *report_json(const struct report *report)
     const json_t *topology = json_object_get(start, "topology");
 
     return json_pack(
-        "{s:s, s:s, s:s, s:s, s:o, s:s, s:i, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}",
+        "{s:s, s:s, s:s, s:s, s:o, s:s, s:i, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, "
+        "s:o}",
         "schema", "ordeal/result-1", "run", json_text(start, "run", ""), "title",
         json_text(scenario, "title", ""), "topology", json_text(topology, "name", ""), "seed",
         copy_or_null(json_object_get(start, "seed")), "verdict", run_verdict_name(report->verdict),
         "exit_code", report->exit_code, "reasons", reasons_json(report), "weaknesses",
         report_weaknesses_json(report), "checks", checks_json(report), "faults",
         faults_json(report), "ledger", ledger_json(report), "failover", failover_json(report),
-        "rpo", copy_or_null(report_detail(report, "durability", "rpo")), "settings",
+        "failover_advice", text_or_null(report_failover_advice(report)), "rpo",
+        copy_or_null(report_detail(report, "durability", "rpo")), "settings",
         copy_or_null(json_object_get(start, "settings")), "replays",
         copy_or_null(json_object_get(start, "replays")), "residue", report_residue_json(report));
 }

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "lib/json.h"
 #include "orchestrator/record_samples.h"
@@ -113,7 +114,9 @@ static void write_fault(const struct writer *writer, const struct evidence_fault
         buffer_printf(writer->text, "; %s says %s", json_text(witness, "node", "?"),
                       json_text(witness, "state", "unknown"));
     }
-    if (fault->holds && fault->undone_ns != 0)
+    if (fault->reset)
+        buffer_puts(writer->text, "; the watchdog reset the node");
+    else if (fault->holds && fault->undone_ns != 0)
         buffer_printf(writer->text, "; undone after %.3f s",
                       (double) (fault->undone_ns - fault->f0_ns) / 1000000000.0);
     write_heartbeats(writer->text, fault);
@@ -133,69 +136,6 @@ static void write_skipped(const struct writer *writer)
                       json_flag(event, "optional", false) ? " (optional)" : "");
 }
 
-static double number(const json_t *value)
-{
-    return json_is_number(value) ? json_number_value(value) : 0.0;
-}
-
-static void write_outage(const struct writer *writer)
-{
-    const struct report *report = writer->report;
-    const json_t *outage = report_detail(report, "failover-time", "outage_ms");
-    const json_t *time = report_detail(report, "failover-time", "time_ms");
-    const json_t *error = report_detail(report, "failover-time", "resolution_ms");
-    const json_t *time_error = report_detail(report, "failover-time", "time_error_ms");
-    const json_t *below = report_detail(report, "failover-time", "below_resolution");
-
-    if (!json_is_number(outage))
-        return;
-    if (json_is_true(below))
-        buffer_printf(writer->text,
-                      "  outage    none above the resolution; longest gap between "
-                      "acknowledgements %.1f ms, resolution %.1f ms\n",
-                      number(outage), number(error));
-    else
-        buffer_printf(writer->text, "  outage    writes stood still for %.3f s \u00b1 %.3f s\n",
-                      number(outage) / 1000.0, number(error) / 1000.0);
-    if (json_is_number(time))
-        buffer_printf(writer->text,
-                      "  failover  %.3f s \u00b1 %.3f s from the fault to the first write on the "
-                      "new timeline\n",
-                      number(time) / 1000.0, number(time_error) / 1000.0);
-}
-
-static void write_phases(const struct writer *writer)
-{
-    const json_t *phases = report_detail(writer->report, "failover-time", "phases");
-    const char *name;
-    json_t *value;
-    const char *separator = "            ";
-
-    if (json_object_size(phases) == 0)
-        return;
-    json_object_foreach((json_t *) (uintptr_t) phases, name, value)
-    {
-        buffer_printf(writer->text, "%s%s %.0f ms", separator, name, number(value));
-        separator = ", ";
-    }
-    buffer_puts(writer->text, "\n");
-}
-
-static void write_brownout(const struct writer *writer)
-{
-    const json_t *brownout = report_detail(writer->report, "failover-time", "brownout");
-
-    if (brownout == NULL)
-        return;
-    buffer_printf(writer->text, "  brownout  %s", json_text(brownout, "text", "not measured"));
-    if (json_flag(brownout, "ended", false))
-        buffer_printf(writer->text,
-                      " until 10 s at 90 %% of %.0f writes/s and at most twice a p99 of %.1f ms",
-                      number(json_object_get(brownout, "baseline_rate")),
-                      number(json_object_get(brownout, "baseline_p99_ms")));
-    buffer_puts(writer->text, "\n");
-}
-
 static void write_commits(const struct writer *writer)
 {
     const json_t *ledger = report_detail(writer->report, "durability", "ledger");
@@ -209,6 +149,24 @@ static void write_commits(const struct writer *writer)
                   json_number(ledger, "acked", 0), json_number(ledger, "lost", 0),
                   json_number(ledger, "in_doubt", 0), json_number(ledger, "in_doubt_present", 0),
                   present);
+}
+
+/* A cluster that promises only local durability may lose commits: how many is the result. */
+static void write_rpo(const struct writer *writer)
+{
+    const struct report *report = writer->report;
+    const json_t *rpo = report_detail(report, "durability", "rpo");
+
+    if (strcmp(evidence_promise(report->record), "local") != 0 || rpo == NULL)
+        return;
+    if (!json_flag(report_detail(report, "durability", "ledger"), "judged", false))
+        buffer_puts(writer->text, "  RPO       not measured\n");
+    else
+        buffer_printf(writer->text,
+                      "  RPO       %.3f s: %" PRId64 " acknowledged commits lost, at least %" PRId64
+                      " bytes of WAL\n",
+                      json_number_value(json_object_get(rpo, "ms")) / 1000,
+                      json_number(rpo, "transactions", 0), json_number(rpo, "bytes", 0));
 }
 
 static void write_archiver(const struct writer *writer)
@@ -347,6 +305,15 @@ static void write_blind_spots(const struct writer *writer)
     }
 }
 
+static void write_logs(const struct writer *writer)
+{
+    const struct report *report = writer->report;
+    const char *logs = arena_printf(report->arena, "%s/logs", report->record->folder);
+
+    if (report->verdict != RUN_PASS && access(logs, F_OK) == 0)
+        buffer_printf(writer->text, "\nlogs of the nodes are in %s/", logs);
+}
+
 void report_text(const struct report *report, bool colour, struct buffer *text)
 {
     const struct writer writer = {.report = report, .text = text, .colour = colour};
@@ -356,10 +323,9 @@ void report_text(const struct report *report, bool colour, struct buffer *text)
         for (size_t i = 0; i < report->faults.count; i++)
             write_fault(&writer, &report->faults.items[i]);
         write_skipped(&writer);
-        write_outage(&writer);
-        write_phases(&writer);
-        write_brownout(&writer);
+        report_availability_text(report, text);
         write_commits(&writer);
+        write_rpo(&writer);
         write_archiver(&writer);
         write_samples(&writer);
         report_connections_text(report, text);
@@ -370,5 +336,6 @@ void report_text(const struct report *report, bool colour, struct buffer *text)
         write_unjudged(&writer);
         write_blind_spots(&writer);
     }
+    write_logs(&writer);
     buffer_printf(text, "\nrun directory %s\n", report->record->folder);
 }

@@ -162,7 +162,11 @@ static void judge_effects(struct report *report)
             continue;
         const char *first =
             json_text(json_object_get(fault->event, "effect"), "state", "not recorded");
-        if (strcmp(first, "active") == 0 && strcmp(state, "active") != 0)
+        if (strcmp(fault->fault, "switchover") == 0)
+            reasons_add(&report->reasons, "the switchover from %s %s: %s", fault->node,
+                        strcmp(state, "absent") == 0 ? "was refused" : "was not confirmed",
+                        fault->effect_text);
+        else if (strcmp(first, "active") == 0 && strcmp(state, "active") != 0)
             reasons_add(&report->reasons,
                         "fault %s on %s did not last: just before its undo its effect was %s (%s)",
                         fault->fault, fault->node, state, fault->effect_text);
@@ -185,7 +189,7 @@ static void judge_holds(struct report *report)
         const struct evidence_fault *fault = &report->faults.items[i];
         int64_t hold_ms = json_number(fault->event, "hold_ms", 0);
         int64_t held_ms = (fault->undone_ns - fault->f0_ns) / NS_PER_MS;
-        if (fault->holds && fault->placed && fault->undone_ns != 0 &&
+        if (fault->holds && !fault->reset && fault->placed && fault->undone_ns != 0 &&
             held_ms < hold_ms - TOLERANCE_MS)
             reasons_add(&report->reasons, "fault %s on %s was undone after %.1f s of %.1f s",
                         fault->fault, fault->node, (double) held_ms / 1000,
@@ -208,6 +212,8 @@ static void judge_agents(struct report *report)
 {
     for (size_t i = 0; i < report->faults.count; i++) {
         const struct evidence_fault *fault = &report->faults.items[i];
+        if (fault->reset) /* the node was down, as its watchdog intends */
+            continue;
         judge_silence(report, fault, "", fault->slowest_heartbeat_ns);
         judge_silence(report, fault, "guardian of the ", fault->slowest_guardian_ns);
     }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * What makes the verdict weaker than its words: what the preflight warned of, a deposed primary
- * that nobody fenced, a promotion that was allowed to lose commits.
+ * that nobody fenced, a promotion that was allowed to lose commits, the warnings of checks.
  */
 #include <string.h>
 
@@ -16,12 +16,22 @@ static void add(json_t *list, const char *text)
     json_array_append_new(list, json_string(text));
 }
 
+/* Such a manager demotes a primary that has lost the leader lock, so nobody has to fence it. */
+static bool demotes_itself(const struct report *report)
+{
+    const json_t *topology = json_object_get(report->record->start, "topology");
+
+    return json_flag(json_object_get(topology, "ha"), "uses_dcs", false);
+}
+
 static void add_warnings(const struct report *report, json_t *list)
 {
     size_t index = 0;
 
     for (const json_t *event; (event = record_next(report->record, "preflight", &index)) != NULL;) {
         const char *node = json_text(event, "node", NULL);
+        if (strcmp(json_text(event, "finding", ""), "no-fence") == 0 && demotes_itself(report))
+            continue;
         if (strcmp(json_text(event, "level", ""), "warn") == 0)
             add(list, arena_printf(report->arena, "%s%s%s", node == NULL ? "" : node,
                                    node == NULL ? "" : ": ", json_text(event, "text", "?")));
@@ -61,13 +71,29 @@ static void add_promotions(const struct report *report, json_t *list)
                                    json_text(event, "node", "?")));
 }
 
+static void add_check_warnings(const struct report *report, json_t *list)
+{
+    for (size_t i = 0; i < report->count; i++) {
+        const struct report_check *slot = &report->checks[i];
+        const json_t *warnings = json_object_get(slot->result.details, "warnings");
+        if (!slot->counts && !slot->check->guards_data)
+            continue;
+        for (size_t j = 0; j < json_array_size(warnings); j++)
+            if (json_is_string(json_array_get(warnings, j)))
+                add(list, arena_printf(report->arena, "%s: %s", slot->check->name,
+                                       json_string_value(json_array_get(warnings, j))));
+    }
+}
+
 json_t *report_weaknesses_json(const struct report *report)
 {
     json_t *list = json_array();
 
     add_warnings(report, list);
-    add_unfenced(report, list);
+    if (!demotes_itself(report))
+        add_unfenced(report, list);
     add_promotions(report, list);
+    add_check_warnings(report, list);
     return list;
 }
 

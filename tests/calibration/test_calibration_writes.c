@@ -534,7 +534,7 @@ static const struct calibration rows[] = {
      .verdict = RUN_FAIL, /* by the other checks: those rows are nowhere */
      .check = "failover-time",
      .finding = VERDICT_PASS,
-     .words = "write outage 0.9"},
+     .words = "0.905 s for established sessions"},
     {.planted = "which timelines count is not known",
      .plant = no_history,
      TIME_UNCLEAR("lead to the final primary")},

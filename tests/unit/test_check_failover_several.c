@@ -368,7 +368,7 @@ START_TEST(what_the_history_holds_ends_an_outage)
     old_primary_answers(run, 5905, 1, run_lsn(RUN_FAULT_MS) - 10);
     old_primary_answers(run, 5910, 1, run_lsn(RUN_FAULT_MS));
     struct judged judged = run_judge(run, "failover-time", NULL);
-    ck_assert_double_eq_tol(number(judged.result.details, "outage_ms"), 903, 12);
+    ck_assert_double_eq_tol(number(judged.result.details, "established_outage_ms"), 903, 12);
     ck_assert_double_eq_tol(number(judged.result.details, "time_ms"), 1804, 5);
     judged_free(&judged);
     run_free(run);

@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * What the parts of the check `failover-time` share. failover_time.c measures and concludes,
+ * failover_expected.c compares failovers with what steps expect, failover_limits.c compares outages
+ * with their limits, failover_details.c and failover_phases.c write the details of the result.
+ */
+#ifndef ORDEAL_ORCHESTRATOR_CHECKS_FAILOVER_H
+#define ORDEAL_ORCHESTRATOR_CHECKS_FAILOVER_H
+
+#include "orchestrator/checks/brownout.h"
+#include "orchestrator/checks/incidents.h"
+#include "orchestrator/checks/new_connections.h"
+#include "orchestrator/checks/stalls.h"
+#include "orchestrator/checks/workload.h"
+
+struct failover {
+    const struct record *record;
+    struct arena *arena;
+    struct check_result *result;
+    int64_t max_ns, continue_max_ns, blind_ns;
+    int64_t brownout_max_ns; /* 0: none was asked for */
+    struct evidence_faults faults;
+    struct evidence_history history;
+    struct incidents incidents;
+    struct workload workload;
+    struct brownout brownout;        /* of a run with a fault */
+    const struct incident *longest;  /* the headline; NULL: nothing was acknowledged */
+    const struct incident *failover; /* the slowest one, NULL without one */
+    bool below_resolution;           /* the longest gap is none */
+    struct stalls stalls;
+    struct new_connections connections;
+    bool connections_required;
+    /* The headline instead of `longest`, when new connections failed for longer; or NULL. */
+    const struct connection_gap *longest_connections;
+    struct reasons wrong, doubtful;
+    struct reasons unproven; /* the cluster did not do it, but had no reason that was seen */
+};
+
+int64_t failover_length_ns(const struct incident *incident);
+int64_t failover_error_ns(const struct incident *incident);
+/* What is held against the bound: without the time in which writes may stall. */
+int64_t failover_judged_ns(const struct failover *f, const struct incident *incident);
+/* Was there a failover whose time is known? */
+bool failover_timed(const struct failover *f);
+/* Does this gap count for the verdict and the headline, or is it only reported? */
+bool failover_requires(const struct failover *f, const struct connection_gap *item);
+size_t failover_unplaced_faults(const struct failover *f);
+
+void failover_judge_expected(struct failover *f);
+/* Was the load running and probing when it mattered? */
+void failover_judge_evidence(struct failover *f);
+void failover_judge_limits(struct failover *f);
+/* Of a run in which no write through the endpoint was acknowledged. */
+void failover_judge_no_writes(struct failover *f);
+
+void failover_describe(struct failover *f);
+/* Of a failover whose time is known. */
+json_t *failover_phases_json(const struct failover *f, const struct incident *failover);
+/* The predicted window beside the measurement; NULL when the step has no prediction. */
+json_t *failover_predicted_json(const struct failover *f, const struct incident *incident);
+
+#endif

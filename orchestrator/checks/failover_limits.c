@@ -1,0 +1,244 @@
+/* SPDX-License-Identifier: MIT */
+/* Each outage against its limit, and whether the load observed it well enough for a verdict. */
+#include <inttypes.h>
+
+#include "lib/clock.h"
+#include "orchestrator/checks/blind.h"
+#include "orchestrator/checks/endpoint_cause.h"
+#include "orchestrator/checks/failover.h"
+
+/* How long the probe waits for a connection. A handshake on a busy host may take that long. */
+#define HANDSHAKE_NS NS_PER_SECOND
+
+/* ": CAUSE" when the endpoint is to blame, else "". */
+static const char *cause_text(const struct failover *f, const struct gap *gap)
+{
+    struct endpoint_cause cause =
+        endpoint_cause_find(f->record, &f->incidents.primaries, gap->begin_ns, gap->end_ns);
+
+    return cause.text == NULL ? "" : arena_printf(f->arena, ": %s", cause.text);
+}
+
+static bool breaks_continue(const struct failover *f, const struct incident *incident)
+{
+    return incident->fault != NULL && failover_length_ns(incident) > f->continue_max_ns &&
+           evidence_step_expects(f->record, incident->fault->step, "writes", "continue");
+}
+
+static void judge_continue(struct failover *f, const struct incident *incident)
+{
+    if (breaks_continue(f, incident))
+        reasons_add(&f->wrong, "writes should go on and stood still for %.0f ms%s",
+                    evidence_ms(failover_length_ns(incident)), cause_text(f, &incident->gap));
+}
+
+static void judge_bound(struct failover *f, const struct incident *incident)
+{
+    int64_t value_ns = failover_judged_ns(f, incident);
+    int64_t error_ns = failover_error_ns(incident);
+    bool over = f->max_ns != 0 && value_ns - error_ns > f->max_ns;
+
+    if (over)
+        reasons_add(&f->wrong, "%.3f s \u00b1 %.3f s is over the bound%s",
+                    evidence_ms(value_ns) / 1000, evidence_ms(error_ns) / 1000,
+                    cause_text(f, &incident->gap));
+    else if (incident->gap.open)
+        reasons_add(&f->doubtful, "writes did not come back in the %.3f s that the load went on%s",
+                    evidence_ms(failover_length_ns(incident)) / 1000,
+                    cause_text(f, &incident->gap));
+    else if (f->max_ns != 0 && value_ns + error_ns > f->max_ns)
+        reasons_add(&f->doubtful, "the error (%.3f s) reaches across the bound",
+                    evidence_ms(error_ns) / 1000);
+}
+
+/* A short gap beside the outage decides nothing, seen or not. */
+static bool decides(const struct failover *f, const struct incident *incident)
+{
+    return incident == f->longest || incident->failover || breaks_continue(f, incident) ||
+           (f->max_ns != 0 &&
+            failover_judged_ns(f, incident) + failover_error_ns(incident) > f->max_ns);
+}
+
+/* Such a gap, in which the load was ended: the workload had nothing to do in it, or after it. */
+static bool is_last_hitch(const struct failover *f, const struct incident *incident)
+{
+    return !decides(f, incident) && f->workload.until_ns <= incident->gap.begin_ns &&
+           f->incidents.outage.work_until_ns <= incident->gap.end_ns + f->blind_ns;
+}
+
+/* An outage is over when the workload is served too; what is no outage took nobody away. */
+static void judge_workload(struct failover *f, const struct incident *incident)
+{
+    struct workload_return workload = workload_return(&f->workload, &incident->gap);
+
+    if (incident->fault == NULL || !incident->gap.ended || workload.back == workload.before ||
+        (!incident->failover && failover_length_ns(incident) <= f->blind_ns) ||
+        is_last_hitch(f, incident))
+        return;
+    if (workload.back == 0 && workload.looked)
+        reasons_add(&f->wrong,
+                    "writes through the endpoint are back for connections of the probes, and no "
+                    "workload client came back (of %zu)",
+                    workload.before);
+    else if (workload.back == 0)
+        reasons_add(&f->doubtful,
+                    "the load ended before any of %zu workload clients was seen to come back",
+                    workload.before);
+    else if (workload.looked)
+        reasons_add(&f->doubtful, "%zu of %zu workload clients never came back",
+                    workload.before - workload.back, workload.before);
+}
+
+/*
+ * Service may have been back where nobody looked, which cuts an outage into pieces: the longest of
+ * them is at least as long as all on average.
+ */
+static bool certainly_over(const struct failover *f, const struct incident *incident,
+                           const struct blind *blind)
+{
+    int64_t seen_ns =
+        failover_judged_ns(f, incident) - failover_error_ns(incident) - blind->total_ns;
+
+    return f->max_ns != 0 && seen_ns / ((int64_t) blind->count + 1) > f->max_ns;
+}
+
+/* What happens to clients that had gone before says nothing about the fault. */
+static void judge_workload_before(struct failover *f)
+{
+    const struct evidence_fault *first = evidence_first_fault(&f->faults);
+    int64_t window_ns = workload_window_ns(f->record);
+
+    if (first == NULL || window_ns == 0 ||
+        !workload_silent(&f->incidents.outage, first->f0_ns - window_ns, first->f0_ns))
+        return;
+    reasons_add(&f->doubtful,
+                "no client of the workload was acknowledged in the last %.1f s before the fault",
+                evidence_ms(window_ns) / 1000);
+}
+
+/* Was anybody looking when it mattered? */
+static void judge_sight(struct failover *f, const struct incident *incident)
+{
+    const struct gap *gap = &incident->gap;
+    const unsigned roles =
+        1U << LEDGER_WORKLOAD | 1U << LEDGER_ENDPOINT_OLD | 1U << LEDGER_ENDPOINT_NEW;
+    struct blind blind = blind_find(f->record, roles, gap->begin_ns, gap->end_ns, f->blind_ns);
+    int64_t tenth_ns = (gap->end_ns - gap->begin_ns) / 10;
+
+    if (certainly_over(f, incident, &blind))
+        return;
+    if (blind.count > 0)
+        reasons_add(&f->doubtful, "the load stood still for %.0f ms across the outage (%s)",
+                    evidence_ms(blind.longest_ns), blind.path);
+    if (gap->edge_ns > f->blind_ns && gap->edge_ns > tenth_ns && !gap->open)
+        reasons_add(&f->doubtful,
+                    "no probe began for %.0f ms at the edge of the outage (%" PRIu64 " starts were "
+                    "missed)",
+                    evidence_ms(gap->edge_ns), f->incidents.outage.missed);
+}
+
+void failover_judge_evidence(struct failover *f)
+{
+    judge_workload_before(f);
+    for (size_t i = 0; i < f->incidents.count; i++)
+        if (decides(f, &f->incidents.items[i]))
+            judge_sight(f, &f->incidents.items[i]);
+    for (size_t i = 0; i < f->record->ledger_count; i++)
+        if (f->record->ledgers[i].problem != NULL)
+            reasons_add(&f->doubtful, "%s cannot be read", f->record->ledgers[i].path);
+    if (f->incidents.outage.unplaced > 0)
+        reasons_add(&f->doubtful,
+                    "%" PRIu64 " acknowledgements on an older timeline have no position",
+                    f->incidents.outage.unplaced);
+}
+
+/* --- new connections -------------------------------------------------------------------------- */
+
+static const char *connections_text(const struct failover *f, const struct connection_gap *item)
+{
+    const char *endpoint = evidence_endpoint(f->record, f->arena);
+
+    return arena_printf(f->arena,
+                        "new connections%s%s were unavailable for %s%.3f s \u00b1 %.3f s "
+                        "(established sessions for %.3f s)",
+                        endpoint == NULL ? "" : " through the endpoint ",
+                        endpoint == NULL ? "" : endpoint, item->gap.open ? "at least " : "",
+                        evidence_ms(item->gap.end_ns - item->gap.begin_ns) / 1000,
+                        evidence_ms(item->gap.resolution_ns) / 1000,
+                        evidence_ms(item->established_ns) / 1000);
+}
+
+/*
+ * A gap between two acknowledgements is never shorter than the outage, so one within the limit
+ * passes however it was observed. Returns whether it is within.
+ */
+static bool judge_connection_limit(struct failover *f, const struct connection_gap *item,
+                                   int64_t value_ns, int64_t limit_ns, const char *limit)
+{
+    const struct gap *gap = &item->gap;
+
+    if (value_ns <= limit_ns)
+        return true;
+    struct blind blind =
+        blind_find(f->record, 1U << LEDGER_ENDPOINT_NEW, gap->begin_ns, gap->end_ns, f->blind_ns);
+    int64_t seen_ns = value_ns - gap->resolution_ns - blind.total_ns;
+    if (seen_ns / ((int64_t) blind.count + 1) > limit_ns)
+        reasons_add(&f->wrong, "%s, %s", connections_text(f, item), limit);
+    else
+        reasons_add(&f->doubtful, "%s, possibly %s%s", connections_text(f, item), limit,
+                    blind.count > 0 ? ": the probe was not running all the time" : "");
+    return false;
+}
+
+static void judge_connections(struct failover *f, const struct connection_gap *item)
+{
+    const struct evidence_fault *fault = incidents_fault_of(f->record, &f->faults, &item->gap);
+    int64_t value_ns = stalls_outside_ns(&f->stalls, &item->gap);
+    int64_t hitch_ns = f->continue_max_ns + (item->refused ? 0 : HANDSHAKE_NS);
+    bool continues =
+        fault != NULL && evidence_step_expects(f->record, fault->step, "writes", "continue");
+
+    if (f->max_ns != 0 && !judge_connection_limit(f, item, value_ns, f->max_ns, "over the bound"))
+        return;
+    if (continues && !judge_connection_limit(f, item, value_ns, hitch_ns,
+                                             "longer than `writes: continue` allows"))
+        return;
+    if (item->gap.open && item->gap.end_ns - item->gap.begin_ns > hitch_ns)
+        reasons_add(&f->doubtful, "%s, until the load ended", connections_text(f, item));
+    else if (continues && value_ns > f->continue_max_ns)
+        evidence_warning(f->result, "%s; none was refused, which points to slow handshakes",
+                         connections_text(f, item));
+}
+
+/* --- all of them ------------------------------------------------------------------------------ */
+
+void failover_judge_limits(struct failover *f)
+{
+    for (size_t i = 0; i < f->stalls.count; i++)
+        if (f->stalls.items[i].required)
+            stall_judge(&f->stalls.items[i], &f->incidents.outage, &f->wrong, &f->doubtful,
+                        &f->unproven);
+    for (size_t i = 0; i < f->incidents.count; i++) {
+        judge_continue(f, &f->incidents.items[i]);
+        judge_workload(f, &f->incidents.items[i]);
+        judge_bound(f, &f->incidents.items[i]);
+    }
+    for (size_t i = 0; i < f->connections.count; i++)
+        if (failover_requires(f, &f->connections.items[i]))
+            judge_connections(f, &f->connections.items[i]);
+    if (f->brownout_max_ns > 0 && f->faults.count > 0)
+        brownout_judge(&f->brownout, f->brownout_max_ns, &f->wrong, &f->doubtful);
+}
+
+void failover_judge_no_writes(struct failover *f)
+{
+    const struct outage *outage = &f->incidents.outage;
+    struct endpoint_cause cause = {0};
+
+    if (outage->missing.count > 0)
+        cause = endpoint_cause_find(f->record, &f->incidents.primaries,
+                                    outage->missing.items[0].at_ns, outage->work_until_ns);
+    reasons_add(f->max_ns != 0 && cause.ns > f->max_ns ? &f->wrong : &f->doubtful,
+                "no write through the endpoint was acknowledged%s%s",
+                cause.text == NULL ? "" : ": ", cause.text == NULL ? "" : cause.text);
+}
