@@ -14,6 +14,8 @@ static const char *role_of(const struct topology_node *node, const struct ha_sta
                                      : "sync standby";
     }
     return (node->roles & ROLE_CLIENT) != 0  ? "client"
+           : (node->roles & ROLE_PROXY) != 0 ? "proxy"
+           : (node->roles & ROLE_DCS) != 0   ? "dcs"
            : (node->roles & ROLE_POWER) != 0 ? "power"
                                              : "no database";
 }
@@ -50,8 +52,13 @@ void plan_cluster(const struct topology *topology, const struct ha_state *state,
     buffer_printf(text,
                   "\n  HA manager %s: to promote and to bring members back is the work of %s\n",
                   topology->ha.manager, driver != NULL ? driver->whose : "nobody that is known");
-    buffer_printf(text, "  fence    %s\n", topology->ha.fence);
-    write_service(topology, text);
+    if (driver == NULL || driver->process == NULL) {
+        buffer_printf(text, "  fence    %s\n", topology->ha.fence);
+        write_service(topology, text);
+    }
+    if (topology->endpoint.address != NULL)
+        buffer_printf(text, "  endpoint %s port %d\n", topology->endpoint.address,
+                      (int) topology->endpoint.port);
     buffer_printf(text, "  power    %s\n\n",
                   topology_has_power(topology)
                       ? "by the topology's driver"

@@ -28,12 +28,17 @@ enum {
 
 /* ---- rules ---- */
 
+static bool needs_standby(const char *promise)
+{
+    return strcmp(promise, "quorum") == 0 || strcmp(promise, "no-loss") == 0;
+}
+
 bool preflight_weaker(const char *synchronous_commit, const char *promise)
 {
     /* remote_write is not flushed on the standby: it dies with the standby's host */
     static const char *const quorum[] = {"on", "remote_apply", NULL};
     static const char *const local[] = {"on", "remote_apply", "remote_write", "local", NULL};
-    const char *const *enough = strcmp(promise, "quorum") == 0  ? quorum
+    const char *const *enough = needs_standby(promise)          ? quorum
                                 : strcmp(promise, "local") == 0 ? local
                                                                 : NULL;
 
@@ -81,12 +86,13 @@ enum status preflight_sync_set(const char *sync_set, const char *promise, struct
     size_t count = 0;
     const char *at = list_of(sync_set);
 
-    if (strcmp(promise, "quorum") != 0)
+    if (!needs_standby(promise))
         return STATUS_OK;
     if (sync_set[0] == '\0')
         return error_set(err, STATUS_REFUSED,
                          "synchronous_standby_names is empty: commits wait for no standby, and "
-                         "the topology promises a quorum");
+                         "the topology promises %s",
+                         strcmp(promise, "quorum") == 0 ? "a quorum" : promise);
     while (count < NAMES_MAX && next_name(&at, names[count])) {
         if (strcmp(names[count], "*") == 0)
             return error_set(err, STATUS_REFUSED,
@@ -254,6 +260,37 @@ static void look_at_manager(struct looking *looking)
                engine->ha.driver->name);
 }
 
+static void journal_settings(struct engine *engine)
+{
+    const struct ha_settings *settings = &engine->ha.settings;
+
+    journal_event(
+        engine->journal, "ha.settings",
+        json_pack("{s:s, s:O, s:I, s:I, s:I, s:s*, s:s*}", "manager", engine->ha.driver->name,
+                  "values", settings->values, "failover_ms", (json_int_t) settings->failover_ms,
+                  "rejoin_ms", (json_int_t) settings->rejoin_ms, "watchdog_ms",
+                  (json_int_t) settings->watchdog_ms, "durability_advice",
+                  settings->durability_advice, "failover_advice", settings->failover_advice));
+}
+
+static enum status inspect_manager(struct looking *looking, struct error *err)
+{
+    struct engine *engine = looking->engine;
+    const struct ha_settings *settings = &engine->ha.settings;
+    struct error why = {0};
+    enum status status = ha_inspect(&engine->ha, engine->arena, &why);
+
+    if (status == STATUS_ABORTED)
+        return error_set(err, status, "%s", why.message);
+    if (status != STATUS_OK)
+        refuse(looking, "manager", NULL, why.hint, "%s", why.message);
+    if (settings->values != NULL)
+        journal_settings(engine);
+    if (settings->durability_advice != NULL)
+        warn(looking, "manager-durability", NULL, settings->durability_advice);
+    return STATUS_OK;
+}
+
 static void look_at_roles(struct looking *looking)
 {
     const struct topology *topology = looking->engine->topology;
@@ -261,10 +298,10 @@ static void look_at_roles(struct looking *looking)
     if (topology_first(topology, ROLE_CLIENT) == NULL)
         refuse(looking, "no-client", NULL, "Give a node outside the cluster the role client.",
                "the topology has no node with the role client to write from");
-    if (strcmp(topology->ha.fence, "none") == 0)
+    if (strcmp(topology->ha.fence, "none") == 0 && !looking->engine->ha.driver->uses_dcs)
         warn(looking, "no-fence", NULL,
              "the topology declares no way to fence: a deposed primary stays unfenced");
-    if (strcmp(topology->promise.durability, "quorum") != 0)
+    if (!needs_standby(topology->promise.durability))
         warn(looking, "promise", NULL,
              "the topology promises less than a quorum: lost commits are counted, not judged");
 }
@@ -417,6 +454,7 @@ static void look_at_durability(struct looking *looking, const char *node, const 
     const json_t *settings = json_object_get(answer, "settings");
     const json_t *own = json_object_get(answer, "own_settings");
     const char *commit = json_text(settings, "synchronous_commit", "");
+    const char *advice = looking->engine->ha.settings.durability_advice;
     struct error error = {0};
 
     if (preflight_weaker(commit, promise))
@@ -424,7 +462,8 @@ static void look_at_durability(struct looking *looking, const char *node, const 
                "synchronous_commit = %s is weaker than the promise %s", commit, promise);
     if (preflight_sync_set(json_text(settings, "synchronous_standby_names", ""), promise, &error) !=
         STATUS_OK)
-        refuse(looking, "sync-set", node, "Name each standby once.", "%s", error.message);
+        refuse(looking, "sync-set", node, "Name each standby once.", "%s%s%s", error.message,
+               advice != NULL ? "; " : "", advice != NULL ? advice : "");
     for (size_t i = 0; i < json_array_size(own); i++)
         look_at_own_setting(looking, node, json_array_get(own, i));
 }
@@ -578,9 +617,12 @@ enum status preflight_run(struct engine *engine, struct error *err)
     look_at_restore(&looking);
     look_at_archive_zone(&looking);
     look_at_manager(&looking);
+    enum status status = inspect_manager(&looking, err);
+    if (status != STATUS_OK)
+        return status;
     look_at_leftovers(&looking);
     look_at_owners(&looking);
-    enum status status = look_at_cluster(&looking, err);
+    status = look_at_cluster(&looking, err);
     if (status != STATUS_OK)
         return status;
     look_at_plan(&looking);

@@ -60,7 +60,7 @@ static const json_t *standby_row(const struct ha_member *primary, const char *na
 
     json_array_foreach(json_object_get(primary->state, "standbys"), index, row)
     {
-        if (strcmp(json_text(row, "name", ""), name) == 0)
+        if (strcasecmp(json_text(row, "name", ""), name) == 0)
             return row;
     }
     return NULL;
@@ -69,7 +69,7 @@ static const json_t *standby_row(const struct ha_member *primary, const char *na
 /* In the sync set by the primary's own word. */
 static bool is_sync(const struct ha_member *primary, const struct ha_member *member)
 {
-    const json_t *row = standby_row(primary, member->node->name);
+    const json_t *row = standby_row(primary, member->node->application_name);
     const char *sync = json_text(row, "sync_state", "");
 
     return (strcmp(sync, "sync") == 0 || strcmp(sync, "quorum") == 0) &&

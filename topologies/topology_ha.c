@@ -2,8 +2,6 @@
 /* The section `ha` of a topology file. */
 #include <string.h>
 
-#include "lib/buffer.h"
-#include "lib/owned.h"
 #include "topologies/ha/ha.h"
 #include "topologies/topology_reading.h"
 
@@ -128,16 +126,12 @@ static void check_manager(struct loading *loading, const struct yaml_node *at)
     if (name == NULL || ha_find(name) != NULL)
         return;
     const char *near = nearest_word(name, ha_names());
-    OWNED_BUFFER struct buffer known = BUFFER(256);
-
-    for (const char *const *other = ha_names(); *other != NULL; other++)
-        buffer_printf(&known, "%s%s", known.length > 0 ? ", " : "", *other);
     if (near != NULL)
         yaml_complain(loading->errors, yaml_get(at, "manager"),
                       "unknown HA manager %s, did you mean %s?", name, near);
     else
         yaml_complain(loading->errors, yaml_get(at, "manager"),
-                      "unknown HA manager %s, known are: %s", name, buffer_text(&known));
+                      "unknown HA manager %s, known are: %s", name, ha_names_text());
 }
 
 /* What a manager that acts, or one that does not, needs of the rest of the file. */

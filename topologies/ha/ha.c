@@ -70,6 +70,17 @@ const char *const *ha_names(void)
     return names;
 }
 
+const char *ha_names_text(void)
+{
+    static char text[128];
+
+    for (size_t i = 0, length = 0; i < sizeof drivers / sizeof drivers[0]; i++) {
+        snprintf(text + length, sizeof text - length, "%s%s", i > 0 ? ", " : "", drivers[i]->name);
+        length = strlen(text);
+    }
+    return text;
+}
+
 static void release_json(void *json)
 {
     json_decref(json);
@@ -213,7 +224,7 @@ static bool connected_to(const struct ha_member *primary, const char *standby)
 
     json_array_foreach(json_object_get(primary->state, "standbys"), index, item)
     {
-        if (strcmp(json_text(item, "name", ""), standby) == 0 &&
+        if (strcasecmp(json_text(item, "name", ""), standby) == 0 &&
             strcmp(json_text(item, "state", ""), "streaming") == 0)
             return true;
     }
@@ -230,8 +241,8 @@ static void mark_sync(struct arena *arena, struct ha_state *state, const struct 
         return;
     for (size_t i = 0; i < state->count; i++) {
         struct ha_member *member = &state->members[i];
-        member->sync = member != primary && quorum_names(&set, member->node->name) &&
-                       connected_to(primary, member->node->name);
+        member->sync = member != primary && quorum_names(&set, member->node->application_name) &&
+                       connected_to(primary, member->node->application_name);
     }
 }
 
@@ -312,7 +323,7 @@ static void miss_name(struct buffer *missing, const char *name, const struct ha_
     }
     miss(missing, name,
          "is not among the standbys that stream from %s (their application_name: %s; it must be "
-         "the node's name)",
+         "the node's name, or the node's application-name in the topology)",
          primary->node->name, names.length > 0 ? buffer_text(&names) : "none is connected");
 }
 
@@ -330,7 +341,7 @@ static void look_at_standby(const struct ha_member *member, const struct ha_memb
     else if (member->timeline != primary->timeline)
         miss(missing, name, "is on timeline %u, the primary %s on %u", member->timeline,
              primary->node->name, primary->timeline);
-    else if (!connected_to(primary, name))
+    else if (!connected_to(primary, member->node->application_name))
         miss_name(missing, name, primary);
     else if (json_flag(member->state, "replay_paused", false))
         miss(missing, name, "its replay is paused (pg_wal_replay_resume() ends that)");
@@ -390,6 +401,8 @@ bool ha_healthy(const struct ha_state *state, struct error *why)
                 look_at_standby(&state->members[i], primary, &missing);
         look_at_sync_set(state, primary, &missing);
     }
+    if (missing.length == 0 && state->manager_problem != NULL)
+        miss(&missing, NULL, "%s", state->manager_problem);
     if (missing.length == 0)
         return true;
     error_set(why, STATUS_FAILED, "the cluster is not healthy: %s%s", buffer_text(&missing),

@@ -26,6 +26,7 @@ struct ha_member {
 struct ha_state {
     const struct topology_node *primary; /* NULL: none, or more than one */
     size_t primary_count;
+    const char *manager_problem; /* why the HA manager is not ready for a failure, or NULL */
     const char *sync_set; /* synchronous_standby_names in force on the primary, "" for none */
     size_t count;
     struct ha_member *members; /* the topology's database nodes, in order */
@@ -135,6 +136,7 @@ bool ha_owns_setting(const struct ha_driver *driver, const char *name);
 MUST_CHECK enum status ha_inspect(struct ha *ha, struct arena *arena, struct error *err);
 /* The names of all drivers, up to NULL. */
 const char *const *ha_names(void);
+const char *ha_names_text(void); /* separated by commas */
 /* The common way to ask: postgres.state on all database nodes at once. Drivers use it for state. */
 MUST_CHECK enum status ha_ask(struct ha *ha, struct arena *arena, struct ha_state *ret_state,
                               struct error *err);

@@ -1,0 +1,223 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * `ha: { manager: patroni }` (docs/patroni.md). Patroni starts, stops and promotes PostgreSQL;
+ * Ordeal reads its settings and its view of the members, asks it for switchovers, and watches.
+ */
+#include <stdlib.h>
+
+#include "lib/json.h"
+#include "lib/owned.h"
+#include "topologies/ha/patroni_api.h"
+#include "topologies/ha/patroni_cluster.h"
+#include "topologies/ha/patroni_lock.h"
+#include "topologies/ha/watch.h"
+
+enum { WATCHDOG_ASK_MS = 5000, SAFETY_MARGIN_S = 5 /* Patroni's default */ };
+
+struct patroni {
+    struct watch *watch;
+    struct patroni_lock *lock;
+};
+
+static void release_json(void *json)
+{
+    json_decref(json);
+}
+
+static struct patroni_config config_of(const struct ha *ha)
+{
+    return patroni_config_read(ha->settings.values, json_text(ha->settings.values, "version", ""));
+}
+
+/* ---- before the run ---- */
+
+/* Every member must answer: one whose Patroni is down would take no part in a failover. */
+static enum status get_from_all(struct ha *ha, struct arena *arena, const char *path,
+                                struct patroni_answers *ret_answers, struct error *err)
+{
+    enum status status = patroni_get_all(ha, arena, path, ret_answers, err);
+
+    for (size_t i = 0; status == STATUS_OK && i < ret_answers->count; i++) {
+        const struct patroni_answer *answer = &ret_answers->items[i];
+
+        if (answer->body != NULL)
+            continue;
+        status = error_set(err, STATUS_REFUSED, "the state of Patroni on %s is unknown: %s",
+                           answer->node->name, answer->problem);
+        error_hint(err, "Patroni must run there and reach its DCS. The keys port, tls and ca under "
+                        "ha in the topology say how its REST API is reached.");
+    }
+    return status;
+}
+
+/* Each member leaves maintenance mode in a cycle of its own, after the configuration says so. */
+static enum status refuse_paused(const struct patroni_config *config,
+                                 const struct patroni_answers *members, struct error *err)
+{
+    bool paused = config->pause;
+
+    for (size_t i = 0; i < members->count; i++)
+        paused = paused || json_flag(members->items[i].body, "pause", false);
+    if (!paused)
+        return STATUS_OK;
+    error_set(err, STATUS_REFUSED, "Patroni is paused (maintenance mode): it would not fail over");
+    error_hint(err, "Run `patronictl resume --wait`.");
+    return STATUS_REFUSED;
+}
+
+/* Only the leader holds the device open. */
+static enum status find_watchdog(struct ha *ha, const json_t *cluster, int64_t ttl,
+                                 struct error *err)
+{
+    const char *name = patroni_leader(cluster);
+    const struct topology_node *leader = name != NULL ? topology_member(ha->topology, name) : NULL;
+    OWNED_JSON json_t *result = NULL;
+
+    if (leader == NULL) {
+        error_set(err, STATUS_REFUSED, "no database node holds Patroni's leader lock");
+        error_hint(err, "See `patronictl list`. A standby cluster cannot be tested.");
+        return STATUS_REFUSED;
+    }
+    if (cluster_call(ha->cluster, leader->name, "ha.watchdog", NULL, WATCHDOG_ASK_MS, &result,
+                     err) != STATUS_OK)
+        return error_context(err, "whether Patroni on %s has a watchdog is unknown", leader->name);
+    if (json_text(result, "device", NULL) != NULL)
+        ha->settings.watchdog_ms = (ttl - SAFETY_MARGIN_S) * 1000;
+    return STATUS_OK;
+}
+
+static void keep_settings(struct ha *ha, struct arena *arena, const struct patroni_config *config,
+                          const char *version)
+{
+    ha->settings = patroni_settings(arena, config, ha->topology);
+    ha->settings.values = patroni_config_json(config);
+    json_object_set_new(ha->settings.values, "version", json_string(version));
+    arena_adopt(arena, ha->settings.values, release_json);
+}
+
+static enum status patroni_inspect(struct ha *ha, struct arena *arena, struct error *err)
+{
+    OWNED_ARENA struct arena *scratch = arena_new();
+    struct patroni_answers configs, members, clusters;
+    enum status status = get_from_all(ha, scratch, "/config", &configs, err);
+
+    if (status == STATUS_OK)
+        status = get_from_all(ha, scratch, "/cluster", &clusters, err);
+    if (status == STATUS_OK)
+        status = get_from_all(ha, scratch, "/patroni", &members, err);
+    if (status != STATUS_OK)
+        return status;
+    const char *version =
+        json_text(json_object_get(members.items[0].body, "patroni"), "version", "");
+    const struct patroni_config config = patroni_config_read(configs.items[0].body, version);
+    keep_settings(ha, arena, &config, version);
+    status = refuse_paused(&config, &members, err);
+    if (status == STATUS_OK)
+        status = patroni_match_members(clusters.items[0].body, ha->topology, err);
+    return status == STATUS_OK ? find_watchdog(ha, clusters.items[0].body, config.ttl, err)
+                               : status;
+}
+
+static bool predict(const struct ha *ha, enum fault_failure failure, struct ha_window *ret_window)
+{
+    const struct patroni_config config = config_of(ha);
+
+    return ha->settings.values != NULL &&
+           patroni_predict(&config, ha->topology, failure, ret_window);
+}
+
+/* ---- during the run ---- */
+
+/* PostgreSQL says who is what. Patroni must agree, on every member, before the next failure. */
+static enum status patroni_state(struct ha *ha, struct arena *arena, struct ha_state *ret_state,
+                                 struct error *err)
+{
+    const struct patroni_config config = config_of(ha);
+    struct patroni_answers clusters = {0};
+    enum status status = ha_ask(ha, arena, ret_state, err);
+
+    if (status == STATUS_OK && ha_healthy(ret_state, NULL))
+        status = patroni_get_all(ha, arena, "/cluster", &clusters, err);
+    for (size_t i = 0; i < clusters.count && ret_state->manager_problem == NULL; i++) {
+        const struct patroni_answer *answer = &clusters.items[i];
+
+        ret_state->manager_problem =
+            answer->body != NULL
+                ? patroni_problem(arena, answer->body, &config, ret_state)
+                : arena_printf(arena, "%s: Patroni gives no view of the cluster (%s)",
+                               answer->node->name, answer->problem);
+    }
+    return status;
+}
+
+static enum status patroni_begin(struct ha *ha, struct error *err)
+{
+    struct watch *watch = NULL;
+    enum status status = watch_begin(ha, &watch, err);
+
+    if (status != STATUS_OK)
+        return status;
+    struct patroni *patroni = calloc(1, sizeof *patroni);
+    if (patroni == NULL)
+        abort(); /* as an arena does */
+    patroni->watch = watch;
+    if (watch_primary(watch) != NULL)
+        patroni->lock = patroni_lock_follow(ha, watch_primary(watch));
+    ha->private_state = patroni;
+    return STATUS_OK;
+}
+
+static enum status patroni_attend(struct ha *ha, struct error *err)
+{
+    const struct patroni *patroni = ha->private_state;
+
+    return watch_attend(ha, patroni->watch, err);
+}
+
+static enum status patroni_recover(struct ha *ha, int64_t deadline_ns, struct error *err)
+{
+    const struct patroni *patroni = ha->private_state;
+
+    return watch_recover(ha, patroni->watch, deadline_ns, err);
+}
+
+static void patroni_end(struct ha *ha)
+{
+    struct patroni *patroni = ha->private_state;
+
+    patroni_lock_end(patroni->lock);
+    watch_free(patroni->watch);
+    free(patroni);
+    ha->private_state = NULL;
+}
+
+/* Patroni writes the recovery settings at a demotion, and they stay after a promotion. */
+static const char *const owned_settings[] = {"synchronous_standby_names",
+                                             "synchronized_standby_slots",
+                                             "primary_conninfo",
+                                             "primary_slot_name",
+                                             "recovery_target*",
+                                             "recovery_min_apply_delay",
+                                             "recovery_end_command",
+                                             "restore_command",
+                                             "archive_cleanup_command",
+                                             "promote_trigger_file",
+                                             NULL};
+
+const struct ha_driver ha_patroni = {
+    .name = "patroni",
+    .summary = "Patroni acts; Ordeal reads its settings and asks it for switchovers",
+    .whose = "Patroni",
+    .process = "patroni",
+    .api_port = 8008,
+    .uses_dcs = true,
+    .owned_settings = owned_settings,
+    .inspect = patroni_inspect,
+    .predict = predict,
+    .switchover = patroni_switchover,
+    .begin = patroni_begin,
+    .state = patroni_state,
+    .attend = patroni_attend,
+    .recover = patroni_recover,
+    .end = patroni_end,
+};

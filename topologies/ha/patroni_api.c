@@ -1,0 +1,174 @@
+/* SPDX-License-Identifier: MIT */
+#include "topologies/ha/patroni_api.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/json.h"
+#include "lib/owned.h"
+
+enum { GET_MS = 3000, MARGIN_MS = 2000, HTTP_OK = 200 };
+enum { HTTP_UNAUTHORIZED = 401, HTTP_FORBIDDEN = 403, HTTP_SERVER_ERROR = 500 };
+
+static void release_json(void *json)
+{
+    json_decref(json);
+}
+
+static json_t *get_params(const char *path)
+{
+    return json_pack("{s:s, s:i}", "path", path, "timeout_ms", GET_MS);
+}
+
+static const json_t *body_of(const json_t *result)
+{
+    const json_t *body = json_object_get(result, "body");
+
+    return json_number(result, "status", 0) == HTTP_OK && json_is_object(body) ? body : NULL;
+}
+
+static void take_answer(struct arena *arena, const char *path, struct cluster_request *request,
+                        struct patroni_answer *answer)
+{
+    arena_adopt(arena, request->result, release_json);
+    if (request->status != STATUS_OK) {
+        answer->problem = arena_strdup(arena, request->error.message);
+        return;
+    }
+    answer->body = body_of(request->result);
+    if (answer->body == NULL)
+        answer->problem = arena_printf(arena, "GET %s gave HTTP status %d and no JSON object", path,
+                                       (int) json_number(request->result, "status", 0));
+}
+
+enum status patroni_get_all(struct ha *ha, struct arena *arena, const char *path,
+                            struct patroni_answers *ret_answers, struct error *err)
+{
+    size_t most = ha->topology->node_count, count = 0;
+    struct cluster_request *requests = arena_array(arena, most, sizeof *requests);
+    struct patroni_answer **asked = arena_array(arena, most, sizeof(struct patroni_answer *));
+    struct patroni_answers answers = {.items = arena_array(arena, most, sizeof *answers.items)};
+    enum status status = STATUS_OK;
+
+    for (size_t i = 0; i < most; i++) {
+        const struct topology_node *node = &ha->topology->nodes[i];
+
+        if ((node->roles & ROLE_DATABASE) == 0)
+            continue;
+        struct patroni_answer *answer = &answers.items[answers.count++];
+        answer->node = node;
+        if (!cluster_connected(ha->cluster, node->name)) {
+            answer->problem = "its agent is not connected";
+            continue;
+        }
+        requests[count] = (struct cluster_request){.node = node->name,
+                                                   .method = "ha.request",
+                                                   .params = get_params(path),
+                                                   .timeout_ms = GET_MS + MARGIN_MS};
+        asked[count++] = answer;
+    }
+    if (count > 0)
+        cluster_call_all(ha->cluster, requests, count);
+    for (size_t i = 0; i < count; i++) {
+        take_answer(arena, path, &requests[i], asked[i]);
+        if (requests[i].status == STATUS_ABORTED)
+            status = error_set(err, STATUS_ABORTED, "%s", requests[i].error.message);
+    }
+    *ret_answers = answers;
+    return status;
+}
+
+/* ---- without blocking ---- */
+
+struct call {
+    const struct topology *topology;
+    void (*got)(void *argument, const json_t *body);
+    ha_switched *switched;
+    void *argument;
+};
+
+static struct call *keep(struct call call)
+{
+    struct call *kept = malloc(sizeof *kept);
+
+    if (kept == NULL)
+        abort(); /* as an arena does */
+    *kept = call;
+    return kept;
+}
+
+static void on_got(void *argument, enum status status, const json_t *result,
+                   const struct error *error)
+{
+    struct call *call = argument;
+
+    (void) error;
+    call->got(call->argument, status == STATUS_OK ? body_of(result) : NULL);
+    free(call);
+}
+
+void patroni_get(struct ha *ha, const struct topology_node *node, const char *path,
+                 void (*done)(void *argument, const json_t *body), void *argument)
+{
+    cluster_post(ha->cluster, node->name, "ha.request", get_params(path), GET_MS + MARGIN_MS,
+                 on_got, keep((struct call){.got = done, .argument = argument}));
+}
+
+/* 'Successfully switched over to "b"', or 'Switched over to "c" instead of "b"'. */
+static const struct topology_node *first_quoted(const struct topology *topology, const char *text)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *open = strchr(text, '"');
+
+    if (open == NULL)
+        return NULL;
+    return topology_member(topology, arena_strndup(arena, open + 1, strcspn(open + 1, "\"")));
+}
+
+const struct topology_node *patroni_switched_to(const struct topology *topology,
+                                                const json_t *result, struct error *err)
+{
+    int64_t code = json_number(result, "status", 0);
+    const char *text = json_text(result, "body", "");
+    const struct topology_node *node = code == HTTP_OK ? first_quoted(topology, text) : NULL;
+
+    if (node != NULL)
+        return node;
+    /* after "Switchover status unknown" it may still happen */
+    error_set(err, code == HTTP_OK || code >= HTTP_SERVER_ERROR ? STATUS_TIMEOUT : STATUS_REFUSED,
+              "Patroni answered the switchover with HTTP status %d: %.*s", (int) code,
+              (int) strcspn(text, "\n"), text);
+    if (code == HTTP_UNAUTHORIZED || code == HTTP_FORBIDDEN)
+        error_hint(err, "Give ha.user and ha.password-file, or ha.certificate and ha.key, in the "
+                        "topology, and check Patroni's restapi.allowlist.");
+    return NULL;
+}
+
+static void on_switched(void *argument, enum status status, const json_t *result,
+                        const struct error *error)
+{
+    struct call *call = argument;
+    struct error why = {0};
+    const struct topology_node *to =
+        status == STATUS_OK ? patroni_switched_to(call->topology, result, &why) : NULL;
+
+    call->switched(call->argument, to, to != NULL ? NULL : status == STATUS_OK ? &why : error);
+    free(call);
+}
+
+void patroni_switchover(struct ha *ha, const struct topology_node *from,
+                        const struct topology_node *to, ha_switched *done, void *argument)
+{
+    /* Patroni answers within 2 * max(10, loop_wait) s, after it has asked the other members */
+    enum { LEAST_MS = 20000, MEMBERS_MS = 10000 };
+    int64_t cycles_ms = 2 * json_number(ha->settings.values, "loop_wait", 0) * 1000;
+    int64_t timeout_ms = (cycles_ms > LEAST_MS ? cycles_ms : LEAST_MS) + MEMBERS_MS;
+    json_t *params =
+        json_pack("{s:s, s:s, s:s*, s:I}", "run", cluster_run(ha->cluster), "leader",
+                  from->application_name, "candidate", to != NULL ? to->application_name : NULL,
+                  "timeout_ms", (json_int_t) timeout_ms);
+
+    cluster_post(
+        ha->cluster, from->name, "ha.switchover", params, timeout_ms + MARGIN_MS, on_switched,
+        keep((struct call){.topology = ha->topology, .switched = done, .argument = argument}));
+}

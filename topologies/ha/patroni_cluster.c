@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: MIT */
+#include "topologies/ha/patroni_cluster.h"
+
+#include <string.h>
+
+#include "lib/buffer.h"
+#include "lib/json.h"
+#include "lib/owned.h"
+
+static const json_t *find(const json_t *cluster, const char *key, const char *value)
+{
+    const json_t *members = json_object_get(cluster, "members");
+
+    for (size_t i = 0; i < json_array_size(members); i++)
+        if (strcmp(json_text(json_array_get(members, i), key, ""), value) == 0)
+            return json_array_get(members, i);
+    return NULL;
+}
+
+static bool has_tag(const json_t *member, const char *name)
+{
+    const json_t *tag = json_object_get(json_object_get(member, "tags"), name);
+
+    return tag != NULL && !json_is_false(tag) && !json_is_null(tag);
+}
+
+static bool may_lead(const json_t *member)
+{
+    return !has_tag(member, "nofailover") &&
+           json_number(json_object_get(member, "tags"), "failover_priority", 1) > 0;
+}
+
+const char *patroni_leader(const json_t *cluster)
+{
+    return json_text(find(cluster, "role", "leader"), "name", NULL);
+}
+
+static enum status refuse_node(const json_t *cluster, const struct topology_node *node,
+                               struct error *err)
+{
+    OWNED_BUFFER struct buffer names = BUFFER(512);
+    const json_t *members = json_object_get(cluster, "members");
+
+    for (size_t i = 0; i < json_array_size(members); i++)
+        buffer_printf(&names, "%s%s", i > 0 ? ", " : "",
+                      json_text(json_array_get(members, i), "name", "?"));
+    error_set(err, STATUS_REFUSED, "Patroni has no member %s; its members are: %s",
+              node->application_name, buffer_text(&names));
+    error_hint(err,
+               "Start Patroni on %s, or give that node the member's name as its application-name.",
+               node->name);
+    return STATUS_REFUSED;
+}
+
+enum status patroni_match_members(const json_t *cluster, const struct topology *topology,
+                                  struct error *err)
+{
+    const json_t *members = json_object_get(cluster, "members");
+
+    for (size_t i = 0; i < topology->node_count; i++)
+        if ((topology->nodes[i].roles & ROLE_DATABASE) != 0 &&
+            find(cluster, "name", topology->nodes[i].application_name) == NULL)
+            return refuse_node(cluster, &topology->nodes[i], err);
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+        const char *name = json_text(member, "name", "?");
+        const struct topology_node *node = topology_member(topology, name);
+
+        if ((node != NULL && (node->roles & ROLE_DATABASE) != 0) || !may_lead(member))
+            continue;
+        error_set(err, STATUS_REFUSED,
+                  "Patroni may promote its member %s, which is no database node of the topology",
+                  name);
+        error_hint(err, "Add it to the topology, or give it the tag nofailover.");
+        return STATUS_REFUSED;
+    }
+    return STATUS_OK;
+}
+
+/* Releases before 3.0.4 say running of a standby that streams. */
+static bool follows(const json_t *member)
+{
+    const char *state = json_text(member, "state", "");
+
+    return strcmp(state, "streaming") == 0 || strcmp(state, "running") == 0;
+}
+
+static bool may_be_synchronous(const json_t *member)
+{
+    return may_lead(member) && !has_tag(member, "nosync") && !has_tag(member, "replicatefrom") &&
+           !has_tag(member, "nostream") &&
+           json_number(json_object_get(member, "tags"), "sync_priority", 1) > 0;
+}
+
+static bool is_synchronous(const json_t *member)
+{
+    const char *role = json_text(member, "role", "");
+
+    return strcmp(role, "sync_standby") == 0 || strcmp(role, "quorum_standby") == 0;
+}
+
+const char *patroni_problem(struct arena *arena, const json_t *cluster,
+                            const struct patroni_config *config, const struct ha_state *state)
+{
+    const char *leader = patroni_leader(cluster);
+    int64_t wanted = 0, synchronous = 0;
+
+    if (json_flag(cluster, "pause", false))
+        return "Patroni is paused";
+    if (leader == NULL || strcmp(leader, state->primary->application_name) != 0)
+        return arena_printf(arena, "%s is primary, but %s holds Patroni's leader lock",
+                            state->primary->name, leader != NULL ? leader : "no member");
+    for (size_t i = 0; i < state->count; i++) {
+        const struct topology_node *node = state->members[i].node;
+        const json_t *member = find(cluster, "name", node->application_name);
+
+        if (!follows(member))
+            return arena_printf(arena, "%s: Patroni reports it as %s", node->name,
+                                json_text(member, "state", "no member"));
+        if (node == state->primary)
+            continue;
+        wanted += may_be_synchronous(member);
+        /* only a standby that the DCS and the primary both count can be promoted safely */
+        synchronous += is_synchronous(member) && state->members[i].sync;
+    }
+    if (config->synchronous_mode == PATRONI_SYNC_ON && wanted > config->synchronous_node_count)
+        wanted = config->synchronous_node_count;
+    if (config->synchronous_mode == PATRONI_SYNC_OFF || synchronous >= wanted)
+        return NULL;
+    return arena_printf(arena, "Patroni has made %d of %d standbys synchronous", (int) synchronous,
+                        (int) wanted);
+}

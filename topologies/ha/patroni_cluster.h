@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: MIT */
+/* Patroni's own view of its members: the answer of GET /cluster. Pure functions. */
+#ifndef ORDEAL_TOPOLOGIES_HA_PATRONI_CLUSTER_H
+#define ORDEAL_TOPOLOGIES_HA_PATRONI_CLUSTER_H
+
+#include "topologies/ha/patroni_config.h"
+
+/* The name of the member that holds the leader lock, or NULL. */
+const char *patroni_leader(const json_t *cluster);
+/* STATUS_REFUSED unless the members that can lead are exactly the topology's database nodes. */
+MUST_CHECK enum status patroni_match_members(const json_t *cluster, const struct topology *topology,
+                                             struct error *err);
+/* Why Patroni could not handle a failure now, or NULL. `state` has exactly one primary. */
+const char *patroni_problem(struct arena *arena, const json_t *cluster,
+                            const struct patroni_config *config, const struct ha_state *state);
+
+#endif

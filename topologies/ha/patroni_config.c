@@ -1,0 +1,240 @@
+/* SPDX-License-Identifier: MIT */
+#include "topologies/ha/patroni_config.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/json.h"
+
+enum { TTL_MIN = 20, LOOP_WAIT_MIN = 1, RETRY_TIMEOUT_MIN = 3, SECOND_MS = 1000 };
+/* What no setting gives: allowances for a healthy host. */
+enum { ELECTION_MS = 1000, API_TIMEOUT_MS = 2000, PROMOTION_MS = 1000, RECONNECT_MS = 500 };
+enum { SHUTDOWN_MS = 3000, CRASH_RECOVERY_MS = 5000 };
+
+/* ---- reading ---- */
+
+/* Patroni takes numbers and flags in quotes, too. */
+static int64_t number_of(const json_t *config, const char *key, int64_t fallback)
+{
+    const json_t *value = json_object_get(config, key);
+    char *end = NULL;
+
+    if (json_is_number(value))
+        return (int64_t) json_number_value(value);
+    if (!json_is_string(value))
+        return fallback;
+    int64_t number = strtoll(json_string_value(value), &end, 10);
+    return end == json_string_value(value) ? fallback : number;
+}
+
+static bool flag_of(const json_t *config, const char *key)
+{
+    const char *text = json_text(config, key, "");
+
+    return json_flag(config, key, false) || number_of(config, key, 0) == 1 ||
+           strcasecmp(text, "on") == 0 || strcasecmp(text, "true") == 0 ||
+           strcasecmp(text, "yes") == 0;
+}
+
+static int64_t at_least(int64_t value, int64_t least)
+{
+    return value < least ? least : value;
+}
+
+/* Patroni keeps loop_wait + 2 * retry_timeout <= ttl, whatever /config says. */
+static void adjust_timeouts(struct patroni_config *config)
+{
+    config->ttl = at_least(config->ttl, TTL_MIN);
+    config->loop_wait = at_least(config->loop_wait, LOOP_WAIT_MIN);
+    config->retry_timeout = at_least(config->retry_timeout, RETRY_TIMEOUT_MIN);
+    if (LOOP_WAIT_MIN + 2 * config->retry_timeout > config->ttl) {
+        config->loop_wait = LOOP_WAIT_MIN;
+        config->retry_timeout = (config->ttl - LOOP_WAIT_MIN) / 2;
+    } else if (config->loop_wait + 2 * config->retry_timeout > config->ttl) {
+        config->loop_wait = config->ttl - 2 * config->retry_timeout;
+    }
+}
+
+struct patroni_config patroni_config_read(const json_t *json, const char *version)
+{
+    enum { FIRST_WITH_QUORUM = 4 };
+    bool quorum = strcasecmp(json_text(json, "synchronous_mode", ""), "quorum") == 0 &&
+                  strtol(version, NULL, 10) >= FIRST_WITH_QUORUM;
+    struct patroni_config config = {
+        .ttl = number_of(json, "ttl", 30),
+        .loop_wait = number_of(json, "loop_wait", 10),
+        .retry_timeout = number_of(json, "retry_timeout", 10),
+        .primary_start_timeout =
+            number_of(json, "primary_start_timeout", number_of(json, "master_start_timeout", 300)),
+        .synchronous_mode = quorum                              ? PATRONI_SYNC_QUORUM
+                            : flag_of(json, "synchronous_mode") ? PATRONI_SYNC_ON
+                                                                : PATRONI_SYNC_OFF,
+        .synchronous_node_count = at_least(number_of(json, "synchronous_node_count", 1), 1),
+        .synchronous_mode_strict = flag_of(json, "synchronous_mode_strict"),
+        .failsafe_mode = flag_of(json, "failsafe_mode"),
+        .pause = flag_of(json, "pause")};
+
+    adjust_timeouts(&config);
+    return config;
+}
+
+json_t *patroni_config_json(const struct patroni_config *config)
+{
+    static const char *const modes[] = {
+        [PATRONI_SYNC_OFF] = "off", [PATRONI_SYNC_ON] = "on", [PATRONI_SYNC_QUORUM] = "quorum"};
+
+    return json_pack(
+        "{s:I, s:I, s:I, s:I, s:s, s:b, s:I, s:b}", "ttl", (json_int_t) config->ttl, "loop_wait",
+        (json_int_t) config->loop_wait, "retry_timeout", (json_int_t) config->retry_timeout,
+        "primary_start_timeout", (json_int_t) config->primary_start_timeout, "synchronous_mode",
+        modes[config->synchronous_mode], "synchronous_mode_strict", config->synchronous_mode_strict,
+        "synchronous_node_count", (json_int_t) config->synchronous_node_count, "failsafe_mode",
+        config->failsafe_mode);
+}
+
+/* ---- predicting ---- */
+
+static void add(struct ha_window *window, const char *name, int64_t min_ms, int64_t max_ms)
+{
+    window->phases[window->count++] = (struct ha_phase){name, min_ms, max_ms};
+    window->min_ms += min_ms;
+    window->max_ms += max_ms;
+}
+
+/* From the moment that a primary takes writes. `was_down`: the proxy had surely taken it out. */
+static void add_return(struct ha_window *window, const struct patroni_config *config,
+                       const struct topology *topology, bool was_down)
+{
+    int64_t rise_ms = (topology->endpoint.rise - 1) * topology->endpoint.fast_interval_ms;
+
+    /* a standby turns to the new leader in its next cycle at the latest */
+    if (config->synchronous_mode != PATRONI_SYNC_OFF)
+        add(window, "sync", 0, config->loop_wait * SECOND_MS);
+    if (topology->endpoint.check_interval_ms > 0)
+        add(window, "route", was_down ? rise_ms : 0,
+            topology->endpoint.check_interval_ms + rise_ms);
+    add(window, "reconnect", 0, RECONNECT_MS);
+}
+
+static void add_takeover(struct ha_window *window, const struct patroni_config *config,
+                         const struct topology *topology, int64_t election_ms)
+{
+    add(window, "elect", 0, election_ms);
+    add(window, "promote", 0, PROMOTION_MS);
+    add_return(window, config, topology, true);
+}
+
+/* The leader renewed its lock at most one cycle before it failed. */
+static void add_expiry(struct ha_window *window, const struct patroni_config *config)
+{
+    add(window, "expire", (config->ttl - config->loop_wait) * SECOND_MS, config->ttl * SECOND_MS);
+}
+
+/* The leader starts PostgreSQL again itself, first read-only, and promotes it a cycle later. */
+static void add_crash(struct ha_window *window, const struct patroni_config *config,
+                      const struct topology *topology)
+{
+    add(window, "detect", 0, config->loop_wait * SECOND_MS);
+    if (config->primary_start_timeout == 0) {
+        add_takeover(window, config, topology, ELECTION_MS);
+        return;
+    }
+    add(window, "restart", 0, CRASH_RECOVERY_MS + config->loop_wait * SECOND_MS);
+    add_return(window, config, topology, false);
+}
+
+bool patroni_predict(const struct patroni_config *config, const struct topology *topology,
+                     enum fault_failure failure, struct ha_window *ret_window)
+{
+    struct ha_window window = {0};
+
+    /* in failsafe mode a leader that reaches all members keeps the lead without the DCS */
+    if (failure == FAILURE_OTHER || (failure == FAILURE_DCS_LINK && config->failsafe_mode))
+        return false;
+    if (failure == FAILURE_POSTGRES) {
+        add_crash(&window, config, topology);
+    } else if (failure == FAILURE_SWITCHOVER) {
+        add(&window, "shutdown", 0, SHUTDOWN_MS);
+        add_takeover(&window, config, topology, ELECTION_MS);
+    } else {
+        /* then the candidates ask the old leader, too, and wait for its answer in vain */
+        bool waits = config->failsafe_mode || failure == FAILURE_HANG || failure == FAILURE_MANAGER;
+
+        add_expiry(&window, config);
+        add_takeover(&window, config, topology, ELECTION_MS + (waits ? API_TIMEOUT_MS : 0));
+    }
+    *ret_window = window;
+    return true;
+}
+
+/* ---- advice ---- */
+
+static int64_t worst_ms(const struct patroni_config *config, const struct topology *topology)
+{
+    struct ha_window window = {0};
+
+    patroni_predict(config, topology, FAILURE_NODE, &window);
+    return window.max_ms;
+}
+
+/* The largest ttl that keeps the promise, with loop_wait and retry_timeout a quarter of it. */
+static const char *remedy(struct arena *arena, const struct patroni_config *config,
+                          const struct topology *topology)
+{
+    struct patroni_config faster = *config;
+
+    for (faster.ttl = config->ttl; faster.ttl >= TTL_MIN; faster.ttl--) {
+        faster.loop_wait = config->loop_wait < faster.ttl / 4 ? config->loop_wait : faster.ttl / 4;
+        faster.retry_timeout =
+            config->retry_timeout < faster.ttl / 4 ? config->retry_timeout : faster.ttl / 4;
+        if (worst_ms(&faster, topology) <= topology->promise.failover_ms)
+            return arena_printf(arena,
+                                "set ttl to %" PRId64 ", loop_wait to %" PRId64
+                                " and retry_timeout to %" PRId64 ", or promise more time",
+                                faster.ttl, faster.loop_wait, faster.retry_timeout);
+    }
+    return "promise more time, since Patroni accepts no ttl below 20";
+}
+
+static const char *failover_advice(struct arena *arena, const struct patroni_config *config,
+                                   const struct topology *topology)
+{
+    int64_t promise_ms = topology->promise.failover_ms, node_ms = worst_ms(config, topology);
+
+    if (promise_ms == 0 || node_ms <= promise_ms)
+        return NULL;
+    return arena_printf(arena,
+                        "with ttl %" PRId64 " and loop_wait %" PRId64
+                        " a lost node can stop writes for %.1f s, and the promise is %g s: %s",
+                        config->ttl, config->loop_wait, (double) node_ms / SECOND_MS,
+                        (double) promise_ms / SECOND_MS, remedy(arena, config, topology));
+}
+
+static const char *durability_advice(const struct patroni_config *config,
+                                     const struct topology *topology)
+{
+    bool quorum = strcmp(topology->promise.durability, "quorum") == 0;
+
+    if (!quorum && strcmp(topology->promise.durability, "no-loss") != 0)
+        return NULL;
+    if (config->synchronous_mode == PATRONI_SYNC_OFF)
+        return "Patroni's synchronous_mode is off, so a failover can lose acknowledged commits: "
+               "set it to on or quorum, or promise durability: local";
+    if (quorum && !config->synchronous_mode_strict)
+        return "Patroni's synchronous_mode_strict is off, so commits stop waiting when no standby "
+               "is left: turn it on, or promise durability: no-loss";
+    return NULL;
+}
+
+struct ha_settings patroni_settings(struct arena *arena, const struct patroni_config *config,
+                                    const struct topology *topology)
+{
+    /* a former leader demotes, rewinds, follows and joins the synchronous set, a cycle each */
+    int64_t rejoin_s = config->ttl + 4 * config->loop_wait + 2 * config->retry_timeout;
+
+    return (struct ha_settings){.failover_ms = worst_ms(config, topology),
+                                .rejoin_ms = rejoin_s * SECOND_MS,
+                                .durability_advice = durability_advice(config, topology),
+                                .failover_advice = failover_advice(arena, config, topology)};
+}

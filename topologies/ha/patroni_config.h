@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Patroni's dynamic configuration as it is in effect, and what follows from it: how long a failover
+ * takes, and whether the promise can be kept. Pure functions; docs/patroni.md has the model.
+ */
+#ifndef ORDEAL_TOPOLOGIES_HA_PATRONI_CONFIG_H
+#define ORDEAL_TOPOLOGIES_HA_PATRONI_CONFIG_H
+
+#include "topologies/ha/ha.h"
+
+enum patroni_sync { PATRONI_SYNC_OFF, PATRONI_SYNC_ON, PATRONI_SYNC_QUORUM };
+
+struct patroni_config {
+    int64_t ttl, loop_wait, retry_timeout, primary_start_timeout; /* seconds */
+    enum patroni_sync synchronous_mode;
+    int64_t synchronous_node_count;
+    bool synchronous_mode_strict, failsafe_mode, pause;
+};
+
+/* The answer of GET /config, with the defaults and corrections of Patroni of that version. */
+struct patroni_config patroni_config_read(const json_t *config, const char *version);
+/* By Patroni's names; patroni_config_read() gives the same back. */
+json_t *patroni_config_json(const struct patroni_config *config);
+bool patroni_predict(const struct patroni_config *config, const struct topology *topology,
+                     enum fault_failure failure, struct ha_window *ret_window);
+/* Everything but `values` and `watchdog_ms`. */
+struct ha_settings patroni_settings(struct arena *arena, const struct patroni_config *config,
+                                    const struct topology *topology);
+
+#endif

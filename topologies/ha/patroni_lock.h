@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Follows Patroni's leader lock while writes are stalled, and reports ha.expire and ha.elect. It
+ * runs in callbacks of the loop, so that a member that hangs does not delay it.
+ */
+#ifndef ORDEAL_TOPOLOGIES_HA_PATRONI_LOCK_H
+#define ORDEAL_TOPOLOGIES_HA_PATRONI_LOCK_H
+
+#include "topologies/ha/ha.h"
+
+struct patroni_lock;
+
+struct patroni_lock *patroni_lock_follow(struct ha *ha, const struct topology_node *leader);
+void patroni_lock_end(struct patroni_lock *lock); /* NULL is allowed */
+
+#endif

@@ -1,0 +1,261 @@
+/* SPDX-License-Identifier: MIT */
+#include "topologies/ha/watch.h"
+
+#include <stdlib.h>
+
+#include "lib/clock.h"
+#include "lib/json.h"
+#include "lib/owned.h"
+
+enum {
+    CALM_LOOK_MS = 1000,
+    UNEASY_MS = 400, /* without an acknowledgement (reported every 200 ms): from then on, */
+    LOOK_MS = 100,   /* so often */
+    RECOVERY_LOOK_MS = 200,
+    DETECT_MS = 1000
+};
+
+struct watch {
+    const struct topology_node *primary; /* last one seen alone */
+    uint32_t timeline;
+    int64_t looked_ns;
+    bool stopped;   /* the writers are without acknowledgements, told */
+    bool promoted;  /* another primary was seen, the writers have not been acknowledged since */
+    bool unsynced;  /* and no synchronous standby has been seen on it */
+    int64_t ack_ns; /* their last acknowledgement when it was seen */
+    size_t count;
+    bool *in_place; /* a database node each, in order: primary, or a standby that streams */
+};
+
+static bool in_place(const struct ha_member *member)
+{
+    return member->primary || member->streaming;
+}
+
+static void take_places(struct watch *watch, const struct ha_state *state)
+{
+    for (size_t i = 0; i < watch->count && i < state->count; i++)
+        watch->in_place[i] = in_place(&state->members[i]);
+}
+
+enum status watch_begin(struct ha *ha, struct watch **ret_watch, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct ha_state state;
+
+    if (ha->topology->endpoint.managed) {
+        error_set(err, STATUS_INVALID,
+                  "endpoint routing is left to the HA manager, and '%s' changes nothing",
+                  ha->driver->name);
+        error_hint(err, "Say routing: hosts, or use a manager that acts.");
+        return STATUS_INVALID;
+    }
+    enum status status = ha_ask(ha, arena, &state, err);
+    if (status != STATUS_OK)
+        return status;
+    struct watch *watch = calloc(1, sizeof *watch);
+    bool *places = calloc(state.count + 1, sizeof *places);
+    if (watch == NULL || places == NULL)
+        abort(); /* as an arena does */
+    watch->in_place = places;
+    watch->count = state.count;
+    take_places(watch, &state);
+    watch->primary = state.primary;
+    for (size_t i = 0; i < state.count; i++)
+        if (state.members[i].node == state.primary)
+            watch->timeline = state.members[i].timeline;
+    watch->looked_ns = clock_boot_ns();
+    *ret_watch = watch;
+    return STATUS_OK;
+}
+
+void watch_report(struct ha *ha, const char *event, const char *node, json_t *details)
+{
+    if (ha->event != NULL)
+        ha->event(ha->argument, event, node, details);
+    else
+        json_decref(details);
+}
+
+static int64_t last_ack(const struct ha *ha)
+{
+    return ha->last_ack == NULL ? 0 : ha->last_ack(ha->argument);
+}
+
+static void note_writes(struct ha *ha, struct watch *watch, int64_t ack_ns, int64_t quiet_ms,
+                        bool stopped)
+{
+    const char *node = watch->primary == NULL ? NULL : watch->primary->name;
+
+    /* once another primary was seen, somebody has noticed */
+    if (stopped && !watch->stopped && !watch->promoted)
+        watch_report(ha, "ha.detect", node,
+                     json_pack("{s:I, s:s}", "quiet_ms", (json_int_t) quiet_ms, "text",
+                               "the writers are without acknowledgements"));
+    if (watch->promoted && ack_ns > watch->ack_ns) {
+        watch_report(ha, "ha.route", node,
+                     json_pack("{s:s}", "text", "the writers are acknowledged again"));
+        watch->promoted = false;
+    }
+    watch->stopped = stopped;
+}
+
+/* `since_ms`: how long ago the last look was, within which it happened. */
+static void note_primary(struct ha *ha, struct watch *watch, const struct ha_state *state,
+                         int64_t since_ms)
+{
+    for (size_t i = 0; i < state->count; i++) {
+        const struct ha_member *member = &state->members[i];
+        if (member->node != state->primary ||
+            (member->node == watch->primary && member->timeline == watch->timeline))
+            continue;
+        watch_report(ha, member->node == watch->primary ? "ha.restart" : "ha.promote",
+                     member->node->name,
+                     json_pack("{s:I, s:s, s:I, s:s}", "timeline", (json_int_t) member->timeline,
+                               "fork_lsn", ha_fork_lsn(member), "resolution_ms",
+                               (json_int_t) since_ms, "text", "seen as the primary"));
+        watch->primary = member->node;
+        watch->timeline = member->timeline;
+        watch->promoted = watch->unsynced = true;
+        watch->ack_ns = last_ack(ha);
+    }
+}
+
+static void note_sync(struct ha *ha, struct watch *watch, const struct ha_state *state,
+                      int64_t since_ms)
+{
+    for (size_t i = 0; watch->unsynced && state->primary == watch->primary && i < state->count;
+         i++) {
+        if (!state->members[i].sync)
+            continue;
+        watch_report(ha, "ha.sync", state->primary->name,
+                     json_pack("{s:I, s:o}", "resolution_ms", (json_int_t) since_ms, "text",
+                               json_sprintf("%s is attached as a synchronous standby",
+                                            state->members[i].node->name)));
+        watch->unsynced = false;
+    }
+}
+
+/* A member that stood aside and streams: who did it, and how, is not seen. */
+static void note_members(struct ha *ha, struct watch *watch, const struct ha_state *state,
+                         int64_t since_ms)
+{
+    for (size_t i = 0; i < watch->count && i < state->count; i++) {
+        const struct ha_member *member = &state->members[i];
+        if (watch->in_place[i] || !member->streaming || state->primary == NULL)
+            continue;
+        watch_report(ha, "ha.rejoin", member->node->name,
+                     json_pack("{s:s, s:I, s:I, s:s}", "how", "streaming", "timeline",
+                               (json_int_t) member->timeline, "resolution_ms",
+                               (json_int_t) since_ms, "text", "seen to stream again"));
+    }
+    take_places(watch, state);
+}
+
+static enum status look(struct ha *ha, struct watch *watch, struct arena *arena,
+                        struct ha_state *ret_state, struct error *err)
+{
+    struct ha_state state;
+    enum status status = ha_ask(ha, arena, &state, err);
+
+    if (status != STATUS_OK)
+        return status;
+    int64_t since_ms = (clock_boot_ns() - watch->looked_ns) / NS_PER_MS;
+    watch->looked_ns = clock_boot_ns();
+    note_primary(ha, watch, &state, since_ms);
+    note_sync(ha, watch, &state, since_ms);
+    note_members(ha, watch, &state, since_ms);
+    *ret_state = state;
+    return STATUS_OK;
+}
+
+const struct topology_node *watch_primary(const struct watch *watch)
+{
+    return watch->primary;
+}
+
+bool watch_writes_stalled(const struct ha *ha)
+{
+    int64_t ack_ns = last_ack(ha);
+
+    return ack_ns > 0 && clock_boot_ns() - ack_ns >= UNEASY_MS * NS_PER_MS;
+}
+
+enum status watch_attend(struct ha *ha, struct watch *watch, struct error *err)
+{
+    int64_t detect_ms = ha->topology->ha.detect_ms > 0 ? ha->topology->ha.detect_ms : DETECT_MS;
+    int64_t ack_ns = last_ack(ha);
+    int64_t now_ns = clock_boot_ns(), quiet_ms = (now_ns - ack_ns) / NS_PER_MS;
+    bool stopped = ack_ns > 0 && quiet_ms >= detect_ms;
+    bool uneasy = watch->promoted || watch_writes_stalled(ha);
+    bool due = now_ns - watch->looked_ns >= (uneasy ? LOOK_MS : CALM_LOOK_MS) * NS_PER_MS;
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct ha_state state;
+    enum status status = STATUS_OK;
+
+    /* when writes are back, who took them is asked before that is told */
+    if (due || (watch->stopped && !stopped))
+        status = look(ha, watch, arena, &state, err);
+    if (status == STATUS_OK)
+        note_writes(ha, watch, ack_ns, quiet_ms, stopped);
+    return status;
+}
+
+static bool never(void *argument)
+{
+    (void) argument;
+    return false;
+}
+
+/*
+ * Both ends of a replication connection say "streaming" for a while after its packets were dropped.
+ * A standby is back when it has received what the primary had written at an earlier poll.
+ */
+static bool has_recovered(const struct ha_state *state, uint64_t *mark_lsn, struct error *why)
+{
+    if (!ha_healthy(state, why)) {
+        *mark_lsn = 0;
+        return false;
+    }
+    if (*mark_lsn == 0)
+        *mark_lsn = ha_primary(state)->lsn;
+    for (size_t i = 0; i < state->count; i++)
+        if (state->members[i].lsn < *mark_lsn) {
+            error_set(why, STATUS_FAILED, "%s reports streaming, but receives no WAL",
+                      state->members[i].node->name);
+            return false;
+        }
+    return true;
+}
+
+enum status watch_recover(struct ha *ha, struct watch *watch, int64_t deadline_ns,
+                          struct error *err)
+{
+    uint64_t mark_lsn = 0;
+
+    for (;;) {
+        OWNED_ARENA struct arena *arena = arena_new();
+        struct ha_state state;
+        struct error why = {0};
+        enum status status = look(ha, watch, arena, &state, err);
+        if (status != STATUS_OK)
+            return status;
+        if (has_recovered(&state, &mark_lsn, &why))
+            return STATUS_OK;
+        if (deadline_passed(deadline_ns)) {
+            error_set(err, STATUS_TIMEOUT, "not recovered: %s", why.message);
+            error_hint(err, "To repair that is the work of %s.", ha->driver->whose);
+            return STATUS_TIMEOUT;
+        }
+        status = cluster_wait(ha->cluster, never, NULL, deadline_in_ms(RECOVERY_LOOK_MS), err);
+        if (status != STATUS_OK && status != STATUS_TIMEOUT)
+            return status;
+    }
+}
+
+void watch_free(struct watch *watch)
+{
+    if (watch != NULL)
+        free(watch->in_place);
+    free(watch);
+}
