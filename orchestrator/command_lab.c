@@ -38,13 +38,14 @@ static const char *default_file(struct arena *arena)
 }
 
 static enum status load_spec(struct arena *arena, const struct invocation *invocation,
-                             struct lab_spec **ret_spec, struct error *err)
+                             const char *manager, struct lab_spec **ret_spec, struct error *err)
 {
+    const struct lab_choice choice = {.name = invocation_option(invocation, "name"),
+                                      .manager = manager};
     const char *given = invocation_option(invocation, "topology");
     const char *file = given != NULL ? given : default_file(arena);
     struct yaml_errors errors = {.arena = arena, .file = file};
-    enum status status =
-        lab_spec_load(arena, file, invocation_option(invocation, "name"), ret_spec, &errors, err);
+    enum status status = lab_spec_load(arena, file, choice, ret_spec, &errors, err);
 
     for (size_t i = 0; i < errors.count; i++)
         fprintf(stderr, "%s\n", errors.texts[i]);
@@ -64,7 +65,7 @@ static enum status find_lab(struct arena *arena, const struct invocation *invoca
     }
     if (invocation_option(invocation, "topology") == NULL)
         return lab_find_name(arena, only_up, ret_name, err);
-    enum status status = load_spec(arena, invocation, &spec, err);
+    enum status status = load_spec(arena, invocation, NULL, &spec, err);
     if (status == STATUS_OK)
         *ret_name = spec->name;
     return status;
@@ -82,7 +83,8 @@ static int run_up(const struct invocation *invocation)
     };
     struct lab_spec *spec = NULL;
     struct error err = {0};
-    enum status status = load_spec(arena, invocation, &spec, &err);
+    enum status status =
+        load_spec(arena, invocation, invocation_option(invocation, "manager"), &spec, &err);
 
     if (status == STATUS_OK)
         status = lab_up(spec, &programs, started_ns, &err);
@@ -93,6 +95,14 @@ static int run_up(const struct invocation *invocation)
     return EXIT_PASS;
 }
 
+static const struct command_option up_options[] = {
+    OPTION_FILE,
+    OPTION_NAME,
+    {.name = "manager",
+     .value = "NAME",
+     .help = "HA manager instead of the file's; patroni adds etcd and HAProxy"},
+    {.name = NULL}};
+
 const struct command command_lab_up = {
     .name = "lab up",
     .arguments = "",
@@ -102,7 +112,7 @@ const struct command command_lab_up = {
             "topology file, which other commands find by themselves. Nothing of the lab appears in "
             "the host's network or mounts. Refused with exit code 4, before anything is changed, "
             "when the lab is up already or the host lacks something.",
-    .options = lab_options,
+    .options = up_options,
     .run = run_up,
 };
 

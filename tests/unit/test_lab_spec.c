@@ -37,7 +37,8 @@ static enum status load(const char *database, const char *nodes, struct lab_spec
     dprintf(fd, "schema: ordeal/lab-1\nname: small\ndatabase: %s\nnodes:\n%s", database, nodes);
     close(fd);
     errors.file = path;
-    enum status status = lab_spec_load(arena, path, NULL, ret_spec, &errors, NULL);
+    enum status status =
+        lab_spec_load(arena, path, (struct lab_choice){0}, ret_spec, &errors, NULL);
     unlink(path);
     return status;
 }
@@ -66,8 +67,8 @@ START_TEST(the_shipped_lab_is_whole)
     struct lab_spec *spec = NULL;
     struct error err = {0};
 
-    ck_assert_msg(lab_spec_load(arena, "topologies/lab-quorum.yaml", NULL, &spec, &errors, &err) ==
-                      STATUS_OK,
+    ck_assert_msg(lab_spec_load(arena, "topologies/lab-quorum.yaml", (struct lab_choice){0}, &spec,
+                                &errors, &err) == STATUS_OK,
                   "%s", errors.count > 0 ? errors.texts[0] : err.message);
     ck_assert_str_eq(spec->name, "quorum");
     ck_assert_uint_eq(spec->node_count, 5);
@@ -83,8 +84,8 @@ START_TEST(the_shipped_lab_for_profile_node_is_whole)
 {
     struct lab_spec *spec = NULL;
 
-    ck_assert_msg(lab_spec_load(arena, "topologies/lab-node.yaml", NULL, &spec, &errors, NULL) ==
-                      STATUS_OK,
+    ck_assert_msg(lab_spec_load(arena, "topologies/lab-node.yaml", (struct lab_choice){0}, &spec,
+                                &errors, NULL) == STATUS_OK,
                   "%s", errors.count > 0 ? errors.texts[0] : "?");
     ck_assert_int_eq(lab_spec_node(spec, "n3")->wal_bytes, 768 * MIB);
     ck_assert_int_eq(lab_spec_node(spec, "c1")->wal_bytes, 0);
@@ -98,8 +99,8 @@ START_TEST(the_shipped_lab_for_postgresql_17_is_whole)
 {
     struct lab_spec *spec = NULL;
 
-    ck_assert_msg(lab_spec_load(arena, "topologies/lab-quorum-17.yaml", NULL, &spec, &errors,
-                                NULL) == STATUS_OK,
+    ck_assert_msg(lab_spec_load(arena, "topologies/lab-quorum-17.yaml", (struct lab_choice){0},
+                                &spec, &errors, NULL) == STATUS_OK,
                   "%s", errors.count > 0 ? errors.texts[0] : "?");
     ck_assert_int_eq(spec->version, 17);
     ck_assert_str_eq(lab_bin(arena, spec), "/var/cache/ordeal/debian-13/usr/lib/postgresql/17/bin");
@@ -113,8 +114,8 @@ START_TEST(the_shipped_lab_with_a_pooler_is_whole)
 {
     struct lab_spec *spec = NULL;
 
-    ck_assert_msg(lab_spec_load(arena, "topologies/lab-pooler.yaml", NULL, &spec, &errors, NULL) ==
-                      STATUS_OK,
+    ck_assert_msg(lab_spec_load(arena, "topologies/lab-pooler.yaml", (struct lab_choice){0}, &spec,
+                                &errors, NULL) == STATUS_OK,
                   "%s", errors.count > 0 ? errors.texts[0] : "?");
     ck_assert_int_eq(spec->pooler.port, 6432);
     ck_assert_uint_eq(spec->pooler.settings.count, 1);
@@ -153,13 +154,13 @@ START_TEST(another_name_can_be_given)
 {
     struct lab_spec *spec = NULL;
 
-    ck_assert_int_eq(
-        lab_spec_load(arena, "topologies/lab-quorum.yaml", "mine", &spec, &errors, NULL),
-        STATUS_OK);
+    ck_assert_int_eq(lab_spec_load(arena, "topologies/lab-quorum.yaml",
+                                   (struct lab_choice){.name = "mine"}, &spec, &errors, NULL),
+                     STATUS_OK);
     ck_assert_str_eq(spec->name, "mine");
-    ck_assert_int_eq(
-        lab_spec_load(arena, "topologies/lab-quorum.yaml", "../mine", &spec, &errors, NULL),
-        STATUS_INVALID);
+    ck_assert_int_eq(lab_spec_load(arena, "topologies/lab-quorum.yaml",
+                                   (struct lab_choice){.name = "../mine"}, &spec, &errors, NULL),
+                     STATUS_INVALID);
 }
 END_TEST
 

@@ -18,6 +18,7 @@
 #include "lib/arena.h"
 #include "lib/error.h"
 #include "lib/yaml.h"
+#include "topologies/topology.h"
 
 #define LAB_ROOT "/var/lib/ordeal/labs"
 
@@ -41,6 +42,8 @@
 #define DATABASE_LOAD "ordeal"
 
 enum { LAB_AGENT_PORT = 7432, LAB_NODES_MAX = 16 };
+/* The roles of nodes that boot: the power node is the supervisor itself. */
+enum { ALL_BUT_POWER = ROLE_DATABASE | ROLE_CLIENT | ROLE_ARCHIVE | ROLE_DCS | ROLE_PROXY };
 
 struct lab_node {
     const char *name, *zone, *address;
@@ -68,6 +71,9 @@ struct lab_spec {
         const char *manager, *fence, *promote, *rebuild;
         bool management_network;
         int64_t detect_ms;
+        bool patroni;                 /* the lab runs Patroni, etcd and HAProxy */
+        bool watchdog;                /* Patroni's */
+        struct lab_settings settings; /* of Patroni's dynamic configuration */
     } ha;
     const char *storage; /* where the volumes lie: "memory", "disk", or "auto" until lab_up() */
     int64_t version, port;
@@ -91,12 +97,19 @@ struct lab_spec {
     struct lab_node *nodes;
 };
 
-/* Everything wrong is in `errors`, the status is STATUS_INVALID then. `name` NULL: the file's. */
-MUST_CHECK enum status lab_spec_load(struct arena *arena, const char *path, const char *name,
-                                     struct lab_spec **ret_spec, struct yaml_errors *errors,
-                                     struct error *err);
+/* What the command line puts over the file; NULL: the file's. */
+struct lab_choice {
+    const char *name, *manager;
+};
+
+/* Everything wrong is in `errors`, the status is STATUS_INVALID then. */
+MUST_CHECK enum status lab_spec_load(struct arena *arena, const char *path,
+                                     struct lab_choice choice, struct lab_spec **ret_spec,
+                                     struct yaml_errors *errors, struct error *err);
 MUST_CHECK enum status lab_check_name(const char *name, struct error *err);
 const struct lab_node *lab_spec_node(const struct lab_spec *spec, const char *name);
+const struct lab_node *lab_first(const struct lab_spec *spec, enum topology_role role);
+size_t lab_count(const struct lab_spec *spec, enum topology_role role);
 /* "/usr/lib/postgresql/15/bin", "/var/lib/postgresql/15/main", "ordeal-NAME/NODE/WHAT". */
 const char *lab_bin(struct arena *arena, const struct lab_spec *spec);
 const char *lab_data(struct arena *arena, const struct lab_spec *spec);

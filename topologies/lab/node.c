@@ -21,30 +21,30 @@
 #include "lib/owned.h"
 #include "lib/process.h"
 #include "lib/title.h"
-#include "topologies/lab/backups.h"
 #include "topologies/lab/node_mounts.h"
-#include "topologies/lab/pooler.h"
-#include "topologies/lab/store.h"
+#include "topologies/lab/services.h"
 #include "topologies/lab/switch.h"
+#include "topologies/lab/watchdog.h"
 
-enum { GO_TIMEOUT_MS = 20000, RESTART_MS = 500, PID_STEP = 1000, PID_STEPS = 30 };
+enum {
+    GO_TIMEOUT_MS = 20000,
+    RESTART_MS = 500,
+    CONDITION_MS = 50,
+    PID_STEP = 1000,
+    PID_STEPS = 30
+};
 
-/* What the init keeps running, as a service manager would. */
 struct service {
-    const char *name;
-    const char *environment; /* a file with lines NAME=value, or NULL */
-    struct process_spec spec;
+    struct lab_service is;
     struct process process;
     struct node *node;
 };
-
-enum { SERVICES_MAX = 4 };
 
 struct node {
     const struct node_boot *boot;
     struct arena *arena;
     struct loop *loop;
-    struct service services[SERVICES_MAX];
+    struct service services[LAB_SERVICES_MAX];
     size_t service_count;
 };
 
@@ -180,41 +180,13 @@ const char *const *node_agent_argv(struct arena *arena, const struct lab_node *n
     return copy;
 }
 
-static void add_service(struct node *node, const char *name, struct process_spec spec)
-{
-    node->services[node->service_count++] =
-        (struct service){.name = name, .spec = spec, .process.pidfd = -1, .node = node};
-}
-
 static void add_services(struct node *node)
 {
-    const struct lab_spec *lab = node->boot->spec;
-    const struct lab_node *self = node->boot->node;
+    struct lab_service list[LAB_SERVICES_MAX];
 
-    add_service(
-        node, "the agent",
-        (struct process_spec){.argv = node_agent_argv(node->arena, self, NODE_PROGRAMS "/ordeald",
-                                                      NODE_PKI, NODE_AGENT),
-                              .inherit_output = true});
-    /* In a group of its own: what squeezes PostgreSQL's does not squeeze it. */
-    if (lab_has_pooler(lab, self))
-        add_service(node, "the pooler",
-                    (struct process_spec){
-                        .argv = lab_pooler_argv(node->arena),
-                        .user = "postgres",
-                        .cgroup = lab_cgroup(node->arena, lab->name, self->name, "pooler"),
-                        .inherit_output = true});
-    if (lab_makes_backups(lab, self))
-        add_service(node, "the schedule of base backups",
-                    (struct process_spec){.argv = lab_backups_argv(node->arena, lab),
-                                          .user = "postgres",
-                                          .inherit_output = true});
-    if (lab_has_store(lab, self)) {
-        add_service(node, "the store",
-                    (struct process_spec){.argv = lab_store_argv(node->arena, lab),
-                                          .inherit_output = true});
-        node->services[node->service_count - 1].environment = STORE_ENVIRONMENT;
-    }
+    node->service_count = lab_services(node->arena, node->boot->spec, node->boot->node, list);
+    for (size_t i = 0; i < node->service_count; i++)
+        node->services[i] = (struct service){.is = list[i], .process.pidfd = -1, .node = node};
 }
 
 /* Secrets come to a service in no other way: its arguments are everybody's to read. */
@@ -241,12 +213,16 @@ static void start_service(void *argument)
 
     if (service->process.pid > 0)
         return;
+    if (service->is.condition != NULL && access(service->is.condition, F_OK) != 0) {
+        loop_at(service->node->loop, deadline_in_ms(CONDITION_MS), start_service, service);
+        return;
+    }
     enum status status = STATUS_OK;
-    if (service->environment != NULL && service->spec.env == NULL)
-        status =
-            read_environment(service->node->arena, service->environment, &service->spec.env, &err);
+    if (service->is.environment != NULL && service->is.spec.env == NULL)
+        status = read_environment(service->node->arena, service->is.environment,
+                                  &service->is.spec.env, &err);
     if (status == STATUS_OK)
-        status = process_start(&service->spec, &service->process, &err);
+        status = process_start(&service->is.spec, &service->process, &err);
     if (status == STATUS_OK)
         return;
     log_error(&err);
@@ -255,7 +231,7 @@ static void start_service(void *argument)
 
 static void service_ended(struct service *service, int wait_status)
 {
-    log_line(LOG_WARNING, "%s ended with wait status 0x%x and is started again", service->name,
+    log_line(LOG_WARNING, "%s ended with wait status 0x%x and is started again", service->is.name,
              (unsigned) wait_status);
     close(service->process.pidfd);
     service->process = (struct process){.pidfd = -1};
@@ -301,7 +277,10 @@ static enum status supervise(const struct node_boot *boot, struct error *err)
     add_services(&node);
     loop_on_signal(node.loop, SIGCHLD, reap, &node);
     loop_watch(node.loop, boot->channel, POLLIN, on_channel, &node);
-    status = loop_run(node.loop, err);
+    if (boot->spec->ha.watchdog && (boot->node->roles & ROLE_DATABASE) != 0)
+        status = watchdog_start(arena, node.loop, err);
+    if (status == STATUS_OK)
+        status = loop_run(node.loop, err);
     loop_free(node.loop);
     return status;
 }

@@ -3,8 +3,8 @@
  * Inside a node: pid 1 of its namespaces.
  *
  * It builds the node's view of the file system, says so on its channel to the supervisor, reaps
- * orphans and keeps the agent running, and the pooler where there is one. PostgreSQL it does not
- * start: that is for the HA manager.
+ * orphans and keeps its services running (services.h). PostgreSQL it does not start: that is for
+ * the HA manager.
  *
  * The channel (SOCK_SEQPACKET) carries texts. From the supervisor: "go" (the link is there),
  * "services" (start them). To the supervisor: "up PID" (its pid on the host), "error TEXT".

@@ -50,31 +50,31 @@ enum status lab_passwords_draw(struct lab_passwords *ret_passwords, struct error
 
 /* ---- texts ---- */
 
-static const char fixed_settings[] =
-    "# Written by `ordeal lab up`, for this node alone; included from postgresql.conf.\n"
-    "listen_addresses = '*'\n"
-    "unix_socket_directories = '/run/postgresql'\n"
-    "ssl = on\n"
-    "ssl_ca_file = '" NODE_PKI "/ca.crt'\n"
-    "ssl_cert_file = '" NODE_POSTGRES "/server.crt'\n"
-    "ssl_key_file = '" NODE_POSTGRES "/server.key'\n"
-    "password_encryption = 'scram-sha-256'\n"
-    "wal_level = logical\nmax_prepared_transactions = 110\n" /* for some of the stresses */
-    "wal_log_hints = on\n"
-    "hot_standby = on\n"
-    "max_wal_senders = 16\n"
-    "max_replication_slots = 16\n"
-    "synchronous_commit = on\n"
-    "fsync = on\n"
-    "full_page_writes = on\n"
-    "lc_messages = 'C'\n"
-    "log_line_prefix = '%m [%p] %e %u@%d %a '\n"
-    "log_timezone = 'UTC'\n"
-    "logging_collector = on\n"
-    "log_filename = 'postgresql.log'\n"
-    "log_rotation_age = 0\n"
-    "log_rotation_size = 0\n"
-    "log_replication_commands = on\n";
+static const char *const fixed_settings[][2] = {
+    {"unix_socket_directories", "/run/postgresql"},
+    {"ssl", "on"},
+    {"ssl_ca_file", NODE_PKI "/ca.crt"},
+    {"ssl_cert_file", NODE_POSTGRES "/server.crt"},
+    {"ssl_key_file", NODE_POSTGRES "/server.key"},
+    {"password_encryption", "scram-sha-256"},
+    {"wal_level", "logical"}, /* this and the next for some of the stresses */
+    {"max_prepared_transactions", "110"},
+    {"wal_log_hints", "on"},
+    {"hot_standby", "on"},
+    {"max_wal_senders", "16"},
+    {"max_replication_slots", "16"},
+    {"synchronous_commit", "on"},
+    {"fsync", "on"},
+    {"full_page_writes", "on"},
+    {"lc_messages", "C"},
+    {"log_line_prefix", "%m [%p] %e %u@%d %a "},
+    {"log_timezone", "UTC"},
+    {"logging_collector", "on"},
+    {"log_filename", "postgresql.log"},
+    {"log_rotation_age", "0"},
+    {"log_rotation_size", "0"},
+    {"log_replication_commands", "on"},
+};
 
 /* Where two nodes share a zone, one zone could hold both copies of a commit, and lose them. */
 static bool another_zone_is_there(const struct lab_spec *spec, const struct lab_node *node)
@@ -116,41 +116,54 @@ static void put_quoted(struct buffer *text, const char *value)
     buffer_puts(text, "'");
 }
 
-static void put_command(const struct lab_spec *spec, const char *name, const char *command,
-                        struct buffer *text)
+static json_t *command_json(const struct lab_spec *spec, const char *command)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const struct archive_use use = lab_archive_use(arena, spec);
 
-    buffer_printf(text, "%s = ", name);
-    put_quoted(text, archiver_text(arena, command, &use));
-    buffer_puts(text, "\n");
+    return json_string(archiver_text(arena, command, &use));
 }
 
-/* Standbys read the archive, too, when the primary has no longer what they need. */
-static void put_archive(const struct lab_spec *spec, struct buffer *text)
+json_t *lab_postgres_parameters(const struct lab_spec *spec)
 {
     const struct archiver *archiver = spec->archive.archiver;
+    json_t *all = json_object();
 
-    if (archiver == NULL)
-        return;
-    buffer_puts(text, "archive_mode = on\narchive_timeout = 5s\n");
-    put_command(spec, "archive_command", archiver->archive_command, text);
-    put_command(spec, "restore_command", archiver->restore_command, text);
+    for (size_t i = 0; i < sizeof fixed_settings / sizeof fixed_settings[0]; i++)
+        json_object_set_new(all, fixed_settings[i][0], json_string(fixed_settings[i][1]));
+    json_object_set_new(all, "log_directory",
+                        json_sprintf(NODE_DATA "/%d/log", (int) spec->version));
+    if (archiver != NULL) {
+        json_object_set_new(all, "archive_mode", json_string("on"));
+        json_object_set_new(all, "archive_timeout", json_string("5s"));
+        json_object_set_new(all, "archive_command", command_json(spec, archiver->archive_command));
+        /* Standbys read the archive, too, when the primary has no longer what they need. */
+        json_object_set_new(all, "restore_command", command_json(spec, archiver->restore_command));
+    }
+    for (size_t i = 0; i < spec->settings.count; i++)
+        json_object_set_new(all, spec->settings.names[i], json_string(spec->settings.values[i]));
+    return all;
 }
 
 void lab_postgres_settings(const struct lab_spec *spec, const struct lab_node *node,
                            struct buffer *text)
 {
-    buffer_puts(text, fixed_settings);
-    buffer_printf(text, "log_directory = '" NODE_DATA "/%d/log'\nport = %d\n", (int) spec->version,
+    OWNED_JSON json_t *parameters = lab_postgres_parameters(spec);
+    const char *name;
+    json_t *value;
+
+    buffer_printf(text,
+                  "# Written by `ordeal lab up`, for this node alone; included from "
+                  "postgresql.conf.\nlisten_addresses = '*'\nport = %d\n",
                   (int) spec->port);
-    put_sync_names(spec, node, text);
-    put_archive(spec, text);
-    buffer_puts(text, "# From the lab file.\n");
-    for (size_t i = 0; i < spec->settings.count; i++) {
-        buffer_printf(text, "%s = ", spec->settings.names[i]);
-        put_quoted(text, spec->settings.values[i]);
+    if (spec->ha.patroni) /* it writes this setting and the list of standbys itself */
+        json_object_del(parameters, "restore_command");
+    else
+        put_sync_names(spec, node, text);
+    json_object_foreach(parameters, name, value)
+    {
+        buffer_printf(text, "%s = ", name);
+        put_quoted(text, json_string_value(value));
         buffer_puts(text, "\n");
     }
 }
@@ -163,6 +176,7 @@ void lab_postgres_hba(struct buffer *text)
                 "local all " USER_ADMIN " peer map=ordeal\n"
                 "local replication " USER_ADMIN " peer map=ordeal\n"
                 "local all all scram-sha-256\n"
+                "local replication all scram-sha-256\n"
                 "hostssl all all 10.77.0.0/24 scram-sha-256\n"
                 "hostssl all all 127.0.0.1/32 scram-sha-256\n"
                 "hostssl replication all 10.77.0.0/24 scram-sha-256\n");

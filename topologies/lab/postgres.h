@@ -26,6 +26,8 @@ struct lab_passwords {
 
 MUST_CHECK enum status lab_passwords_draw(struct lab_passwords *ret_passwords, struct error *err);
 
+/* Name to text: the settings that all nodes share, the lab file's over the lab's own. */
+json_t *lab_postgres_parameters(const struct lab_spec *spec);
 /* Texts of the files. */
 void lab_postgres_settings(const struct lab_spec *spec, const struct lab_node *node,
                            struct buffer *text);

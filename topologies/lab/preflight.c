@@ -17,6 +17,9 @@
 #include "lib/owned.h"
 #include "lib/process.h"
 #include "topologies/archive/archiver.h"
+#include "topologies/lab/etcd.h"
+#include "topologies/lab/haproxy.h"
+#include "topologies/lab/patroni.h"
 #include "topologies/lab/pooler.h"
 #include "topologies/lab/state.h"
 #include "topologies/lab/store.h"
@@ -84,6 +87,14 @@ static bool on_path(const char *program)
     return false;
 }
 
+static enum status want_patroni(const struct question *question, struct error *err)
+{
+    if (!question->spec->ha.patroni || access(PATRONI_PROGRAM, X_OK) == 0)
+        return STATUS_OK;
+    return refuse(err, "program " PATRONI_PROGRAM " is missing",
+                  "\"make patroni\" installs Patroni, etcd and HAProxy.");
+}
+
 static enum status want_programs(const struct question *question, struct error *err)
 {
     const struct {
@@ -92,7 +103,9 @@ static enum status want_programs(const struct question *question, struct error *
     } programs[] = {{"ip", "iproute2", true},
                     {"mkfs.xfs", "xfsprogs", true},
                     {"cp", "coreutils", true},
-                    {POOLER_PROGRAM, "pgbouncer", question->spec->pooler.port > 0}};
+                    {POOLER_PROGRAM, "pgbouncer", question->spec->pooler.port > 0},
+                    {ETCD_PROGRAM, "etcd-server", question->spec->ha.patroni},
+                    {HAPROXY_PROGRAM, "haproxy", question->spec->ha.patroni}};
 
     for (size_t i = 0; i < sizeof(programs) / sizeof(programs[0]); i++)
         if (programs[i].needed && !on_path(programs[i].program)) {
@@ -388,9 +401,9 @@ static enum status want_room(const struct question *question, struct error *err)
 }
 
 static enum status (*const questions[])(const struct question *question, struct error *err) = {
-    want_root,     want_absent, want_programs, want_archiver, want_store,
-    want_postgres, want_agent,  want_storage,  want_room,     want_kernel_files,
-    want_cgroups,  want_xfs,    want_network,
+    want_root,         want_absent,   want_patroni, want_programs, want_archiver,
+    want_store,        want_postgres, want_agent,   want_storage,  want_room,
+    want_kernel_files, want_cgroups,  want_xfs,     want_network,
 };
 
 enum status lab_preflight(const struct lab_spec *spec, const struct lab_programs *programs,

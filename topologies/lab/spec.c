@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "topologies/archive/archiver.h"
-#include "topologies/lab/lab.h"
+#include "topologies/lab/spec_ha.h"
 #include "topologies/topology.h"
 
 enum {
@@ -42,19 +42,10 @@ static const struct yaml_field section_fields[] = {
 };
 
 static const struct yaml_field promise_fields[] = {
-    FIELD(struct lab_spec, "durability", YAML_CHOICE, durability, .choices = "quorum|local|none"),
+    FIELD(struct lab_spec, "durability", YAML_CHOICE, durability,
+          .choices = "quorum|no-loss|local|none"),
     FIELD(struct lab_spec, "failover", YAML_DURATION, failover_ms, .minimum = 1,
           .maximum = 86400000),
-    {.type = YAML_END},
-};
-
-static const struct yaml_field ha_fields[] = {
-    FIELD(struct lab_spec, "manager", YAML_TEXT, ha.manager),
-    FIELD(struct lab_spec, "fence", YAML_CHOICE, ha.fence, .choices = "control|power|none"),
-    FIELD(struct lab_spec, "promote", YAML_CHOICE, ha.promote, .choices = "safe|allow-loss"),
-    FIELD(struct lab_spec, "rebuild", YAML_CHOICE, ha.rebuild, .choices = "primary|archive"),
-    FIELD(struct lab_spec, "management-network", YAML_BOOLEAN, ha.management_network),
-    FIELD(struct lab_spec, "detect", YAML_DURATION, ha.detect_ms, .minimum = 50, .maximum = 600000),
     {.type = YAML_END},
 };
 
@@ -142,9 +133,8 @@ enum status lab_check_name(const char *name, struct error *err)
 
 /* ---- database ---- */
 
-/* `program`: whose settings they are. */
-static struct lab_settings read_settings(struct arena *arena, const struct yaml_node *mapping,
-                                         const char *program, struct yaml_errors *errors)
+struct lab_settings lab_read_settings(struct arena *arena, const struct yaml_node *mapping,
+                                      const char *program, struct yaml_errors *errors)
 {
     struct lab_settings settings = {0};
 
@@ -180,7 +170,7 @@ static void read_pooler(struct arena *arena, const struct yaml_node *section, st
         yaml_complain(errors, section, "port %d is PostgreSQL's: the pooler needs another one",
                       (int) pooler.port);
     spec->pooler.port = pooler.port;
-    spec->pooler.settings = read_settings(arena, pooler.settings, "PgBouncer", errors);
+    spec->pooler.settings = lab_read_settings(arena, pooler.settings, "PgBouncer", errors);
 }
 
 static void read_database(struct arena *arena, const struct yaml_node *section,
@@ -196,7 +186,7 @@ static void read_database(struct arena *arena, const struct yaml_node *section,
     if (database.bin != NULL && database.bin[0] != '/')
         yaml_complain(errors, yaml_get(section, "bin"), "bin must be an absolute path, not %s",
                       database.bin);
-    spec->settings = read_settings(arena, database.settings, "PostgreSQL", errors);
+    spec->settings = lab_read_settings(arena, database.settings, "PostgreSQL", errors);
     if (database.pooler != NULL)
         read_pooler(arena, database.pooler, spec, errors);
 }
@@ -251,10 +241,8 @@ static void read_archive(const struct yaml_node *section, struct lab_spec *spec,
 static const struct {
     const char *name;
     enum topology_role role;
-} roles[] = {{"database", ROLE_DATABASE},
-             {"client", ROLE_CLIENT},
-             {"power", ROLE_POWER},
-             {"archive", ROLE_ARCHIVE}};
+} roles[] = {{"database", ROLE_DATABASE}, {"client", ROLE_CLIENT}, {"power", ROLE_POWER},
+             {"archive", ROLE_ARCHIVE},   {"dcs", ROLE_DCS},       {"proxy", ROLE_PROXY}};
 
 static unsigned read_roles(const struct yaml_node *at, const char *const *names,
                            struct yaml_errors *errors)
@@ -268,8 +256,10 @@ static unsigned read_roles(const struct yaml_node *at, const char *const *names,
             if (strcmp(names[i], roles[j].name) == 0)
                 role = roles[j].role;
         if (role == 0)
-            yaml_complain(errors, at,
-                          "unknown role %s, a lab has: database, client, power, archive", names[i]);
+            yaml_complain(
+                errors, at,
+                "unknown role %s, a lab has: database, client, power, archive, dcs, proxy",
+                names[i]);
         found |= role;
     }
     if ((found & ROLE_POWER) != 0 && found != ROLE_POWER)
@@ -384,8 +374,8 @@ static void read_nodes(struct arena *arena, const struct yaml_node *list, struct
 
 /* ---- the whole ---- */
 
-static void read_root(struct arena *arena, const struct yaml_node *root, struct lab_spec *spec,
-                      struct yaml_errors *errors)
+static void read_root(struct arena *arena, const struct yaml_node *root, const char *manager,
+                      struct lab_spec *spec, struct yaml_errors *errors)
 {
     struct sections sections = {.storage = "auto"};
 
@@ -400,23 +390,24 @@ static void read_root(struct arena *arena, const struct yaml_node *root, struct 
     spec->storage = sections.storage;
     if (sections.promise != NULL)
         yaml_read(sections.promise, promise_fields, spec, errors);
-    if (sections.ha != NULL)
-        yaml_read(sections.ha, ha_fields, spec, errors);
     if (sections.database != NULL)
         read_database(arena, sections.database, spec, errors);
     if (sections.archive != NULL)
         read_archive(sections.archive, spec, errors);
     if (sections.nodes != NULL)
         read_nodes(arena, sections.nodes, spec, errors);
+    lab_read_ha(arena, root, manager, spec, errors);
 }
 
-enum status lab_spec_load(struct arena *arena, const char *path, const char *name,
+enum status lab_spec_load(struct arena *arena, const char *path, struct lab_choice choice,
                           struct lab_spec **ret_spec, struct yaml_errors *errors, struct error *err)
 {
     struct yaml_node *root = NULL;
     struct lab_spec *spec = arena_alloc(arena, sizeof(*spec));
-    enum status status = yaml_load(arena, path, &root, errors, err);
+    enum status status = lab_check_manager(choice.manager, err);
 
+    if (status == STATUS_OK)
+        status = yaml_load(arena, path, &root, errors, err);
     if (status != STATUS_OK)
         return status;
     *spec = (struct lab_spec){.file = arena_strdup(arena, path),
@@ -427,13 +418,13 @@ enum status lab_spec_load(struct arena *arena, const char *path, const char *nam
                                      .rebuild = "primary",
                                      .management_network = true,
                                      .detect_ms = 1000}};
-    read_root(arena, root, spec, errors);
+    read_root(arena, root, choice.manager, spec, errors);
     if (errors->count > 0)
         return error_set(err, STATUS_INVALID, "%s has %zu %s", path, errors->count,
                          errors->count == 1 ? "error" : "errors");
-    if (name != NULL) {
-        status = lab_check_name(name, err);
-        spec->name = arena_strdup(arena, name);
+    if (choice.name != NULL) {
+        status = lab_check_name(choice.name, err);
+        spec->name = arena_strdup(arena, choice.name);
     }
     if (status == STATUS_OK)
         *ret_spec = spec;
@@ -446,6 +437,23 @@ const struct lab_node *lab_spec_node(const struct lab_spec *spec, const char *na
         if (strcmp(spec->nodes[i].name, name) == 0)
             return &spec->nodes[i];
     return NULL;
+}
+
+const struct lab_node *lab_first(const struct lab_spec *spec, enum topology_role role)
+{
+    for (size_t i = 0; i < spec->node_count; i++)
+        if ((spec->nodes[i].roles & (unsigned) role) != 0)
+            return &spec->nodes[i];
+    return NULL;
+}
+
+size_t lab_count(const struct lab_spec *spec, enum topology_role role)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < spec->node_count; i++)
+        count += (spec->nodes[i].roles & (unsigned) role) != 0;
+    return count;
 }
 
 const char *lab_bin(struct arena *arena, const struct lab_spec *spec)

@@ -7,6 +7,7 @@
 #include "lib/units.h"
 #include "topologies/archive/archiver.h"
 #include "topologies/ha/ha.h"
+#include "topologies/lab/haproxy.h"
 #include "topologies/topology.h"
 
 /* A YAML string in double quotes; paths may hold anything. */
@@ -35,6 +36,10 @@ static void put_promise(struct buffer *text, const struct lab_spec *spec)
         buffer_printf(text, ", failover: %s",
                       units_duration_text(spec->failover_ms, duration, sizeof(duration)));
     buffer_puts(text, " }\n");
+    if (spec->ha.patroni) {
+        buffer_printf(text, "ha: { manager: %s }\n", spec->ha.manager);
+        return;
+    }
     buffer_printf(text,
                   "ha: { manager: %s, fence: %s, management-network: %s, detect: %s, "
                   "promote: %s, rebuild: %s }\n",
@@ -91,6 +96,14 @@ static void put_endpoint(struct buffer *text, const struct lab_spec *spec)
 {
     const char *separator = "";
 
+    if (spec->ha.patroni) {
+        buffer_printf(text,
+                      "endpoint: { address: %s, port: %d, check-interval: %dms, fast-interval: "
+                      "%dms, rise: %d }\n",
+                      lab_first(spec, ROLE_PROXY)->address, HAPROXY_PORT, HAPROXY_INTER_MS,
+                      HAPROXY_FASTINTER_MS, HAPROXY_RISE);
+        return;
+    }
     buffer_puts(text, "endpoint: { hosts: [");
     for (size_t i = 0; i < spec->node_count; i++) {
         if ((spec->nodes[i].roles & ROLE_DATABASE) == 0)
@@ -118,21 +131,11 @@ static void put_power(struct buffer *text, const struct lab_spec *spec, const ch
 
 static void put_roles(struct buffer *text, unsigned roles)
 {
-    static const struct {
-        unsigned role;
-        const char *name;
-    } names[] = {{ROLE_DATABASE, "database"},
-                 {ROLE_CLIENT, "client"},
-                 {ROLE_POWER, "power"},
-                 {ROLE_ARCHIVE, "archive"}};
-    const char *separator = "";
+    OWNED_JSON json_t *names = topology_role_names(roles);
 
     buffer_puts(text, "roles: [");
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-        if ((roles & names[i].role) != 0) {
-            buffer_printf(text, "%s%s", separator, names[i].name);
-            separator = ", ";
-        }
+    for (size_t i = 0; i < json_array_size(names); i++)
+        buffer_printf(text, "%s%s", i > 0 ? ", " : "", json_string_value(json_array_get(names, i)));
     buffer_puts(text, "]");
 }
 

@@ -14,6 +14,8 @@
 #include "lib/namespace.h"
 #include "lib/owned.h"
 #include "topologies/lab/clear.h"
+#include "topologies/lab/haproxy.h"
+#include "topologies/lab/patroni.h"
 #include "topologies/lab/pooler.h"
 #include "topologies/lab/preflight.h"
 #include "topologies/lab/probe.h"
@@ -81,7 +83,7 @@ enum status up_sync(const char *path, struct error *err)
 /* ---- the end ---- */
 
 /* What a node said, for the detail: its own volume is gone when the error is read. */
-static void add_tail(const struct on_node *at, const char *path, struct error *err)
+void up_add_tail(const struct on_node *at, const char *path, struct error *err)
 {
     char text[600];
 
@@ -96,7 +98,7 @@ static void add_log(struct up *up, size_t index, struct error *err)
     char text[600];
 
     if (up_node(&at)->roles != ROLE_POWER) {
-        add_tail(&at, NODE_SYSTEM "/node.log", err);
+        up_add_tail(&at, NODE_SYSTEM "/node.log", err);
         return;
     }
     files_tail(lab_path(up->arena, up->spec->name, "supervisor.log"), text, sizeof(text));
@@ -133,21 +135,26 @@ static enum status await_services(struct up *up, int64_t deadline_ns, struct err
     return status;
 }
 
+/* Under Patroni through HAProxy, which proves that way, too. */
 static enum status await_quorum(struct up *up, int64_t deadline_ns, struct error *err)
 {
+    const struct lab_spec *spec = up->spec;
     struct on_node at = {.up = up};
-    const struct lab_node *primary = up_primary(up->spec, &at.index);
-    int databases = 0;
+    const struct lab_node *primary = up_primary(spec, &at.index);
+    struct probe_standbys wanted = {.streaming = (int) lab_count(spec, ROLE_DATABASE) - 1};
+    const char *address = primary->address, *log = PATRONI_LOG;
+    int port = (int) spec->port;
 
-    for (size_t i = 0; i < up->spec->node_count; i++)
-        databases += (up->spec->nodes[i].roles & ROLE_DATABASE) != 0;
-    enum status status = probe_quorum(up->spec->name, primary->address, (int) up->spec->port,
-                                      databases - 1, deadline_ns, err);
+    if (spec->ha.patroni) {
+        address = lab_first(spec, ROLE_PROXY)->address;
+        port = HAPROXY_PORT;
+        wanted.synchronous = lab_patroni_synchronous(spec);
+    } else {
+        log = arena_printf(up->arena, NODE_DATA "/%d/log/postgresql.log", (int) spec->version);
+    }
+    enum status status = probe_quorum(spec->name, address, port, wanted, deadline_ns, err);
     if (status != STATUS_OK)
-        add_tail(
-            &at,
-            arena_printf(up->arena, NODE_DATA "/%d/log/postgresql.log", (int) up->spec->version),
-            err);
+        up_add_tail(&at, log, err);
     return status;
 }
 

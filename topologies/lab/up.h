@@ -40,6 +40,8 @@ MUST_CHECK enum status up_on_nodes(struct up *up, unsigned roles, const char *wh
                                    enum status (*run)(void *, struct error *), struct error *err);
 /* A path of the node's, as the host reaches it. */
 const char *up_reach(const struct on_node *at, const char *path);
+/* The last lines of a file of the node, as the detail of an error. */
+void up_add_tail(const struct on_node *at, const char *path, struct error *err);
 /* The volume that a path lies on: what is not synced is gone when the power is cut. */
 MUST_CHECK enum status up_sync(const char *path, struct error *err);
 
@@ -60,5 +62,9 @@ MUST_CHECK enum status up_start_agents(struct up *up, struct error *err);
 MUST_CHECK enum status up_create_primary(struct up *up, struct error *err);
 MUST_CHECK enum status up_make_standbys(struct up *up, struct error *err);
 MUST_CHECK enum status up_start_servers(struct up *up, struct error *err);
+
+/* Patroni, etcd and HAProxy: up_patroni.c. */
+MUST_CHECK enum status up_place_ha_files(const struct on_node *at, struct error *err);
+MUST_CHECK enum status up_start_patroni(struct up *up, struct error *err);
 
 #endif

@@ -13,7 +13,7 @@
 #include "topologies/lab/volume.h"
 #include "topologies/topology.h"
 
-enum { CERTIFICATE_DAYS = 3650, ALL_BUT_POWER = ROLE_DATABASE | ROLE_CLIENT | ROLE_ARCHIVE };
+enum { CERTIFICATE_DAYS = 3650 };
 
 /* ---- on the host ---- */
 
@@ -152,6 +152,10 @@ static enum status make_group(const struct up *up, const struct lab_node *node, 
         status = cgroup_limit(limited, &limits, err);
     if (status == STATUS_OK && lab_has_pooler(up->spec, node))
         status = cgroup_create(lab_cgroup(arena, up->spec->name, node->name, "pooler"), err);
+    if (status == STATUS_OK && (node->roles & ROLE_DCS) != 0)
+        status = cgroup_create(lab_cgroup(arena, up->spec->name, node->name, "etcd"), err);
+    if (status == STATUS_OK && (node->roles & ROLE_PROXY) != 0)
+        status = cgroup_create(lab_cgroup(arena, up->spec->name, node->name, "haproxy"), err);
     return status;
 }
 

@@ -14,8 +14,6 @@
 #include "topologies/lab/up.h"
 #include "topologies/topology.h"
 
-enum { ALL_BUT_POWER = ROLE_DATABASE | ROLE_CLIENT | ROLE_ARCHIVE };
-
 static enum status write_state(struct up *up, struct error *err)
 {
     struct lab_state state = {.started_ns = up->started_ns};
@@ -244,6 +242,8 @@ static enum status furnish_one(void *argument, struct error *err)
         status = place_store(at, err);
     if (status == STATUS_OK && at->up->spec->archive.archiver != NULL)
         status = place_archive(at, postgres, err);
+    if (status == STATUS_OK && at->up->spec->ha.patroni)
+        status = up_place_ha_files(at, err);
     return status == STATUS_OK ? up_sync(up_reach(at, NODE_SYSTEM), err) : status;
 }
 

@@ -65,7 +65,8 @@ static enum status make_standby(const struct on_node *at, const struct lab_node 
     struct file_owner postgres;
     enum status status = drop_slots(at, err);
 
-    lab_postgres_follow(at->up->spec, up_node(at), primary, &text);
+    if (!at->up->spec->ha.patroni)
+        lab_postgres_follow(at->up->spec, up_node(at), primary, &text);
     if (status == STATUS_OK)
         status = files_owner("postgres", &postgres, err);
     if (status == STATUS_OK)
@@ -112,7 +113,9 @@ static enum status run_one(void *argument, struct error *err)
 
     if (status == STATUS_OK && up_node(at)->wal_bytes > 0)
         status = split_wal(at, err);
-    return status == STATUS_OK ? lab_postgres_start(at->up->spec, up_node(at), err) : status;
+    if (status != STATUS_OK || at->up->spec->ha.patroni)
+        return status;
+    return lab_postgres_start(at->up->spec, up_node(at), err);
 }
 
 static enum status open_archive(void *argument, struct error *err)
@@ -143,5 +146,7 @@ enum status up_make_standbys(struct up *up, struct error *err)
 
 enum status up_start_servers(struct up *up, struct error *err)
 {
-    return up_on_nodes(up, ROLE_DATABASE, "starting PostgreSQL on", run_one, err);
+    enum status status = up_on_nodes(up, ROLE_DATABASE, "starting PostgreSQL on", run_one, err);
+
+    return status == STATUS_OK && up->spec->ha.patroni ? up_start_patroni(up, err) : status;
 }

@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: MIT */
+/* HAProxy on the node with the role proxy: it asks Patroni's REST API who the primary is. */
+#ifndef ORDEAL_TOPOLOGIES_LAB_HAPROXY_H
+#define ORDEAL_TOPOLOGIES_LAB_HAPROXY_H
+
+#include "lib/buffer.h"
+#include "topologies/lab/lab.h"
+
+#define HAPROXY_PROGRAM "haproxy"
+#define HAPROXY_CONFIG NODE_SYSTEM "/haproxy.cfg"
+enum { HAPROXY_PORT = 5000, HAPROXY_INTER_MS = 1000, HAPROXY_FASTINTER_MS = 500, HAPROXY_RISE = 3 };
+
+void lab_haproxy_config(const struct lab_spec *spec, struct buffer *text);
+
+#endif

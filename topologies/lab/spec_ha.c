@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: MIT */
+#include "topologies/lab/spec_ha.h"
+
+#include <stddef.h>
+#include <string.h>
+
+#include "topologies/ha/ha.h"
+
+/* With the lab's settings Patroni needs up to 30 s to replace a lost node. */
+enum { PATRONI_PROMISE_MS = 45000, ETCD_MEMBERS = 3 };
+
+struct ha_section {
+    struct lab_spec spec;
+    const struct yaml_node *settings;
+};
+
+#define FIELD(key, kind, member, ...)                                                              \
+    {                                                                                              \
+        .name = key, .type = kind, .offset = offsetof(struct ha_section, member), __VA_ARGS__      \
+    }
+
+static const struct yaml_field fields[] = {
+    FIELD("manager", YAML_TEXT, spec.ha.manager),
+    FIELD("fence", YAML_CHOICE, spec.ha.fence, .choices = "control|power|none"),
+    FIELD("promote", YAML_CHOICE, spec.ha.promote, .choices = "safe|allow-loss"),
+    FIELD("rebuild", YAML_CHOICE, spec.ha.rebuild, .choices = "primary|archive"),
+    FIELD("management-network", YAML_BOOLEAN, spec.ha.management_network),
+    FIELD("detect", YAML_DURATION, spec.ha.detect_ms, .minimum = 50, .maximum = 600000),
+    FIELD("watchdog", YAML_BOOLEAN, spec.ha.watchdog),
+    FIELD("settings", YAML_NODE, settings),
+    {.type = YAML_END},
+};
+
+enum status lab_check_manager(const char *manager, struct error *err)
+{
+    if (manager == NULL || ha_find(manager) != NULL)
+        return STATUS_OK;
+    return error_set(err, STATUS_USAGE, "unknown HA manager %s, known are: %s", manager,
+                     ha_names_text());
+}
+
+static bool zone_has_dcs(const struct lab_spec *spec, const char *zone)
+{
+    for (size_t i = 0; i < spec->node_count; i++)
+        if ((spec->nodes[i].roles & ROLE_DCS) != 0 && strcmp(spec->nodes[i].zone, zone) == 0)
+            return true;
+    return false;
+}
+
+/* Three members, in different zones where there are so many: a zone may fail without the quorum. */
+static void place_dcs(struct lab_spec *spec)
+{
+    static const unsigned order[] = {ROLE_DATABASE, ALL_BUT_POWER, ALL_BUT_POWER};
+    enum { PASSES = sizeof order / sizeof order[0] };
+
+    for (size_t pass = 0; pass < PASSES; pass++)
+        for (size_t i = 0; i < spec->node_count && lab_count(spec, ROLE_DCS) < ETCD_MEMBERS; i++) {
+            struct lab_node *node = &spec->nodes[i];
+
+            if ((node->roles & order[pass]) != 0 &&
+                (pass == PASSES - 1 || !zone_has_dcs(spec, node->zone)))
+                node->roles |= ROLE_DCS;
+        }
+}
+
+static void place_services(const struct yaml_node *nodes, struct lab_spec *spec,
+                           struct yaml_errors *errors)
+{
+    const struct lab_node *client = lab_first(spec, ROLE_CLIENT);
+
+    if (lab_count(spec, ROLE_DCS) == 0)
+        place_dcs(spec);
+    if (lab_count(spec, ROLE_PROXY) == 0 && client != NULL)
+        spec->nodes[client - spec->nodes].roles |= ROLE_PROXY;
+    if (lab_count(spec, ROLE_PROXY) != 1)
+        yaml_complain(errors, nodes, "a lab with Patroni has one node with the role proxy, not %zu",
+                      lab_count(spec, ROLE_PROXY));
+}
+
+void lab_read_ha(struct arena *arena, const struct yaml_node *root, const char *manager,
+                 struct lab_spec *spec, struct yaml_errors *errors)
+{
+    const struct yaml_node *section = yaml_get(root, "ha");
+    struct ha_section read = {.spec = *spec};
+    struct error problem = {0};
+
+    if (section != NULL)
+        yaml_read(section, fields, &read, errors);
+    spec->ha = read.spec.ha;
+    spec->ha.settings = lab_read_settings(arena, read.settings, "Patroni", errors);
+    if (lab_check_manager(spec->ha.manager, &problem) != STATUS_OK) {
+        yaml_complain(errors, section, "%s", problem.message);
+        return;
+    }
+    bool written_for_patroni = ha_find(spec->ha.manager)->uses_dcs;
+    if (manager != NULL)
+        spec->ha.manager = manager;
+    spec->ha.patroni = ha_find(spec->ha.manager)->uses_dcs;
+    if (spec->ha.patroni) {
+        if (!written_for_patroni && spec->failover_ms < PATRONI_PROMISE_MS)
+            spec->failover_ms = PATRONI_PROMISE_MS;
+        if (spec->node_count > 0)
+            place_services(yaml_get(root, "nodes"), spec, errors);
+    } else if (spec->ha.watchdog || read.settings != NULL ||
+               lab_count(spec, ROLE_DCS) + lab_count(spec, ROLE_PROXY) > 0) {
+        yaml_complain(errors, section != NULL ? section : root,
+                      "watchdog, settings and the roles dcs and proxy are for Patroni, and the "
+                      "manager is %s",
+                      spec->ha.manager);
+    }
+}
