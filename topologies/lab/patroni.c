@@ -23,15 +23,32 @@ static json_t *typed(const char *text)
     return json_string(text);
 }
 
+/* Patroni knows no zones: with as many synchronous standbys, one of them is always in another. */
+static int largest_zone(const struct lab_spec *spec)
+{
+    int largest = 1, standbys = (int) lab_count(spec, ROLE_DATABASE) - 1;
+
+    for (size_t i = 0; i < spec->node_count; i++) {
+        int count = 0;
+
+        for (size_t j = 0; j < spec->node_count; j++)
+            count += (spec->nodes[j].roles & ROLE_DATABASE) != 0 &&
+                     strcmp(spec->nodes[j].zone, spec->nodes[i].zone) == 0;
+        if (count > largest && count < standbys)
+            largest = count;
+    }
+    return largest;
+}
+
 /* The shortest timings that Patroni accepts, and the synchronous mode that keeps the promise. */
 static json_t *cluster_settings(const struct lab_spec *spec)
 {
     bool strict = strcmp(spec->durability, "quorum") == 0;
     bool synchronous = strict || strcmp(spec->durability, "no-loss") == 0;
     json_t *settings =
-        json_pack("{s:i, s:i, s:i, s:o, s:b}", "ttl", 20, "loop_wait", 5, "retry_timeout", 5,
+        json_pack("{s:i, s:i, s:i, s:o, s:b, s:i}", "ttl", 20, "loop_wait", 5, "retry_timeout", 5,
                   "synchronous_mode", synchronous ? json_string("quorum") : json_false(),
-                  "synchronous_mode_strict", strict);
+                  "synchronous_mode_strict", strict, "synchronous_node_count", largest_zone(spec));
 
     for (size_t i = 0; i < spec->ha.settings.count; i++)
         json_object_set_new(settings, spec->ha.settings.names[i],

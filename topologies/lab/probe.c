@@ -51,7 +51,7 @@ static enum status login(const char *lab, const char *address, int port, bool ad
         .database = admin ? "postgres" : DATABASE_LOAD,
         .user = admin ? USER_ADMIN : USER_LOAD,
         .password_file = lab_path(arena, lab, admin ? "secrets/admin.pass" : "secrets/load.pass"),
-        .sslmode = "verify-full",
+        .sslmode = "verify-ca", /* through HAProxy the address is not the server's */
         .ssl_root = lab_path(arena, lab, "pki/ca.crt"),
         .application = "ordeal lab",
     };
