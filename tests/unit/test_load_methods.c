@@ -199,8 +199,8 @@ static void check_route_refused(const char *host)
                      STATUS_INVALID);
 }
 
-/* The probes' numbers: one that ticks, 8 warm ones to each of two hosts, 8 of endpoint-new. */
-enum { FIRST_WARM = 1000001, FIRST_NEW = FIRST_WARM + 16, FIRST_DIRECT = FIRST_NEW + 8 };
+/* The probes' numbers: one that ticks, 8 warm ones to each of two hosts, 80 of endpoint-new. */
+enum { FIRST_WARM = 1000001, FIRST_NEW = FIRST_WARM + 16, FIRST_DIRECT = FIRST_NEW + 80 };
 
 /* Rows that these have written. */
 static int64_t written(size_t server, int first, int end)
@@ -499,6 +499,29 @@ START_TEST(stop_lists_what_an_earlier_agent_left)
 }
 END_TEST
 
+/* The address is that of n1 (_i 0) or of its standby. */
+START_TEST(endpoint_address)
+{
+    session.endpoint_address = session.peers[_i].address;
+    session.endpoint_port = session.database.port;
+    do_call("load.start", json_pack("{s:s, s:{s:i}, s:{}}", "run", "test-run", "workload",
+                                    "clients", 2, "probes"));
+    if (_i == 0)
+        turn_until(strcmp(json_text(agent.status, "writer", ""), "n1") == 0, 20000);
+    else
+        turn_until(status_number("errors") >= 15, 20000);
+    end_load();
+
+    struct ledger ledger = open_ledger("c1-worker-1.ledger");
+    ck_assert_str_eq(ledger.header.nodes[ledger.header.node_count - 1], "(unknown)");
+    if (_i == 1) {
+        ck_assert_uint_gt(count(&ledger, LEDGER_WORKLOAD, 1, LEDGER_UNSENT), 0);
+        ck_assert_uint_eq(count(&ledger, LEDGER_WORKLOAD, -1, LEDGER_ACKED), 0);
+    }
+    ledger_close(&ledger);
+}
+END_TEST
+
 START_TEST(session_end_stops_the_load)
 {
     do_call("load.start", json_pack("{s:s, s:{}}", "run", "test-run", "workload"));
@@ -625,6 +648,7 @@ static Suite *suite(void)
     tcase_add_test(cases, lost_flusher_ends_the_worker);
     tcase_add_test(cases, no_room_for_a_ledger);
     tcase_add_test(cases, stop_lists_what_an_earlier_agent_left);
+    tcase_add_loop_test(cases, endpoint_address, 0, 2);
     tcase_add_test(cases, session_end_stops_the_load);
     tcase_add_test(cases, a_slow_worker_gets_all_its_connections);
     tcase_add_test(cases, promotion_under_open_connections);
