@@ -44,6 +44,8 @@ int64_t failover_judged_ns(const struct failover *f, const struct incident *inci
 bool failover_timed(const struct failover *f);
 /* Does this gap count for the verdict and the headline, or is it only reported? */
 bool failover_requires(const struct failover *f, const struct connection_gap *item);
+/* What the endpoint address contributed to an incident, or NULL. */
+const char *failover_endpoint_cause(const struct failover *f, const struct incident *incident);
 size_t failover_unplaced_faults(const struct failover *f);
 
 void failover_judge_expected(struct failover *f);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The details of the check `failover-time`, as result.json has them. */
 #include "lib/json.h"
-#include "orchestrator/checks/endpoint_cause.h"
 #include "orchestrator/checks/failover.h"
 
 static json_t *clients_json(const struct failover *f, const struct incident *incident)
@@ -72,16 +71,15 @@ static void describe_outage(struct failover *f)
     const struct gap *gap = &f->longest->gap;
     const struct gap *headline =
         f->longest_connections == NULL ? gap : &f->longest_connections->gap;
-    struct endpoint_cause cause =
-        endpoint_cause_find(f->record, &f->incidents.primaries, gap->begin_ns, gap->end_ns);
+    const char *cause = failover_endpoint_cause(f, f->failover != NULL ? f->failover : f->longest);
 
     result->value = evidence_json_ms(headline->end_ns - headline->begin_ns);
     result->resolution = evidence_json_ms(headline->resolution_ns);
     evidence_detail(result, "established_outage_ms",
                     evidence_json_ms(failover_length_ns(f->longest)));
     evidence_detail(result, "new_connections", connections_json(f));
-    if (cause.text != NULL)
-        evidence_detail(result, "endpoint_cause", json_string(cause.text));
+    if (cause != NULL)
+        evidence_detail(result, "endpoint_cause", json_string(cause));
     evidence_detail(result, "outage_ms", json_incref(result->value));
     evidence_detail(result, "outage_union_ms", evidence_json_ms(outage->union_ns));
     evidence_detail(result, "outage_open", json_boolean(headline->open));

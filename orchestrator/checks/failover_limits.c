@@ -10,13 +10,24 @@
 /* How long the probe waits for a connection. A handshake on a busy host may take that long. */
 #define HANDSHAKE_NS NS_PER_SECOND
 
-/* ": CAUSE" when the endpoint is to blame, else "". */
-static const char *cause_text(const struct failover *f, const struct gap *gap)
+/* A failover counts from its fault: the old primary may have answered for long after that. */
+const char *failover_endpoint_cause(const struct failover *f, const struct incident *incident)
 {
-    struct endpoint_cause cause =
-        endpoint_cause_find(f->record, &f->incidents.primaries, gap->begin_ns, gap->end_ns);
+    int64_t from_ns = incident->gap.begin_ns;
 
-    return cause.text == NULL ? "" : arena_printf(f->arena, ": %s", cause.text);
+    if (incident->failover && incident->fault != NULL && incident->fault->f0_ns < from_ns)
+        from_ns = incident->fault->f0_ns;
+    struct endpoint_cause cause =
+        endpoint_cause_find(f->record, &f->incidents.primaries, from_ns, incident->gap.end_ns);
+    return cause.text;
+}
+
+/* ": CAUSE" when the endpoint is to blame, else "". */
+static const char *cause_text(const struct failover *f, const struct incident *incident)
+{
+    const char *cause = failover_endpoint_cause(f, incident);
+
+    return cause == NULL ? "" : arena_printf(f->arena, ": %s", cause);
 }
 
 static bool breaks_continue(const struct failover *f, const struct incident *incident)
@@ -29,7 +40,7 @@ static void judge_continue(struct failover *f, const struct incident *incident)
 {
     if (breaks_continue(f, incident))
         reasons_add(&f->wrong, "writes should go on and stood still for %.0f ms%s",
-                    evidence_ms(failover_length_ns(incident)), cause_text(f, &incident->gap));
+                    evidence_ms(failover_length_ns(incident)), cause_text(f, incident));
 }
 
 static void judge_bound(struct failover *f, const struct incident *incident)
@@ -41,11 +52,10 @@ static void judge_bound(struct failover *f, const struct incident *incident)
     if (over)
         reasons_add(&f->wrong, "%.3f s \u00b1 %.3f s is over the bound%s",
                     evidence_ms(value_ns) / 1000, evidence_ms(error_ns) / 1000,
-                    cause_text(f, &incident->gap));
+                    cause_text(f, incident));
     else if (incident->gap.open)
         reasons_add(&f->doubtful, "writes did not come back in the %.3f s that the load went on%s",
-                    evidence_ms(failover_length_ns(incident)) / 1000,
-                    cause_text(f, &incident->gap));
+                    evidence_ms(failover_length_ns(incident)) / 1000, cause_text(f, incident));
     else if (f->max_ns != 0 && value_ns + error_ns > f->max_ns)
         reasons_add(&f->doubtful, "the error (%.3f s) reaches across the bound",
                     evidence_ms(error_ns) / 1000);

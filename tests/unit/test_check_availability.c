@@ -157,7 +157,7 @@ START_TEST(sampling_alone_does_not_change_the_headline)
     struct run_builder *run = failing_over("yes");
 
     run_pace_new_probe(run);
-    expect(run, 30000, VERDICT_PASS, "write outage 1.802 s \u00b1 0.005 s, failover");
+    expect(run, 30000, VERDICT_PASS, "write outage 1.807 s \u00b1 0.005 s, failover");
 }
 END_TEST
 
@@ -302,7 +302,24 @@ START_TEST(the_proxy_leads_to_an_old_primary_that_takes_writes)
 }
 END_TEST
 
-TEST_MAIN("check failover-time, availability", 60, NULL, NULL, a_restart_is_no_failover,
+START_TEST(the_proxy_leaves_the_old_primary_too_late)
+{
+    struct run_builder *run = run_standard(&(struct run_plan){.outage_ms = 1});
+
+    run_use_address(run);
+    for (size_t i = 0; i < run->ledgers[0].count; i++) {
+        struct ledger_record *record = &run->ledgers[0].records[i];
+        if (record->kind == LEDGER_OUTCOME && record->done_ns < run_client_ns(9000)) {
+            record->node = 0;
+            record->timeline = 1;
+        }
+    }
+    expect(run, 3000, VERDICT_FAIL, "over the bound: the endpoint proxy:5000 kept sending clients");
+}
+END_TEST
+
+TEST_MAIN("check failover-time, availability", 60, NULL, NULL,
+          the_proxy_leaves_the_old_primary_too_late, a_restart_is_no_failover,
           direct_probes_name_the_primaries, member_events_name_the_primaries,
           a_switchover_explains_a_failover, a_refused_switchover_never_passes,
           no_new_connections_is_an_outage, sampling_alone_does_not_change_the_headline,

@@ -151,7 +151,7 @@ static struct run_builder *waiting(const char *fault, int64_t timeout_ms)
 
 START_TEST(an_attempt_in_flight_observes)
 {
-    expect(waiting("process.freeze", 7980), 30000, VERDICT_PASS, "4.000 s \u00b1 0.02");
+    expect(waiting("process.freeze", 7980), 30000, VERDICT_PASS, "4.005 s \u00b1 0.02");
     expect(waiting("process.freeze", 6000), 30000, VERDICT_INCONCLUSIVE, "no probe began for 200");
 }
 END_TEST

@@ -176,7 +176,8 @@ static struct run_builder *unfenced(bool uses_dcs)
 {
     struct run_builder *run = standard();
 
-    json_object_set_new(run_topology(run), "ha", json_pack("{s:b}", "uses_dcs", uses_dcs));
+    json_object_set_new(run_topology(run), "ha",
+                        json_pack("{s:b, s:b}", "ordeal_repoints", 0, "uses_dcs", uses_dcs));
     json_object_set_new(run_find(run, "ha.fence"), "fenced", json_false());
     run_event_in_time(run, 10, "preflight",
                       json_pack("{s:s, s:s, s:s}", "level", "warn", "finding", "no-fence", "text",
