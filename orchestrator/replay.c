@@ -392,6 +392,20 @@ json_t *replay_json(const struct replay *replay)
 
 /* ---- the schedules ---- */
 
+/* A parameter that the fault has gained since then had its default value. */
+static void add_defaults(const struct fault *fault, json_t *params)
+{
+    for (const struct param *param = fault->params; param->type != PARAM_END; param++) {
+        json_t *value = NULL;
+        struct error ignored;
+
+        if (param->type != PARAM_NODES && param->fallback != NULL &&
+            json_object_get(params, param->name) == NULL &&
+            param_parse(param, param->fallback, &value, &ignored) == STATUS_OK)
+            json_object_set_new(params, param->name, value);
+    }
+}
+
 /* "OFFSET STEP ACTION FAULT NODE PARAMS": node and names within the parameters as of now. */
 static void translate(const struct replay *replay, const char *line, struct buffer *text)
 {
@@ -401,8 +415,7 @@ static void translate(const struct replay *replay, const char *line, struct buff
     const char *name;
     json_t *value;
 
-    if (json_object_size(replay->nodes) == 0 ||
-        sscanf(line, "%127s %127s %127s %127s %127s %n", head[0], head[1], head[2], head[3], node,
+    if (sscanf(line, "%127s %127s %127s %127s %127s %n", head[0], head[1], head[2], head[3], node,
                &length) != 5) {
         buffer_puts(text, line);
         return;
@@ -410,6 +423,8 @@ static void translate(const struct replay *replay, const char *line, struct buff
     if (json_parse_text(line + length, strlen(line + length), &params, NULL) == STATUS_OK)
         json_object_foreach(params, name, value) if (json_is_array(value))
             json_object_set_new(params, name, names_now(replay, value));
+    if (params != NULL && strcmp(head[2], "inject") == 0 && fault_find(head[3]) != NULL)
+        add_defaults(fault_find(head[3]), params);
     OWNED_MEMORY char *dump =
         json_dumps(params, JSON_COMPACT | JSON_SORT_KEYS | JSON_REAL_PRECISION(12));
     buffer_printf(text, "%s %s %s %s %s %s\n", head[0], head[1], head[2], head[3],
@@ -448,10 +463,7 @@ static enum status read_schedule(struct arena *arena, const struct replay *repla
             schedule.lines = arena_grow(arena, schedule.lines, room, room * 2, sizeof(char *));
             room *= 2;
         }
-        if (replay != NULL)
-            translate(replay, line, &text);
-        else
-            buffer_puts(&text, line);
+        translate(replay, line, &text);
         schedule.lines[schedule.count++] = arena_strdup(arena, buffer_text(&text));
     }
     if (ferror(file))
@@ -470,11 +482,12 @@ enum status replay_compare(const struct replay *replay, const char *folder, bool
                            struct buffer *difference, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
+    const struct replay unchanged = {0};
     struct schedule then = {0}, now = {0};
     enum status status = read_schedule(arena, replay, replay->record->folder, &then, err);
 
     if (status == STATUS_OK)
-        status = read_schedule(arena, NULL, folder, &now, err);
+        status = read_schedule(arena, &unchanged, folder, &now, err);
     if (status != STATUS_OK)
         return status;
     *ret_same = true;

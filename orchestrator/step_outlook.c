@@ -199,11 +199,11 @@ enum fault_failure outlook_failure(const struct step *step, const json_t *params
                                    const struct topology *topology,
                                    const struct topology_node *primary)
 {
-    enum fault_failure failure = json_object_get(params, "peers") != NULL
-                                     ? partition_failure(params, topology, primary)
-                                     : FAILURE_OTHER;
+    enum fault_failure failure = own_failure(step, params);
 
-    return failure != FAILURE_OTHER ? failure : own_failure(step, params);
+    return failure == FAILURE_OTHER && json_object_get(params, "peers") != NULL
+               ? partition_failure(params, topology, primary)
+               : failure;
 }
 
 const char *outlook_failure_name(enum fault_failure failure)

@@ -586,6 +586,8 @@ enum status target_peers(struct arena *arena, const struct target *target,
                          json_t **ret_names, struct error *err)
 {
     const char *const *hosts = scope->topology->ha.dcs;
+    bool has_dcs =
+        (hosts != NULL && hosts[0] != NULL) || topology_first(scope->topology, ROLE_DCS) != NULL;
     bool dcs = is_all_of(target, "dcs");
     struct target_scope without = *scope;
     struct target_nodes found = {0};
@@ -593,7 +595,7 @@ enum status target_peers(struct arena *arena, const struct target *target,
     without.exclude = nodes->nodes;
     without.exclude_count = dcs && nodes->count > 1 ? 0 : nodes->count;
     enum status status = target_resolve(arena, target, &without, &found, err);
-    if (status != STATUS_OK && !(dcs && hosts != NULL && hosts[0] != NULL))
+    if (status != STATUS_OK && !(dcs && has_dcs))
         return status;
     *ret_names = json_array();
     for (size_t i = 0; i < found.count; i++)

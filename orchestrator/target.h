@@ -70,7 +70,8 @@ MUST_CHECK enum status target_resolve(struct arena *arena, const struct target *
 /*
  * The names of the peers of `nodes`, which are never among their own peers. The exception is
  * `dcs`: it stays complete for several nodes, since each is cut from the members on the others
- * (target_without_self()), and is empty where only hosts without an agent run the DCS.
+ * (target_without_self()), and may be empty: the DCS runs on the node itself, or on hosts
+ * without an agent.
  */
 MUST_CHECK enum status target_peers(struct arena *arena, const struct target *target,
                                     const struct target_scope *scope,

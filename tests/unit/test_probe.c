@@ -129,5 +129,31 @@ START_TEST(words)
 }
 END_TEST
 
+static bool as_promised(const char *durability, const char *sync_set)
+{
+    const struct probe_use use = {
+        .probe = probe_find("replication.as-promised"), .has_least = true, .least = 1};
+    double value;
+
+    view.durability = durability;
+    state.sync_set = sync_set;
+    return probe_holds(&use, &view, &value);
+}
+
+START_TEST(replication_as_promised)
+{
+    ck_assert(as_promised("quorum", "ANY 2 (n2, n3)"));
+    members[2].streaming = false;
+    ck_assert(!as_promised("quorum", "ANY 2 (n2, n3)"));
+    ck_assert(as_promised("no-loss", "n2"));
+    members[1].sync = members[2].sync = false;
+    ck_assert(!as_promised("no-loss", ""));
+    ck_assert(as_promised("local", ""));
+    members[1].streaming = false;
+    ck_assert(!as_promised("none", ""));
+}
+END_TEST
+
 TEST_MAIN("probe", 10, setup, NULL, lag_is_that_of_the_last, lag_without_a_primary,
-          lag_of_who_does_not_say, nobody_was_asked, no_word_of_the_load, words)
+          lag_of_who_does_not_say, nobody_was_asked, no_word_of_the_load, words,
+          replication_as_promised)

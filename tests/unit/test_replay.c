@@ -432,6 +432,11 @@ START_TEST(schedules_are_compared_line_by_line)
     ck_assert(!compare(two, "0 a inject process.freeze n2 {}\n", &difference));
     ck_assert_str_eq(buffer_text(&difference),
                      "then: 900 a undo process.freeze n2 {}\nnow:  (nothing)\n");
+    /* a parameter that the fault has gained since then */
+    ck_assert(compare("0 c inject network.partition n1 {}\n",
+                      "0 c inject network.partition n1 {\"dcs-hosts\":false}\n", &difference));
+    ck_assert(!compare("0 c inject network.partition n1 {}\n",
+                       "0 c inject network.partition n1 {\"dcs-hosts\":true}\n", &difference));
     ck_assert(!compare("", "1 a pause - - {}\n", &difference));
     ck_assert(!compare(two, "0 a inject process.freeze n3 {}\n900 a undo process.freeze n2 {}\n",
                        &difference));

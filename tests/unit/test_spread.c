@@ -75,4 +75,24 @@ START_TEST(a_run_without_a_record_is_left_out)
 }
 END_TEST
 
-TEST_MAIN("spread", 60, setup, teardown, each_figure_has_a_line, a_run_without_a_record_is_left_out)
+START_TEST(runs_inside_their_window_are_counted)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_BUFFER struct buffer text = BUFFER(1 << 16);
+
+    for (size_t i = 0; i < 3; i++) { /* the fourth has no prediction */
+        OWNED_JSON json_t *result =
+            json_pack("{s:{s:{s:b}}}", "failover", "predicted", "inside", i != 1);
+
+        ck_assert_int_eq(
+            json_write_file(arena_printf(arena, "%s/result.json", parts[i].folder), result, NULL),
+            STATUS_OK);
+    }
+    OWNED_JSON json_t *spread = spread_json(arena, parts, RUNS);
+    spread_text(spread, &text);
+    ck_assert_ptr_nonnull(strstr(buffer_text(&text), "inside the predicted window: 2 of 3 runs\n"));
+}
+END_TEST
+
+TEST_MAIN("spread", 60, setup, teardown, each_figure_has_a_line,
+          runs_inside_their_window_are_counted, a_run_without_a_record_is_left_out)

@@ -1,0 +1,604 @@
+/* SPDX-License-Identifier: MIT */
+/* tier: full */
+/*
+ * The method and the recovery of a run against scripted agents on loopback and a scripted HA
+ * manager, which fail over, reboot and refuse at the instants that a test chooses.
+ */
+#include <arpa/inet.h>
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "lib/json.h"
+#include "lib/owned.h"
+#include "lib/process.h"
+#include "lib/rpc.h"
+#include "lib/tls.h"
+#include "orchestrator/checks/evidence.h"
+#include "orchestrator/engine_state.h"
+#include "orchestrator/replay.h"
+#include "tests/support/suite.h"
+
+enum { NODES = 3, CLIENT = 2, WAIT_MS = 5000 };
+
+struct agent {
+    int listener;
+    SSL_CTX *tls;
+    struct rpc *rpc;
+    bool rebooted;
+};
+
+static struct topology_node nodes[NODES] = {{.name = "n1", .roles = ROLE_DATABASE},
+                                            {.name = "n2", .roles = ROLE_DATABASE},
+                                            {.name = "c1", .roles = ROLE_CLIENT}};
+static struct topology topology = {.name = "t",
+                                   .node_count = NODES,
+                                   .nodes = nodes,
+                                   .promise = {"local", 1000},
+                                   .ha = {.manager = "observe", .fence = "none"}};
+static struct agent agents[NODES];
+static struct engine_options options;
+static struct engine *engine;
+static struct arena *arena;
+static struct record *record;
+static char folder[] = "/tmp/ordeal-steps-XXXXXX";
+
+/* What the test has chosen. */
+static struct {
+    size_t primary, successor;
+    int timeline;
+    int64_t after_ms; /* from an injection until `then` */
+    void (*then)(void *argument);
+    bool stalled, fault_ended; /* nothing is acknowledged; the fault ends by itself */
+    const char *forbidden;     /* fault that the policies refuse */
+    int64_t longest_ms;
+    enum status switchover;
+} scene = {.successor = 1, .timeline = 1, .longest_ms = INT64_MAX};
+
+static const char *in_folder(const char *name)
+{
+    return arena_printf(arena, "%s/%s", folder, name);
+}
+
+static void later(int64_t ms, void (*what)(void *argument), void *argument)
+{
+    loop_at(cluster_loop(engine->cluster), deadline_in_ms(ms), what, argument);
+}
+
+/* ---- agents ---- */
+
+static json_t *refusals_of(const json_t *params)
+{
+    const json_t *faults = json_object_get(params, "faults");
+    json_t *refusals = json_array();
+
+    for (size_t i = 0; i < json_array_size(faults); i++) {
+        const json_t *fault = json_array_get(faults, i);
+
+        if (json_number(fault, "hold_ms", 0) > scene.longest_ms ||
+            (scene.forbidden != NULL &&
+             strcmp(json_text(fault, "fault", ""), scene.forbidden) == 0))
+            json_array_append_new(refusals,
+                                  json_pack("{s:i, s:s}", "fault", (int) i, "message", "not here"));
+    }
+    return json_pack("{s:o}", "refusals", refusals);
+}
+
+static json_t *result_of(struct agent *agent, const char *method, const json_t *params)
+{
+    size_t index = (size_t) (agent - agents);
+    json_int_t now_ns = clock_boot_ns();
+
+    if (strcmp(method, "hello") == 0 || strcmp(method, "heartbeat") == 0)
+        return json_pack("{s:s, s:s, s:i, s:s, s:I}", "node", nodes[index].name, "version", "1",
+                         "protocol", RPC_PROTOCOL, "boot_id", agent->rebooted ? "b" : "a",
+                         "boot_ns", now_ns);
+    if (strcmp(method, "postgres.state") == 0)
+        return json_pack("{s:b, s:b, s:i, s:{s:s}, s:[{s:s, s:s}]}", "accepting", true,
+                         "in_recovery", index != scene.primary, "timeline", scene.timeline,
+                         "receiver", "status", "streaming", "standbys", "name",
+                         nodes[1 - scene.primary].name, "state", "streaming");
+    if (strcmp(method, "node.permits") == 0)
+        return refusals_of(params);
+    if (strcmp(method, "fault.inject") == 0) {
+        if (scene.then != NULL)
+            later(scene.after_ms, scene.then, agent);
+        scene.then = NULL;
+        return json_pack("{s:{}, s:I, s:I, s:{s:s}}", "record", "f0_ns", now_ns, "f1_ns", now_ns,
+                         "effect", "state", "active");
+    }
+    if (strcmp(method, "fault.undo") == 0)
+        return json_pack("{s:s, s:s, s:I}", "state", "absent", "by",
+                         agent->rebooted ? "boot" : "agent", "undone_ns", now_ns);
+    return json_pack("{s:b, s:s}", "supported", true, "state",
+                     scene.fault_ended ? "absent" : "active");
+}
+
+static void on_message(void *argument, struct rpc *rpc, json_t *message)
+{
+    json_t *result =
+        result_of(argument, json_text(message, "method", ""), json_object_get(message, "params"));
+    struct error err;
+
+    ck_assert_int_eq(rpc_send(rpc, rpc_result(json_object_get(message, "id"), result), &err),
+                     STATUS_OK);
+}
+
+static void on_closed(void *argument, struct rpc *rpc, const struct error *reason)
+{
+    struct agent *agent = argument;
+
+    (void) reason;
+    rpc_free(rpc);
+    agent->rpc = NULL;
+}
+
+static void on_accept(void *argument, short events)
+{
+    static const struct rpc_events handlers = {.message = on_message, .closed = on_closed};
+    struct agent *agent = argument;
+    int fd = accept4(agent->listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    struct error err;
+
+    (void) events;
+    ck_assert_int_ge(fd, 0);
+    ck_assert_int_eq(rpc_new(cluster_loop(engine->cluster), agent->tls, fd, true, NULL, WAIT_MS,
+                             &handlers, agent, &agent->rpc, &err),
+                     STATUS_OK);
+}
+
+static void tell_load(void *argument)
+{
+    static json_int_t last_ns;
+
+    (void) argument;
+    if (!scene.stalled)
+        last_ns = clock_boot_ns();
+    OWNED_JSON json_t *status = json_pack("{s:I, s:s, s:i}", "last_ack_ns", last_ns, "writer",
+                                          nodes[scene.primary].name, "timeline", scene.timeline);
+    load_notified(engine, &nodes[CLIENT], "load.status", status);
+}
+
+static void promote(void *argument)
+{
+    (void) argument;
+    scene.primary = scene.successor;
+    scene.timeline++;
+}
+
+static void drop_connection(void *argument)
+{
+    struct agent *agent = argument;
+
+    scene.fault_ended = true;
+    rpc_free(agent->rpc);
+    agent->rpc = NULL;
+}
+
+static void reboot(void *argument)
+{
+    struct agent *agent = argument;
+
+    agent->rebooted = true;
+    drop_connection(agent);
+}
+
+/* ---- the manager ---- */
+
+static ha_switched *switched;
+
+static void answer_switchover(void *argument)
+{
+    const struct error error = {.code = scene.switchover, .message = "no candidate"};
+
+    if (scene.switchover == STATUS_OK)
+        promote(NULL);
+    switched(argument, scene.switchover == STATUS_OK ? &nodes[scene.primary] : NULL,
+             scene.switchover == STATUS_OK ? NULL : &error);
+}
+
+static void switch_over(struct ha *ha, const struct topology_node *from,
+                        const struct topology_node *to, ha_switched *done, void *argument)
+{
+    (void) ha;
+    ck_assert_ptr_eq(from, &nodes[scene.primary]);
+    ck_assert_ptr_eq(to, &nodes[scene.successor]);
+    switched = done;
+    later(100, answer_switchover, argument);
+}
+
+static bool predict(const struct ha *ha, enum fault_failure failure, struct ha_window *ret_window)
+{
+    (void) ha;
+    *ret_window = (struct ha_window){100, 900, 1, {{"promotion", 100, 900}}};
+    return failure != FAILURE_MANAGER;
+}
+
+static enum status attend(struct ha *ha, struct error *err)
+{
+    (void) ha;
+    (void) err;
+    return STATUS_OK;
+}
+
+static const struct ha_driver manager = {.name = "scripted",
+                                         .whose = "nobody",
+                                         .predict = predict,
+                                         .switchover = switch_over,
+                                         .state = ha_ask,
+                                         .attend = attend};
+
+/* ---- fixture ---- */
+
+static void setup(void)
+{
+    struct error err;
+
+    signal(SIGPIPE, SIG_IGN);
+    arena = arena_new();
+    ck_assert_ptr_nonnull(mkdtemp(folder));
+    ck_assert_int_eq(pki_init(folder, 1, &err), STATUS_OK);
+    ck_assert_int_eq(pki_issue(folder, "orchestrator", TLS_ORCHESTRATOR, 1, &err), STATUS_OK);
+    topology.control.ca = in_folder("ca.crt");
+    topology.control.certificate = in_folder("orchestrator.crt");
+    topology.control.key = in_folder("orchestrator.key");
+    for (size_t i = 0; i < NODES; i++) {
+        const char *name = nodes[i].application_name = nodes[i].name;
+        const struct tls_files files = {topology.control.ca,
+                                        in_folder(arena_printf(arena, "%s.crt", name)),
+                                        in_folder(arena_printf(arena, "%s.key", name))};
+        struct sockaddr_in address = {0};
+        socklen_t size = sizeof address;
+
+        ck_assert_int_eq(pki_issue(folder, name, TLS_AGENT, 1, &err), STATUS_OK);
+        ck_assert_int_eq(tls_context(TLS_AGENT, &files, &agents[i].tls, &err), STATUS_OK);
+        ck_assert_int_eq(rpc_listen("127.0.0.1", 0, &agents[i].listener, &err), STATUS_OK);
+        ck_assert_int_eq(getsockname(agents[i].listener, (struct sockaddr *) &address, &size), 0);
+        nodes[i].address = "127.0.0.1";
+        nodes[i].zone = "a";
+        nodes[i].agent_port = ntohs(address.sin_port);
+    }
+}
+
+static void end_engine(void)
+{
+    for (size_t i = 0; i < NODES; i++) {
+        rpc_free(agents[i].rpc);
+        agents[i].rpc = NULL;
+    }
+    journal_leave_loop(engine->journal);
+    cluster_free(engine->cluster);
+    engine_free(engine);
+}
+
+static void teardown(void)
+{
+    const char *argv[] = {"rm", "-rf", folder, NULL};
+    struct error err;
+
+    end_engine();
+    record_close(record);
+    for (size_t i = 0; i < NODES; i++) {
+        close(agents[i].listener);
+        SSL_CTX_free(agents[i].tls);
+    }
+    arena_free(arena);
+    ck_assert_int_eq(
+        process_run(&(struct process_spec){.argv = argv, .timeout_ms = WAIT_MS}, NULL, &err),
+        STATUS_OK);
+}
+
+static void on_connection(void *argument, const struct topology_node *node, bool connected,
+                          const struct error *reason)
+{
+    (void) argument;
+    (void) reason;
+    if (connected)
+        injections_connected(engine, node);
+}
+
+static bool is_acknowledged(void *argument)
+{
+    return load_last_ack_ns(argument) != 0;
+}
+
+/* A run of this file as it is after its baseline. */
+static void begin_file(const char *path, const char *run)
+{
+    const struct cluster_options own = {
+        .run = "r-1", .heartbeat_ms = 20, .events.connection = on_connection};
+    struct yaml_errors errors = {.arena = arena};
+    struct scenario_file file = {0};
+    struct error err = {0};
+
+    ck_assert_msg(scenario_load(arena, path, &topology, &file, &errors, &err) == STATUS_OK, "%s",
+                  errors.texts[0]);
+    options = (struct engine_options){
+        .topology = &topology, .scenario = file.scenario, .folder = in_folder(run)};
+    ck_assert_msg(mkdir(options.folder, 0700) == 0, "%s: %s", options.folder, strerror(errno));
+    engine = engine_new(&options);
+    ck_assert_int_eq(journal_open(options.folder, NULL, NULL, &engine->journal, &err), STATUS_OK);
+    journal_event(
+        engine->journal, "run.start",
+        json_pack("{s:i, s:o}", "version", 1, "scenario", scenario_json(engine->scenario)));
+    ck_assert_int_eq(cluster_new(&topology, &own, &engine->cluster, &err), STATUS_OK);
+    engine->ha.cluster = engine->cluster;
+    engine->ha.driver = &manager;
+    for (size_t i = 0; i < NODES; i++)
+        loop_watch(cluster_loop(engine->cluster), agents[i].listener, POLLIN, on_accept,
+                   &agents[i]);
+    loop_every(cluster_loop(engine->cluster), 20, tell_load, NULL);
+    ck_assert_int_eq(cluster_wait_connected(engine->cluster, NULL, deadline_in_ms(WAIT_MS), &err),
+                     STATUS_OK);
+    ck_assert_int_eq(
+        cluster_wait(engine->cluster, is_acknowledged, engine, deadline_in_ms(WAIT_MS), &err),
+        STATUS_OK);
+    load_expect_move(engine, &engine->writer);
+}
+
+static void begin(const char *method)
+{
+    FILE *file = fopen(in_folder("s.yaml"), "w");
+
+    ck_assert_ptr_nonnull(file);
+    fprintf(
+        file,
+        "schema: ordeal/scenario-1\ntitle: T\nrecovery: { timeout: 1s, settle: 0 }\nmethod:\n%s",
+        method);
+    fclose(file);
+    begin_file(in_folder("s.yaml"), "run");
+}
+
+static void read_record(void)
+{
+    record_close(record);
+    ck_assert_int_eq(record_load(arena, options.folder, &record, NULL), STATUS_OK);
+}
+
+/* Returns how long the method took, in ms. */
+static int64_t run_method(void)
+{
+    int64_t began_ns = clock_boot_ns();
+    struct error err = {0};
+
+    ck_assert_msg(method_run(engine, &err) == STATUS_OK, "%s", err.message);
+    read_record();
+    return (clock_boot_ns() - began_ns) / NS_PER_MS;
+}
+
+static int64_t ms_between(const char *first, const char *second)
+{
+    ck_assert_ptr_nonnull(record_last(record, first));
+    ck_assert_ptr_nonnull(record_last(record, second));
+    return (json_number(record_last(record, second), "t", 0) -
+            json_number(record_last(record, first), "t", 0)) /
+           NS_PER_MS;
+}
+
+/* ---- for: until-failover ---- */
+
+#define HANG                                                                                       \
+    "  - { name: hang, fault: process.freeze, target: { role: primary, process: everything }, "
+#define UNTIL_FAILOVER HANG "for: until-failover, expect: { failover: yes } }\n"
+
+/* The shortest limit that a topology can give is 10 s. */
+static void shorten_limit(int64_t ms)
+{
+    engine->limits.failover_ms = engine->scenario->steps[0].hold_ms = ms;
+}
+
+START_TEST(a_fault_is_held_until_another_node_takes_writes)
+{
+    scene.then = promote;
+    scene.after_ms = 300;
+    begin(UNTIL_FAILOVER);
+    ck_assert_int_lt(run_method(), WAIT_MS);
+    ck_assert_int_ge(ms_between("fault.inject", "fault.observed"), 300);
+    ck_assert_int_ge(ms_between("fault.observed", "fault.undo"), 0);
+    ck_assert_int_eq(json_number(record_last(record, "fault.inject"), "hold_ms", 0), 12000);
+    ck_assert_str_eq(json_text(record_last(record, "ha.prediction"), "failure", ""), "hang");
+}
+END_TEST
+
+START_TEST(a_fault_is_held_until_it_has_taken_effect)
+{
+    scene.then = promote;
+    begin(UNTIL_FAILOVER);
+    engine->scenario->steps[0].settle_ms = 400;
+    run_method();
+    ck_assert_int_ge(ms_between("fault.inject", "fault.observed"), 400);
+}
+END_TEST
+
+START_TEST(a_new_timeline_is_no_failover_and_the_limit_is_waited_once)
+{
+    scene.then = promote;
+    scene.successor = 0;
+    begin(UNTIL_FAILOVER);
+    shorten_limit(1200);
+    run_method();
+    ck_assert_int_ge(ms_between("fault.inject", "fault.undo"), 1100);
+    ck_assert_ptr_nonnull(strstr(json_text(record_last(record, "note"), "text", ""), "not seen"));
+    ck_assert_int_lt(ms_between("fault.undone", "note"), 1000);
+}
+END_TEST
+
+START_TEST(a_replay_waits_for_its_own_failover)
+{
+    OWNED_BUFFER struct buffer difference = BUFFER(4096);
+    struct error err = {0};
+    bool same = false;
+
+    scene.then = promote;
+    begin(UNTIL_FAILOVER "  - { name: rest, pause: 50ms }\n"
+                         "  - { name: more, pause: 50ms, after: rest + 20ms }\n");
+    run_method();
+    struct record *first = record;
+    struct replay replay = {.record = first, .topology = &topology};
+    record = NULL;
+    ck_assert_msg(replay_check(&replay, &err) == STATUS_OK, "%s", err.message);
+    ck_assert_int_eq(replay_write(&replay, in_folder("replay.yaml"), &err), STATUS_OK);
+    end_engine();
+    scene.primary = 0;
+    scene.then = promote;
+    scene.after_ms = 400;
+    begin_file(in_folder("replay.yaml"), "again");
+    ck_assert_int_lt(run_method(), WAIT_MS);
+    ck_assert_int_ge(ms_between("fault.undone", "step.start"), 70);
+    ck_assert_int_eq(replay_compare(&replay, options.folder, &same, &difference, &err), STATUS_OK);
+    ck_assert_msg(same, "%s", buffer_text(&difference));
+    replay_done(&replay);
+    record_close(first);
+}
+END_TEST
+
+/* ---- a node that goes away under its fault ---- */
+
+static bool is_effective_after(void (*what)(void *argument))
+{
+    scene.then = what;
+    scene.after_ms = 50;
+    begin(HANG "for: 2s }\n");
+    run_method();
+    ck_assert(engine->injections->reconnected && engine->injections->undone);
+    return evidence_faults(record, arena).items[0].effective;
+}
+
+START_TEST(a_reset_ends_a_fault_that_was_effective)
+{
+    ck_assert(is_effective_after(reboot));
+}
+END_TEST
+
+START_TEST(a_fault_that_ends_without_a_reset_was_not_effective)
+{
+    ck_assert(!is_effective_after(drop_connection));
+    ck_assert_str_eq(
+        json_text(json_object_get(record_last(record, "fault.observed"), "effect"), "state", ""),
+        "absent");
+}
+END_TEST
+
+/* ---- switchover ---- */
+
+static const json_t *run_switchover(enum status answer, const char *state)
+{
+    scene.switchover = answer;
+    begin("  - { switchover: { to: standby }, expect: { writes: auto } }\n");
+    ck_assert_int_lt(run_method(), WAIT_MS);
+    const json_t *event = record_last(record, "switchover");
+    ck_assert_str_eq(json_text(json_object_get(event, "effect"), "state", ""), state);
+    return event;
+}
+
+START_TEST(a_switchover_is_journaled_like_a_fault)
+{
+    const json_t *event = run_switchover(STATUS_OK, "active");
+
+    ck_assert_str_eq(engine->scenario->steps[0].expect_failover, "yes");
+    ck_assert_str_eq(json_text(event, "node", ""), "n1");
+    ck_assert_str_eq(json_text(event, "to", ""), "n2");
+    ck_assert_str_eq(json_text(event, "clock", ""), "c1");
+    ck_assert_int_ge(json_number(event, "f1_ns", 0) - json_number(event, "f0_ns", 0),
+                     100 * NS_PER_MS);
+    ck_assert_str_eq(json_text(record_last(record, "exposure"), "uid", ""),
+                     json_text(event, "uid", "?"));
+    ck_assert_str_eq(json_text(record_last(record, "ha.prediction"), "failure", ""), "switchover");
+    ck_assert_str_eq(
+        json_text(json_object_get(record_last(record, "step.start"), "expect"), "writes", ""),
+        "any");
+}
+END_TEST
+
+START_TEST(a_refused_switchover_is_not_waited_for)
+{
+    const json_t *event = run_switchover(STATUS_REFUSED, "absent");
+
+    ck_assert(json_is_null(json_object_get(event, "to")));
+}
+END_TEST
+
+/* ---- does it fit? ---- */
+
+START_TEST(a_driver_without_a_switchover_is_a_lack)
+{
+    struct error err = {0};
+
+    begin("  - { switchover: yes }\n");
+    ck_assert_int_eq(fit_topology(engine, &err), STATUS_OK);
+    engine->ha.driver = &(struct ha_driver){.name = "plain"};
+    ck_assert_int_eq(fit_topology(engine, &err), STATUS_REFUSED);
+    ck_assert(engine->refused_lack && !engine->unrecoverable);
+}
+END_TEST
+
+START_TEST(the_record_and_the_policies_see_resolved_limits)
+{
+    struct error err = {0};
+
+    begin(UNTIL_FAILOVER);
+    engine->ha.settings.failover_ms = 45000;
+    scene.longest_ms = 50000;
+    ck_assert_int_eq(fit_settings(engine, &err), STATUS_REFUSED);
+    ck_assert_str_eq(err.message, "n1: step hang may hit it: not here");
+    read_record();
+    const json_t *method = json_object_get(json_object_get(record->start, "scenario"), "method");
+    ck_assert_int_eq(json_number(json_array_get(method, 0), "for", 0), 55000);
+    ck_assert_int_eq(json_number(record_last(record, "limits"), "failover_ms", 0), 55000);
+    ck_assert_ptr_nonnull(record_last(record, "preflight"));
+}
+END_TEST
+
+START_TEST(a_watchdog_needs_the_permission_to_reboot)
+{
+    struct error err = {0};
+
+    begin(UNTIL_FAILOVER);
+    scene.forbidden = "node.reboot";
+    ck_assert_int_eq(fit_settings(engine, &err), STATUS_OK);
+    engine->ha.settings.watchdog_ms = 15000;
+    ck_assert_int_eq(fit_settings(engine, &err), STATUS_REFUSED);
+    ck_assert_ptr_nonnull(strstr(err.message, "the watchdog reset this host after 15s"));
+    scene.forbidden = NULL;
+    ck_assert_int_eq(fit_settings(engine, &err), STATUS_OK);
+}
+END_TEST
+
+/* ---- recovery ---- */
+
+static void end_load(void *argument)
+{
+    (void) argument;
+    engine->loads[0].ended = true;
+}
+
+START_TEST(a_cluster_that_takes_no_writes_has_not_recovered)
+{
+    struct error err = {0};
+
+    begin("  - { pause: 1100ms }\n");
+    engine->loads[0].running = true;
+    scene.stalled = true;
+    run_method();
+    later(1800, end_load, NULL);
+    ck_assert_int_eq(recovery_run(engine, &err), STATUS_TIMEOUT);
+    ck_assert_ptr_nonnull(strstr(err.message, "no write through the endpoint is acknowledged"));
+    read_record();
+    ck_assert_ptr_null(record_last(record, "recovered"));
+}
+END_TEST
+
+TEST_MAIN("engine-steps", 30, setup, teardown, a_fault_is_held_until_another_node_takes_writes,
+          a_fault_is_held_until_it_has_taken_effect,
+          a_new_timeline_is_no_failover_and_the_limit_is_waited_once,
+          a_replay_waits_for_its_own_failover, a_reset_ends_a_fault_that_was_effective,
+          a_fault_that_ends_without_a_reset_was_not_effective,
+          a_switchover_is_journaled_like_a_fault, a_refused_switchover_is_not_waited_for,
+          a_driver_without_a_switchover_is_a_lack, the_record_and_the_policies_see_resolved_limits,
+          a_watchdog_needs_the_permission_to_reboot,
+          a_cluster_that_takes_no_writes_has_not_recovered)
