@@ -141,6 +141,8 @@ const struct method agent_methods[] = {
                                              {"power", 'n', true},
                                              {"endpoint", 'o', true},
                                              {"archive", 'n', false},
+                                             {"ha", 'o', false},
+                                             {"logs", 'o', false},
                                              {"production", 'b', false},
                                              {0}},
      .call = session_open},
