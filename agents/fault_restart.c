@@ -4,7 +4,9 @@
 #include "agents/postgres_restart.h"
 #include "faults/database.h"
 #include "faults/needs.h"
+#include "faults/patroni_members.h"
 #include "lib/json.h"
+#include "lib/pg_processes.h"
 
 static json_t *words_json(const char *const *words)
 {
@@ -36,10 +38,40 @@ static enum status restart(void *argument, int64_t deadline_ns, struct error *er
     return postgres_restart(argument, deadline_ns, err);
 }
 
+struct managed_server {
+    struct fault_api api;
+    struct fault_peer member;
+    const char *data_directory;
+};
+
+/* A server that is down is Patroni's to start. */
+static enum status restart_by_patroni(void *argument, int64_t deadline_ns, struct error *err)
+{
+    const struct managed_server *server = argument;
+    const struct patroni_target target = {&server->api, &server->member, true};
+
+    return pg_postmaster(server->data_directory) == 0 ? STATUS_OK
+                                                      : patroni_restart(&target, deadline_ns, err);
+}
+
+static void use_patroni(struct arena *arena, struct fault_context *context)
+{
+    struct patroni_target target;
+
+    if (patroni_local(context, &target, NULL) != STATUS_OK)
+        return;
+    struct managed_server *server = arena_alloc(arena, sizeof *server);
+    *server = (struct managed_server){*target.api, *target.member, context->data_directory};
+    context->restart = restart_by_patroni;
+    context->restart_argument = server;
+}
+
 void fault_restart_read(struct arena *arena, const json_t *json, struct fault_context *context)
 {
     const struct fault_database *database = context->database;
 
+    if (json == NULL)
+        use_patroni(arena, context);
     if (json == NULL || database == NULL)
         return;
     struct session *session = arena_alloc(arena, sizeof *session);

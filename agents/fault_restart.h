@@ -10,7 +10,10 @@
 
 /* NULL where Ordeal does not manage the cluster: then its manager alone starts servers. */
 json_t *fault_restart_json(const struct session *session);
-/* Fills `restart` of the context, whose other members are there; `json` NULL leaves it out. */
+/*
+ * Fills `restart` of the context, whose other members are there. With `json` NULL the restart goes
+ * through Patroni's REST API, or is left out where there is none.
+ */
 void fault_restart_read(struct arena *arena, const json_t *json, struct fault_context *context);
 
 #endif

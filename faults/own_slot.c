@@ -9,6 +9,7 @@
 #include "faults/auto_conf.h"
 #include "faults/database.h"
 #include "faults/local_server.h"
+#include "faults/patroni_change.h"
 #include "lib/json.h"
 #include "lib/owned.h"
 #include "lib/pg_processes.h"
@@ -51,6 +52,8 @@ enum status own_slot_supported(const struct fault_context *context, bool logical
     OWNED_PG PGconn *connection = NULL;
     enum status status = needs_local_server(context, err);
 
+    if (status == STATUS_OK && context->ha.api.port != 0)
+        status = patroni_change_supported(context, err);
     if (status != STATUS_OK || !logical ||
         local_server_connect(server, context->deadline_ns, &connection, NULL) != STATUS_OK)
         return status;
@@ -58,7 +61,7 @@ enum status own_slot_supported(const struct fault_context *context, bool logical
 }
 
 /* A name of a slot has '_' and no '-'. */
-json_t *own_slot_json(const struct fault_context *context, bool logical)
+static json_t *slot_json(const struct fault_context *context, bool logical)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     char *name = arena_printf(arena, "ordeal_%s", context->uid);
@@ -73,16 +76,40 @@ json_t *own_slot_json(const struct fault_context *context, bool logical)
                      context->data_directory, "name", name, "logical", logical);
 }
 
+/* Patroni drops a slot that it does not know, unless ignore_slots names it. */
+enum status own_slot_prepare(const struct fault_context *context, bool logical, json_t **ret_slot,
+                             struct error *err)
+{
+    enum status status = own_slot_supported(context, logical, err);
+
+    if (status != STATUS_OK)
+        return status;
+    OWNED_JSON json_t *slot = slot_json(context, logical), *patroni = NULL;
+    OWNED_JSON json_t *changes = json_pack("[{s:O}]", "slot", json_object_get(slot, "name"));
+    if (context->ha.api.port != 0)
+        status = patroni_change_prepare(context, changes, &patroni, err);
+    if (status != STATUS_OK)
+        return status;
+    if (patroni != NULL)
+        json_object_set(slot, "patroni", patroni);
+    *ret_slot = json_incref(slot);
+    return STATUS_OK;
+}
+
 enum status own_slot_make(const json_t *slot, int64_t deadline_ns, struct error *err)
 {
     const char *name = json_text(slot, "name", "");
     const char *sql = json_flag(slot, "logical", false)
                           ? "SELECT pg_create_logical_replication_slot($1, 'test_decoding')"
                           : "SELECT pg_create_physical_replication_slot($1, true)";
+    const json_t *patroni = json_object_get(slot, "patroni");
     OWNED_PG PGconn *connection = NULL;
     enum status status =
-        local_server_connect(json_object_get(slot, "server"), deadline_ns, &connection, err);
+        patroni != NULL ? patroni_change_apply(patroni, deadline_ns, err) : STATUS_OK;
 
+    if (status == STATUS_OK)
+        status =
+            local_server_connect(json_object_get(slot, "server"), deadline_ns, &connection, err);
     return status == STATUS_OK ? pg_query_params(connection, sql, 1, &name, deadline_ns, NULL, err)
                                : status;
 }
@@ -170,8 +197,13 @@ static enum status drop_on_disk(const void *slot, int64_t deadline_ns, struct er
 
 enum status own_slot_drop(const json_t *slot, int64_t deadline_ns, struct error *err)
 {
-    return local_server_either_way(json_text(slot, "data_directory", ""), drop_by_server,
-                                   drop_on_disk, slot, deadline_ns, err);
+    const json_t *patroni = json_object_get(slot, "patroni");
+    enum status status =
+        local_server_either_way(json_text(slot, "data_directory", ""), drop_by_server, drop_on_disk,
+                                slot, deadline_ns, err);
+
+    return status == STATUS_OK && patroni != NULL ? patroni_change_revert(patroni, deadline_ns, err)
+                                                  : status;
 }
 
 /* --- seen ------------------------------------------------------------------------------------ */

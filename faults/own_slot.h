@@ -17,8 +17,9 @@
 /* Can this server have one? A logical one needs wal_level = logical, and the plugin. */
 MUST_CHECK enum status own_slot_supported(const struct fault_context *context, bool logical,
                                           struct error *err);
-/* {"server", "data_directory", "name", "logical"} for a record. */
-json_t *own_slot_json(const struct fault_context *context, bool logical);
+/* {"server", "data_directory", "name", "logical", "patroni"?} for a record, if it is supported. */
+MUST_CHECK enum status own_slot_prepare(const struct fault_context *context, bool logical,
+                                        json_t **ret_slot, struct error *err);
 /* Make it, with the WAL of now reserved. */
 MUST_CHECK enum status own_slot_make(const json_t *slot, int64_t deadline_ns, struct error *err);
 /* Whoever reads it is ended. Fine when there is none. */

@@ -32,8 +32,9 @@ MUST_CHECK enum status patroni_request(const struct patroni_target *target, cons
 enum status patroni_unexpected(const struct patroni_target *target, const char *request,
                                const struct patroni_answer *answer, struct error *err);
 /* GET of a JSON object, with status 200. */
-MUST_CHECK enum status patroni_get(const struct patroni_target *target, const char *path,
-                                   int64_t deadline_ns, json_t **ret_body, struct error *err);
+MUST_CHECK enum status patroni_get_object(const struct patroni_target *target, const char *path,
+                                          int64_t deadline_ns, json_t **ret_body,
+                                          struct error *err);
 /*
  * The dynamic configuration, which may hold secrets. Fails when the member cannot read the DCS,
  * where /config alone would answer from memory. `ret_cluster` (may be NULL) gets /cluster.

@@ -13,6 +13,7 @@
 #include "lib/clock.h"
 #include "lib/json.h"
 #include "lib/kill_point.h"
+#include "lib/owned.h"
 
 enum { SETTLE_MS = 2000, READ_EVERY_MS = 200, READ_MS = 60000, REACHED_PERCENT = 80 };
 
@@ -37,14 +38,14 @@ static enum status prepare(const struct fault_context *context, const json_t *va
                            json_t **ret_record, struct error *err)
 {
     json_t *burden = NULL;
-    enum status status = own_slot_supported(context, true, err);
+    OWNED_JSON json_t *slot = NULL;
+    enum status status = own_slot_prepare(context, true, &slot, err);
 
     if (status == STATUS_OK)
         status = burden_record(context, BURDEN_NODE, &burden, err);
     if (status == STATUS_OK)
-        *ret_record =
-            json_pack("{s:o, s:o, s:O}", "burden", burden, "slot", own_slot_json(context, true),
-                      "behind", json_object_get(values, "behind"));
+        *ret_record = json_pack("{s:o, s:O, s:O}", "burden", burden, "slot", slot, "behind",
+                                json_object_get(values, "behind"));
     return status;
 }
 

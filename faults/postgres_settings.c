@@ -6,12 +6,17 @@
  * line. Undo touches a line only while it has the fault's value: whatever somebody else wrote there
  * since is theirs. A server that runs is asked to do it; of one that is down the file is changed on
  * the disk, so that it starts without the fault, and starts at all (docs/decisions/0017).
+ *
+ * What Patroni puts on the command line ("dcs": true) goes through its dynamic configuration
+ * instead; the member "patroni" of the record undoes that.
  */
 #include <string.h>
 
 #include "faults/auto_conf.h"
 #include "faults/fault.h"
 #include "faults/local_server.h"
+#include "faults/patroni_change.h"
+#include "faults/patroni_settings.h"
 #include "faults/server_settings.h"
 #include "faults/setting_list.h"
 #include "faults/settings_fault.h"
@@ -46,17 +51,18 @@ static enum status validate(const json_t *values, struct error *err)
 
 /* Nobody else's change is to come into force by a restart of ours. */
 static enum status check_restart(const struct fault_context *context, const json_t *seen,
-                                 struct error *err)
+                                 const json_t *patroni, struct error *err)
 {
     const char *waiting = json_text(seen, "waiting", NULL);
 
     if (context->restart == NULL) {
         error_set(err, STATUS_UNSUPPORTED, "Ordeal does not restart PostgreSQL on %s",
                   context->node);
-        error_hint(err, "It does so where its own HA manager routes the endpoint.");
+        error_hint(err,
+                   "It does so through Patroni, and where its own HA manager routes the endpoint.");
         return STATUS_UNSUPPORTED;
     }
-    if (waiting != NULL) {
+    if (waiting != NULL && !patroni_settings_shared(patroni, waiting)) {
         error_set(err, STATUS_UNSUPPORTED, "%s waits for a restart already", waiting);
         error_hint(err, "Restart PostgreSQL, or take that change back.");
         return STATUS_UNSUPPORTED;
@@ -64,17 +70,27 @@ static enum status check_restart(const struct fault_context *context, const json
     return STATUS_OK;
 }
 
-static enum status examine(const struct fault_context *context, bool restart, const json_t *list,
-                           json_t **ret_seen, struct error *err)
+static void mark_patronis(const struct fault_context *context, json_t *list)
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (patroni_settings_takes(context, json_text(json_array_get(list, i), "name", "")))
+            json_object_set_new(json_array_get(list, i), "dcs", json_true());
+}
+
+static enum status examine(const struct fault_context *context, bool restart, json_t *list,
+                           json_t **ret_seen, json_t **ret_patroni, struct error *err)
 {
     OWNED_PG PGconn *connection = NULL;
     OWNED_JSON json_t *server = local_server_json(context);
-    enum status status = local_server_connect(server, context->deadline_ns, &connection, err);
+    enum status status = patroni_settings_prepare(context, list, restart, ret_patroni, err);
 
+    mark_patronis(context, list);
+    if (status == STATUS_OK)
+        status = local_server_connect(server, context->deadline_ns, &connection, err);
     if (status == STATUS_OK)
         status = server_settings_look(connection, list, context->deadline_ns, ret_seen, err);
     if (status == STATUS_OK && restart)
-        status = check_restart(context, *ret_seen, err);
+        status = check_restart(context, *ret_seen, *ret_patroni, err);
     for (size_t i = 0; status == STATUS_OK && i < json_array_size(list); i++)
         status = server_settings_check(json_array_get(list, i),
                                        json_array_get(json_object_get(*ret_seen, "settings"), i),
@@ -86,14 +102,14 @@ static enum status examine(const struct fault_context *context, bool restart, co
 static enum status supported(const struct fault_context *context, const json_t *values,
                              struct error *err)
 {
-    OWNED_JSON json_t *list = NULL, *seen = NULL;
+    OWNED_JSON json_t *list = NULL, *seen = NULL, *patroni = NULL;
     enum status status = needs_local_server(context, err);
 
     if (status == STATUS_OK)
         status = setting_list_parse(json_text(values, "settings", ""), &list, err);
     if (status != STATUS_OK)
         return status;
-    status = examine(context, json_flag(values, "restart", false), list, &seen, err);
+    status = examine(context, json_flag(values, "restart", false), list, &seen, &patroni, err);
     return status == STATUS_UNREACHABLE || status == STATUS_DATABASE ? STATUS_OK : status;
 }
 
@@ -131,16 +147,16 @@ static enum status add_before(const char *data_directory, json_t *list, const js
 enum status settings_record(const struct fault_context *context, json_t *list, bool restart,
                             json_t **ret_record, struct error *err)
 {
-    OWNED_JSON json_t *seen = NULL;
-    enum status status = examine(context, restart, list, &seen, err);
+    OWNED_JSON json_t *seen = NULL, *patroni = NULL;
+    enum status status = examine(context, restart, list, &seen, &patroni, err);
 
     if (status == STATUS_OK)
         status = add_before(context->data_directory, list, seen, err);
     if (status == STATUS_OK)
-        *ret_record =
-            json_pack("{s:o, s:s, s:O, s:b, s:O}", "server", local_server_json(context),
-                      "data_directory", context->data_directory, "started",
-                      json_object_get(seen, "started"), "restart", restart, "settings", list);
+        *ret_record = json_pack(
+            "{s:o, s:s, s:O, s:b, s:O, s:O*}", "server", local_server_json(context),
+            "data_directory", context->data_directory, "started", json_object_get(seen, "started"),
+            "restart", restart, "settings", list, "patroni", patroni);
     return status;
 }
 
@@ -159,6 +175,7 @@ static enum status prepare(const struct fault_context *context, const json_t *va
 
 struct changes {
     const json_t *server, *settings;
+    const json_t *patroni; /* NULL: nothing goes through Patroni's configuration */
     const char *data_directory;
     json_int_t started; /* the postmaster that was asked first */
     int restart;        /* PostgreSQL may be restarted for them */
@@ -169,14 +186,15 @@ struct change {
     const char *name, *value;
     const char *prior;          /* in postgresql.auto.conf; NULL: no line */
     const char *before, *shown; /* in force, as pg_settings and as people have it */
+    bool dcs;                   /* Patroni sets it */
 };
 
 static enum status read_record(const json_t *record, struct changes *changes, struct error *err)
 {
-    enum status status =
-        json_read(record, "record", err, "{s:o, s:s, s:I, s:b, s:o}", "server", &changes->server,
-                  "data_directory", &changes->data_directory, "started", &changes->started,
-                  "restart", &changes->restart, "settings", &changes->settings);
+    enum status status = json_read(
+        record, "record", err, "{s:o, s:s, s:I, s:b, s:o, s?o}", "server", &changes->server,
+        "data_directory", &changes->data_directory, "started", &changes->started, "restart",
+        &changes->restart, "settings", &changes->settings, "patroni", &changes->patroni);
 
     changes->count = json_array_size(changes->settings);
     if (status == STATUS_OK && changes->count == 0)
@@ -192,7 +210,8 @@ static struct change change_at(const struct changes *changes, size_t index)
                            .value = json_text(setting, "value", ""),
                            .prior = json_text(setting, "prior", NULL),
                            .before = json_text(setting, "before", ""),
-                           .shown = json_text(setting, "shown", "")};
+                           .shown = json_text(setting, "shown", ""),
+                           .dcs = json_flag(setting, "dcs", false)};
 }
 
 /* Has the file this fault's value? */
@@ -201,7 +220,7 @@ static bool is_ours(const struct change *change, const char *file)
     OWNED_ARENA struct arena *arena = arena_new();
     const char *value = auto_conf_value(arena, file, change->name);
 
-    return value != NULL && strcmp(value, change->value) == 0;
+    return !change->dcs && value != NULL && strcmp(value, change->value) == 0;
 }
 
 /* Is in force what was before? `seen` is of server_settings_look(). */
@@ -266,12 +285,15 @@ enum status settings_inject(const struct fault_context *context, const json_t *r
     struct changes changes = {0};
     enum status status = read_record(record, &changes, err);
 
+    if (status == STATUS_OK && changes.patroni != NULL)
+        status = patroni_change_apply(changes.patroni, context->deadline_ns, err);
     if (status == STATUS_OK)
         status = connect_to_change(&changes, context->deadline_ns, &connection, err);
     for (size_t i = 0; status == STATUS_OK && i < changes.count; i++) {
         struct change change = change_at(&changes, i);
-        status =
-            server_settings_alter(connection, change.name, change.value, context->deadline_ns, err);
+        if (!change.dcs)
+            status = server_settings_alter(connection, change.name, change.value,
+                                           context->deadline_ns, err);
         KILL_POINT("inside-inject");
     }
     if (status == STATUS_OK)
@@ -371,22 +393,57 @@ static enum status on_disk(const void *argument, int64_t deadline_ns, struct err
     return restore_on_disk(restoring->context, restoring->changes, deadline_ns, err);
 }
 
+static enum status restore_server(const struct fault_context *context,
+                                  const struct changes *changes, struct error *err)
+{
+    struct restoring restoring = {context, changes};
+
+    return local_server_either_way(changes->data_directory, by_server, on_disk, &restoring,
+                                   context->deadline_ns, err);
+}
+
+/* The file does not wait for the DCS; the restart does, or it would be needed twice. */
+static void restore_file_alone(const struct fault_context *context, struct changes changes)
+{
+    changes.restart = false;
+    (void) restore_server(context, &changes, NULL);
+}
+
+/* Standbys first: one with less than its primary, of max_connections say, stops its recovery. */
+static enum status restore_with_patroni(const struct fault_context *context,
+                                        const struct changes *changes, struct error *err)
+{
+    enum status status = patroni_change_revert(changes->patroni, context->deadline_ns, err);
+
+    if (status == STATUS_OK)
+        status =
+            patroni_settings_restart_others(changes->patroni, false, context->deadline_ns, err);
+    if (status != STATUS_OK) {
+        restore_file_alone(context, *changes);
+        return status;
+    }
+    status = restore_server(context, changes, err);
+    return status == STATUS_OK
+               ? patroni_settings_restart_others(changes->patroni, true, context->deadline_ns, err)
+               : status;
+}
+
 enum status settings_undo(const struct fault_context *context, const json_t *record,
                           struct error *err)
 {
     struct changes changes = {0};
-    struct restoring restoring = {context, &changes};
     enum status status = read_record(record, &changes, err);
 
-    return status == STATUS_OK ? local_server_either_way(changes.data_directory, by_server, on_disk,
-                                                         &restoring, context->deadline_ns, err)
-                               : status;
+    if (status != STATUS_OK)
+        return status;
+    return changes.patroni != NULL ? restore_with_patroni(context, &changes, err)
+                                   : restore_server(context, &changes, err);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
 
 struct seen {
-    size_t lines;       /* in postgresql.auto.conf */
+    size_t lines;       /* in postgresql.auto.conf, or in Patroni's configuration */
     size_t active;      /* of those: another value than before is in force */
     bool restarted;     /* by somebody else */
     struct buffer text; /* the active ones in words, as many as there is room for */
@@ -397,9 +454,12 @@ static enum status look_at_changes(const struct changes *changes, int64_t deadli
 {
     OWNED_BUFFER struct buffer file = BUFFER(AUTO_CONF_MAX);
     OWNED_PG PGconn *connection = NULL;
-    OWNED_JSON json_t *now = NULL;
+    OWNED_JSON json_t *now = NULL, *config = NULL;
+    bool claimed = false;
     enum status status = connect_to_change(changes, deadline_ns, &connection, err);
 
+    if (status == STATUS_OK && changes->patroni != NULL)
+        status = patroni_change_read(changes->patroni, deadline_ns, &config, &claimed, err);
     if (status == STATUS_OK)
         status = server_settings_look(connection, changes->settings, deadline_ns, &now, err);
     if (status == STATUS_OK)
@@ -409,13 +469,14 @@ static enum status look_at_changes(const struct changes *changes, int64_t deadli
     seen->restarted = !changes->restart && json_number(now, "started", 0) != changes->started;
     for (size_t i = 0; i < changes->count; i++) {
         struct change change = change_at(changes, i);
-        bool ours = is_ours(&change, buffer_text(&file));
+        bool ours = change.dcs ? claimed : is_ours(&change, buffer_text(&file));
         bool active = ours && !has_before(&change, now, i);
         seen->lines += ours;
         seen->active += active;
         if (active)
-            buffer_printf(&seen->text, "%s%s is %s, was %s", seen->active > 1 ? "; " : "",
-                          change.name, change.value, change.shown);
+            buffer_printf(&seen->text, "%s%s is %s%s, was %s", seen->active > 1 ? "; " : "",
+                          change.name, change.value,
+                          change.dcs ? " (set cluster-wide through Patroni)" : "", change.shown);
     }
     return STATUS_OK;
 }

@@ -36,11 +36,7 @@ static enum status supported(const struct fault_context *context, const json_t *
 static enum status prepare(const struct fault_context *context, const json_t *values,
                            json_t **ret_record, struct error *err)
 {
-    enum status status = own_slot_supported(context, is_logical(values), err);
-
-    if (status == STATUS_OK)
-        *ret_record = own_slot_json(context, is_logical(values));
-    return status;
+    return own_slot_prepare(context, is_logical(values), ret_record, err);
 }
 
 static enum status inject(const struct fault_context *context, const json_t *record,

@@ -85,7 +85,7 @@ enum status server_settings_check(const json_t *setting, const json_t *seen, boo
         return unsupported(err, "Standbys with less would stop their recovery, and stay so: raise "
                                 "it on all servers, standbys first.");
     }
-    if (strcmp(source, "command line") == 0) {
+    if (strcmp(source, "command line") == 0 && !json_flag(setting, "dcs", false)) {
         error_set(err, STATUS_UNSUPPORTED, "%s stands on the server's command line", name);
         return unsupported(err,
                            "What the service or the HA manager sets there outranks every file.");

@@ -23,7 +23,8 @@ MUST_CHECK enum status server_settings_look(PGconn *connection, const json_t *li
                                             struct error *err);
 /*
  * Can a line of postgresql.auto.conf bring {"name", "value"} into force, and its end take it back?
- * `seen` is its item of the look. STATUS_UNSUPPORTED with the reason.
+ * `seen` is its item of the look. STATUS_UNSUPPORTED with the reason. With "dcs": true the
+ * HA manager sets it instead, so it may be on the command line.
  */
 MUST_CHECK enum status server_settings_check(const json_t *setting, const json_t *seen,
                                              bool restart, struct error *err);

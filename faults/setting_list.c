@@ -39,7 +39,7 @@ static const struct {
     {"wal_level", "standbys may not be able to go on behind it, also after the undo"},
 };
 
-static enum status check_name(const char *name, struct error *err)
+enum status setting_list_check_name(const char *name, struct error *err)
 {
     size_t length = strlen(name);
 
@@ -68,7 +68,8 @@ static char *trimmed(char *text)
     return text;
 }
 
-static enum status add_setting(char *pair, json_t *list, struct error *err)
+static enum status add_setting(char *pair, setting_name_check *check_name, json_t *list,
+                               struct error *err)
 {
     char *equals = strchr(pair, '=');
 
@@ -85,7 +86,8 @@ static enum status add_setting(char *pair, json_t *list, struct error *err)
     return status;
 }
 
-enum status setting_list_parse(const char *text, json_t **ret_list, struct error *err)
+enum status setting_list_split(const char *text, setting_name_check *check_name, json_t **ret_list,
+                               struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *list = json_array();
@@ -94,7 +96,7 @@ enum status setting_list_parse(const char *text, json_t **ret_list, struct error
 
     for (char *pair; status == STATUS_OK && (pair = strsep(&rest, ";")) != NULL;)
         if (pair[strspn(pair, " \t\n")] != '\0')
-            status = add_setting(pair, list, err);
+            status = add_setting(pair, check_name, list, err);
     if (status != STATUS_OK)
         return status;
     if (json_array_size(list) == 0 || json_array_size(list) > SETTINGS_MAX)
@@ -102,4 +104,9 @@ enum status setting_list_parse(const char *text, json_t **ret_list, struct error
                          SETTINGS_MAX, json_array_size(list));
     *ret_list = json_incref(list);
     return STATUS_OK;
+}
+
+enum status setting_list_parse(const char *text, json_t **ret_list, struct error *err)
+{
+    return setting_list_split(text, setting_list_check_name, ret_list, err);
 }

@@ -74,6 +74,7 @@ static const struct {
     {"archive.store", "{'kind': 'error'}"},
     {"archive.backup", "{}"},
     {"archive.object", "{'object': 'segment', 'kind': 'missing'}"},
+    {"patroni.config", "{'settings': 'failsafe_mode=true'}"},
 };
 
 /* What no machine of the tests can do, and a word of the reason that must be told. */
@@ -81,7 +82,8 @@ static const struct {
     const char *fault, *word;
 } lacking[] = {
     {"disk.remove", "NVMe"},
-    {"archive.store", "bucket"}, /* tests/unit/test_fault_archive.c has one */
+    {"archive.store", "bucket"},   /* tests/unit/test_fault_archive.c has one */
+    {"patroni.config", "Patroni"}, /* tests/unit/test_fault_patroni.c has one */
 };
 
 /* Only a server that computes, in a session, feels these. */

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * What a fault does to Patroni's dynamic configuration, as pure functions of the JSON document
+ * (docs/decisions/0029).
+ *
+ * A fault's changes are [{"key", "value", "prior"?, "depth"}]: `prior` is absent for a key that was
+ * absent, and `depth` counts the parents of the key that existed. {"slot": NAME} is an entry of
+ * ignore_slots. The fault writes that list into the document itself, under its own key (the claim),
+ * so that faults on other nodes see whose value a key has.
+ */
+#ifndef ORDEAL_FAULTS_PATRONI_EDIT_H
+#define ORDEAL_FAULTS_PATRONI_EDIT_H
+
+#include <jansson.h>
+
+#include "lib/arena.h"
+#include "lib/error.h"
+
+/* "ordeal_UID" */
+const char *patroni_claim_key(struct arena *arena, const char *uid);
+/* The value of a dotted key; NULL when it is absent or null. Borrowed. */
+json_t *patroni_value(const json_t *config, const char *key);
+/* As people write it, without quotes; "unset" for NULL. */
+const char *patroni_value_text(struct arena *arena, const json_t *value);
+/* Patroni does not tell 40 from "40". */
+bool patroni_same_value(const json_t *one, const json_t *other);
+/*
+ * Adds what an undo needs to each of `changes`. A key that another fault has set to the same value
+ * gets that fault's `prior`, and "shared": true. Set to another value, it is STATUS_CONFLICT.
+ */
+MUST_CHECK enum status patroni_edit_plan(const json_t *config, json_t *changes, struct error *err);
+
+/* The document with the claim and its changes, and without them. The caller owns the result. */
+typedef json_t *patroni_edit(const json_t *config, const char *claim, const json_t *changes);
+patroni_edit patroni_edit_apply;
+/* Changes nothing without the claim, and leaves a key alone that has got another value since. */
+patroni_edit patroni_edit_revert;
+/* The body of the PATCH that turns one document into the other; {} when they are equal. */
+json_t *patroni_edit_patch(const json_t *from, const json_t *to);
+
+#endif

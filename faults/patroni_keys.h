@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: MIT */
+/* Which keys of Patroni's dynamic configuration a fault may set, and to which values. */
+#ifndef ORDEAL_FAULTS_PATRONI_KEYS_H
+#define ORDEAL_FAULTS_PATRONI_KEYS_H
+
+#include <jansson.h>
+
+#include "lib/error.h"
+
+#define PATRONI_PARAMETERS "postgresql.parameters."
+
+/* "failsafe_mode=true, ttl=40" as [{"key", "value"}] with typed values; STATUS_INVALID says why
+ * not. */
+MUST_CHECK enum status patroni_keys_parse(const char *text, json_t **ret_changes,
+                                          struct error *err);
+/* STATUS_UNSUPPORTED when Patroni would override one of the changes in this configuration. */
+MUST_CHECK enum status patroni_keys_check(const json_t *config, const json_t *changes,
+                                          struct error *err);
+/* Patroni puts this setting of PostgreSQL on the command line, from its dynamic configuration. */
+bool patroni_controls(const char *name);
+/* {"key", "value"} for such a setting; STATUS_UNSUPPORTED for a value that Patroni ignores. */
+MUST_CHECK enum status patroni_controlled_change(const char *name, const char *value,
+                                                 json_t **ret_change, struct error *err);
+/* STATUS_UNSUPPORTED for a setting of PostgreSQL that Patroni rewrites in this configuration. */
+MUST_CHECK enum status patroni_check_not_rewritten(const json_t *config, const char *name,
+                                                   struct error *err);
+
+#endif
