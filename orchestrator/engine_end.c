@@ -11,6 +11,7 @@
 #include "lib/json.h"
 #include "lib/owned.h"
 #include "orchestrator/command.h"
+#include "orchestrator/engine_logs.h"
 #include "orchestrator/engine_state.h"
 #include "orchestrator/reports/report.h"
 
@@ -55,6 +56,10 @@ void engine_wind_up(struct engine *engine)
         engine->clean = false;
     }
     residue_after(engine);
+    engine_leavable(engine, true);
+    if (!engine_hurried(engine))
+        logs_fetch(engine);
+    engine_leavable(engine, false);
 }
 
 /* ---- closing ---- */

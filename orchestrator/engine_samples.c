@@ -8,6 +8,7 @@
 
 #include "lib/json.h"
 #include "lib/owned.h"
+#include "orchestrator/engine_logs.h"
 #include "orchestrator/engine_state.h"
 
 enum { START_MS = 5000, STOP_MS = 8000, LOOK_MS = 50, LIST_MS = 5000, LOGINS_MS = 500 };
@@ -63,6 +64,7 @@ void samples_begin(struct engine *engine)
 {
     size_t count = 0;
 
+    logs_begin(engine);
     engine->sampling = true;
     struct cluster_request *requests =
         on_each_node(engine, "sample.start", start_params, START_MS, &count);

@@ -200,6 +200,24 @@ START_TEST(only_what_can_be_mounted_again)
 }
 END_TEST
 
+/* It would outlive the fault, and the undo could not unmount the volume. */
+START_TEST(a_volume_that_the_manager_holds_is_refused)
+{
+    const char *const argv[] = {"/tmp/patroni", "60", NULL};
+    struct fault_context managed = context;
+    struct process manager;
+
+    managed.ha.process = "patroni";
+    ck_assert_int_eq(symlink("/bin/sleep", argv[0]), 0);
+    ck_assert_int_eq(
+        process_start(&(struct process_spec){.argv = argv, .directory = xfs.path}, &manager, NULL),
+        STATUS_OK);
+    drive_expect_unsupported(fault, &managed, "{}", "patroni");
+    json_decref(drive_prepare(fault, &managed, "{'volume': 'wal'}"));
+    process_kill(&manager);
+}
+END_TEST
+
 int main(void)
 {
     const char *why = throwaway_isolate();
@@ -208,6 +226,7 @@ int main(void)
                                   a_data_folder_that_cannot_be_found_any_more,
                                   an_undo_that_died_half_way_is_finished,
                                   who_holds_it_is_named,
+                                  a_volume_that_the_manager_holds_is_refused,
                                   a_server_on_it_is_ended,
                                   only_what_can_be_mounted_again};
 

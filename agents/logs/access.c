@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: MIT */
+#include "agents/logs/access.h"
+
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <limits.h>
+#include <pwd.h>
+#include <string.h>
+
+#include "agents/policy.h"
+#include "lib/owned.h"
+#include "lib/path.h"
+
+static const char *resolved(struct arena *arena, const char *path)
+{
+    OWNED_MEMORY char *real = realpath(path, NULL);
+
+    return arena_strdup(arena, real != NULL ? real : path);
+}
+
+enum status log_access_init(struct arena *arena, const struct session *session,
+                            const char *state_folder, const struct tls_files *tls,
+                            struct log_access *ret_access, struct error *err)
+{
+    const struct session_database *database = &session->database;
+    const char *const fixed[] = {"/proc",
+                                 "/sys",
+                                 state_folder,
+                                 tls->key,
+                                 session->ha.api.key,
+                                 session->ha.api.password_file,
+                                 database->superuser_password_file,
+                                 database->workload_password_file,
+                                 database->replication_password_file};
+    size_t fixed_count = sizeof fixed / sizeof fixed[0], protected_count = 0, count = 0;
+    struct policy policy;
+    enum status status = policy_load(arena, state_folder, &policy, err);
+
+    if (status != STATUS_OK)
+        return status;
+    while (policy.protected_paths != NULL && policy.protected_paths[protected_count] != NULL)
+        protected_count++;
+    const char **denied = arena_array(arena, fixed_count + protected_count + 1, sizeof *denied);
+    for (size_t i = 0; i < fixed_count; i++)
+        if (fixed[i] != NULL)
+            denied[count++] = resolved(arena, fixed[i]);
+    for (size_t i = 0; i < protected_count; i++)
+        denied[count++] = resolved(arena, policy.protected_paths[i]);
+    const struct passwd *owner = database->owner != NULL ? getpwnam(database->owner) : NULL;
+    *ret_access = (struct log_access){
+        .arena = arena, .denied = denied, .owner = owner != NULL ? owner->pw_uid : 0};
+    return STATUS_OK;
+}
+
+bool log_is_named_like_one(const char *path)
+{
+    static const char *const names[] = {"*.log", "*.log[.-]*"};
+    static const char *const folders[] = {"/log/", "/logs/", "/pg_log/"};
+    const char *name = strrchr(path, '/');
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (name != NULL && fnmatch(names[i], name, 0) == 0)
+            return true;
+    for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++)
+        if (strstr(path, folders[i]) != NULL)
+            return true;
+    return false;
+}
+
+static bool names_the_service(const char *name)
+{
+    return strcasestr(name, "postgres") != NULL || strcasestr(name, "pgsql") != NULL ||
+           strcasestr(name, "patroni") != NULL;
+}
+
+static const char *objection(const struct log_access *access, const char *real, const char *written,
+                             const struct stat *info)
+{
+    if (!S_ISREG(info->st_mode) || info->st_nlink != 1)
+        return "it is not a regular file with a single link";
+    for (const char **denied = access->denied; *denied != NULL; denied++)
+        if (path_is_within(real, *denied))
+            return "it is protected by the node's policy, or belongs to the agent";
+    if (written != NULL && strcmp(real, written) == 0)
+        return NULL;
+    if (!log_is_named_like_one(real))
+        return "it is neither named *.log nor in a log directory";
+    if ((access->owner == 0 || info->st_uid != access->owner) && !names_the_service(real))
+        return "it is neither owned by the database user nor named after PostgreSQL or Patroni";
+    return NULL;
+}
+
+/* O_PATH first: opening a device can act on it, and the checks must be of the file that is read. */
+enum status log_access_open(const struct log_access *access, const char *path, const char *written,
+                            int *ret_fd, struct stat *ret_info, struct error *err)
+{
+    OWNED_FD int handle = open(path, O_PATH | O_CLOEXEC);
+    const char *link = arena_printf(access->arena, "/proc/self/fd/%d", handle);
+    char real[PATH_MAX] = "";
+
+    if (handle < 0 || fstat(handle, ret_info) != 0 || readlink(link, real, sizeof real - 1) < 0)
+        return error_system(err, "opening a matching file");
+    const char *reason = objection(access, real, written, ret_info);
+    if (reason != NULL)
+        return error_set(err, STATUS_REFUSED, "a matching file is not read: %s", reason);
+    *ret_fd = open(link, O_RDONLY | O_CLOEXEC);
+    return *ret_fd >= 0 ? STATUS_OK : error_system(err, "opening a matching file");
+}
+
+enum status log_access_unit(const char *unit, const char *own, struct error *err)
+{
+    static const char allowed[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789@:._-\\";
+    size_t length = strlen(unit);
+
+    if (length == 0 || strspn(unit, allowed) != length)
+        return error_set(err, STATUS_REFUSED, "\"%s\" is not the name of one systemd unit", unit);
+    bool is_own = own != NULL && strncmp(own, unit, length) == 0 &&
+                  (own[length] == '\0' || strcmp(own + length, ".service") == 0);
+    if (is_own || names_the_service(unit))
+        return STATUS_OK;
+    return error_set(
+        err, STATUS_REFUSED,
+        "unit %s is not read: it neither runs PostgreSQL or Patroni nor is named after them", unit);
+}

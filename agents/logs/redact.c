@@ -1,0 +1,177 @@
+/* SPDX-License-Identifier: MIT */
+#include "agents/logs/redact.h"
+
+#include <ctype.h>
+#include <stdbool.h>
+#include <string.h>
+
+#include "lib/owned.h"
+
+enum { MD5_DIGITS = 32, AWS_KEY_CHARACTERS = 16 };
+
+#define BLANKS " \t\r\n"
+
+struct span {
+    const char *start, *end; /* both NULL: no secret */
+};
+
+/* PostgreSQL continues a message on lines that begin with a tab. */
+static const char *end_of_message(const char *text)
+{
+    const char *end = strchrnul(text, '\n');
+
+    while (end[0] == '\n' && end[1] == '\t')
+        end = strchrnul(end + 1, '\n');
+    return end;
+}
+
+/*
+ * Quotes nest and are escaped differently in SQL, conninfo, CSV and JSON. So a quoted value is
+ * taken to reach to the last such quote of the message, or to its end if quotes do not pair up.
+ */
+static struct span quoted(const char *value, char quote)
+{
+    const char *end = end_of_message(value), *last = value;
+    size_t count = 0;
+
+    for (const char *at = value; at < end; at++) {
+        if (*at == quote) {
+            last = at;
+            count++;
+        }
+    }
+    return (struct span){value, count % 2 == 0 ? last + 1 : end};
+}
+
+/* The quote that opens a value: 'x', "x", \"x\", E'x', U&'x', b'x', $$x$$; 0 if there is none. */
+static char opening_quote(const char *value)
+{
+    size_t prefix = strspn(value, "\\EeUub&");
+
+    if (prefix <= 2 && (value[prefix] == '\'' || value[prefix] == '"'))
+        return value[prefix];
+    return *value == '$' ? '$' : '\0';
+}
+
+/* What follows `=`, `: ` or `": `; NULL if the text is no assignment. */
+static const char *assigned_value(const char *after)
+{
+    after += strspn(after, "\\\"'");
+    after += strspn(after, " ");
+    return *after == '=' || *after == ':' ? after + 1 + strspn(after + 1, " ") : NULL;
+}
+
+static struct span assignment(const char *after)
+{
+    const char *value = assigned_value(after), *end = value;
+
+    if (value == NULL)
+        return (struct span){0};
+    if (opening_quote(value) != '\0')
+        return quoted(value, opening_quote(value));
+    while (*end != '\0' && strchr(BLANKS, *end) == NULL)
+        end += end[0] == '\\' && end[1] != '\0' ? 2 : 1;
+    return (struct span){value, end};
+}
+
+/* PASSWORD 'x' in SQL, or an assignment. */
+static struct span password(const char *after)
+{
+    const char *value = after + strspn(after, BLANKS);
+
+    if (assigned_value(after) != NULL || opening_quote(value) == '\0')
+        return assignment(after);
+    return quoted(value, opening_quote(value));
+}
+
+static struct span header(const char *after)
+{
+    const char *value = assigned_value(after);
+
+    return (struct span){value, value != NULL ? strchrnul(value, '\n') : NULL};
+}
+
+/* scheme://user:password@host */
+static struct span uri_password(const char *after)
+{
+    const char *at = memrchr(after, '@', strcspn(after, BLANKS));
+    const char *colon = at != NULL ? memchr(after, ':', (size_t) (at - after)) : NULL;
+
+    return colon != NULL ? (struct span){colon + 1, at} : (struct span){0};
+}
+
+static struct span scram_verifier(const char *after)
+{
+    return (struct span){after, after + strcspn(after, BLANKS "'\",")};
+}
+
+static struct span exactly(const char *after, const char *alphabet, size_t length)
+{
+    return strspn(after, alphabet) == length ? (struct span){after, after + length}
+                                             : (struct span){0};
+}
+
+static struct span md5_verifier(const char *after)
+{
+    return exactly(after, "0123456789abcdef", MD5_DIGITS);
+}
+
+static struct span aws_key_id(const char *after)
+{
+    return exactly(after, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789", AWS_KEY_CHARACTERS);
+}
+
+/* A keyword, in any case and also as the end of a longer name, and the secret that follows it. */
+static const struct {
+    const char *keyword;
+    struct span (*secret)(const char *after);
+} rules[] = {
+    {"password", password},      {"passwd", assignment},        {"passphrase", assignment},
+    {"secret", assignment},      {"secret_key", assignment},    {"access_key", assignment},
+    {"accesskey", assignment},   {"access_key_id", assignment}, {"s3-key", assignment},
+    {"cipher-pass", assignment}, {"token", assignment},         {"signature", assignment},
+    {"authorization", header},   {"://", uri_password},         {"scram-sha-256$", scram_verifier},
+    {"md5", md5_verifier},       {"akia", aws_key_id},          {"asia", aws_key_id},
+};
+
+static void mark_by_rules(const char *text, const char *lower, bool *secret)
+{
+    for (size_t i = 0; i < sizeof rules / sizeof rules[0]; i++) {
+        for (const char *at = lower; (at = strstr(at, rules[i].keyword)) != NULL;) {
+            at += strlen(rules[i].keyword);
+            struct span span = rules[i].secret(text + (at - lower));
+            if (span.start == NULL)
+                continue;
+            memset(secret + (span.start - text), true, (size_t) (span.end - span.start));
+        }
+    }
+}
+
+static void mark_known(const char *text, const char *known, bool *secret)
+{
+    for (const char *at = text; *known != '\0' && (at = strstr(at, known)) != NULL; at++)
+        memset(secret + (at - text), true, strlen(known));
+}
+
+void redact_write(const char *text, size_t length, const char *const *known, FILE *output)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    char *plain = arena_alloc(arena, length + 1), *lower = arena_alloc(arena, length + 1);
+    bool *secret = arena_array(arena, length + 1, sizeof *secret);
+    size_t count = 0;
+
+    for (size_t i = 0; i < length; i++) {
+        plain[count] = text[i];
+        lower[count] = (char) tolower((unsigned char) text[i]);
+        count += text[i] != '\0';
+    }
+    mark_by_rules(plain, lower, secret);
+    for (; *known != NULL; known++)
+        mark_known(plain, *known, secret);
+    for (size_t i = 0; i < count; i++) {
+        if (!secret[i])
+            putc(plain[i], output);
+        else if (i == 0 || !secret[i - 1])
+            fputs("[redacted]", output);
+    }
+}
