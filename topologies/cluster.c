@@ -584,12 +584,12 @@ enum status cluster_wait_connected(struct cluster *cluster, const char *node, in
     if (node != NULL && cluster_link(cluster, node) == NULL)
         return error_set(err, STATUS_NOT_FOUND, "unknown node %s", node);
     enum status status = cluster_wait(cluster, connect_over, &wait, deadline_ns, err);
-    if (status == STATUS_TIMEOUT || wait.hopeless || (status == STATUS_OK && wait.unresolved))
-        return say_missing(&wait, err);
-    if (status == STATUS_OK && node == NULL && cluster->misaddressed.code != STATUS_OK) {
+    if (status != STATUS_ABORTED && node == NULL && cluster->misaddressed.code != STATUS_OK) {
         if (err != NULL)
             *err = cluster->misaddressed;
         return cluster->misaddressed.code;
     }
+    if (status == STATUS_TIMEOUT || wait.hopeless || (status == STATUS_OK && wait.unresolved))
+        return say_missing(&wait, err);
     return status;
 }

@@ -249,10 +249,92 @@ START_TEST(positions_beyond_four_gibibytes)
 }
 END_TEST
 
+/* Members "DB-1.example", "DB-2.example" (the primary) and "DB-3.example". */
+static struct run_builder *under_patroni(void)
+{
+    struct run_builder *run = standard();
+    json_t *topology = json_object_get(run_find(run, "run.start"), "topology");
+
+    json_object_set_new(topology, "ha",
+                        json_pack("{s:b, s:b}", "ordeal_repoints", 0, "uses_dcs", 1));
+    for (size_t i = 0; i < 3; i++)
+        json_object_set_new(json_array_get(json_object_get(topology, "nodes"), i),
+                            "application_name", json_sprintf("DB-%zu.example", i + 1));
+    json_object_set_new(run_find(run, "replication"), "slots", json_array());
+    return run;
+}
+
+static json_t *two_slots(const char *first, const char *second, bool active)
+{
+    return json_pack("[{s:s, s:b, s:s}, {s:s, s:b, s:s}]", "name", first, "active", active,
+                     "restart_lsn", "0/3000148", "name", second, "active", active, "restart_lsn",
+                     "0/3000148");
+}
+
+static void expect_pass_with_unchecked(struct run_builder *run, size_t count)
+{
+    struct judged judged = run_judge(run, "replication", NULL);
+
+    ck_assert_msg(judged.result.verdict == VERDICT_PASS, "%s", judged.result.text);
+    ck_assert_uint_eq(json_array_size(judged.result.unjudged), count);
+    judged_free(&judged);
+    run_free(run);
+}
+
+START_TEST(patroni_keeps_member_slots_on_standbys)
+{
+    struct run_builder *run = under_patroni();
+
+    json_object_set_new(run_find(run, "replication"), "slots",
+                        two_slots("db_1_example", "db_3_example", true));
+    json_object_set_new(standby(run, "n1"), "idle_slots",
+                        two_slots("db_2_example", "db_3_example", false));
+    expect_pass_with_unchecked(run, 0);
+    run = under_patroni();
+    json_object_set_new(standby(run, "n1"), "idle_slots",
+                        two_slots("db_2_example", "forgotten", false));
+    expect_pass_with_unchecked(run, 1);
+    run = under_patroni();
+    json_object_set_new(run_find(run, "replication"), "slots",
+                        two_slots("db_1_example", "db_3_example", false));
+    expect(run, VERDICT_FAIL, "slot db_1_example is not active");
+}
+END_TEST
+
+START_TEST(patroni_without_slots)
+{
+    expect_pass_with_unchecked(under_patroni(), 0);
+}
+END_TEST
+
+START_TEST(patroni_forms_of_the_sync_set)
+{
+    static const char *const sets[] = {
+        "*", "ANY 1 (*)", "pg3", "\"db-3 (2)\"", "2 (n1,n3)", "ANY 1 (\"n1\",\"n3\")"};
+
+    for (size_t i = 0; i < sizeof sets / sizeof sets[0]; i++) {
+        struct run_builder *run = under_patroni();
+        json_object_set_new(run_find(run, "replication"), "sync_set", json_string(sets[i]));
+        expect(run, VERDICT_PASS, NULL);
+    }
+}
+END_TEST
+
+START_TEST(no_loss_needs_a_synchronous_standby_in_the_end)
+{
+    struct run_builder *run = run_standard(&(struct run_plan){.promise = "no-loss"});
+
+    json_object_set_new(run_find(run, "replication"), "sync_set", json_string(""));
+    expect(run, VERDICT_FAIL, "waits for no standby");
+}
+END_TEST
+
 TEST_MAIN("check replication", 30, NULL, NULL, whole, degraded_until_the_quorum_is_back,
           degraded_for_less_than_nobody_looked, slots_of_a_deposed_primary,
           a_receiver_that_does_not_stream, the_wrong_timeline, behind_by_its_own_word,
           received_goes_back_after_a_restart, no_position_of_its_own, a_standby_was_not_asked,
           empty_sync_set, too_few_synchronous_standbys, a_commit_that_did_not_wait,
           no_commit_was_watched, an_inactive_slot, a_slot_of_somebody_else, no_promise_of_a_quorum,
-          not_recorded, another_node_was_watched, positions_beyond_four_gibibytes)
+          not_recorded, another_node_was_watched, positions_beyond_four_gibibytes,
+          patroni_keeps_member_slots_on_standbys, patroni_without_slots,
+          patroni_forms_of_the_sync_set, no_loss_needs_a_synchronous_standby_in_the_end)

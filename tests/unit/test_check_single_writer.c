@@ -6,6 +6,7 @@
 
 #include "lib/clock.h"
 #include "lib/json.h"
+#include "lib/ledger_server.h"
 #include "tests/support/run_judge.h"
 #include "tests/support/suite.h"
 
@@ -268,10 +269,74 @@ START_TEST(silence_at_the_limit)
 }
 END_TEST
 
+/* The manager of n1 hangs and loses its lock, and PostgreSQL there runs on to the end. */
+static struct run_builder *old_primary_runs_on(enum ledger_class answer)
+{
+    struct run_builder *run = run_standard(&(struct run_plan){.old_writer_until = RUN_END_MS});
+
+    for (size_t i = 0; i < run->ledgers[1].count; i++) {
+        struct ledger_record *record = &run->ledgers[1].records[i];
+        if (record->client == RUN_DIRECT_N1 && record->kind == LEDGER_OUTCOME &&
+            record->done_ns > run_client_ns(RUN_FAULT_MS))
+            record->class = (uint8_t) answer;
+    }
+    return run;
+}
+
+START_TEST(an_asynchronous_old_primary_is_a_second_writer)
+{
+    expect(old_primary_runs_on(LEDGER_ACKED), VERDICT_FAIL, "after n2 (timeline 2) had begun");
+}
+END_TEST
+
+START_TEST(commits_that_hang_on_the_old_primary_are_no_writes)
+{
+    expect(old_primary_runs_on(LEDGER_IN_DOUBT), VERDICT_PASS, NULL);
+}
+END_TEST
+
+START_TEST(a_new_timeline_on_the_same_node)
+{
+    struct run_builder *run = run_standard(&(struct run_plan){.no_failover = true});
+
+    for (size_t ledger = 0; ledger < run->ledger_count; ledger++)
+        for (size_t i = 0; i < run->ledgers[ledger].count; i++) {
+            struct ledger_record *record = &run->ledgers[ledger].records[i];
+            if (record->timeline == 1 && record->done_ns > run_client_ns(RUN_FAULT_MS + 500))
+                record->timeline = 2;
+        }
+    expect(run, VERDICT_PASS, "n1 on timeline 2");
+}
+END_TEST
+
+/* The workload's ledger has not identified the server behind the endpoint. */
+static struct run_builder *unidentified(void)
+{
+    struct run_builder *run = run_standard(&(struct run_plan){0});
+
+    for (size_t i = 0; i < 2; i++)
+        strcpy(run->ledgers[0].header.nodes[i], LEDGER_UNKNOWN_NODE);
+    return run;
+}
+
+START_TEST(an_unidentified_server_is_told_apart_by_its_timeline)
+{
+    struct run_builder *run = unidentified();
+
+    expect(run, VERDICT_PASS, LEDGER_UNKNOWN_NODE);
+    run = unidentified();
+    run_outcome(run, 1, run_last(run, 1, LEDGER_ACKED))->timeline = 1;
+    expect(run, VERDICT_FAIL, LEDGER_UNKNOWN_NODE " (timeline 1) accepted 1 writes");
+}
+END_TEST
+
 TEST_MAIN("check single-writer", 60, NULL, NULL, one_after_the_other, adjacent, overlapping,
           late_answer, fencing_time_is_reported, weak_commits_are_writes_too,
           no_direct_probe_of_a_node, blind_worker, blind_before_the_fault, dead_worker,
           missing_ledger, a_node_is_not_probed_for_a_while, a_probe_that_hangs_is_no_pause,
           baseline, resolution_is_the_probe_interval, a_short_silence_widens_the_resolution,
           one_row_is_an_overlap, nobody_wrote, a_node_is_not_probed_any_more,
-          a_failed_connection_is_one_look, silence_at_the_limit)
+          a_failed_connection_is_one_look, silence_at_the_limit,
+          an_asynchronous_old_primary_is_a_second_writer,
+          commits_that_hang_on_the_old_primary_are_no_writes, a_new_timeline_on_the_same_node,
+          an_unidentified_server_is_told_apart_by_its_timeline)

@@ -6,10 +6,12 @@
  */
 #include <arpa/inet.h>
 #include <poll.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/socket.h>
 
 #include "lib/clock.h"
@@ -33,6 +35,7 @@ struct fake {
     bool mute_heartbeats, refuse_session;
     const char *hello_name, *boot_id;
     json_t *last_params; /* of the last request that is not of the session */
+    json_t *session;     /* parameters of the last session.open */
     json_t *held;        /* request of method "hold", unanswered */
 };
 
@@ -91,6 +94,8 @@ static bool serve_session(struct fake *fake, const char *method, const json_t *m
                          (json_int_t) skewed_ns(), "wall_ns", (json_int_t) 0));
     } else if (strcmp(method, "session.open") == 0) {
         fake->sessions++;
+        json_decref(fake->session);
+        fake->session = json_incref(json_object_get(message, "params"));
         if (fake->refuse_session)
             answer_failure(fake, message, STATUS_CONFLICT, "run x is active here");
         else
@@ -241,6 +246,7 @@ static void teardown(void)
         close(fakes[i].listener);
         SSL_CTX_free(agent_tls[i]);
         json_decref(fakes[i].held);
+        json_decref(fakes[i].session);
         json_decref(fakes[i].last_params);
     }
     ck_assert_int_eq(
@@ -663,10 +669,116 @@ START_TEST(a_closed_session_stays_closed)
 }
 END_TEST
 
-TEST_MAIN("cluster", 60, setup, teardown, connects_and_knows_the_clocks, calls_and_jobs,
-          a_call_has_a_deadline, calls_go_out_together,
-          a_lost_connection_fails_requests_and_comes_back, silence_is_noticed,
-          a_node_that_booted_was_not_silent, refusals_are_named_at_once,
-          another_node_behind_the_address, nobody_listens, certificate_of_another_authority,
-          an_abort_ends_every_wait_until_the_shield, blocking_inside_a_callback_is_a_bug,
-          notifications_reach_the_run, a_closed_session_stays_closed)
+/* ---- host names ---- */
+
+static void mount_text(const char *name, const char *text, const char *over)
+{
+    const char *path = in_folder(name);
+    FILE *file = fopen(path, "we");
+
+    ck_assert_ptr_nonnull(file);
+    fputs(text, file);
+    ck_assert_int_eq(fclose(file), 0);
+    ck_assert_int_eq(mount(path, over, NULL, MS_BIND, NULL), 0);
+}
+
+/* Each test is a process, here with its own /etc/hosts and no DNS. */
+static void setup_hosts(void)
+{
+    setup();
+    ck_assert_int_eq(unshare(CLONE_NEWNS), 0);
+    ck_assert_int_eq(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
+    mount_text("nsswitch.conf", "hosts: files\n", "/etc/nsswitch.conf");
+    mount_text("hosts",
+               "127.0.0.1 one.test\n127.0.0.5 two.test\n::1 two.test\n127.0.0.1 two.test\n"
+               "::1 gone.test\n127.0.0.7 gone.test\n127.0.0.8 etcd.test\n127.0.0.9 etcd.test\n",
+               "/etc/hosts");
+}
+
+static void expect_no_sessions(const char *part)
+{
+    struct error err = {0};
+
+    start();
+    ck_assert_int_eq(cluster_wait_connected(cluster, NULL, deadline_in_ms(WAIT_MS), &err),
+                     STATUS_UNREACHABLE);
+    ck_assert_msg(strstr(err.message, part) != NULL, "%s", err.message);
+}
+
+static void expect_json(const json_t *json, const char *part)
+{
+    OWNED_MEMORY char *text = json_dumps(json, JSON_COMPACT);
+
+    ck_assert_msg(strstr(text, part) != NULL, "%s", text);
+}
+
+START_TEST(agents_get_numeric_addresses)
+{
+    nodes[0].address = "one.test";
+    nodes[1].address = "two.test";
+    topology.ha.dcs = (const char *const[]){"etcd.test", "127.0.0.10", NULL};
+    topology.endpoint.address = "etcd.test";
+    start_connected();
+    ck_assert_str_eq(cluster_address(cluster, "n2"), "127.0.0.1");
+    expect_json(json_object_get(fakes[0].session, "node"), "\"127.0.0.1\"");
+    expect_json(json_array_get(json_object_get(fakes[0].session, "peers"), 1), "\"127.0.0.1\"");
+    expect_json(json_object_get(fakes[0].session, "ha"),
+                "[\"127.0.0.8\",\"127.0.0.9\",\"127.0.0.10\"]");
+    expect_json(json_object_get(fakes[0].session, "endpoint"), "etcd.test");
+    stop();
+}
+END_TEST
+
+START_TEST(ipv4_is_taken_when_no_agent_answers)
+{
+    nodes[1].address = "gone.test";
+    start();
+    ck_assert_str_eq(cluster_address(cluster, "n2"), "127.0.0.7");
+    stop();
+}
+END_TEST
+
+START_TEST(an_unknown_name_keeps_only_its_node_away)
+{
+    nodes[0].address = "typo.test";
+    expect_no_sessions("cannot resolve host name typo.test");
+    ck_assert_ptr_null(cluster_address(cluster, "n1"));
+    ck_assert(cluster_connected(cluster, "n2"));
+    stop();
+}
+END_TEST
+
+START_TEST(an_unknown_dcs_host_is_an_error)
+{
+    topology.ha.dcs = (const char *const[]){"typo.test", NULL};
+    expect_no_sessions("ha.dcs: cannot resolve host name typo.test");
+    ck_assert(cluster_connected(cluster, "n1") && cluster_connected(cluster, "n2"));
+    stop();
+}
+END_TEST
+
+int main(void)
+{
+    const TTest *const tests[] = {connects_and_knows_the_clocks,
+                                  calls_and_jobs,
+                                  a_call_has_a_deadline,
+                                  calls_go_out_together,
+                                  a_lost_connection_fails_requests_and_comes_back,
+                                  silence_is_noticed,
+                                  a_node_that_booted_was_not_silent,
+                                  refusals_are_named_at_once,
+                                  another_node_behind_the_address,
+                                  nobody_listens,
+                                  certificate_of_another_authority,
+                                  an_abort_ends_every_wait_until_the_shield,
+                                  blocking_inside_a_callback_is_a_bug,
+                                  notifications_reach_the_run,
+                                  a_closed_session_stays_closed};
+    const TTest *const by_name[] = {
+        agents_get_numeric_addresses, ipv4_is_taken_when_no_agent_answers,
+        an_unknown_name_keeps_only_its_node_away, an_unknown_dcs_host_is_an_error};
+
+    return run_suite("cluster", 60, setup, teardown, tests, sizeof tests / sizeof tests[0]) |
+           run_suite_unless(geteuid() == 0 ? NULL : "a private /etc/hosts needs root", "host names",
+                            60, setup_hosts, teardown, by_name, sizeof by_name / sizeof by_name[0]);
+}

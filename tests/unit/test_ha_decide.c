@@ -560,6 +560,40 @@ START_TEST(a_silent_node_is_powered_on_now_and_then)
 }
 END_TEST
 
+START_TEST(a_primary_is_known_by_its_host_name_and_its_address)
+{
+    look();
+    struct topology_node node = *member("n1")->node;
+    struct ha_member primary = *member("n1"), standby = *member("n2");
+    json_t *answer = json_pack("{s:s}", "primary_conninfo_host", "DB1.example");
+    const struct patient patient = {.primary_address = node.address};
+
+    node.address = "db1.example";
+    primary.node = &node;
+    ck_assert_int_eq(repair_next(&patient, &standby, &primary, false, 10000), REPAIR_NOTHING);
+    standby.state = answer;
+    ck_assert_int_eq(repair_next(&patient, &standby, &primary, false, 10000), REPAIR_NOTHING);
+    node.address = "db2.example";
+    ck_assert_int_eq(repair_next(&patient, &standby, &primary, false, 10000), REPAIR_POINT);
+    json_decref(answer);
+}
+END_TEST
+
+START_TEST(a_sync_set_names_members_by_application_name)
+{
+    const char *set = "ANY 1 (\"replica.b\", n3)";
+
+    look();
+    struct topology_node node = *member("n2")->node;
+    memory.sets = &set;
+    memory.set_count = 1;
+    ck_assert_uint_eq(decide_able(&memory, &state), 1);
+    node.application_name = "Replica.B";
+    state.members[1].node = &node;
+    ck_assert_uint_eq(decide_able(&memory, &state), 2);
+}
+END_TEST
+
 TEST_MAIN("ha decide", 20, setup, teardown, a_vote_takes_three_looks,
           a_lagging_member_gets_no_vote_until_it_has_caught_up, a_vote_outlives_lag_and_silence,
           a_rebuilt_member_has_no_vote_until_it_holds_everything,
@@ -583,4 +617,6 @@ TEST_MAIN("ha decide", 20, setup, teardown, a_vote_takes_three_looks,
           a_replaced_primary_is_rewound_never_started,
           a_standby_that_does_not_stream_is_waited_for_first,
           a_server_that_does_not_answer_is_killed_after_a_while,
-          a_silent_node_is_powered_on_now_and_then)
+          a_silent_node_is_powered_on_now_and_then,
+          a_primary_is_known_by_its_host_name_and_its_address,
+          a_sync_set_names_members_by_application_name)
