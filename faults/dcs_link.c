@@ -165,7 +165,7 @@ enum status dcs_link_observe(const json_t *record, struct observation *observati
     bool leaks = seen.unknown > 0 && observation->effect == EFFECT_ACTIVE;
     json_object_set_new(numbers, "established_cut", json_integer((json_int_t) seen.cut));
     json_object_set_new(numbers, "established_open",
-                        json_integer((json_int_t) (seen.spared + seen.unknown)));
+                        json_integer((json_int_t) seen.spared + (json_int_t) seen.unknown));
     observation_set(
         observation, leaks ? EFFECT_PARTIAL : observation->effect, numbers,
         "only DCS client connections (port %d) are cut, to %d of %d hosts including this one; "
