@@ -20,6 +20,8 @@ static void journal_switchover(struct switchover *switchover, const struct topol
                                const char *state, const char *text)
 {
     struct engine *engine = switchover->run->engine;
+    json_int_t f0_ns = switchover->requested_ns + switchover->offset_ns;
+    json_int_t f1_ns = clock_boot_ns() + switchover->offset_ns;
 
     switchover->answered = true;
     journal_event(engine->journal, "switchover",
@@ -27,10 +29,8 @@ static void journal_switchover(struct switchover *switchover, const struct topol
                             switchover->uid, "step", switchover->run->step->name, "fault",
                             "switchover", "node", switchover->from->name, "to",
                             to != NULL ? to->name : NULL, "clock", engine->loads[0].node->name,
-                            "f0_ns",
-                            (json_int_t) (switchover->requested_ns + switchover->offset_ns),
-                            "f1_ns", (json_int_t) (clock_boot_ns() + switchover->offset_ns),
-                            "holds", false, "effect", "state", state, "text", text));
+                            "f0_ns", f0_ns, "f1_ns", f1_ns, "holds", false, "effect", "state",
+                            state, "text", text));
 }
 
 static void on_switched(void *argument, const struct topology_node *to, const struct error *error)
