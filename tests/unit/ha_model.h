@@ -40,32 +40,14 @@ struct model_node {
 
 static struct model_node model[3];
 
+#define NAMED(text) .name = (text), .application_name = (text)
+
 static const struct topology_node model_nodes[] = {
-    {.name = "n1",
-     .application_name = "n1",
-     .address = "10.0.0.1",
-     .zone = "a",
-     .roles = ROLE_DATABASE},
-    {.name = "n2",
-     .application_name = "n2",
-     .address = "10.0.0.2",
-     .zone = "b",
-     .roles = ROLE_DATABASE},
-    {.name = "n3",
-     .application_name = "n3",
-     .address = "10.0.0.3",
-     .zone = "c",
-     .roles = ROLE_DATABASE},
-    {.name = "c1",
-     .application_name = "c1",
-     .address = "10.0.0.9",
-     .zone = "a",
-     .roles = ROLE_CLIENT},
-    {.name = "p1",
-     .application_name = "p1",
-     .address = "10.0.0.254",
-     .zone = "a",
-     .roles = ROLE_POWER},
+    {NAMED("n1"), .address = "10.0.0.1", .zone = "a", .roles = ROLE_DATABASE},
+    {NAMED("n2"), .address = "10.0.0.2", .zone = "b", .roles = ROLE_DATABASE},
+    {NAMED("n3"), .address = "10.0.0.3", .zone = "c", .roles = ROLE_DATABASE},
+    {NAMED("c1"), .address = "10.0.0.9", .zone = "a", .roles = ROLE_CLIENT},
+    {NAMED("p1"), .address = "10.0.0.254", .zone = "a", .roles = ROLE_POWER},
 };
 
 /* NULL for a node without a database. */
