@@ -352,24 +352,28 @@ static const char *resolved_expectation(const struct record *record, const char 
     return NULL;
 }
 
-const char *evidence_expectation(const struct record *record, const char *step, const char *name)
+const json_t *evidence_step(const struct record *record, const char *step)
 {
     const json_t *scenario = json_object_get(record->start, "scenario");
     const json_t *method = json_object_get(scenario, "method");
+
+    for (size_t i = 0; i < json_array_size(method); i++)
+        if (strcmp(json_text(json_array_get(method, i), "name", ""), step) == 0)
+            return json_array_get(method, i);
+    return NULL;
+}
+
+const char *evidence_expectation(const struct record *record, const char *step, const char *name)
+{
     const char *resolved = resolved_expectation(record, step, name);
+    const json_t *value =
+        json_object_get(json_object_get(evidence_step(record, step), "expect"), name);
 
     if (resolved != NULL)
         return resolved;
-    for (size_t i = 0; i < json_array_size(method); i++) {
-        const json_t *item = json_array_get(method, i);
-        if (strcmp(json_text(item, "name", ""), step) != 0)
-            continue;
-        const json_t *value = json_object_get(json_object_get(item, "expect"), name);
-        if (json_is_boolean(value))
-            return json_is_true(value) ? "yes" : "no";
-        return json_string_value(value);
-    }
-    return NULL;
+    if (json_is_boolean(value))
+        return json_is_true(value) ? "yes" : "no";
+    return json_string_value(value);
 }
 
 bool evidence_step_expects(const struct record *record, const char *step, const char *name,

@@ -60,6 +60,8 @@ const char *const *evidence_database_nodes(const struct record *record, struct a
 const char *evidence_promise(const struct record *record);
 /* "HOST:PORT" of the endpoint; NULL when clients use a list of hosts. */
 const char *evidence_endpoint(const struct record *record, struct arena *arena);
+/* The step of the recorded scenario with that name, or NULL. */
+const json_t *evidence_step(const struct record *record, const char *step);
 /* Does any step say what is expected of it? */
 bool evidence_expects(const struct record *record);
 /* Does the scenario say what is healthy? */

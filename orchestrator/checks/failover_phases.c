@@ -9,9 +9,11 @@
 /* A phase ends with its event. */
 static const struct {
     const char *event, *name;
-} phases[] = {{"ha.detect", "detect"}, {"ha.fence", "fence"},     {"ha.expire", "expire"},
-              {"ha.elect", "elect"},   {"ha.promote", "promote"}, {"ha.sync", "sync"},
-              {"ha.route", "route"}};
+    int64_t late_ms; /* how long after the return of writes its event may be seen */
+} phases[] = {{"ha.detect", "detect", 1000},   {"ha.fence", "fence", 1000},
+              {"ha.expire", "expire", 1000},   {"ha.elect", "elect", 1000},
+              {"ha.promote", "promote", 5000}, {"ha.sync", "sync", 1000},
+              {"ha.route", "route", 5000}};
 enum { PHASES = sizeof phases / sizeof phases[0] };
 
 /*
@@ -43,8 +45,8 @@ json_t *failover_phases_json(const struct failover *f, const struct incident *fa
     int64_t ends_ns[PHASES], last_ns = from_ns, next_ns = back_ns;
 
     for (size_t i = 0; i < PHASES; i++) {
-        ends_ns[i] =
-            find_event(f->record, phases[i].event, from_ns, last_ns, back_ns + NS_PER_SECOND);
+        ends_ns[i] = find_event(f->record, phases[i].event, from_ns, last_ns,
+                                back_ns + phases[i].late_ms * NS_PER_MS);
         last_ns = ends_ns[i] == 0 ? last_ns : ends_ns[i];
     }
     for (size_t i = PHASES; i-- > 0;)

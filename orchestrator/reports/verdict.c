@@ -180,6 +180,13 @@ static void judge_effects(struct report *report)
     }
 }
 
+/* Under `for: until-failover` the hold is only a maximum, and Ordeal asks for the undo earlier. */
+static bool ended_as_planned(const struct report *report, const struct evidence_fault *fault)
+{
+    return json_flag(evidence_step(report->record, fault->step), "until-failover", false) &&
+           fault->held_ns < fault->undone_ns;
+}
+
 /* Somebody else's undo, or a lease that lapsed: the cluster was tested for less than was asked. */
 static void judge_holds(struct report *report)
 {
@@ -190,7 +197,7 @@ static void judge_holds(struct report *report)
         int64_t hold_ms = json_number(fault->event, "hold_ms", 0);
         int64_t held_ms = (fault->undone_ns - fault->f0_ns) / NS_PER_MS;
         if (fault->holds && !fault->reset && fault->placed && fault->undone_ns != 0 &&
-            held_ms < hold_ms - TOLERANCE_MS)
+            held_ms < hold_ms - TOLERANCE_MS && !ended_as_planned(report, fault))
             reasons_add(&report->reasons, "fault %s on %s was undone after %.1f s of %.1f s",
                         fault->fault, fault->node, (double) held_ms / 1000,
                         (double) hold_ms / 1000);

@@ -131,6 +131,16 @@ static struct run_builder *with_lock(int64_t expire_ms, int64_t sync_ms)
     return run;
 }
 
+START_TEST(routing_may_be_seen_late)
+{
+    struct run_builder *run = standard();
+
+    run_drop(run, "ha.route");
+    run_event_in_time(run, 8400, "ha.route", NULL);
+    expect(run, RUN_PASS, "promote 100 ms, route 103 ms, reconnect 0 ms");
+}
+END_TEST
+
 START_TEST(phases_add_up_in_any_order)
 {
     expect(with_lock(6500, 6750), RUN_PASS,
@@ -169,6 +179,28 @@ START_TEST(a_reset_ends_a_fault_without_doubt)
     expect(cut_short("n1", 9000), RUN_PASS, "the watchdog reset the node");
     expect(cut_short("n3", 6000), RUN_INCONCLUSIVE, "did not last");
     expect(cut_short("n1", 4000), RUN_INCONCLUSIVE, "was silent for 9.0 s");
+}
+END_TEST
+
+/* Held for 1.8 s of at most 55 s; Ordeal asks for the undo at `asked_ms`. */
+static struct run_builder *held(bool until_failover, int64_t asked_ms)
+{
+    struct run_builder *run = standard();
+    json_t *injected = run_find(run, "fault.injected");
+    json_t *step = json_array_get(json_object_get(run_scenario(run), "method"), 0);
+
+    json_object_set_new(step, "until-failover", json_boolean(until_failover));
+    json_object_set_new(injected, "holds", json_true());
+    json_object_set_new(injected, "hold_ms", json_integer(55000));
+    run_event_in_time(run, asked_ms, "fault.undo", json_pack("{s:s}", "uid", "kill-n1"));
+    return run;
+}
+
+START_TEST(until_failover_may_end_early_when_ordeal_ends_it)
+{
+    expect(held(true, 6790), RUN_PASS, "undone after 1.801 s");
+    expect(held(true, 9000), RUN_INCONCLUSIVE, "was undone after 1.8 s of 55.0 s");
+    expect(held(false, 6790), RUN_INCONCLUSIVE, "was undone after 1.8 s of 55.0 s");
 }
 END_TEST
 
@@ -246,7 +278,8 @@ START_TEST(a_run_that_did_not_pass_names_its_logs)
 }
 END_TEST
 
-TEST_MAIN("report, availability", 60, setup, teardown, a_miss_does_not_change_the_verdict,
+TEST_MAIN("report, availability", 60, setup, teardown, routing_may_be_seen_late,
+          until_failover_may_end_early_when_ordeal_ends_it, a_miss_does_not_change_the_verdict,
           the_prediction_is_that_of_the_reported_step, a_prediction_without_a_failover,
           the_advice_is_shown, phases_add_up_in_any_order, a_reset_ends_a_fault_without_doubt,
           a_manager_with_a_leader_lock_needs_no_fence, warnings_of_checks_are_shown,
