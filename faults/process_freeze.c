@@ -64,6 +64,20 @@ static enum status supported(const struct fault_context *context, const json_t *
     return status;
 }
 
+/* PF_EXITING in the flags, field 9 of proc_pid_stat(5); also true when it has exited. */
+static bool is_exiting(struct arena *arena, pid_t pid)
+{
+    enum { FLAGS_AFTER_NAME = 7, PF_EXITING = 0x4 };
+    OWNED_FILE FILE *file = fopen(arena_printf(arena, "/proc/%d/stat", (int) pid), "re");
+    char line[1024];
+    const char *field =
+        file != NULL && fgets(line, sizeof line, file) != NULL ? strrchr(line, ')') : NULL;
+
+    for (int i = 0; i < FLAGS_AFTER_NAME && field != NULL; i++)
+        field = strchr(field + 1, ' ');
+    return field == NULL || (strtoul(field, NULL, 10) & PF_EXITING) != 0;
+}
+
 /* One group in which all of them are: what undo brings them back to. */
 static enum status find_home(struct arena *arena, const struct pg_processes *set,
                              const char **ret_home, struct error *err)
@@ -72,7 +86,8 @@ static enum status find_home(struct arena *arena, const struct pg_processes *set
 
     for (size_t i = 0; i < set->count; i++) {
         enum status status = cgroup_of(arena, set->items[i].id.pid, &other, err);
-        if (status == STATUS_NOT_FOUND)
+        /* cgroup v1 shows a process that is exiting in the root group */
+        if (status == STATUS_NOT_FOUND || is_exiting(arena, set->items[i].id.pid))
             continue;
         if (status != STATUS_OK)
             return status;

@@ -80,6 +80,16 @@ static bool group_exists(const json_t *record)
            cgroup_members_in(arena, "freezer", group, &pids, &count, NULL) == STATUS_OK;
 }
 
+/* Health checks open and close sessions all the time. */
+START_TEST(a_backend_that_is_exiting_is_in_no_other_cgroup)
+{
+    for (int i = 0; i < 200; i++) {
+        PQfinish(throwaway_connect(&server));
+        json_decref(prepare("everything", "cgroup"));
+    }
+}
+END_TEST
+
 START_TEST(wrong_parameters_are_refused)
 {
     static const char *const wrong[] = {"{}", "{\"process\": \"archivist\"}",
@@ -299,6 +309,7 @@ static Suite *suite(const char *skip_reason)
     if (ways == 2) {
         tcase_add_test(real, everybody_returns_to_the_old_group);
         tcase_add_test(real, a_broken_record_is_refused);
+        tcase_add_test(real, a_backend_that_is_exiting_is_in_no_other_cgroup);
     }
     if (skip_reason == NULL)
         suite_add_tcase(result, real);
