@@ -60,6 +60,7 @@ for fault in "${faults[@]}"; do
     case $fault in
     disk.remove) echo "not run: $fault: lab nodes have no NVMe device" && continue ;;
     archive.*) echo "not run: $fault: this lab has no archive" && continue ;;
+    patroni.*) echo "not run: $fault: this lab has no Patroni" && continue ;;
     esac
     line=$(arguments "$fault") || fail "$fault has no line in arguments()"
     # shellcheck disable=SC2086

@@ -201,7 +201,9 @@ static bool lacks_something(const struct fault *fault)
     for (size_t i = 0; i < sizeof lacking / sizeof lacking[0]; i++)
         if (strcmp(lacking[i].fault, fault->name) == 0) {
             expect_reason(fault, lacking[i].word);
-            return not_run(fault, "this host has no device for it");
+            return not_run(fault, strcmp(lacking[i].word, "Patroni") == 0
+                                      ? "this node has no Patroni"
+                                      : "this host has no device for it");
         }
     return false;
 }

@@ -95,6 +95,7 @@ static const struct {
     {"archive.store", "this lab has no archive"},
     {"archive.object", "this lab has no archive"},
     {"archive.backup", "this lab has no archive"},
+    {"patroni.config", "this lab has no Patroni"},
 };
 
 /*

@@ -211,7 +211,8 @@ static const char *watchdog_of(size_t node)
     const char *pid = fingerprint_text(arena, arena_printf(arena, HERE "%s.pid", nodes[node].name));
     const char *device = "";
 
-    ck_assert_int_eq(patroni_watchdog_of(arena, (pid_t) strtol(pid, NULL, 10), &device, NULL), STATUS_OK);
+    ck_assert_int_eq(patroni_watchdog_of(arena, (pid_t) strtol(pid, NULL, 10), &device, NULL),
+                     STATUS_OK);
     return device;
 }
 
@@ -332,6 +333,31 @@ START_TEST(what_patroni_controls_goes_through_the_dcs)
     expect_value(N2, "SHOW max_replication_slots", "10");
     undo(fault->name, N2, second);
     expect_value(N2, "SHOW work_mem", "4MB");
+    expect_original();
+    must_shell(PAIR "healthy");
+}
+END_TEST
+
+/* A standby that kept the lower limit would stop its recovery when the primary's is restored. */
+START_TEST(a_standby_that_restarted_meanwhile_gets_its_limit_back)
+{
+    const struct fault *fault = fault_find("postgres.settings");
+    const json_t *record =
+        inject(fault->name, N1, "{'settings': 'max_connections=50', 'restart': true}");
+    const struct fault_context *standby = on(N2);
+    const char *lsn = query(N1, "SELECT pg_current_wal_lsn()");
+
+    drive_expect(fault, on(N1), record, EFFECT_ACTIVE);
+    expect_value(N2, "SHOW max_connections", "100");
+    while (strcmp(query(N2, arena_printf(arena, "SELECT pg_last_wal_replay_lsn() >= '%s'", lsn)),
+                  "t") != 0)
+        ck_assert(!deadline_passed(standby->deadline_ns));
+    ck_assert_int_eq(standby->restart(standby->restart_argument, standby->deadline_ns, NULL),
+                     STATUS_OK);
+    expect_value(N2, "SHOW max_connections", "50");
+    undo(fault->name, N1, record);
+    expect_value(N1, "SHOW max_connections", "100");
+    expect_value(N2, "SHOW max_connections", "100");
     expect_original();
     must_shell(PAIR "healthy");
 }
@@ -480,6 +506,7 @@ int main(void)
                                   an_undo_asks_another_member_when_its_own_is_dead,
                                   a_setting_of_one_node_keeps_alter_system,
                                   what_patroni_controls_goes_through_the_dcs,
+                                  a_standby_that_restarted_meanwhile_gets_its_limit_back,
                                   patroni_leaves_the_slot_of_a_fault_alone,
                                   what_is_left_is_named_and_removed_by_its_remedy,
                                   an_undo_fails_until_the_dcs_answers,

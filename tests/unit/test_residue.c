@@ -8,7 +8,8 @@
 #include "orchestrator/residue.h"
 #include "tests/support/suite.h"
 
-static struct topology_node nodes[] = {{.name = "n1"}, {.name = "db-2"}};
+static struct topology_node nodes[] = {{.name = "n1", .application_name = "PG.One"},
+                                       {.name = "db-2"}};
 static struct topology topology;
 static struct arena *arena;
 static json_t *before, *after, *primary; /* primary: what was known of the cluster before */
@@ -300,6 +301,42 @@ END_TEST
 
 /* ---- of PostgreSQL ---- */
 
+START_TEST(what_patroni_rewrites_is_natural)
+{
+    put(after, "slots", "pg_one", "{\"type\": \"physical\"}");
+    put(after, "receiver", "source", "{\"value\": \"none\"}");
+    put(after, "file_settings", "restore_command", "{\"value\": \"x\", \"file\": \"/c\"}");
+    put(before, "patroni_config", "slots.cdc.type", "{\"value\": \"logical\"}");
+    put(after, "patroni_config", "slots.cdc.type", "{\"value\": \"logical\"}");
+    put(after, "slots", "cdc", "{\"type\": \"logical\"}");
+    OWNED_JSON json_t *managed = found_by(before, "patroni"),
+                      *observed = found_by(before, "observe");
+    ck_assert_uint_eq(json_array_size(managed), 0);
+    ck_assert_uint_eq(json_array_size(observed), 2);
+}
+END_TEST
+
+START_TEST(only_a_default_recovery_target_is_natural)
+{
+    put(after, "file_settings", "recovery_target_lsn", "{\"value\": \"\", \"file\": \"/c\"}");
+    expect_none();
+    put(after, "file_settings", "recovery_target_name",
+        "{\"value\": \"x\", \"file\": \"/c\", \"_patroni\": true}");
+    expect_one("setting recovery_target_name in /c: was not there before; by whom is not known",
+               NULL);
+}
+END_TEST
+
+START_TEST(a_configuration_that_was_not_read_is_never_clean)
+{
+    json_object_set_new(before, "patroni_unknown", json_string("no DCS"));
+    section(after, "patroni_config");
+    expect_one("Patroni's dynamic configuration could not be read before the run: no DCS", NULL);
+    json_object_set_new(after, "patroni_unknown", json_string("no DCS"));
+    expect_one("Patroni's dynamic configuration cannot be read: no DCS", NULL);
+}
+END_TEST
+
 START_TEST(slots_of_members_move_with_the_primary)
 {
     put(before, "slots", "db_2", "{\"type\": \"physical\"}");
@@ -420,4 +457,6 @@ TEST_MAIN("residue", 20, setup, teardown, members_for_the_remedy_are_not_compare
           a_logical_slot_that_is_gone_is_made_again_in_its_database,
           another_manager_keeps_the_sync_set, a_setting_that_needs_a_restart,
           names_and_texts_are_quoted, what_applications_end_is_natural,
-          what_was_put_aside_was_there_before, a_standby_that_follows_nobody_any_more)
+          what_patroni_rewrites_is_natural, only_a_default_recovery_target_is_natural,
+          a_configuration_that_was_not_read_is_never_clean, what_was_put_aside_was_there_before,
+          a_standby_that_follows_nobody_any_more)
