@@ -36,6 +36,7 @@ struct ha_state {
 /* What the manager's own configuration means for a run. All zero where nothing is known. */
 struct ha_settings {
     int64_t failover_ms; /* by then writes are back after the primary's node was lost */
+    int64_t cycle_ms;    /* between two checks of a member by its manager */
     int64_t rejoin_ms;   /* how long the manager may take to notice a member that has returned */
     int64_t watchdog_ms; /* a primary whose manager hangs for so long is reset; 0: no watchdog */
     /* Sentences that name the setting to change, or NULL: */

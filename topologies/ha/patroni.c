@@ -7,7 +7,7 @@
 
 #include "lib/json.h"
 #include "lib/owned.h"
-#include "topologies/ha/patroni_api.h"
+#include "topologies/ha/patroni_calls.h"
 #include "topologies/ha/patroni_cluster.h"
 #include "topologies/ha/patroni_lock.h"
 #include "topologies/ha/watch.h"
@@ -33,12 +33,12 @@ static struct patroni_config config_of(const struct ha *ha)
 
 /* Every member must answer: one whose Patroni is down would take no part in a failover. */
 static enum status get_from_all(struct ha *ha, struct arena *arena, const char *path,
-                                struct patroni_answers *ret_answers, struct error *err)
+                                struct patroni_replies *ret_answers, struct error *err)
 {
-    enum status status = patroni_get_all(ha, arena, path, ret_answers, err);
+    enum status status = patroni_ask_all(ha, arena, path, ret_answers, err);
 
     for (size_t i = 0; status == STATUS_OK && i < ret_answers->count; i++) {
-        const struct patroni_answer *answer = &ret_answers->items[i];
+        const struct patroni_reply *answer = &ret_answers->items[i];
 
         if (answer->body != NULL)
             continue;
@@ -52,7 +52,7 @@ static enum status get_from_all(struct ha *ha, struct arena *arena, const char *
 
 /* Each member leaves maintenance mode in a cycle of its own, after the configuration says so. */
 static enum status refuse_paused(const struct patroni_config *config,
-                                 const struct patroni_answers *members, struct error *err)
+                                 const struct patroni_replies *members, struct error *err)
 {
     bool paused = config->pause;
 
@@ -98,7 +98,7 @@ static void keep_settings(struct ha *ha, struct arena *arena, const struct patro
 static enum status patroni_inspect(struct ha *ha, struct arena *arena, struct error *err)
 {
     OWNED_ARENA struct arena *scratch = arena_new();
-    struct patroni_answers configs, members, clusters;
+    struct patroni_replies configs, members, clusters;
     enum status status = get_from_all(ha, scratch, "/config", &configs, err);
 
     if (status == STATUS_OK)
@@ -133,13 +133,13 @@ static enum status patroni_state(struct ha *ha, struct arena *arena, struct ha_s
                                  struct error *err)
 {
     const struct patroni_config config = config_of(ha);
-    struct patroni_answers clusters = {0};
+    struct patroni_replies clusters = {0};
     enum status status = ha_ask(ha, arena, ret_state, err);
 
     if (status == STATUS_OK && ha_healthy(ret_state, NULL))
-        status = patroni_get_all(ha, arena, "/cluster", &clusters, err);
+        status = patroni_ask_all(ha, arena, "/cluster", &clusters, err);
     for (size_t i = 0; i < clusters.count && ret_state->manager_problem == NULL; i++) {
-        const struct patroni_answer *answer = &clusters.items[i];
+        const struct patroni_reply *answer = &clusters.items[i];
 
         ret_state->manager_problem =
             answer->body != NULL

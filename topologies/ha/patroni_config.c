@@ -107,13 +107,17 @@ static void add_return(struct ha_window *window, const struct patroni_config *co
                        const struct topology *topology, bool was_down)
 {
     int64_t rise_ms = (topology->endpoint.rise - 1) * topology->endpoint.fast_interval_ms;
-
+    int64_t route_ms = topology->endpoint.check_interval_ms + rise_ms;
     /* a standby turns to the new leader in its next cycle at the latest */
-    if (config->synchronous_mode != PATRONI_SYNC_OFF)
-        add(window, "sync", 0, config->loop_wait * SECOND_MS);
-    if (topology->endpoint.check_interval_ms > 0)
-        add(window, "route", was_down ? rise_ms : 0,
-            topology->endpoint.check_interval_ms + rise_ms);
+    int64_t sync_ms =
+        config->synchronous_mode != PATRONI_SYNC_OFF ? config->loop_wait * SECOND_MS : 0;
+
+    if (sync_ms > 0)
+        add(window, "sync", 0, sync_ms);
+    if (topology->endpoint.check_interval_ms > 0) {
+        add(window, "route", was_down ? rise_ms : 0, route_ms);
+        window->max_ms -= route_ms < sync_ms ? route_ms : sync_ms; /* they run side by side */
+    }
     add(window, "reconnect", 0, RECONNECT_MS);
 }
 
@@ -158,11 +162,9 @@ bool patroni_predict(const struct patroni_config *config, const struct topology 
         add(&window, "shutdown", 0, SHUTDOWN_MS);
         add_takeover(&window, config, topology, ELECTION_MS);
     } else {
-        /* then the candidates ask the old leader, too, and wait for its answer in vain */
-        bool waits = config->failsafe_mode || failure == FAILURE_HANG || failure == FAILURE_MANAGER;
-
         add_expiry(&window, config);
-        add_takeover(&window, config, topology, ELECTION_MS + (waits ? API_TIMEOUT_MS : 0));
+        /* the candidates may ask the old leader, too, and wait for its answer in vain */
+        add_takeover(&window, config, topology, ELECTION_MS + API_TIMEOUT_MS);
     }
     *ret_window = window;
     return true;
@@ -234,6 +236,7 @@ struct ha_settings patroni_settings(struct arena *arena, const struct patroni_co
     int64_t rejoin_s = config->ttl + 4 * config->loop_wait + 2 * config->retry_timeout;
 
     return (struct ha_settings){.failover_ms = worst_ms(config, topology),
+                                .cycle_ms = config->loop_wait * SECOND_MS,
                                 .rejoin_ms = rejoin_s * SECOND_MS,
                                 .durability_advice = durability_advice(config, topology),
                                 .failover_advice = failover_advice(arena, config, topology)};

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "lib/clock.h"
-#include "topologies/ha/patroni_api.h"
+#include "topologies/ha/patroni_calls.h"
 #include "topologies/ha/patroni_cluster.h"
 #include "topologies/ha/watch.h"
 
@@ -83,7 +83,7 @@ static void poll_lock(void *argument)
     if (node == NULL)
         return;
     lock->asking = true;
-    patroni_get(lock->ha, node, "/cluster", on_cluster, lock);
+    patroni_ask(lock->ha, node, "/cluster", on_cluster, lock);
 }
 
 struct patroni_lock *patroni_lock_follow(struct ha *ha, const struct topology_node *leader)

@@ -92,25 +92,20 @@ void probe_postgres(const char *lab, const char *address, int port, int64_t dead
 
 /* ---- quorum ---- */
 
-static enum status count_streaming(PGconn *connection, int64_t deadline_ns,
-                                   struct probe_standbys *ret_count, struct error *err)
+static enum status count_streaming(PGconn *connection, int64_t deadline_ns, int *ret_count,
+                                   struct error *err)
 {
     /* those of the primary's own zone are in no quorum, and stream all the same */
     static const char sql[] =
-        "SELECT count(*) || ' ' || count(*) FILTER (WHERE sync_state IN ('sync', 'quorum'))"
-        " FROM pg_stat_replication WHERE state = 'streaming' AND"
-        " (sync_state IN ('sync', 'quorum') OR position('\"' || application_name || '\"' IN"
-        " current_setting('synchronous_standby_names')) = 0)"
-        " AND current_setting('synchronous_standby_names') NOT LIKE '%*%'";
-    char *rest = NULL;
+        "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming' AND"
+        " (sync_state <> 'async' OR position('\"' || application_name || '\"' IN"
+        " current_setting('synchronous_standby_names')) = 0)";
     char text[32] = "";
     enum status status = pg_query_text(connection, sql, deadline_ns, text, sizeof(text), err);
 
-    if (status != STATUS_OK)
-        return status;
-    ret_count->streaming = (int) strtol(text, &rest, 10);
-    ret_count->synchronous = (int) strtol(rest, NULL, 10);
-    return STATUS_OK;
+    if (status == STATUS_OK)
+        *ret_count = (int) strtol(text, NULL, 10);
+    return status;
 }
 
 /* A record of WAL makes it a transaction that waits; nothing is left of it. */
@@ -132,11 +127,11 @@ static int64_t sooner(int64_t one, int64_t other)
     return one < other ? one : other;
 }
 
-enum status probe_quorum(const char *lab, const char *address, int port,
-                         struct probe_standbys wanted, int64_t deadline_ns, struct error *err)
+enum status probe_quorum(const char *lab, const char *address, int port, int standbys,
+                         int64_t deadline_ns, struct error *err)
 {
     PGconn *connection = NULL;
-    struct probe_standbys seen = {0};
+    int streaming = 0;
     enum status status;
 
     for (;;) {
@@ -145,9 +140,8 @@ enum status probe_quorum(const char *lab, const char *address, int port,
         status = connection != NULL ? STATUS_OK
                                     : login(lab, address, port, true, try_ns, &connection, err);
         if (status == STATUS_OK)
-            status = count_streaming(connection, try_ns, &seen, err);
-        if (status == STATUS_OK && seen.streaming >= wanted.streaming &&
-            seen.synchronous >= wanted.synchronous)
+            status = count_streaming(connection, try_ns, &streaming, err);
+        if (status == STATUS_OK && streaming >= standbys)
             break;
         if (status != STATUS_OK) { /* after a statement without an answer it takes no other one */
             PQfinish(connection);
@@ -160,12 +154,9 @@ enum status probe_quorum(const char *lab, const char *address, int port,
     PQfinish(connection);
     if (status != STATUS_OK)
         return error_context(err, "the primary on %s", address);
-    if (seen.streaming < wanted.streaming)
+    if (streaming < standbys)
         return error_set(err, STATUS_TIMEOUT,
                          "%d of %d standbys stream, in the quorum where they belong to it",
-                         seen.streaming, wanted.streaming);
-    if (seen.synchronous < wanted.synchronous)
-        return error_set(err, STATUS_TIMEOUT, "%d of %d standbys are synchronous", seen.synchronous,
-                         wanted.synchronous);
+                         streaming, standbys);
     return commit_once(lab, address, port, deadline_ns, err);
 }

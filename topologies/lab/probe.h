@@ -23,15 +23,11 @@ struct probe_server {
 /* Ask the server on an address as the superuser whose secrets lie in the lab's state folder. */
 void probe_postgres(const char *lab, const char *address, int port, int64_t deadline_ns,
                     struct probe_server *ret_server);
-struct probe_standbys {
-    int streaming;   /* in the quorum, where synchronous_standby_names names them */
-    int synchronous; /* at least so many of these */
-};
-
-/* Until the deadline: these standbys are there, and then a commit of the workload's user succeeds.
+/*
+ * Until the deadline: `standbys` standbys stream, in the quorum where they belong to it, and then a
+ * commit of the workload's user has waited for it.
  */
-MUST_CHECK enum status probe_quorum(const char *lab, const char *address, int port,
-                                    struct probe_standbys wanted, int64_t deadline_ns,
-                                    struct error *err);
+MUST_CHECK enum status probe_quorum(const char *lab, const char *address, int port, int standbys,
+                                    int64_t deadline_ns, struct error *err);
 
 #endif

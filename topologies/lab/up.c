@@ -141,18 +141,17 @@ static enum status await_quorum(struct up *up, int64_t deadline_ns, struct error
     const struct lab_spec *spec = up->spec;
     struct on_node at = {.up = up};
     const struct lab_node *primary = up_primary(spec, &at.index);
-    struct probe_standbys wanted = {.streaming = (int) lab_count(spec, ROLE_DATABASE) - 1};
+    int standbys = (int) lab_count(spec, ROLE_DATABASE) - 1;
     const char *address = primary->address, *log = PATRONI_LOG;
     int port = (int) spec->port;
 
     if (spec->ha.patroni) {
         address = lab_first(spec, ROLE_PROXY)->address;
         port = HAPROXY_PORT;
-        wanted.synchronous = lab_patroni_synchronous(spec);
     } else {
         log = arena_printf(up->arena, NODE_DATA "/%d/log/postgresql.log", (int) spec->version);
     }
-    enum status status = probe_quorum(spec->name, address, port, wanted, deadline_ns, err);
+    enum status status = probe_quorum(spec->name, address, port, standbys, deadline_ns, err);
     if (status != STATUS_OK)
         up_add_tail(&at, log, err);
     return status;

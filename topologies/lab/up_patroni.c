@@ -4,19 +4,21 @@
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
+#include "faults/patroni_api.h"
 #include "lib/clock.h"
+#include "lib/json.h"
 #include "lib/namespace.h"
 #include "lib/owned.h"
 #include "topologies/lab/etcd.h"
 #include "topologies/lab/files.h"
 #include "topologies/lab/haproxy.h"
 #include "topologies/lab/patroni.h"
-#include "topologies/lab/probe.h"
 #include "topologies/lab/tasks.h"
 #include "topologies/lab/up.h"
 
-enum { LEADER_MS = 60000, TRY_MS = 1000, POLL_MS = 100 };
+enum { MEMBERS_MS = 60000, TRY_MS = 1000, POLL_MS = 200 };
 
 enum status up_place_ha_files(const struct on_node *at, struct error *err)
 {
@@ -58,41 +60,74 @@ static enum status configure(const struct on_node *at, struct error *err)
     return status == STATUS_OK ? up_sync(up_reach(at, NODE_SYSTEM), err) : status;
 }
 
-static enum status await_leader(void *argument, struct error *err)
-{
-    const struct on_node *at = argument;
-    const struct lab_spec *spec = at->up->spec;
-    int64_t deadline_ns = deadline_in_ms(LEADER_MS);
-    struct probe_server server = {0};
-    enum status status = namespace_enter(at->up->supervisor, CLONE_NEWNET, err);
+struct awaited {
+    struct on_node leader;
+    int members, synchronous; /* that run, the leader included */
+};
 
-    while (status == STATUS_OK && (!server.running || server.in_recovery)) {
-        if (deadline_passed(deadline_ns)) {
-            error_set(err, STATUS_TIMEOUT, "it is not primary after %d s", LEADER_MS / 1000);
-            up_add_tail(at, NODE_SYSTEM "/node.log", err);
-            up_add_tail(at, PATRONI_LOG, err);
-            return STATUS_TIMEOUT;
-        }
-        poll(NULL, 0, POLL_MS);
-        probe_postgres(spec->name, up_node(at)->address, (int) spec->port, deadline_in_ms(TRY_MS),
-                       &server);
+static bool has_members(const json_t *cluster, const struct awaited *awaited)
+{
+    const json_t *members = json_object_get(cluster, "members");
+    int running = 0, synchronous = 0;
+
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+        const char *role = json_text(member, "role", "");
+
+        running += strcmp(json_text(member, "state", ""),
+                          strcmp(role, "leader") == 0 ? "running" : "streaming") == 0;
+        synchronous += strcmp(role, "sync_standby") == 0 || strcmp(role, "quorum_standby") == 0;
     }
-    return status;
+    return running >= awaited->members && synchronous >= awaited->synchronous;
+}
+
+/* By Patroni's own view, which trails PostgreSQL's by a cycle: it decides who can be promoted. */
+static enum status await_members(void *argument, struct error *err)
+{
+    const struct awaited *awaited = argument;
+    const struct lab_node *node = up_node(&awaited->leader);
+    const struct patroni_target target = {
+        .api = &(struct fault_api){.port = PATRONI_PORT},
+        .member = &(struct fault_peer){
+            .name = node->name, .address = node->address, .application_name = node->name}};
+    int64_t deadline_ns = deadline_in_ms(MEMBERS_MS);
+    enum status status = namespace_enter(awaited->leader.up->supervisor, CLONE_NEWNET, err);
+
+    while (status == STATUS_OK && !deadline_passed(deadline_ns)) {
+        OWNED_JSON json_t *cluster = NULL;
+        struct error ignored = {0};
+
+        if (patroni_get_object(&target, "/cluster", deadline_in_ms(TRY_MS), &cluster, &ignored) ==
+                STATUS_OK &&
+            has_members(cluster, awaited))
+            return STATUS_OK;
+        poll(NULL, 0, POLL_MS);
+    }
+    if (status != STATUS_OK)
+        return status;
+    error_set(err, STATUS_TIMEOUT,
+              "after %d s Patroni does not have %d running members, %d synchronous",
+              MEMBERS_MS / 1000, awaited->members, awaited->synchronous);
+    up_add_tail(&awaited->leader, NODE_SYSTEM "/node.log", err);
+    up_add_tail(&awaited->leader, PATRONI_LOG, err);
+    return STATUS_TIMEOUT;
 }
 
 /* The first database node alone, until it leads: all have the same data, and any could win. */
 enum status up_start_patroni(struct up *up, struct error *err)
 {
-    struct on_node first = {.up = up};
-    const struct lab_node *primary = up_primary(up->spec, &first.index);
-    const struct task task = {arena_printf(up->arena, "starting Patroni on %s", primary->name),
-                              await_leader, &first};
-    enum status status = configure(&first, err);
+    struct awaited awaited = {.leader.up = up, .members = 1};
+    const struct lab_node *primary = up_primary(up->spec, &awaited.leader.index);
+    const struct task task = {arena_printf(up->arena, "waiting for Patroni on %s", primary->name),
+                              await_members, &awaited};
+    enum status status = configure(&awaited.leader, err);
 
     if (status == STATUS_OK)
         status = tasks_run(&task, 1, NULL, up->deadline_ns, err);
-    for (size_t i = first.index + 1; i < up->spec->node_count && status == STATUS_OK; i++)
+    for (size_t i = awaited.leader.index + 1; i < up->spec->node_count && status == STATUS_OK; i++)
         if ((up->spec->nodes[i].roles & ROLE_DATABASE) != 0)
             status = configure(&(struct on_node){.up = up, .index = i}, err);
-    return status;
+    awaited.members = (int) lab_count(up->spec, ROLE_DATABASE);
+    awaited.synchronous = lab_patroni_synchronous(up->spec);
+    return status == STATUS_OK ? tasks_run(&task, 1, NULL, up->deadline_ns, err) : status;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "topologies/ha/patroni_api.h"
+#include "topologies/ha/patroni_calls.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -28,7 +28,7 @@ static const json_t *body_of(const json_t *result)
 }
 
 static void take_answer(struct arena *arena, const char *path, struct cluster_request *request,
-                        struct patroni_answer *answer)
+                        struct patroni_reply *answer)
 {
     arena_adopt(arena, request->result, release_json);
     if (request->status != STATUS_OK) {
@@ -41,13 +41,13 @@ static void take_answer(struct arena *arena, const char *path, struct cluster_re
                                        (int) json_number(request->result, "status", 0));
 }
 
-enum status patroni_get_all(struct ha *ha, struct arena *arena, const char *path,
-                            struct patroni_answers *ret_answers, struct error *err)
+enum status patroni_ask_all(struct ha *ha, struct arena *arena, const char *path,
+                            struct patroni_replies *ret_answers, struct error *err)
 {
     size_t most = ha->topology->node_count, count = 0;
     struct cluster_request *requests = arena_array(arena, most, sizeof *requests);
-    struct patroni_answer **asked = arena_array(arena, most, sizeof(struct patroni_answer *));
-    struct patroni_answers answers = {.items = arena_array(arena, most, sizeof *answers.items)};
+    struct patroni_reply **asked = arena_array(arena, most, sizeof(struct patroni_reply *));
+    struct patroni_replies answers = {.items = arena_array(arena, most, sizeof *answers.items)};
     enum status status = STATUS_OK;
 
     for (size_t i = 0; i < most; i++) {
@@ -55,7 +55,7 @@ enum status patroni_get_all(struct ha *ha, struct arena *arena, const char *path
 
         if ((node->roles & ROLE_DATABASE) == 0)
             continue;
-        struct patroni_answer *answer = &answers.items[answers.count++];
+        struct patroni_reply *answer = &answers.items[answers.count++];
         answer->node = node;
         if (!cluster_connected(ha->cluster, node->name)) {
             answer->problem = "its agent is not connected";
@@ -107,7 +107,7 @@ static void on_got(void *argument, enum status status, const json_t *result,
     free(call);
 }
 
-void patroni_get(struct ha *ha, const struct topology_node *node, const char *path,
+void patroni_ask(struct ha *ha, const struct topology_node *node, const char *path,
                  void (*done)(void *argument, const json_t *body), void *argument)
 {
     cluster_post(ha->cluster, node->name, "ha.request", get_params(path), GET_MS + MARGIN_MS,
