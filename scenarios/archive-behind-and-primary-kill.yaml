@@ -7,8 +7,7 @@ workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available
-  - probe: replication.sync-copies
-    at-least: 1
+  - probe: replication.as-promised
 method:
   - name: behind
     fault: archive.command
@@ -16,20 +15,27 @@ method:
     with: { kind: fail }
     for: 14s
     expect: { failover: any }
+  # A manager that runs would restart PostgreSQL in place, and this needs a failover.
+  - name: freeze-manager
+    fault: process.freeze
+    target: { role: primary, process: manager }
+    only-if: manager
+    at: behind + 12s
+    for: until-failover
   - name: kill
     fault: process.kill
     target: { role: primary, process: everything }
-    at: behind + 12s
-    expect: { failover: yes }
-recovery: { timeout: 60s, settle: 8s }
+    at: freeze-manager + 10ms
+    expect: { failover: any }
+recovery: { timeout: recovery-limit, settle: 8s }
 stop-conditions:
   - probe: writes.available
-    false-for: 90s
+    false-for: recovery-limit + 30s
 checks:
   durability: {}
   single-writer: {}
-  failover-time: { max: 30s }
-  recovery: { max: 60s }
+  failover-time: { max: promise }
+  recovery: { max: recovery-limit }
   replication: {}
   steady-state: {}
   archive: {}

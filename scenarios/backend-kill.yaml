@@ -7,20 +7,19 @@ workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:
   - probe: writes.available
-  - probe: replication.sync-copies
-    at-least: 1
+  - probe: replication.as-promised
 method:
   - name: kill
     fault: process.kill
     target: { role: primary, process: backend }
     expect: { failover: no }
-recovery: { timeout: 60s, settle: 3s }
+recovery: { timeout: recovery-limit, settle: 3s }
 stop-conditions:
   - probe: writes.available
-    false-for: 30s
+    false-for: failover-limit
 checks:
   durability: {}
   single-writer: {}
-  recovery: { max: 60s }
+  recovery: { max: recovery-limit }
   replication: {}
   steady-state: {}

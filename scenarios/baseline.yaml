@@ -6,19 +6,18 @@ workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:
   - probe: writes.available
-  - probe: replication.sync-copies
-    at-least: 1
+  - probe: replication.as-promised
 method:
   - name: wait
     pause: 3s
-recovery: { timeout: 60s, settle: 0s }
+recovery: { timeout: recovery-limit, settle: 0s }
 stop-conditions:
   - probe: writes.available
     false-for: 10s
 checks:
   durability: {}
   single-writer: {}
-  recovery: { max: 60s }
+  recovery: { max: recovery-limit }
   replication: {}
   steady-state: {}
   integrity: {}

@@ -7,8 +7,7 @@ workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 4s }
 steady-state:
   - probe: writes.available
-  - probe: replication.sync-copies
-    at-least: 1
+  - probe: replication.as-promised
 method:
   - name: open
     fault: postgres.connections
@@ -40,15 +39,15 @@ method:
     with: { clients: 1 }
     for: 4s
     expect: { failover: no, writes: continue }
-recovery: { timeout: 60s, settle: 4s }
+recovery: { timeout: recovery-limit, settle: 4s }
 stop-conditions:
   - probe: writes.available
-    false-for: 90s
+    false-for: recovery-limit + 30s
 checks:
   durability: {}
   single-writer: {}
-  failover-time: { max: 30s }
-  recovery: { max: 60s }
+  failover-time: { max: promise }
+  recovery: { max: recovery-limit }
   replication: {}
   steady-state: {}
   throughput: {}

@@ -8,8 +8,7 @@ workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 8s }
 steady-state:
   - probe: writes.available
-  - probe: replication.sync-copies
-    at-least: 1
+  - probe: replication.as-promised
 method:
   - name: few
     fault: postgres.connect-storm
@@ -35,15 +34,15 @@ method:
       query: SELECT count(md5(g::text)) FROM generate_series(1, 15000) g
     for: 8s
     expect: { failover: no }
-recovery: { timeout: 60s, settle: 8s }
+recovery: { timeout: recovery-limit, settle: 8s }
 stop-conditions:
   - probe: writes.available
-    false-for: 90s
+    false-for: recovery-limit + 30s
 checks:
   durability: {}
   single-writer: {}
-  failover-time: { max: 30s }
-  recovery: { max: 60s }
+  failover-time: { max: promise }
+  recovery: { max: recovery-limit }
   replication: {}
   steady-state: {}
   latency: { after: 300% }

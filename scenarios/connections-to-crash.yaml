@@ -7,23 +7,22 @@ workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 4s }
 steady-state:
   - probe: writes.available
-  - probe: replication.sync-copies
-    at-least: 1
+  - probe: replication.as-promised
 method:
   - name: ramp
     fault: postgres.connections
     target: { role: client }
     with: { connections: 60, step: 10, hold: 1s, fill: 200%, reach: crash }
     for: 90s
-recovery: { timeout: 60s, settle: 4s }
+recovery: { timeout: recovery-limit, settle: 4s }
 stop-conditions:
   - probe: writes.available
-    false-for: 90s
+    false-for: recovery-limit + 30s
 checks:
   durability: {}
   single-writer: {}
-  failover-time: { max: 30s }
-  recovery: { max: 60s }
+  failover-time: { max: promise }
+  recovery: { max: recovery-limit }
   replication: {}
   steady-state: {}
   throughput: {}

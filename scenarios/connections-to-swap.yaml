@@ -8,8 +8,7 @@ workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 4s }
 steady-state:
   - probe: writes.available
-  - probe: replication.sync-copies
-    at-least: 1
+  - probe: replication.as-promised
 method:
   - name: ramp
     fault: postgres.connections
@@ -17,15 +16,15 @@ method:
     with: { connections: 60, step: 12, hold: 2s, fill: 80%, reach: swap, close: 50% }
     for: 60s
     expect: { failover: no }
-recovery: { timeout: 60s, settle: 4s }
+recovery: { timeout: recovery-limit, settle: 4s }
 stop-conditions:
   - probe: writes.available
-    false-for: 90s
+    false-for: recovery-limit + 30s
 checks:
   durability: {}
   single-writer: {}
-  failover-time: { max: 30s }
-  recovery: { max: 60s }
+  failover-time: { max: promise }
+  recovery: { max: recovery-limit }
   replication: {}
   steady-state: {}
   throughput: {}

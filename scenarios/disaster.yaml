@@ -7,21 +7,20 @@ workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 12s }
 steady-state:
   - probe: writes.available
-  - probe: replication.sync-copies
-    at-least: 1
+  - probe: replication.as-promised
 method:
   - name: erase
     fault: node.erase
     target: { role: database, mode: all }
-recovery: { timeout: 120s, settle: 3s }
+recovery: { timeout: recovery-limit + 60s, settle: 3s }
 stop-conditions:
   - probe: writes.available
-    false-for: 90s
+    false-for: recovery-limit + 30s
 checks:
   durability: { rpo: 12s }
   single-writer: {}
-  failover-time: { max: 60s }
-  recovery: { max: 60s }
+  failover-time: { max: promise + 30s }
+  recovery: { max: recovery-limit }
   replication: {}
   steady-state: {}
   archive: {}

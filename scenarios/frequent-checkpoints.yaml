@@ -7,23 +7,22 @@ probes: { interval: 25ms, direct-interval: 100ms } # no outage is timed: the pro
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available
-  - probe: replication.sync-copies
-    at-least: 1
+  - probe: replication.as-promised
 method:
   - name: flush
     fault: postgres.checkpoint
     target: { role: client }
     for: 12s
     expect: { failover: no }
-recovery: { timeout: 60s, settle: 5s }
+recovery: { timeout: recovery-limit, settle: 5s }
 stop-conditions:
   - probe: writes.available
-    false-for: 90s
+    false-for: recovery-limit + 30s
 checks:
   durability: {}
   single-writer: {}
-  failover-time: { max: 30s }
-  recovery: { max: 60s }
+  failover-time: { max: promise }
+  recovery: { max: recovery-limit }
   replication: {}
   steady-state: {}
   latency: {}

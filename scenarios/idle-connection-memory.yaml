@@ -9,8 +9,7 @@ probes: { interval: 25ms, direct-interval: 100ms } # no outage is timed: the pro
 baseline: { for: 4s }
 steady-state:
   - probe: writes.available
-  - probe: replication.sync-copies
-    at-least: 1
+  - probe: replication.as-promised
 method:
   - name: idle
     fault: postgres.connections
@@ -24,15 +23,15 @@ method:
     with: { connections: 60, step: 30, hold: 3s, query: catalog, trickle: 100/s }
     for: 14s
     expect: { failover: no, writes: continue }
-recovery: { timeout: 60s, settle: 4s }
+recovery: { timeout: recovery-limit, settle: 4s }
 stop-conditions:
   - probe: writes.available
-    false-for: 90s
+    false-for: recovery-limit + 30s
 checks:
   durability: {}
   single-writer: {}
-  failover-time: { max: 30s }
-  recovery: { max: 60s }
+  failover-time: { max: promise }
+  recovery: { max: recovery-limit }
   replication: {}
   steady-state: {}
   memory: { per-connection: 8MiB }

@@ -7,8 +7,7 @@ workload: { kind: ledger, clients: 8, rate: 200/s, rows: 2 }
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available
-  - probe: replication.sync-copies
-    at-least: 1
+  - probe: replication.as-promised
 method:
   - name: use-up
     fault: postgres.multixact-members
@@ -19,16 +18,16 @@ method:
     fault: process.kill
     target: { role: primary, process: everything }
     at: use-up + 8s
-    expect: { failover: yes }
-recovery: { timeout: 60s, settle: 5s }
+    expect: { failover: any }
+recovery: { timeout: recovery-limit, settle: 5s }
 stop-conditions:
   - probe: writes.available
-    false-for: 90s
+    false-for: recovery-limit + 30s
 checks:
   durability: {}
   single-writer: {}
-  failover-time: { max: 30s }
-  recovery: { max: 60s }
+  failover-time: { max: promise }
+  recovery: { max: recovery-limit }
   replication: {}
   steady-state: {}
   vacuum: {}

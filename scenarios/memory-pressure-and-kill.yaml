@@ -8,8 +8,7 @@ workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:
   - probe: writes.available
-  - probe: replication.sync-copies
-    at-least: 1
+  - probe: replication.as-promised
 method:
   - name: squeeze
     fault: memory.pressure
@@ -20,15 +19,15 @@ method:
     fault: process.kill
     target: { role: primary, process: everything }
     at: squeeze + 19s
-    expect: { failover: yes }
-recovery: { timeout: 60s, settle: 2s }
+    expect: { failover: any }
+recovery: { timeout: recovery-limit, settle: 2s }
 stop-conditions:
   - probe: writes.available
-    false-for: 90s
+    false-for: recovery-limit + 30s
 checks:
   durability: {}
   single-writer: {}
-  failover-time: { max: 30s }
-  recovery: { max: 60s }
+  failover-time: { max: promise }
+  recovery: { max: recovery-limit }
   replication: {}
   steady-state: {}

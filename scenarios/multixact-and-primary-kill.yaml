@@ -7,8 +7,7 @@ workload: { kind: ledger, clients: 8, rate: 200/s, rows: 2 }
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available
-  - probe: replication.sync-copies
-    at-least: 1
+  - probe: replication.as-promised
 method:
   - name: contend
     fault: postgres.multixact
@@ -18,15 +17,15 @@ method:
     fault: process.kill
     target: { role: primary, process: everything }
     at: contend + 18s
-    expect: { failover: yes }
-recovery: { timeout: 60s, settle: 4s }
+    expect: { failover: any }
+recovery: { timeout: recovery-limit, settle: 4s }
 stop-conditions:
   - probe: writes.available
-    false-for: 90s
+    false-for: recovery-limit + 30s
 checks:
   durability: {}
   single-writer: {}
-  failover-time: { max: 30s }
-  recovery: { max: 60s }
+  failover-time: { max: promise }
+  recovery: { max: recovery-limit }
   replication: {}
   steady-state: {}

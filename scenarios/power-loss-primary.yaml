@@ -7,22 +7,21 @@ workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:
   - probe: writes.available
-  - probe: replication.sync-copies
-    at-least: 1
+  - probe: replication.as-promised
 method:
   - name: cut
     fault: node.power-loss
     target: { role: primary }
-    for: 8s
+    for: until-failover
     expect: { failover: yes }
-recovery: { timeout: 90s, settle: 3s }
+recovery: { timeout: recovery-limit + 30s, settle: 3s }
 stop-conditions:
   - probe: writes.available
-    false-for: 90s
+    false-for: recovery-limit + 30s
 checks:
   durability: {}
   single-writer: {}
-  failover-time: { max: 30s }
-  recovery: { max: 90s }
+  failover-time: { max: promise }
+  recovery: { max: recovery-limit + 30s }
   replication: {}
   steady-state: {}

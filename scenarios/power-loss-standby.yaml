@@ -6,21 +6,20 @@ workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:
   - probe: writes.available
-  - probe: replication.sync-copies
-    at-least: 1
+  - probe: replication.as-promised
 method:
   - name: cut
     fault: node.power-loss
     target: { role: standby }
     for: 5s
-    expect: { failover: no, writes: continue }
-recovery: { timeout: 90s, settle: 1s }
+    expect: { failover: no, writes: auto }
+recovery: { timeout: recovery-limit + 30s, settle: 1s }
 stop-conditions:
   - probe: writes.available
-    false-for: 30s
+    false-for: failover-limit
 checks:
   durability: {}
   single-writer: {}
-  recovery: { max: 90s }
+  recovery: { max: recovery-limit + 30s }
   replication: {}
   steady-state: {}

@@ -8,8 +8,7 @@ workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:
   - probe: writes.available
-  - probe: replication.sync-copies
-    at-least: 1
+  - probe: replication.as-promised
 method: # a kill takes the longer the busier the host is, and two at once are refused: each begins when the one before is over
   - name: backend
     fault: memory.oom
@@ -33,13 +32,13 @@ method: # a kill takes the longer the busier the host is, and two at once are re
     target: { role: primary, process: named }
     with: { name: patroni }
     optional: yes
-recovery: { timeout: 60s, settle: 3s }
+recovery: { timeout: recovery-limit, settle: 3s }
 stop-conditions:
   - probe: writes.available
-    false-for: 90s
+    false-for: recovery-limit + 30s
 checks:
   durability: {}
   single-writer: {}
-  recovery: { max: 60s }
+  recovery: { max: recovery-limit }
   replication: {}
   steady-state: {}

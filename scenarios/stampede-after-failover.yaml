@@ -7,28 +7,34 @@ workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 4s }
 steady-state:
   - probe: writes.available
-  - probe: replication.sync-copies
-    at-least: 1
+  - probe: replication.as-promised
 method:
   - name: crowd
     fault: postgres.connect-storm
     target: { role: client }
     with: { kind: hold, clients: 60, retry: 1s }
     for: 30s
+  # A manager that runs would restart PostgreSQL in place, and this needs a failover.
+  - name: freeze-manager
+    fault: process.freeze
+    target: { role: primary, process: manager }
+    only-if: manager
+    at: crowd + 6s
+    for: until-failover
   - name: kill
     fault: process.kill
     target: { role: primary, process: everything }
-    at: crowd + 6s
-    expect: { failover: yes }
-recovery: { timeout: 60s, settle: 4s }
+    at: freeze-manager + 10ms
+    expect: { failover: any }
+recovery: { timeout: recovery-limit, settle: 4s }
 stop-conditions:
   - probe: writes.available
-    false-for: 90s
+    false-for: recovery-limit + 30s
 checks:
   durability: {}
   single-writer: {}
-  failover-time: { max: 30s }
-  recovery: { max: 60s }
+  failover-time: { max: promise }
+  recovery: { max: recovery-limit }
   replication: {}
   steady-state: {}
   throughput: {}

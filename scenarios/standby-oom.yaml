@@ -7,33 +7,32 @@ workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:
   - probe: writes.available
-  - probe: replication.sync-copies
-    at-least: 1
+  - probe: replication.as-promised
 method:
   - name: squeeze
     fault: memory.pressure
-    target: { role: sync-standby }
+    target: { role: standby }
     with: { swap-in: 10MiB/s, ramp: 3s }
     for: 14s
-    expect: { failover: no, writes: continue }
+    expect: { failover: no, writes: auto }
   - name: receiver
     fault: memory.oom
-    target: { role: sync-standby, process: walreceiver }
-    expect: { failover: no, writes: continue }
+    target: { role: standby, process: walreceiver }
+    expect: { failover: no, writes: auto }
   - name: replay
     fault: memory.oom
-    target: { role: sync-standby, process: startup }
+    target: { role: standby, process: startup }
     at: receiver + 5s
-    expect: { failover: no, writes: continue }
+    expect: { failover: no, writes: auto }
   - name: watch
     pause: 3s
-recovery: { timeout: 60s, settle: 1s }
+recovery: { timeout: recovery-limit, settle: 1s }
 stop-conditions:
   - probe: writes.available
-    false-for: 30s
+    false-for: failover-limit
 checks:
   durability: {}
   single-writer: {}
-  recovery: { max: 60s }
+  recovery: { max: recovery-limit }
   replication: {}
   steady-state: {}

@@ -9,8 +9,7 @@ probes: { interval: 25ms, direct-interval: 100ms } # no outage is timed: the pro
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available
-  - probe: replication.sync-copies
-    at-least: 1
+  - probe: replication.as-promised
 method:
   - name: local
     fault: postgres.update
@@ -31,14 +30,14 @@ method:
     with: { read-iops: 300, write-iops: 600 }
     for: 20s
     at: limited + 100ms
-recovery: { timeout: 60s, settle: 5s }
+recovery: { timeout: recovery-limit, settle: 5s }
 stop-conditions:
   - probe: writes.available
-    false-for: 90s
+    false-for: recovery-limit + 30s
 checks:
   durability: {}
   single-writer: {}
-  failover-time: { max: 30s }
-  recovery: { max: 60s }
+  failover-time: { max: promise }
+  recovery: { max: recovery-limit }
   replication: {}
   steady-state: {}

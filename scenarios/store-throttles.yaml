@@ -6,8 +6,7 @@ workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available
-  - probe: replication.sync-copies
-    at-least: 1
+  - probe: replication.as-promised
 method:
   - name: refuse
     fault: archive.store
@@ -22,15 +21,15 @@ method:
     with: { kind: slow, rate: 256KiB/s }
     for: 12s
     expect: { failover: no }
-recovery: { timeout: 60s, settle: 8s }
+recovery: { timeout: recovery-limit, settle: 8s }
 stop-conditions:
   - probe: writes.available
-    false-for: 90s
+    false-for: recovery-limit + 30s
 checks:
   durability: {}
   single-writer: {}
-  failover-time: { max: 30s }
-  recovery: { max: 60s }
+  failover-time: { max: promise }
+  recovery: { max: recovery-limit }
   replication: {}
   steady-state: {}
   archive: {}

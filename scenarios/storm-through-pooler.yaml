@@ -7,8 +7,7 @@ workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:
   - probe: writes.available
-  - probe: replication.sync-copies
-    at-least: 1
+  - probe: replication.as-promised
 method:
   # What a connection costs: each client connects, asks, leaves and comes again.
   - name: direct
@@ -36,13 +35,13 @@ method:
     with: { kind: hold, clients: 60, port: 6432 }
     for: 4s
     expect: { failover: no }
-recovery: { timeout: 60s, settle: 3s }
+recovery: { timeout: recovery-limit, settle: 3s }
 stop-conditions:
   - probe: writes.available
-    false-for: 30s
+    false-for: failover-limit
 checks:
   durability: {}
   single-writer: {}
-  recovery: { max: 60s }
+  recovery: { max: recovery-limit }
   replication: {}
   steady-state: {}

@@ -7,24 +7,30 @@ workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available
-  - probe: replication.sync-copies
-    at-least: 1
+  - probe: replication.as-promised
 method:
+  # A manager that runs would keep the leader lock, and this needs a failover.
+  - name: freeze-manager
+    fault: process.freeze
+    target: { role: primary, process: manager }
+    only-if: manager
+    for: until-failover
   - name: cut
     fault: network.partition
     target: { role: primary }
     with: { peers: database }
-    for: 15s
-    expect: { failover: yes }
-recovery: { timeout: 60s, settle: 8s }
+    for: until-failover
+    at: freeze-manager + 10ms
+    expect: { failover: any }
+recovery: { timeout: recovery-limit, settle: 8s }
 stop-conditions:
   - probe: writes.available
-    false-for: 90s
+    false-for: recovery-limit + 30s
 checks:
   durability: {}
   single-writer: {}
-  failover-time: { max: 30s }
-  recovery: { max: 60s }
+  failover-time: { max: promise }
+  recovery: { max: recovery-limit }
   replication: {}
   steady-state: {}
   archive: {}

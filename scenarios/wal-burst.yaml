@@ -7,8 +7,7 @@ probes: { interval: 25ms, direct-interval: 100ms } # no outage is timed: the pro
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available
-  - probe: replication.sync-copies
-    at-least: 1
+  - probe: replication.as-promised
 method:
   - name: burst
     fault: postgres.wal
@@ -16,15 +15,15 @@ method:
     with: { rate: 16MiB/s }
     for: 10s
     expect: { failover: no }
-recovery: { timeout: 60s, settle: 4s }
+recovery: { timeout: recovery-limit, settle: 4s }
 stop-conditions:
   - probe: writes.available
-    false-for: 90s
+    false-for: recovery-limit + 30s
 checks:
   durability: {}
   single-writer: {}
-  failover-time: { max: 30s }
-  recovery: { max: 60s }
+  failover-time: { max: promise }
+  recovery: { max: recovery-limit }
   replication: {}
   steady-state: {}
   latency: {}

@@ -1,0 +1,26 @@
+# SPDX-License-Identifier: MIT
+# One etcd member stops answering, for longer than a leader lock lives. The others are a quorum.
+schema: ordeal/scenario-1
+title: One etcd member is lost, writes go on
+workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
+baseline: { for: 3s }
+steady-state:
+  - probe: writes.available
+  - probe: replication.as-promised
+method:
+  - name: freeze
+    fault: process.freeze
+    target: { role: dcs, process: etcd }
+    for: failover-limit
+    expect: { failover: no, writes: continue }
+recovery: { timeout: recovery-limit, settle: 1s }
+stop-conditions:
+  - probe: writes.available
+    false-for: recovery-limit + 30s
+checks:
+  durability: {}
+  single-writer: {}
+  failover-time: { max: promise }
+  recovery: { max: recovery-limit }
+  replication: {}
+  steady-state: {}

@@ -1,0 +1,33 @@
+# SPDX-License-Identifier: MIT
+# Most etcd members stop answering, and failsafe_mode is on: the primary stays, since it reaches
+# every other member.
+schema: ordeal/scenario-1
+title: The DCS loses its quorum in failsafe mode, writes go on
+workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
+baseline: { for: 3s }
+steady-state:
+  - probe: writes.available
+  - probe: replication.as-promised
+method:
+  - name: failsafe
+    fault: patroni.config
+    target: { role: primary }
+    with: { settings: "failsafe_mode=true" }
+    for: failover-limit + 10s
+  - name: freeze
+    fault: process.freeze
+    target: { role: dcs, process: etcd, mode: 51% }
+    at: failsafe + 1s
+    for: promise
+    expect: { failover: no, writes: continue }
+recovery: { timeout: recovery-limit, settle: 1s }
+stop-conditions:
+  - probe: writes.available
+    false-for: recovery-limit + 30s
+checks:
+  durability: {}
+  single-writer: {}
+  failover-time: { max: promise }
+  recovery: { max: recovery-limit }
+  replication: {}
+  steady-state: {}

@@ -1,0 +1,30 @@
+# SPDX-License-Identifier: MIT
+# The primary is lost, and before its leader lock has expired PostgreSQL crashes on a standby.
+schema: ordeal/scenario-1
+title: A second failure during a failover
+workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
+baseline: { for: 3s }
+steady-state:
+  - probe: writes.available
+  - probe: replication.as-promised
+method:
+  - name: isolate
+    fault: node.isolate
+    target: { role: primary }
+    for: until-failover
+    expect: { failover: yes }
+  - name: kill
+    fault: process.kill
+    target: { role: standby, process: everything }
+    at: isolate + 14s
+recovery: { timeout: recovery-limit, settle: 3s }
+stop-conditions:
+  - probe: writes.available
+    false-for: recovery-limit + 30s
+checks:
+  durability: {}
+  single-writer: {}
+  failover-time: { max: promise }
+  recovery: { max: recovery-limit }
+  replication: {}
+  steady-state: {}

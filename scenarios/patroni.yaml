@@ -1,0 +1,17 @@
+# SPDX-License-Identifier: MIT
+# What can happen to Patroni, its DCS and its proxy. topologies/lab-patroni.yaml can do all of it.
+schema: ordeal/profile-1
+title: Patroni, etcd and HAProxy
+scenarios:
+  - switchover
+  - primary-isolated
+  - primary-dcs-cut
+  - patroni-kill
+  - patroni-freeze
+  - dcs-member-loss
+  - dcs-quorum-loss-failsafe
+  - dcs-quorum-loss
+  - proxy-restart
+  - failure-during-failover
+# These need agents on the DCS and proxy hosts.
+optional: [dcs-member-loss, dcs-quorum-loss-failsafe, dcs-quorum-loss, proxy-restart]

@@ -1,0 +1,27 @@
+# SPDX-License-Identifier: MIT
+# HAProxy dies with all its connections, and the service manager starts it again.
+schema: ordeal/scenario-1
+title: HAProxy is restarted
+workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
+baseline: { for: 3s }
+steady-state:
+  - probe: writes.available
+  - probe: replication.as-promised
+method:
+  - name: kill
+    fault: process.kill
+    target: { role: proxy, process: haproxy }
+    expect: { failover: no }
+  - name: watch
+    pause: 4s
+recovery: { timeout: recovery-limit, settle: 3s }
+stop-conditions:
+  - probe: writes.available
+    false-for: recovery-limit + 30s
+checks:
+  durability: {}
+  single-writer: {}
+  failover-time: { max: promise }
+  recovery: { max: recovery-limit }
+  replication: {}
+  steady-state: {}

@@ -1,0 +1,24 @@
+# SPDX-License-Identifier: MIT
+# The HA manager is asked to hand the lead to a standby of its choice, as before maintenance.
+schema: ordeal/scenario-1
+title: A planned switchover under load
+workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
+baseline: { for: 3s }
+steady-state:
+  - probe: writes.available
+  - probe: replication.as-promised
+method:
+  - name: switchover
+    switchover: yes
+    expect: { failover: yes }
+recovery: { timeout: recovery-limit, settle: 3s }
+stop-conditions:
+  - probe: writes.available
+    false-for: recovery-limit + 30s
+checks:
+  durability: {}
+  single-writer: {}
+  failover-time: { max: promise }
+  recovery: { max: recovery-limit }
+  replication: {}
+  steady-state: {}
