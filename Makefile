@@ -23,7 +23,7 @@ PACKAGES_RUN := postgresql-15 libpq5 libjansson4 libyaml-0-2 openssl ca-certific
 	e2fsprogs util-linux procps kmod libcurl4 pgbouncer pgbackrest liblz4-1 libzstd1 libbrotli1 zlib1g libxml2
 PACKAGES_BUILD := build-essential pkg-config libpq-dev libjansson-dev libyaml-dev libssl-dev \
 	libcurl4-openssl-dev liblz4-dev libzstd-dev libbrotli-dev zlib1g-dev libxml2-dev check
-PACKAGES_TEST := iptables lz4 python3
+PACKAGES_TEST := curl iptables lz4 python3 systemd
 PACKAGES_PATRONI := etcd-server haproxy python3-venv
 PACKAGES_VM := qemu-system-x86
 PACKAGES_NEWER := debootstrap patchelf

@@ -100,7 +100,7 @@ static void on_reset_refused(void *argument, const struct owner_refusal *refusal
     }
     refuse(fitting, "watchdog", refusal->node,
            arena_printf(engine->arena,
-                        "step %s may make the watchdog reset this host after %s, so its policy "
+                        "step %s may make the watchdog reset this host within %s, so its policy "
                         "must allow node.reboot: %s",
                         refusal->step->name,
                         units_duration_text(engine->ha.settings.watchdog_ms, after, sizeof after),

@@ -127,9 +127,10 @@ static bool is_recovered(const struct engine *engine, const struct ha_state *sta
     return false;
 }
 
-/* The driver says that it is done; the look that follows decides. */
+/* The driver says that it is done; the look that follows decides. `overdue`: why the driver gave
+ * up, which may be more than one look shows. */
 static enum status confirm(struct engine *engine, int64_t began_ns, int64_t deadline_ns,
-                           struct error *err)
+                           const struct error *overdue, struct error *err)
 {
     for (;;) {
         OWNED_ARENA struct arena *arena = arena_new();
@@ -141,7 +142,10 @@ static enum status confirm(struct engine *engine, int64_t began_ns, int64_t dead
         if (status != STATUS_OK)
             return status;
         keep_primary(engine, &state);
-        if (is_recovered(engine, &state, &why)) {
+        bool recovered = is_recovered(engine, &state, &why);
+        if (recovered && overdue != NULL) {
+            why = *overdue;
+        } else if (recovered) {
             engine_journal_members(engine, &state, true);
             journal_recovered(engine, began_ns, looked_ns);
             return STATUS_OK;
@@ -170,7 +174,9 @@ static enum status recover_cluster(struct engine *engine, int64_t began_ns, stru
     if (engine->ha_begun &&
         engine->ha.driver->recover(&engine->ha, deadline_ns, &error) != STATUS_OK)
         journal_note(engine->journal, "HA manager %s: %s", engine->ha.driver->name, error.message);
-    return confirm(engine, began_ns, deadline_ns, err);
+    return confirm(engine, began_ns, deadline_ns,
+                   error.code == STATUS_TIMEOUT && deadline_passed(deadline_ns) ? &error : NULL,
+                   err);
 }
 
 void recovery_reach_nodes(struct engine *engine)
@@ -225,7 +231,7 @@ static enum status come_back(struct engine *engine, int64_t began_ns, struct err
         steady_state(engine, STEADY_AFTER, deadline_in_ms(STEADY_MS), &error) != STATUS_OK)
         journal_note(engine->journal, "steady state: %s", error.message);
     engine_leavable(engine, false);
-    return engine_hurried(engine) ? confirm(engine, began_ns, clock_boot_ns(), err) : status;
+    return engine_hurried(engine) ? confirm(engine, began_ns, clock_boot_ns(), NULL, err) : status;
 }
 
 enum status recovery_run(struct engine *engine, struct error *err)

@@ -6,6 +6,7 @@
 #include "lib/json.h"
 #include "lib/owned.h"
 #include "orchestrator/engine_state.h"
+#include "orchestrator/step_outlook.h"
 
 enum { LOOK_MS = 400, LOOK_MOST_MS = 1500, LOOK_PATIENCE_MS = 1000, AGAIN_MS = 200 };
 enum { BETWEEN_MS = 5000, POLL_MS = 50 };
@@ -48,6 +49,13 @@ void looks_undone(struct injection *injection, const char *by)
         json_pack("{s:s, s:s, s:{s:b}}", "state", "absent", "text",
                   "it ended with a reboot of its node", "numbers", "over", true);
 
+    struct engine *engine = injection->run->engine;
+
+    if (strcmp(by, "boot") == 0 && outlook_resets(injection->run->step, &engine->ha.settings))
+        journal_event(engine->journal, "ha.fence",
+                      json_pack("{s:s, s:s, s:b, s:s}", "node", injection->node->name, "path",
+                                "watchdog", "fenced", true, "text",
+                                "the watchdog has reset the host"));
     if (injection->result != NULL && strcmp(by, "boot") == 0)
         journal_observed(injection, over);
     else if (injection->doubted != NULL)

@@ -399,7 +399,7 @@ void plan_outlook(struct arena *arena, const struct scenario *scenario, const st
         write_window(step, ha, failure, text);
         if (outlook_resets(step, &ha->settings) && may_hit_database(step, state))
             buffer_printf(text,
-                          "watchdog   step %s: the primary's host will be reset after %s; its "
+                          "watchdog   step %s: the primary's host will be reset within %s; its "
                           "policy must allow node.reboot\n",
                           step->name,
                           units_duration_text(ha->settings.watchdog_ms, after, sizeof after));

@@ -9,11 +9,13 @@
 
 enum {
     PROMISE_MS = 30000,  /* where the topology promises no failover time */
+    CYCLE_MS = 1000,     /* where the manager's settings are unknown */
     MARGIN_MS = 10000,   /* tells a late failover from none */
     RECOVERY_MS = 60000, /* beside the time that the manager takes to notice a member */
 };
 
-static const char *const names[] = {"promise", "failover-limit", "recovery-limit", NULL};
+static const char *const names[] = {"promise", "failover-limit", "recovery-limit", "manager-cycle",
+                                    NULL};
 
 static int64_t failover_ms(const struct topology *topology, const struct ha_settings *settings,
                            int64_t promise_ms)
@@ -31,17 +33,19 @@ struct limits limits_of(const struct topology *topology, const struct ha_setting
                              ? topology->promise.failover_ms
                              : PROMISE_MS;
 
-    return (struct limits){.promise_ms = promise_ms,
-                           .failover_ms = failover_ms(topology, settings, promise_ms) + MARGIN_MS,
-                           .recovery_ms =
-                               RECOVERY_MS + (settings != NULL ? settings->rejoin_ms : 0)};
+    return (struct limits){
+        .promise_ms = promise_ms,
+        .failover_ms = failover_ms(topology, settings, promise_ms) + MARGIN_MS,
+        .recovery_ms = RECOVERY_MS + (settings != NULL ? settings->rejoin_ms : 0),
+        .cycle_ms = settings != NULL && settings->cycle_ms > 0 ? settings->cycle_ms : CYCLE_MS};
 }
 
 int64_t limit_ms(const struct limits *limits, struct limit_use use, int64_t written_ms)
 {
     const int64_t values[] = {[LIMIT_PROMISE] = limits->promise_ms,
                               [LIMIT_FAILOVER] = limits->failover_ms,
-                              [LIMIT_RECOVERY] = limits->recovery_ms};
+                              [LIMIT_RECOVERY] = limits->recovery_ms,
+                              [LIMIT_CYCLE] = limits->cycle_ms};
 
     return use.name == LIMIT_NONE ? written_ms : values[use.name] + use.plus_ms;
 }
@@ -59,7 +63,7 @@ static enum status parse_named(struct arena *arena, const char *text, struct lim
     if (use->name == LIMIT_NONE)
         return error_set(err, STATUS_INVALID,
                          "%s is neither a duration such as 30s nor one of promise, "
-                         "failover-limit and recovery-limit",
+                         "failover-limit, recovery-limit and manager-cycle",
                          name);
     rest += strspn(rest, " ");
     if (*rest == '\0')

@@ -137,7 +137,8 @@ bool outlook_resets(const struct step *step, const struct ha_settings *settings)
 
     return settings->watchdog_ms > 0 && (failure == FAILURE_HANG || failure == FAILURE_MANAGER) &&
            !target_has_role(&step->target, "standby") &&
-           !target_has_role(&step->target, "sync-standby");
+           !target_has_role(&step->target, "sync-standby") &&
+           !target_has_role(&step->target, "spare-standby");
 }
 
 enum status outlook_params(struct arena *arena, const struct step *step,

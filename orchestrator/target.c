@@ -9,12 +9,14 @@
 #include "lib/owned.h"
 #include "lib/param.h"
 #include "lib/units.h"
+#include "topologies/ha/quorum.h"
 
 /* ---- roles ---- */
 
 struct candidate {
     const struct topology_node *node;
-    const struct ha_member *member; /* NULL: not a database node */
+    const struct ha_member *member;   /* NULL: not a database node */
+    const struct target_scope *scope; /* NULL where only may_fit is asked */
 };
 
 static bool is_primary(const struct candidate *candidate)
@@ -30,6 +32,24 @@ static bool is_standby(const struct candidate *candidate)
 static bool is_sync_standby(const struct candidate *candidate)
 {
     return is_standby(candidate) && candidate->member->sync;
+}
+
+/* Commits do not depend on it, or they depend on every standby alike. */
+static bool is_spare_standby(const struct candidate *candidate)
+{
+    if (!is_standby(candidate) || !candidate->member->sync)
+        return is_standby(candidate);
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct ha_state *state = candidate->scope->state;
+    size_t standbys = 0, synchronous = 0;
+    struct quorum_set set;
+
+    for (size_t i = 0; i < state->count; i++) {
+        standbys += state->members[i].running && !state->members[i].primary;
+        synchronous += state->members[i].sync;
+    }
+    return synchronous == standbys ||
+           (quorum_parse(arena, state->sync_set, &set, NULL) == STATUS_OK && synchronous > set.k);
 }
 
 static bool is_database(const struct candidate *candidate)
@@ -52,6 +72,11 @@ static bool is_proxy(const struct candidate *candidate)
     return (candidate->node->roles & ROLE_PROXY) != 0;
 }
 
+static bool is_client_or_proxy(const struct candidate *candidate)
+{
+    return is_client(candidate) || is_proxy(candidate);
+}
+
 static bool is_archive(const struct candidate *candidate)
 {
     return (candidate->node->roles & ROLE_ARCHIVE) != 0;
@@ -71,11 +96,13 @@ static const struct {
     {"primary", is_primary, is_database},
     {"sync-standby", is_sync_standby, is_database},
     {"standby", is_standby, is_database},
+    {"spare-standby", is_spare_standby, is_database},
     {"any", is_database, is_database},
     {"database", is_database, is_database},
     {"client", is_client, is_client},
     {"dcs", is_dcs, is_dcs},
     {"proxy", is_proxy, is_proxy},
+    {"client-or-proxy", is_client_or_proxy, is_client_or_proxy},
     {"archive", is_archive, is_archive},
     {"others", is_other, is_other},
 };
@@ -440,7 +467,8 @@ static bool in_zone(const char *zone, const struct ha_state *state,
 static bool fits(const struct target *target, const struct target_scope *scope,
                  const struct topology_node *node)
 {
-    struct candidate candidate = {.node = node, .member = member_of(scope->state, node)};
+    struct candidate candidate = {
+        .node = node, .member = member_of(scope->state, node), .scope = scope};
 
     if (excluded(scope, node))
         return false;

@@ -14,7 +14,7 @@ static const struct {
               {"ha.expire", "expire", 1000},   {"ha.elect", "elect", 1000},
               {"ha.promote", "promote", 5000}, {"ha.sync", "sync", 1000},
               {"ha.route", "route", 5000}};
-enum { PHASES = sizeof phases / sizeof phases[0] };
+enum { DETECT = 0, EXPIRE = 2, PHASES = sizeof phases / sizeof phases[0] };
 
 /*
  * The first such event in [after, until], else the last one in [from, after); 0 without one. A
@@ -49,6 +49,8 @@ json_t *failover_phases_json(const struct failover *f, const struct incident *fa
                                 back_ns + phases[i].late_ms * NS_PER_MS);
         last_ns = ends_ns[i] == 0 ? last_ns : ends_ns[i];
     }
+    if (ends_ns[EXPIRE] != 0) /* a leader lock runs out whether or not clients notice anything */
+        ends_ns[DETECT] = 0;
     for (size_t i = PHASES; i-- > 0;)
         if (ends_ns[i] != 0)
             next_ns = ends_ns[i] = ends_ns[i] < next_ns ? ends_ns[i] : next_ns;

@@ -65,6 +65,19 @@ static enum status refuse_paused(const struct patroni_config *config,
     return STATUS_REFUSED;
 }
 
+/* It would look like a failover that no step has caused. */
+static enum status refuse_scheduled(const json_t *cluster, struct error *err)
+{
+    const json_t *scheduled = json_object_get(cluster, "scheduled_switchover");
+
+    if (scheduled == NULL)
+        return STATUS_OK;
+    error_set(err, STATUS_REFUSED, "Patroni has a switchover scheduled for %s",
+              json_text(scheduled, "at", "an unknown time"));
+    error_hint(err, "Wait for it, or cancel it with `patronictl flush CLUSTER switchover`.");
+    return STATUS_REFUSED;
+}
+
 /* Only the leader holds the device open. */
 static enum status find_watchdog(struct ha *ha, const json_t *cluster, int64_t ttl,
                                  struct error *err)
@@ -108,10 +121,15 @@ static enum status patroni_inspect(struct ha *ha, struct arena *arena, struct er
     if (status != STATUS_OK)
         return status;
     const char *version =
-        json_text(json_object_get(members.items[0].body, "patroni"), "version", "");
+        json_text(json_object_get(members.items[0].body, "patroni"), "version", NULL);
+    if (version == NULL)
+        return error_set(err, STATUS_REFUSED, "the REST API on %s reports no version of Patroni",
+                         members.items[0].node->name);
     const struct patroni_config config = patroni_config_read(configs.items[0].body, version);
     keep_settings(ha, arena, &config, version);
     status = refuse_paused(&config, &members, err);
+    if (status == STATUS_OK)
+        status = refuse_scheduled(clusters.items[0].body, err);
     if (status == STATUS_OK)
         status = patroni_match_members(clusters.items[0].body, ha->topology, err);
     return status == STATUS_OK ? find_watchdog(ha, clusters.items[0].body, config.ttl, err)
@@ -162,7 +180,7 @@ static enum status patroni_begin(struct ha *ha, struct error *err)
         abort(); /* as an arena does */
     patroni->watch = watch;
     if (watch_primary(watch) != NULL)
-        patroni->lock = patroni_lock_follow(ha, watch_primary(watch));
+        patroni->lock = patroni_lock_follow(ha, watch);
     ha->private_state = patroni;
     return STATUS_OK;
 }

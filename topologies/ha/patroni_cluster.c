@@ -24,10 +24,18 @@ static bool has_tag(const json_t *member, const char *name)
     return tag != NULL && !json_is_false(tag) && !json_is_null(tag);
 }
 
+/* Where both tags are set, Patroni goes by the flag. */
+static bool opts_out(const json_t *member, const char *flag, const char *priority)
+{
+    const json_t *tags = json_object_get(member, "tags"), *given = json_object_get(tags, flag);
+
+    return given != NULL && !json_is_null(given) ? has_tag(member, flag)
+                                                 : patroni_number(tags, priority, 1) <= 0;
+}
+
 static bool may_lead(const json_t *member)
 {
-    return !has_tag(member, "nofailover") &&
-           json_number(json_object_get(member, "tags"), "failover_priority", 1) > 0;
+    return !opts_out(member, "nofailover", "failover_priority");
 }
 
 const char *patroni_leader(const json_t *cluster)
@@ -87,9 +95,8 @@ static bool follows(const json_t *member)
 
 static bool may_be_synchronous(const json_t *member)
 {
-    return may_lead(member) && !has_tag(member, "nosync") && !has_tag(member, "replicatefrom") &&
-           !has_tag(member, "nostream") &&
-           json_number(json_object_get(member, "tags"), "sync_priority", 1) > 0;
+    return may_lead(member) && !opts_out(member, "nosync", "sync_priority") &&
+           !has_tag(member, "replicatefrom") && !has_tag(member, "nostream");
 }
 
 static bool is_synchronous(const json_t *member)

@@ -14,8 +14,7 @@ enum { SHUTDOWN_MS = 3000, CRASH_RECOVERY_MS = 5000 };
 
 /* ---- reading ---- */
 
-/* Patroni takes numbers and flags in quotes, too. */
-static int64_t number_of(const json_t *config, const char *key, int64_t fallback)
+int64_t patroni_number(const json_t *config, const char *key, int64_t fallback)
 {
     const json_t *value = json_object_get(config, key);
     char *end = NULL;
@@ -32,7 +31,7 @@ static bool flag_of(const json_t *config, const char *key)
 {
     const char *text = json_text(config, key, "");
 
-    return json_flag(config, key, false) || number_of(config, key, 0) == 1 ||
+    return json_flag(config, key, false) || patroni_number(config, key, 0) == 1 ||
            strcasecmp(text, "on") == 0 || strcasecmp(text, "true") == 0 ||
            strcasecmp(text, "yes") == 0;
 }
@@ -42,7 +41,7 @@ static int64_t at_least(int64_t value, int64_t least)
     return value < least ? least : value;
 }
 
-/* Patroni keeps loop_wait + 2 * retry_timeout <= ttl, whatever /config says. */
+/* From 3.2 on Patroni keeps loop_wait + 2 * retry_timeout <= ttl, whatever /config says. */
 static void adjust_timeouts(struct patroni_config *config)
 {
     config->ttl = at_least(config->ttl, TTL_MIN);
@@ -56,26 +55,35 @@ static void adjust_timeouts(struct patroni_config *config)
     }
 }
 
+static bool is_at_least(const char *version, long major, long minor)
+{
+    char *rest = NULL;
+    long first = strtol(version, &rest, 10);
+
+    return first > major ||
+           (first == major && (*rest == '.' ? strtol(rest + 1, NULL, 10) : 0) >= minor);
+}
+
 struct patroni_config patroni_config_read(const json_t *json, const char *version)
 {
-    enum { FIRST_WITH_QUORUM = 4 };
     bool quorum = strcasecmp(json_text(json, "synchronous_mode", ""), "quorum") == 0 &&
-                  strtol(version, NULL, 10) >= FIRST_WITH_QUORUM;
+                  is_at_least(version, 4, 0);
     struct patroni_config config = {
-        .ttl = number_of(json, "ttl", 30),
-        .loop_wait = number_of(json, "loop_wait", 10),
-        .retry_timeout = number_of(json, "retry_timeout", 10),
-        .primary_start_timeout =
-            number_of(json, "primary_start_timeout", number_of(json, "master_start_timeout", 300)),
+        .ttl = patroni_number(json, "ttl", 30),
+        .loop_wait = patroni_number(json, "loop_wait", 10),
+        .retry_timeout = patroni_number(json, "retry_timeout", 10),
+        .primary_start_timeout = patroni_number(json, "primary_start_timeout",
+                                                patroni_number(json, "master_start_timeout", 300)),
         .synchronous_mode = quorum                              ? PATRONI_SYNC_QUORUM
                             : flag_of(json, "synchronous_mode") ? PATRONI_SYNC_ON
                                                                 : PATRONI_SYNC_OFF,
-        .synchronous_node_count = at_least(number_of(json, "synchronous_node_count", 1), 1),
+        .synchronous_node_count = at_least(patroni_number(json, "synchronous_node_count", 1), 1),
         .synchronous_mode_strict = flag_of(json, "synchronous_mode_strict"),
         .failsafe_mode = flag_of(json, "failsafe_mode"),
         .pause = flag_of(json, "pause")};
 
-    adjust_timeouts(&config);
+    if (is_at_least(version, 3, 2))
+        adjust_timeouts(&config);
     return config;
 }
 
@@ -135,7 +143,8 @@ static void add_expiry(struct ha_window *window, const struct patroni_config *co
     add(window, "expire", (config->ttl - config->loop_wait) * SECOND_MS, config->ttl * SECOND_MS);
 }
 
-/* The leader starts PostgreSQL again itself, first read-only, and promotes it a cycle later. */
+/* The leader starts PostgreSQL again itself; if read-only at first, it promotes it a cycle later.
+ */
 static void add_crash(struct ha_window *window, const struct patroni_config *config,
                       const struct topology *topology)
 {
@@ -159,7 +168,7 @@ bool patroni_predict(const struct patroni_config *config, const struct topology 
     if (failure == FAILURE_POSTGRES) {
         add_crash(&window, config, topology);
     } else if (failure == FAILURE_SWITCHOVER) {
-        add(&window, "shutdown", 0, SHUTDOWN_MS);
+        add(&window, "expire", 0, SHUTDOWN_MS);
         add_takeover(&window, config, topology, ELECTION_MS);
     } else {
         add_expiry(&window, config);
@@ -180,22 +189,30 @@ static int64_t worst_ms(const struct patroni_config *config, const struct topolo
     return window.max_ms;
 }
 
-/* The largest ttl that keeps the promise, with loop_wait and retry_timeout a quarter of it. */
+/* One step faster: ttl goes down first, with the others at most a quarter of it; then loop_wait. */
+static bool hasten(struct patroni_config *config)
+{
+    if (config->ttl <= TTL_MIN)
+        return --config->loop_wait >= LOOP_WAIT_MIN;
+    config->ttl--;
+    if (config->loop_wait > config->ttl / 4)
+        config->loop_wait = config->ttl / 4;
+    if (config->retry_timeout > config->ttl / 4)
+        config->retry_timeout = config->ttl / 4;
+    return true;
+}
+
 static const char *remedy(struct arena *arena, const struct patroni_config *config,
                           const struct topology *topology)
 {
     struct patroni_config faster = *config;
 
-    for (faster.ttl = config->ttl; faster.ttl >= TTL_MIN; faster.ttl--) {
-        faster.loop_wait = config->loop_wait < faster.ttl / 4 ? config->loop_wait : faster.ttl / 4;
-        faster.retry_timeout =
-            config->retry_timeout < faster.ttl / 4 ? config->retry_timeout : faster.ttl / 4;
+    while (hasten(&faster))
         if (worst_ms(&faster, topology) <= topology->promise.failover_ms)
             return arena_printf(arena,
                                 "set ttl to %" PRId64 ", loop_wait to %" PRId64
                                 " and retry_timeout to %" PRId64 ", or promise more time",
                                 faster.ttl, faster.loop_wait, faster.retry_timeout);
-    }
     return "promise more time, since Patroni accepts no ttl below 20";
 }
 
@@ -222,7 +239,7 @@ static const char *durability_advice(const struct patroni_config *config,
         return NULL;
     if (config->synchronous_mode == PATRONI_SYNC_OFF)
         return "Patroni's synchronous_mode is off, so a failover can lose acknowledged commits: "
-               "set it to on or quorum, or promise durability: local";
+               "set it to on (or quorum, from Patroni 4), or promise durability: local";
     if (quorum && !config->synchronous_mode_strict)
         return "Patroni's synchronous_mode_strict is off, so commits stop waiting when no standby "
                "is left: turn it on, or promise durability: no-loss";

@@ -17,6 +17,8 @@ struct patroni_config {
     bool synchronous_mode_strict, failsafe_mode, pause;
 };
 
+/* Patroni takes numbers in quotes, too. */
+int64_t patroni_number(const json_t *config, const char *key, int64_t fallback);
 /* The answer of GET /config, with the defaults and corrections of Patroni of that version. */
 struct patroni_config patroni_config_read(const json_t *config, const char *version);
 /* By Patroni's names; patroni_config_read() gives the same back. */

@@ -13,6 +13,7 @@ enum { POLL_MS = 200 };
 struct patroni_lock {
     struct ha *ha; /* NULL: ended while a request was under way, whose answer frees this */
     const struct topology_node *holder; /* the last one seen */
+    const struct watch *watch;
     bool vacant, asking;
     size_t next; /* index of the node to ask; moves on when one does not answer */
     int64_t seen_ns;
@@ -77,7 +78,8 @@ static void poll_lock(void *argument)
 {
     struct patroni_lock *lock = argument;
 
-    if (lock->asking || (!lock->vacant && !watch_writes_stalled(lock->ha)))
+    if (lock->asking || (!lock->vacant && !watch_writes_stalled(lock->ha) &&
+                         watch_primary(lock->watch) == lock->holder))
         return;
     const struct topology_node *node = next_node(lock);
     if (node == NULL)
@@ -86,13 +88,14 @@ static void poll_lock(void *argument)
     patroni_ask(lock->ha, node, "/cluster", on_cluster, lock);
 }
 
-struct patroni_lock *patroni_lock_follow(struct ha *ha, const struct topology_node *leader)
+struct patroni_lock *patroni_lock_follow(struct ha *ha, const struct watch *watch)
 {
     struct patroni_lock *lock = malloc(sizeof *lock);
 
     if (lock == NULL)
         abort(); /* as an arena does */
-    *lock = (struct patroni_lock){.ha = ha, .holder = leader, .seen_ns = clock_boot_ns()};
+    *lock = (struct patroni_lock){
+        .ha = ha, .watch = watch, .holder = watch_primary(watch), .seen_ns = clock_boot_ns()};
     lock->timer = loop_every(cluster_loop(ha->cluster), POLL_MS, poll_lock, lock);
     return lock;
 }

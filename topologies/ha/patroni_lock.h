@@ -6,11 +6,12 @@
 #ifndef ORDEAL_TOPOLOGIES_HA_PATRONI_LOCK_H
 #define ORDEAL_TOPOLOGIES_HA_PATRONI_LOCK_H
 
-#include "topologies/ha/ha.h"
+#include "topologies/ha/watch.h"
 
 struct patroni_lock;
 
-struct patroni_lock *patroni_lock_follow(struct ha *ha, const struct topology_node *leader);
+/* The watch has seen a primary, and outlives the result. */
+struct patroni_lock *patroni_lock_follow(struct ha *ha, const struct watch *watch);
 void patroni_lock_end(struct patroni_lock *lock); /* NULL is allowed */
 
 #endif

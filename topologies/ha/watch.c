@@ -12,6 +12,7 @@ enum {
     UNEASY_MS = 400, /* without an acknowledgement (reported every 200 ms): from then on, */
     LOOK_MS = 100,   /* so often */
     RECOVERY_LOOK_MS = 200,
+    CLOCK_SHIFT_MS = 20, /* a new estimate of a clock moves an old acknowledgement a little */
     DETECT_MS = 1000
 };
 
@@ -21,6 +22,7 @@ struct watch {
     int64_t looked_ns;
     bool stopped;   /* the writers are without acknowledgements, told */
     bool promoted;  /* another primary was seen, the writers have not been acknowledged since */
+    bool lost;      /* the primary was seen not to be one */
     bool unsynced;  /* and no synchronous standby has been seen on it */
     int64_t ack_ns; /* their last acknowledgement when it was seen */
     size_t count;
@@ -100,14 +102,22 @@ static void note_writes(struct ha *ha, struct watch *watch, int64_t ack_ns, int6
     watch->stopped = stopped;
 }
 
+/* Stopped or demoted; a server that only does not answer may be the primary all along. */
+static bool is_down(const struct ha_member *member)
+{
+    return member->reachable && !member->primary &&
+           (member->running || !json_flag(member->state, "running", true));
+}
+
 /* `since_ms`: how long ago the last look was, within which it happened. */
 static void note_primary(struct ha *ha, struct watch *watch, const struct ha_state *state,
                          int64_t since_ms)
 {
     for (size_t i = 0; i < state->count; i++) {
         const struct ha_member *member = &state->members[i];
+        watch->lost = watch->lost || (member->node == watch->primary && is_down(member));
         if (member->node != state->primary ||
-            (member->node == watch->primary && member->timeline == watch->timeline))
+            (member->node == watch->primary && member->timeline == watch->timeline && !watch->lost))
             continue;
         watch_report(ha, member->node == watch->primary ? "ha.restart" : "ha.promote",
                      member->node->name,
@@ -117,7 +127,8 @@ static void note_primary(struct ha *ha, struct watch *watch, const struct ha_sta
         watch->primary = member->node;
         watch->timeline = member->timeline;
         watch->promoted = watch->unsynced = true;
-        watch->ack_ns = last_ack(ha);
+        watch->lost = false;
+        watch->ack_ns = last_ack(ha) + CLOCK_SHIFT_MS * NS_PER_MS;
     }
 }
 

@@ -34,7 +34,7 @@ static int largest_zone(const struct lab_spec *spec)
         for (size_t j = 0; j < spec->node_count; j++)
             count += (spec->nodes[j].roles & ROLE_DATABASE) != 0 &&
                      strcmp(spec->nodes[j].zone, spec->nodes[i].zone) == 0;
-        if (count > largest && count < standbys)
+        if (count > largest && count <= standbys)
             largest = count;
     }
     return largest;

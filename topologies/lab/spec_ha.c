@@ -77,6 +77,26 @@ static void place_services(const struct yaml_node *nodes, struct lab_spec *spec,
                       lab_count(spec, ROLE_PROXY));
 }
 
+/* They would do nothing: the runbook's keys, and settings below the top level. */
+static void refuse_idle_keys(const struct yaml_node *section, struct yaml_errors *errors)
+{
+    static const char *const keys[] = {"fence", "promote", "rebuild", "management-network",
+                                       "detect"};
+    const struct yaml_node *settings = yaml_get(section, "settings");
+
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
+        if (yaml_get(section, keys[i]) != NULL)
+            yaml_complain(errors, yaml_get(section, keys[i]), "%s has no meaning with Patroni",
+                          keys[i]);
+    for (size_t i = 0; settings != NULL && settings->kind == YAML_MAPPING && i < settings->count;
+         i++)
+        if (strchr(settings->keys[i]->text, '.') != NULL)
+            yaml_complain(errors, settings->keys[i],
+                          "%s: only top-level settings of Patroni can be given here; "
+                          "PostgreSQL's belong under database",
+                          settings->keys[i]->text);
+}
+
 void lab_read_ha(struct arena *arena, const struct yaml_node *root, const char *manager,
                  struct lab_spec *spec, struct yaml_errors *errors)
 {
@@ -93,11 +113,13 @@ void lab_read_ha(struct arena *arena, const struct yaml_node *root, const char *
         return;
     }
     bool written_for_patroni = ha_find(spec->ha.manager)->uses_dcs;
+    if (written_for_patroni)
+        refuse_idle_keys(section, errors);
     if (manager != NULL)
         spec->ha.manager = manager;
     spec->ha.patroni = ha_find(spec->ha.manager)->uses_dcs;
     if (spec->ha.patroni) {
-        if (!written_for_patroni && spec->failover_ms < PATRONI_PROMISE_MS)
+        if (!written_for_patroni && spec->failover_ms > 0 && spec->failover_ms < PATRONI_PROMISE_MS)
             spec->failover_ms = PATRONI_PROMISE_MS;
         if (spec->node_count > 0)
             place_services(yaml_get(root, "nodes"), spec, errors);
