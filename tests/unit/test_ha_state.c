@@ -2,6 +2,7 @@
 /* tier: fast */
 /* What the members say, read into one state; health in words; `observe`, which only looks. */
 #include "lib/owned.h"
+#include "tests/unit/ha_post.h"
 #include "tests/unit/ha_scene.h"
 
 static struct arena *arena;
@@ -98,7 +99,7 @@ START_TEST(each_illness_is_named)
     model_healthy();
     model[1].cut = true;
     assert_ill("n2: is not among the standbys that stream from n1 (their application_name: n3; it "
-               "must be the node's name)");
+               "must be the node's name, or the node's application-name in the topology)");
     model_healthy();
     model[1].paused = true;
     assert_ill("n2: its replay is paused");
@@ -268,6 +269,91 @@ START_TEST(observe_sees_members_come_back)
 }
 END_TEST
 
+/* The primary still lists n3, and n3 still says that it streams. */
+START_TEST(a_standby_that_receives_nothing_has_not_recovered)
+{
+    observe();
+    model[0].lsn += 0x100;
+    model[1].lsn = model[0].lsn;
+    ck_assert(healthy());
+    ck_assert_int_eq(scene.driver->recover(&scene, deadline_in_ms(3000), &why), STATUS_TIMEOUT);
+    ck_assert_str_eq(why.message, "not recovered: n3 reports streaming, but receives no WAL");
+    model_flow();
+    ck_assert_int_eq(scene.driver->recover(&scene, deadline_in_ms(3000), &why), STATUS_OK);
+    end_scene();
+}
+END_TEST
+
+static void write_ahead_of_standbys(void *argument)
+{
+    (void) argument;
+    model_flow();
+    model[0].lsn += 0x100;
+}
+
+START_TEST(standbys_that_trail_a_busy_primary_have_recovered)
+{
+    observe();
+    ck_assert_int_eq(loop_new(&fake_loop, &why), STATUS_OK);
+    loop_every(fake_loop, 50, write_ahead_of_standbys, NULL);
+    write_ahead_of_standbys(NULL);
+    ck_assert_int_eq(scene.driver->recover(&scene, deadline_in_ms(3000), &why), STATUS_OK);
+    ck_assert_uint_lt(model[1].lsn, model[0].lsn);
+    loop_free(fake_loop);
+    end_scene();
+}
+END_TEST
+
+START_TEST(a_new_timeline_on_the_same_node_is_a_restart)
+{
+    observe();
+    crash_server("n1");
+    attend_for(2000);
+    fake_start(&model[0]);
+    somebody_promotes("n1");
+    attend_for(2000);
+    ck_assert_uint_eq(times_told("ha.promote"), 0);
+    ck_assert_uint_eq(times_told("ha.restart"), 1);
+    ck_assert_str_eq(told("ha.restart")->node, "n1");
+    ck_assert_uint_eq(times_told("ha.route"), 1);
+    end_scene();
+}
+END_TEST
+
+START_TEST(a_synchronous_standby_is_reported_once_it_is_attached)
+{
+    observe();
+    crash_server("n1");
+    attend_for(2000);
+    somebody_promotes("n2");
+    model[2].receiving = false;
+    attend_for(2000);
+    ck_assert_uint_eq(times_told("ha.promote"), 1);
+    ck_assert_uint_eq(times_told("ha.sync") + times_told("ha.route"), 0);
+    model[2].receiving = true;
+    attend_for(3000);
+    ck_assert_uint_eq(times_told("ha.sync") + times_told("ha.route"), 2);
+    ck_assert_str_eq(told("ha.sync")->node, "n2");
+    ck_assert_str_eq(told("ha.sync")->text, "n3 is attached as a synchronous standby");
+    ck_assert_int_le(told("ha.sync")->at_ns, told("ha.route")->at_ns + 100 * NS_PER_MS);
+    ck_assert_uint_eq(times_told("ha.restart"), 0);
+    end_scene();
+}
+END_TEST
+
+START_TEST(an_asynchronous_standby_is_not_reported_as_synchronous)
+{
+    observe();
+    crash_server("n1");
+    model[1].sync_set = "";
+    somebody_promotes("n2");
+    attend_for(3000);
+    ck_assert_uint_eq(times_told("ha.route"), 1);
+    ck_assert_uint_eq(times_told("ha.sync"), 0);
+    end_scene();
+}
+END_TEST
+
 START_TEST(observe_does_not_route)
 {
     scene.driver = ha_find("observe");
@@ -284,4 +370,8 @@ TEST_MAIN("ha state", 20, setup, teardown, drivers_are_found_by_name,
           observe_tells_what_it_sees_and_changes_nothing,
           observe_notices_a_switch_without_an_outage, observe_does_not_claim_to_have_noticed_first,
           observe_sees_members_come_back, observe_waits_for_health_and_says_what_is_missing,
-          observe_does_not_route)
+          a_standby_that_receives_nothing_has_not_recovered,
+          standbys_that_trail_a_busy_primary_have_recovered,
+          a_new_timeline_on_the_same_node_is_a_restart,
+          a_synchronous_standby_is_reported_once_it_is_attached,
+          an_asynchronous_standby_is_not_reported_as_synchronous, observe_does_not_route)

@@ -67,7 +67,7 @@ START_TEST(each_node_waits_for_the_others)
 
     lab_postgres_settings(&spec, &nodes[1], &text);
     has(&text, "\nsynchronous_standby_names = 'ANY 1 (\"n-1\", \"n3\")'\n");
-    has(&text, "\nsynchronous_commit = on\n");
+    has(&text, "\nsynchronous_commit = 'on'\n");
     has(&text, "\nport = 5433\n");
 }
 END_TEST
@@ -91,16 +91,18 @@ START_TEST(a_commit_is_held_in_two_zones)
 }
 END_TEST
 
-START_TEST(settings_of_the_lab_file_come_last_and_quoted)
+START_TEST(settings_of_the_lab_file_replace_the_labs_own_and_are_quoted)
 {
     OWNED_BUFFER struct buffer text = BUFFER(65536);
 
     lab_postgres_settings(&spec, &nodes[0], &text);
     has(&text, "\nwal_keep_size = '256MB'\n");
     has(&text, "\nlog_directory = 'it''s a \\\\ path'\n");
-    const char *fixed = strstr(buffer_text(&text), "log_directory = '/var");
-    ck_assert_ptr_nonnull(fixed);
-    ck_assert(fixed < strstr(buffer_text(&text), "log_directory = 'it"));
+    ck_assert_ptr_null(strstr(buffer_text(&text), "log_directory = '/var"));
+    struct lab_spec plain = spec;
+    plain.settings.count = 0;
+    lab_postgres_settings(&plain, &nodes[0], &text);
+    has(&text, "\nlog_directory = '/var");
 }
 END_TEST
 
@@ -263,7 +265,8 @@ START_TEST(the_tail_of_a_log_begins_with_a_whole_line)
 END_TEST
 
 TEST_MAIN("lab_texts", 10, setup, teardown, each_node_waits_for_the_others,
-          a_commit_is_held_in_two_zones, settings_of_the_lab_file_come_last_and_quoted,
+          a_commit_is_held_in_two_zones,
+          settings_of_the_lab_file_replace_the_labs_own_and_are_quoted,
           nobody_comes_in_without_tls_and_a_password,
           a_standby_is_named_as_its_node_and_its_slot_as_postgres_wants_it,
           first_statements_make_a_slot_for_each_standby, the_pooler_stands_beside_each_server,

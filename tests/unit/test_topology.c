@@ -10,6 +10,9 @@
 #include "lib/owned.h"
 #include "topologies/topology.h"
 
+#define HOSTS "hosts: [n1, n2], routing: manager"
+#define NAME_63 "a23456789b123456789c123456789d123456789e123456789f123456789g123"
+
 static struct arena *arena;
 static struct yaml_errors errors;
 static char path[64];
@@ -131,14 +134,146 @@ START_TEST(endpoint_defaults_to_every_database_node)
 }
 END_TEST
 
+static struct topology *must_load(const char *text)
+{
+    struct topology *topology = load(text);
+
+    ck_assert_msg(topology != NULL, "%s", errors.count > 0 ? errors.texts[0] : "");
+    return topology;
+}
+
+static struct topology *with_patroni(const char *ha, const char *rest)
+{
+    return must_load(arena_printf(
+        arena,
+        "schema: ordeal/topology-1\n"
+        "name: demo\n"
+        "control: { ca: /p/ca.crt, certificate: /p/o.crt, key: /p/o.key }\n"
+        "database: { version: 15, port: 5433, data: /data, superuser: { user: a }, workload: { "
+        "user: w } }\n"
+        "nodes:\n"
+        "  - { name: PG_1.prod, address: pg-1.example.org, roles: [database, dcs] }\n"
+        "  - { name: " NAME_63 ", address: \"fd00::2\", application-name: pg 2, roles: database }\n"
+        "  - { name: lb, address: lb, roles: [proxy, client] }\n"
+        "ha: { manager: patroni%s }\n"
+        "%s\n",
+        ha, rest));
+}
+
+START_TEST(patroni_needs_no_further_key)
+{
+    const struct topology *topology = with_patroni("", "");
+
+    ck_assert_int_eq(topology->ha.api.port, 8008);
+    ck_assert(!topology->ha.api.tls && topology->ha.api.user == NULL);
+    ck_assert(topology->ha.dcs == NULL && topology->ha.dcs_port == 2379);
+    ck_assert(topology->endpoint.address == NULL && topology->endpoint.count == 2);
+    ck_assert(topology->logs.postgresql == NULL && topology->logs.patroni == NULL);
+    ck_assert_int_eq(must_load(whole)->ha.api.port, 0);
+}
+END_TEST
+
+START_TEST(reads_how_patroni_and_its_dcs_are_reached)
+{
+    const struct topology *topology =
+        with_patroni(", port: 8443, ca: /ca, certificate: /crt, key: /key, user: u, "
+                     "password-file: /pass, dcs: [etcd-1, 10.0.0.7], dcs-port: 8500",
+                     "");
+    const struct topology_api *api = &topology->ha.api;
+
+    ck_assert_int_eq(api->port, 8443);
+    ck_assert_str_eq(arena_printf(arena, "%s %s %s %s %s", api->ca, api->certificate, api->key,
+                                  api->user, api->password_file),
+                     "/ca /crt /key u /pass");
+    ck_assert_str_eq(topology->ha.dcs[0], "etcd-1");
+    ck_assert_str_eq(topology->ha.dcs[1], "10.0.0.7");
+    ck_assert_ptr_null(topology->ha.dcs[2]);
+    ck_assert_int_eq(topology->ha.dcs_port, 8500);
+    ck_assert(with_patroni(", tls: yes", "")->ha.api.tls);
+    ck_assert(with_patroni(", ca: /ca", "")->ha.api.tls);
+    ck_assert(with_patroni(", certificate: /crt, key: /key", "")->ha.api.tls);
+}
+END_TEST
+
+START_TEST(an_endpoint_address_keeps_every_database_node_in_view)
+{
+    const struct topology *topology =
+        with_patroni("", "endpoint: { address: db.example.org, port: 5000, check-interval: 3s, "
+                         "fast-interval: 1s, rise: 4 }");
+
+    ck_assert_str_eq(topology->endpoint.address, "db.example.org");
+    ck_assert(topology->endpoint.port == 5000 && topology->endpoint.rise == 4);
+    ck_assert(topology->endpoint.check_interval_ms == 3000 &&
+              topology->endpoint.fast_interval_ms == 1000);
+    ck_assert(topology->endpoint.count == 2 && !topology->endpoint.managed);
+    /* the database's port, and HAProxy's defaults */
+    topology = with_patroni("", "endpoint: { address: 10.0.0.100, check-interval: 3s }");
+    ck_assert(topology->endpoint.port == 5433 && topology->endpoint.rise == 2);
+    ck_assert_int_eq(topology->endpoint.fast_interval_ms, 3000);
+}
+END_TEST
+
+START_TEST(reads_names_roles_logs_and_no_loss)
+{
+    const struct topology *topology =
+        with_patroni("", "promise: { durability: no-loss }\n"
+                         "logs: { postgresql: /var/log/pg/*.log, patroni: \"journal:patroni\" }");
+    OWNED_JSON json_t *roles = topology_role_names(topology->nodes[2].roles);
+
+    ck_assert_str_eq(topology->promise.durability, "no-loss");
+    ck_assert_str_eq(topology->logs.postgresql, "/var/log/pg/*.log");
+    ck_assert_str_eq(topology->logs.patroni, "journal:patroni");
+    ck_assert_str_eq(topology->nodes[0].address, "pg-1.example.org");
+    ck_assert_uint_eq(topology->nodes[0].roles, ROLE_DATABASE | ROLE_DCS);
+    ck_assert_ptr_eq(topology_member(topology, "pg_1.PROD"), &topology->nodes[0]);
+    ck_assert_ptr_eq(topology_member(topology, "pg 2"), topology_node(topology, NAME_63));
+    ck_assert_ptr_null(topology_member(topology, NAME_63));
+    ck_assert_ptr_eq(topology_first(topology, ROLE_PROXY), &topology->nodes[2]);
+    ck_assert_uint_eq(json_array_size(roles), 2);
+    ck_assert_str_eq(json_string_value(json_array_get(roles, 1)), "proxy");
+}
+END_TEST
+
 static const char *const mistakes[][3] = {
     {"ordeal/topology-1", "ordeal/topology-9", ":1:9: schema ordeal/topology-9 is not known here"},
     {"hosts: [n1, n2]", "hosts: [n1, n22]", "unknown node n22, did you mean n2?"},
     {"hosts: [n1, n2]", "hosts: [n1, c1]", "endpoint host c1 does not have the role database"},
     {"roles: client", "roles: clent", "unknown role clent, did you mean client?"},
     {"name: n2", "name: n1", "node n1 is there already, line 16"},
-    {"name: n2", "name: N_2", "node name N_2 must have 1 to 32"},
-    {"address: 10.77.0.2", "address: n2.example", "address n2.example is not an IPv4 or IPv6"},
+    {"name: n2", "name: N1", "node n1 is there already"},
+    {"name: n2", "name: n/2", "node name n/2 must have 1 to 63"},
+    {"name: n2", "name: .n2", "node name .n2 must have 1 to 63"},
+    {"name: n2", "name: -n2", "node name -n2 must have 1 to 63"},
+    {"name: n2", "name: " NAME_63 "x", "must have 1 to 63 letters"},
+    {"name: n2", "name: n2, application-name: N1",
+     "nodes n1 and n2 have the same application name"},
+    {"name: n2", "name: n2, application-name: \"\"", "must have 1 to 63 printable ASCII"},
+    {"name: n2", "name: n2, application-name: n\xc3\xa4", "must have 1 to 63 printable ASCII"},
+    {"name: n2", "name: n2, application-name: " NAME_63 "x", "must have 1 to 63 printable ASCII"},
+    {"10.77.0.2", "10.77.0.256", "address 10.77.0.256 is not an IPv4 or IPv6 address or a host"},
+    {"10.77.0.2", "n2..example", "address n2..example is not"},
+    {"10.77.0.2", "\"n2:5432\"", "address n2:5432 is not"},
+    {"10.77.0.2", "\"n2 port=1\"", "address n2 port=1 is not"},
+    {"manager: manual", "manager: manual, port: 8008",
+     "port describes a REST API, and the HA manager manual has none"},
+    {"manager: manual", "manager: manual, password-file: /p", "password-file describes a REST API"},
+    {"manager: manual", "manager: patroni", "say routing: hosts"},
+    {"manager: manual", "manager: patroni, port: 0", "port: 0 is out of range"},
+    {"manager: manual", "manager: patroni, ca: ca.crt", "ca: ca.crt must be an absolute path"},
+    {"manager: manual", "manager: patroni, ca: /ca.crt, tls: no", "tls: no contradicts"},
+    {"manager: manual", "manager: patroni, user: u", "give both user and password-file"},
+    {"manager: manual", "manager: patroni, key: /k", "give both certificate and key"},
+    {"manager: manual", "manager: patroni, dcs: [e1, \"e2:2379\"]", "address e2:2379 is not"},
+    {"routing: manager", "address: lb", "hosts has no meaning beside address"},
+    {"hosts: [n1, n2]", "address: lb", "routing has no meaning beside address"},
+    {"routing: manager", "port: 5000", "port needs the key address"},
+    {"hosts: [n1, n2], ", "", "missing key hosts or address"},
+    {HOSTS, "address: \"lb:5000\"", "address lb:5000 is not"},
+    {HOSTS, "address: lb, port: 65536", "port: 65536 is out of range"},
+    {HOSTS, "address: lb, rise: 3", "rise needs the key check-interval"},
+    {"nodes:", "logs: { patroni: patroni.log }\nnodes:",
+     "patroni: patroni.log is neither an absolute path nor journal:UNIT"},
+    {"nodes:", "logs: { postgresql: \"journal:\" }\nnodes:", "postgresql: journal: is neither"},
     {"10.77.0.11", "10.77.0.1", "nodes n1 and c1 have the same address 10.77.0.1"},
     {"data: /var/lib/postgresql }", "data: postgresql }", "volume data must be an absolute path"},
     {"  version: 15", "  version: 12", "version: 12 is out of range, it must be from 13 to 18"},
@@ -146,7 +281,8 @@ static const char *const mistakes[][3] = {
      "data: var/lib/main must be an absolute path"},
     {"fence: control", "fence: script", "fence: script needs the key fence-script"},
     {"fence: control", "fence: contrl", "unknown fence contrl, did you mean control?"},
-    {"durability: quorum", "durability: 1", "unknown durability 1, known are: quorum, local, none"},
+    {"durability: quorum", "durability: 1",
+     "unknown durability 1, known are: quorum, no-loss, local, none"},
     {"failover: 30s", "failover: 30", "failover: \"30\" is not a duration: the unit is missing"},
     {"roles: [power]", "roles: [archive]", "no node has the role power to do it"},
     {"  superuser: { user: admin,", "  superuser: {", "missing key user"},
@@ -154,7 +290,7 @@ static const char *const mistakes[][3] = {
     {"control: {", "controll: {", "missing key control"},
     {"name: demo", "name: demo\nkind: rented", "unknown kind rented, known are: external, lab"},
     {"manager: manual", "manager: manuel", "unknown HA manager manuel, did you mean manual?"},
-    {"manager: manual", "manager: x", "unknown HA manager x: observe (what manages the cluster"},
+    {"manager: manual", "manager: x", "unknown HA manager x, known are: "},
     {"manager: manual", "manager: observe", "say routing: hosts"},
     {"management-network: yes", "management-network: no",
      "fence: control needs management-network: yes"},
@@ -244,6 +380,10 @@ int main(void)
     tcase_add_checked_fixture(topology, setup, teardown);
     tcase_add_test(topology, reads_everything);
     tcase_add_test(topology, endpoint_defaults_to_every_database_node);
+    tcase_add_test(topology, patroni_needs_no_further_key);
+    tcase_add_test(topology, reads_how_patroni_and_its_dcs_are_reached);
+    tcase_add_test(topology, an_endpoint_address_keeps_every_database_node_in_view);
+    tcase_add_test(topology, reads_names_roles_logs_and_no_loss);
     tcase_add_loop_test(topology, names_the_mistake, 0, sizeof mistakes / sizeof mistakes[0]);
     tcase_add_test(topology, power_fence_needs_power);
     tcase_add_test(topology, reports_all_mistakes_at_once);
