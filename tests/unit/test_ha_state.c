@@ -362,6 +362,19 @@ START_TEST(observe_does_not_route)
 }
 END_TEST
 
+START_TEST(a_restart_on_the_same_timeline_is_reported)
+{
+    observe();
+    crash_server("n1");
+    attend_for(3000);
+    fake_start(&model[0]);
+    attend_for(2000);
+    ck_assert_uint_eq(times_told("ha.restart"), 1);
+    ck_assert_uint_eq(times_told("ha.route"), 1);
+    end_scene();
+}
+END_TEST
+
 TEST_MAIN("ha state", 20, setup, teardown, drivers_are_found_by_name,
           a_healthy_cluster_is_read_whole, the_greater_of_received_and_replayed_counts,
           a_silent_agent_leaves_a_member_without_a_state, each_illness_is_named,
@@ -374,4 +387,5 @@ TEST_MAIN("ha state", 20, setup, teardown, drivers_are_found_by_name,
           standbys_that_trail_a_busy_primary_have_recovered,
           a_new_timeline_on_the_same_node_is_a_restart,
           a_synchronous_standby_is_reported_once_it_is_attached,
-          an_asynchronous_standby_is_not_reported_as_synchronous, observe_does_not_route)
+          an_asynchronous_standby_is_not_reported_as_synchronous, observe_does_not_route,
+          a_restart_on_the_same_timeline_is_reported)

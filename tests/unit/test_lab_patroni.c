@@ -168,6 +168,7 @@ END_TEST
 
 START_TEST(only_a_promise_made_for_another_manager_is_raised)
 {
+    ck_assert_int_eq(load(lab_file("", THREE CLIENT), "patroni")->failover_ms, 0);
     ck_assert_int_eq(
         load(lab_file("promise: {failover: 10s}", THREE CLIENT), "patroni")->failover_ms, 45000);
     ck_assert_int_eq(
@@ -190,6 +191,9 @@ START_TEST(mistakes_are_named)
         {"ha: {manager: patroni}", THREE OTHER("l1", "a", "proxy") OTHER("l2", "a", "proxy"),
          "one node with the role proxy, not 2"},
         {"ha: {manager: patroni, settings: {ttl: [1]}}", THREE CLIENT, "ttl must be one value"},
+        {"ha: {manager: patroni, fence: none}", THREE CLIENT, "fence has no meaning with Patroni"},
+        {"ha: {manager: patroni, settings: {postgresql.use_slots: no}}", THREE CLIENT,
+         "only top-level settings"},
     };
     struct lab_spec *spec = NULL;
     struct error err = {0};
@@ -234,6 +238,8 @@ START_TEST(the_synchronous_mode_follows_the_promise_unless_the_file_sets_it)
                           lab_patroni_synchronous(spec) == cases[i].synchronous,
                       "%s", cases[i].sections);
     }
+    const char *shared = lab_file("", TWO DATABASE("n3", "a") CLIENT);
+    ck_assert_int_eq(config_of(load(shared, "patroni")).synchronous_node_count, 2);
     /* two of its four database nodes share a zone */
     ck_assert_int_eq(config_of(load("topologies/lab-node.yaml", "patroni")).synchronous_node_count,
                      2);

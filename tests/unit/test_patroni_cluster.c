@@ -3,7 +3,7 @@
 /* What Patroni's answers to GET /cluster and POST /switchover mean. */
 #include "tests/support/suite.h"
 #include "tests/unit/patroni_answers.h"
-#include "topologies/ha/patroni_api.h"
+#include "topologies/ha/patroni_calls.h"
 #include "topologies/ha/patroni_cluster.h"
 
 static struct topology_node nodes[] = {
@@ -212,6 +212,22 @@ START_TEST(a_refusal_differs_from_an_unclear_answer)
 }
 END_TEST
 
+START_TEST(nofailover_goes_before_failover_priority)
+{
+    add_member(cluster, "reports", "replica");
+    change_member(cluster, 3, "{'tags':{'nofailover':false,'failover_priority':0}}");
+    ck_assert_int_eq(match(), STATUS_REFUSED);
+}
+END_TEST
+
+START_TEST(a_priority_may_be_quoted)
+{
+    add_member(cluster, "reports", "replica");
+    change_member(cluster, 3, "{'tags':{'failover_priority':'0'}}");
+    ck_assert_int_eq(match(), STATUS_OK);
+}
+END_TEST
+
 TEST_MAIN("patroni_cluster", 10, setup, teardown, the_leader_of_a_standby_cluster_is_no_leader,
           a_node_that_is_no_member_is_refused, a_member_outside_the_topology_must_not_be_promotable,
           a_pause_is_a_problem, the_primary_must_hold_the_lock, every_member_must_run,
@@ -219,4 +235,5 @@ TEST_MAIN("patroni_cluster", 10, setup, teardown, the_leader_of_a_standby_cluste
           the_dcs_and_the_primary_must_count_the_same_standby,
           synchronous_node_count_is_limited_by_the_standbys_there_are,
           a_switchover_names_the_member_that_took_the_lock,
-          a_refusal_differs_from_an_unclear_answer)
+          a_refusal_differs_from_an_unclear_answer, nofailover_goes_before_failover_priority,
+          a_priority_may_be_quoted)

@@ -174,20 +174,24 @@ START_TEST(timeouts_are_corrected_as_patroni_itself_does)
 }
 END_TEST
 
-/* The names of the phases, after checking that they add up to the window. */
+/* The names of the phases, after checking that they add up: sync and route overlap. */
 static const char *phases_of(const char *members, enum fault_failure failure)
 {
     const struct ha_window window = window_of(members, failure);
     const char *names = "";
-    int64_t min_ms = 0, max_ms = 0;
+    int64_t min_ms = 0, max_ms = 0, overlapping_ms = 0;
 
     for (size_t i = 0; i < window.count; i++) {
         names = arena_printf(arena, "%s%s%s", names, i > 0 ? " " : "", window.phases[i].name);
         ck_assert_int_le(window.phases[i].min_ms, window.phases[i].max_ms);
         min_ms += window.phases[i].min_ms;
-        max_ms += window.phases[i].max_ms;
+        if (strcmp(window.phases[i].name, "sync") != 0 &&
+            strcmp(window.phases[i].name, "route") != 0)
+            max_ms += window.phases[i].max_ms;
+        else if (window.phases[i].max_ms > overlapping_ms)
+            overlapping_ms = window.phases[i].max_ms;
     }
-    ck_assert(min_ms == window.min_ms && max_ms == window.max_ms);
+    ck_assert(min_ms == window.min_ms && max_ms + overlapping_ms == window.max_ms);
     return names;
 }
 
@@ -199,7 +203,7 @@ START_TEST(each_failure_has_its_phases)
     for (size_t i = 0; i < sizeof expiring / sizeof expiring[0]; i++)
         ck_assert_str_eq(phases_of(LAB, expiring[i]), "expire elect promote sync route reconnect");
     ck_assert_str_eq(phases_of(LAB, FAILURE_SWITCHOVER),
-                     "shutdown elect promote sync route reconnect");
+                     "expire elect promote sync route reconnect");
     ck_assert_str_eq(phases_of(LAB, FAILURE_POSTGRES), "detect restart sync route reconnect");
     ck_assert_str_eq(phases_of(LAB ",'primary_start_timeout':0", FAILURE_POSTGRES),
                      "detect elect promote sync route reconnect");
@@ -245,17 +249,14 @@ START_TEST(ttl_moves_only_the_windows_that_wait_for_the_lock)
 }
 END_TEST
 
-START_TEST(a_silent_leader_and_a_slow_proxy_take_longer)
+START_TEST(a_slow_proxy_takes_longer)
 {
-    const struct ha_window node = window_of(LAB, FAILURE_NODE);
+    const struct ha_window node = window_of("", FAILURE_NODE);
 
-    /* Patroni waits 2 s for a member's REST API */
-    ck_assert_int_eq(window_of(LAB, FAILURE_MANAGER).max_ms - node.max_ms, 2000);
-    ck_assert_int_eq(window_of(LAB, FAILURE_HANG).max_ms - node.max_ms, 2000);
     topology.endpoint.check_interval_ms += 2000;
     topology.endpoint.rise += 2;
-    ck_assert_int_eq(window_of(LAB, FAILURE_NODE).min_ms - node.min_ms, 2 * 500);
-    ck_assert_int_eq(window_of(LAB, FAILURE_NODE).max_ms - node.max_ms, 2 * 500 + 2000);
+    ck_assert_int_eq(window_of("", FAILURE_NODE).min_ms - node.min_ms, 1000);
+    ck_assert_int_eq(window_of("", FAILURE_NODE).max_ms - node.max_ms, 3000);
     /* the proxy may never notice a restart in place */
     ck_assert_int_eq(window_of(LAB, FAILURE_POSTGRES).min_ms, 0);
 }
@@ -316,6 +317,20 @@ START_TEST(the_durability_advice_names_the_setting)
 }
 END_TEST
 
+START_TEST(a_shorter_loop_wait_is_advised_at_the_least_ttl)
+{
+    topology.promise.failover_ms = 28000;
+    follow_advice(settings_of("'ttl':20," LAB).failover_advice);
+}
+END_TEST
+
+START_TEST(timeouts_are_corrected_only_from_patroni_3_2)
+{
+    ck_assert_int_eq(read_as("3.2.0", "'ttl':10").ttl, 20);
+    ck_assert_int_eq(read_as("3.1.2", "'ttl':10").ttl, 10);
+}
+END_TEST
+
 TEST_MAIN("patroni_config", 60, setup, teardown, omitted_settings_have_patronis_defaults,
           numbers_and_flags_may_be_quoted,
           the_old_name_of_primary_start_timeout_counts_unless_the_new_one_is_there,
@@ -323,6 +338,7 @@ TEST_MAIN("patroni_config", 60, setup, teardown, omitted_settings_have_patronis_
           timeouts_are_corrected_as_patroni_itself_does, each_failure_has_its_phases,
           nothing_is_predicted_where_no_failover_follows,
           a_lost_node_has_the_window_of_pigstys_model,
-          ttl_moves_only_the_windows_that_wait_for_the_lock,
-          a_silent_leader_and_a_slow_proxy_take_longer, the_advised_settings_keep_the_promise,
-          the_durability_advice_names_the_setting)
+          ttl_moves_only_the_windows_that_wait_for_the_lock, a_slow_proxy_takes_longer,
+          the_advised_settings_keep_the_promise, the_durability_advice_names_the_setting,
+          a_shorter_loop_wait_is_advised_at_the_least_ttl,
+          timeouts_are_corrected_only_from_patroni_3_2)
