@@ -23,7 +23,7 @@ skip() {
     exit 77
 }
 
-# `make check` has 25 minutes, and of some scripts it runs a part; `make soak` runs those in full.
+# Of some scripts `make check` runs a part; `make check-full` runs all of it.
 in_full() { [ "${EXTENT-}" = full ]; }
 
 fail() {

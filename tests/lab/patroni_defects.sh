@@ -1,0 +1,114 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: MIT
+# tier: full
+# limit: 1800 s
+# Defects of a Patroni cluster and its proxy are found and named; beside each, what must pass.
+. tests/support/lab.sh "$1" "t-defects-$$"
+. tests/support/patroni.sh
+
+scenario() { # NAME RECOVERY CHECKS; the steps come from stdin
+    cat >"$work/$1.yaml" <<YAML
+schema: ordeal/scenario-1
+title: $1
+baseline: { for: 3s }
+method:
+$(cat)
+recovery: { timeout: $2, settle: 1s }
+checks: { single-writer: {}, $3 }
+YAML
+}
+
+found() { echo "table: $1: $(grep -m 1 'because: ' "$run/summary.txt" | cut -c12-260)"; }
+check_is() { holds "[c['verdict'] for c in r['checks'] if c['name'] == '$1'] == ['$2']"; }
+configure() { patronictl edit-config --force -q -s "$1"; }
+sync_set_is() { [ "$(sql "$(leader)" 'SHOW synchronous_standby_names')" = "$1" ]; }
+is_healthy() { "$ordeal" run baseline -t "$topology" -o "$(mktemp -d -p "$work")"; }
+
+state_unknown() {
+    on n2 pkill -STOP -x patroni
+    run_expecting 4 unknown baseline
+    says 'the state of Patroni on n2 is unknown'
+    found "Patroni does not answer"
+    on n2 pkill -CONT -x patroni
+    patronictl pause --wait >/dev/null
+    run_expecting 4 paused baseline
+    says 'Patroni is paused'
+    found "paused"
+    patronictl resume --wait >/dev/null
+}
+
+proxy_down() {
+    on lb pkill -STOP -x haproxy
+    run_expecting 3 proxy-down-before baseline
+    says 'endpoint 10.77.0.12:5000'
+    found "HAProxy down before the run"
+    on lb pkill -CONT -x haproxy
+    scenario proxy-down recovery-limit 'failover-time: { max: 5s }' <<YAML
+  - { fault: process.freeze, target: { role: proxy, process: haproxy }, for: 8s }
+YAML
+    run_expecting 1 proxy-down "$work/proxy-down.yaml"
+    says 'endpoint 10.77.0.12:5000'
+    found "HAProxy down"
+}
+
+proxy_stale() {
+    local config=/var/lib/ordeal/haproxy.cfg
+    on lb sed -i.right -e "/^    server /{/server $(leader) /!d}" -e 's/ check port .*//' "$config"
+    on lb pkill -KILL -x haproxy
+    scenario proxy-stale 30s 'failover-time: { max: 10s }' <<<'  - { switchover: yes, expect: { failover: any } }'
+    run_expecting 1 proxy-stale "$work/proxy-stale.yaml"
+    says 'endpoint 10.77.0.12:5000.*(old primary|standby|read-only)'
+    found "HAProxy keeps the old primary"
+    on lb mv "$config.right" "$config"
+    on lb pkill -KILL -x haproxy
+    until_ok 60 is_healthy
+}
+
+not_strict() {
+    configure synchronous_mode_strict=false
+    run_expecting 1 not-strict both-standbys-loss
+    check_is durability fail
+    says 'synchronous_mode_strict'
+    found "not strict, both standbys lost"
+    run_expecting 0 no-loss both-standbys-loss "$(promising no-loss)"
+    says 'without a synchronous standby'
+}
+
+asynchronous() {
+    configure synchronous_mode=false
+    until_ok 20 sync_set_is ''
+    run_expecting 4 async-refused baseline
+    says "synchronous_mode is off"
+    found "asynchronous under the promise quorum"
+    scenario loss recovery-limit 'durability: { rpo: 1s }' <<YAML
+  - { name: cut, fault: network.partition, target: primary, with: { peers: { role: standby, mode: all } }, for: 5s }
+  - { fault: node.crash, target: primary, at: cut + 3s, for: until-failover }
+YAML
+    configure maximum_lag_on_failover=104857600
+    run_expecting 1 loss "$work/loss.yaml" "$(promising local)"
+    check_is durability fail
+    holds 'r["ledger"]["lost"] > 500 and r["rpo"]["ms"] > 2000'
+    found "asynchronous, commits lost"
+    run_expecting 1 two-writers patroni-freeze "$(promising local)"
+    check_is single-writer fail
+    found "asynchronous, Patroni frozen"
+}
+
+watchdog() {
+    expect 0 "$ordeal" lab down --name "$lab"
+    sed -e 's/watchdog: no/watchdog: yes/; s/durability: quorum/durability: local/; /synchronous_mode/d' \
+        topologies/lab-patroni.yaml >"$work/lab.yaml"
+    lab_up -t "$work/lab.yaml"
+    expect 0 "$ordeal" plan patroni-freeze -t "$topology"
+    says 'host will be reset'
+    on n1 sh -c 'cd /var/lib/ordeal/agent && cp policy.yaml /tmp && echo "faults: [process.*]" >>policy.yaml'
+    run_expecting 4 no-reboot patroni-freeze
+    says 'must allow node.reboot'
+    on n1 cp /tmp/policy.yaml /var/lib/ordeal/agent
+    run_expecting 0 watchdog patroni-freeze
+    journal_has '"event":"ha.fence","node":"n1".*"path":"watchdog"'
+    holds 'f["happened"]'
+}
+
+lab_up -t topologies/lab-patroni.yaml
+for case in ${2-state_unknown proxy_down proxy_stale not_strict asynchronous watchdog}; do "$case"; done
