@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <string.h>
 
+#include "lib/slot_name.h"
 #include "topologies/topology_reading.h"
 
 enum { AGENT_PORT = 7432, HOST_NAME_LENGTH = 253 };
@@ -170,11 +171,14 @@ static void refuse_twins(struct loading *loading, const struct yaml_node *list,
         if (strcasecmp(nodes[i].name, nodes[index].name) == 0 && *nodes[i].name != '\0')
             yaml_complain(loading->errors, list->items[index], "node %s is there already, line %d",
                           nodes[i].name, list->items[i]->line);
-        else if (strcasecmp(nodes[i].application_name, nodes[index].application_name) == 0 &&
+        else if (strcmp(slot_name_of(loading->arena, nodes[i].application_name),
+                        slot_name_of(loading->arena, nodes[index].application_name)) == 0 &&
                  *nodes[i].name != '\0')
-            yaml_complain(loading->errors, list->items[index],
-                          "nodes %s and %s have the same application name %s", nodes[i].name,
-                          nodes[index].name, nodes[i].application_name);
+            yaml_complain(
+                loading->errors, list->items[index],
+                "nodes %s and %s have the same application name, or the same slot name %s",
+                nodes[i].name, nodes[index].name,
+                slot_name_of(loading->arena, nodes[i].application_name));
         if (strcmp(nodes[i].address, nodes[index].address) == 0 && *nodes[i].address != '\0' &&
             nodes[i].agent_port == nodes[index].agent_port)
             yaml_complain(loading->errors, list->items[index],
