@@ -80,8 +80,8 @@ struct fault_context {
     bool undone; /* undo() is over, and observe() is asked what is left of the effect */
     /*
      * Stops the PostgreSQL of this node in good order and starts it again; leaves one that is down
-     * alone, unless an earlier call died in between. NULL where only the cluster's own HA manager
-     * may do that.
+     * alone, unless an earlier call died in between. Where the HA manager has an API, it is asked
+     * to. NULL where only a manager without one may do that.
      */
     enum status (*restart)(void *argument, int64_t deadline_ns, struct error *err);
     void *restart_argument;

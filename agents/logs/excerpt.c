@@ -15,7 +15,7 @@ static void trim_tail(struct excerpt *excerpt, size_t kept)
     excerpt->cut_bytes += (int64_t) excess;
 }
 
-void excerpt_add(struct excerpt *excerpt, const char *bytes, size_t length)
+static void keep(struct excerpt *excerpt, const char *bytes, size_t length)
 {
     size_t room = EXCERPT_PART_BYTES - excerpt->head.length;
     size_t first = length < room ? length : room;
@@ -26,30 +26,95 @@ void excerpt_add(struct excerpt *excerpt, const char *bytes, size_t length)
         trim_tail(excerpt, EXCERPT_PART_BYTES);
 }
 
+/* With its line end; 0 when it has none yet. */
+static size_t line_length(const char *text, size_t length)
+{
+    const char *end = memchr(text, '\n', length);
+
+    return end == NULL ? 0 : (size_t) (end - text) + 1;
+}
+
+/*
+ * A standby logs each direct probe that it rejects, 50 a second, which would fill the excerpt. The
+ * statement follows the error in the same line or the next. Returns the bytes that were dealt with.
+ */
+static size_t take_line(struct excerpt *excerpt, const char *text, size_t length)
+{
+    static const char rejected[] = "cannot execute INSERT in a read-only transaction";
+    static const char probe[] = "/*ordeal ";
+    size_t first = line_length(text, length), both = first;
+
+    if (first > 0 && memmem(text, first, rejected, sizeof rejected - 1) != NULL) {
+        if (memmem(text, first, probe, sizeof probe - 1) == NULL) {
+            both += line_length(text + first, length - first);
+            if (both == first)
+                return 0;
+        }
+        if (memmem(text, both, probe, sizeof probe - 1) != NULL) {
+            excerpt->probes++;
+            return both;
+        }
+    }
+    keep(excerpt, text, first);
+    return first;
+}
+
+static void flush(struct excerpt *excerpt)
+{
+    keep(excerpt, buffer_text(&excerpt->pending), excerpt->pending.length);
+    buffer_reset(&excerpt->pending);
+}
+
+void excerpt_add(struct excerpt *excerpt, const char *bytes, size_t length)
+{
+    struct buffer *pending = &excerpt->pending;
+    size_t done = 0, taken;
+
+    if (excerpt->mid_line) {
+        size_t rest = line_length(bytes, length);
+
+        excerpt->mid_line = rest == 0;
+        bytes += rest;
+        length = rest == 0 ? 0 : length - rest;
+    }
+    buffer_append(pending, bytes, length);
+    while ((taken = take_line(excerpt, buffer_text(pending) + done, pending->length - done)) > 0)
+        done += taken;
+    buffer_consume(pending, done);
+    if (pending->length > EXCERPT_PART_BYTES / 2)
+        flush(excerpt);
+}
+
 void excerpt_note(struct excerpt *excerpt, const char *format, ...)
 {
-    const struct buffer *last = excerpt->tail.length > 0 ? &excerpt->tail : &excerpt->head;
     char line[1024];
     va_list arguments;
 
+    flush(excerpt);
+    const struct buffer *last = excerpt->tail.length > 0 ? &excerpt->tail : &excerpt->head;
     va_start(arguments, format);
     vsnprintf(line, sizeof line, format, arguments);
     va_end(arguments);
     OWNED_BUFFER struct buffer note = BUFFER(2 * sizeof line);
     bool mid_line = last->length > 0 && last->data[last->length - 1] != '\n';
     buffer_printf(&note, "%s[ordeal] %s\n", mid_line ? "\n" : "", line);
-    excerpt_add(excerpt, buffer_text(&note), note.length);
+    keep(excerpt, buffer_text(&note), note.length);
 }
 
 void excerpt_skip(struct excerpt *excerpt, int64_t length)
 {
-    trim_tail(excerpt, 0);
-    excerpt->cut_bytes += length;
+    buffer_reset(&excerpt->pending);
+    excerpt_note(excerpt, "%lld bytes were not read here", (long long) length);
+    excerpt->mid_line = true;
 }
 
 /* Half a line could hold a secret without the key by which it is recognised. */
 void excerpt_finish(struct excerpt *excerpt, struct buffer *text)
 {
+    flush(excerpt);
+    if (excerpt->probes > 0)
+        excerpt_note(excerpt, "%lld errors are left out: Ordeal's probes of a read-only server",
+                     (long long) excerpt->probes);
     const char *head = buffer_text(&excerpt->head);
     size_t length = excerpt->head.length;
 
@@ -73,4 +138,5 @@ void excerpt_done(struct excerpt *excerpt)
 {
     buffer_done(&excerpt->head);
     buffer_done(&excerpt->tail);
+    buffer_done(&excerpt->pending);
 }

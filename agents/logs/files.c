@@ -179,6 +179,9 @@ static bool is_compressed(const char *path)
     return false;
 }
 
+/* Far more than is kept, since most lines of a standby are left out. */
+enum { READ_PART_BYTES = 128 * 1024 * 1024 };
+
 static void read_from(const struct log_file *file, int64_t start, struct excerpt *excerpt)
 {
     int64_t end = file->info.st_size;
@@ -190,10 +193,10 @@ static void read_from(const struct log_file *file, int64_t start, struct excerpt
         return;
     }
     excerpt_note(excerpt, "%s from byte %lld", file->path, (long long) start);
-    if (end - start > 2 * (int64_t) EXCERPT_PART_BYTES) {
-        copy(file, start, start + EXCERPT_PART_BYTES, excerpt);
-        excerpt_skip(excerpt, end - start - 2 * (int64_t) EXCERPT_PART_BYTES);
-        start = end - EXCERPT_PART_BYTES;
+    if (end - start > 2 * (int64_t) READ_PART_BYTES) {
+        copy(file, start, start + READ_PART_BYTES, excerpt);
+        excerpt_skip(excerpt, end - start - 2 * (int64_t) READ_PART_BYTES);
+        start = end - READ_PART_BYTES;
     }
     copy(file, start, end, excerpt);
 }

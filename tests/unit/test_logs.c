@@ -242,6 +242,19 @@ START_TEST(a_large_log_keeps_its_start_and_end)
 }
 END_TEST
 
+START_TEST(rejected_probes_do_not_crowd_out_other_lines)
+{
+    shell(": >" LOG);
+    begin("postgresql", "/tmp/node/log/*.log");
+    shell("e='ERROR:  cannot execute INSERT in a read-only transaction'; probes() { "
+          "seq -f \"$e\nSTATEMENT:  /*ordeal %.0f*/BEGIN\" 50000; }; "
+          "{ probes; echo \"$e\"; echo 'STATEMENT:  INSERT INTO orders'; probes; } >" LOG);
+    const char *text = collect("postgresql");
+    expect(text, "read-only transaction\nSTATEMENT:  INSERT INTO orders\n", "/*ordeal ");
+    expect(text, "[ordeal] 100000 errors are left out", "size limit");
+}
+END_TEST
+
 START_TEST(only_logs_can_be_read)
 {
     const char *in_state = arena_printf(arena, "%s/postgresql.log", agent_fixture_state());
@@ -344,6 +357,7 @@ int main(void)
                                   patronis_open_log_is_found_and_rotated,
                                   positions_survive_a_restart_and_copytruncate,
                                   a_large_log_keeps_its_start_and_end,
+                                  rejected_probes_do_not_crowd_out_other_lines,
                                   only_logs_can_be_read,
                                   kernel_messages_of_the_run,
                                   a_unit_is_read_from_journald};
