@@ -14,6 +14,7 @@
 #include "lib/clock.h"
 #include "lib/loop.h"
 #include "tests/unit/ha_actions.h"
+#include "tests/unit/ha_post.h"
 #include "topologies/cluster.h"
 
 enum { FAKE_CALL_MS = 5 };

@@ -17,6 +17,7 @@
 #include "lib/process.h"
 #include "tests/support/postgres_fixture.h"
 #include "tests/support/suite.h"
+#include "tests/unit/ha_post.h"
 #include "topologies/ha/ha.h"
 
 enum { SERVERS = 3, ANSWER_MAXIMUM = 1 << 20 };

@@ -168,6 +168,25 @@ enum status cluster_wait_connected(struct cluster *cluster, const char *node, in
     return may_block(err);
 }
 
+/* Only an HA driver that has begun asks for it. */
+struct loop *cluster_loop(struct cluster *cluster)
+{
+    (void) cluster;
+    ck_abort_msg("a single fault starts no HA driver");
+}
+
+bool cluster_connected(const struct cluster *cluster, const char *node)
+{
+    (void) cluster;
+    ck_abort_msg("a single fault asks no HA driver about %s", node);
+}
+
+const char *cluster_address(const struct cluster *cluster, const char *node)
+{
+    (void) cluster;
+    ck_abort_msg("a single fault runs no runbook, here for %s", node);
+}
+
 void cluster_shield(struct cluster *cluster)
 {
     (void) cluster;
