@@ -171,12 +171,12 @@ static enum status recover_cluster(struct engine *engine, int64_t began_ns, stru
     struct error error = {0};
 
     view_until(engine->view, deadline_ns);
-    if (engine->ha_begun &&
-        engine->ha.driver->recover(&engine->ha, deadline_ns, &error) != STATUS_OK)
+    enum status status =
+        engine->ha_begun ? engine->ha.driver->recover(&engine->ha, deadline_ns, &error) : STATUS_OK;
+    if (status != STATUS_OK)
         journal_note(engine->journal, "HA manager %s: %s", engine->ha.driver->name, error.message);
-    return confirm(engine, began_ns, deadline_ns,
-                   error.code == STATUS_TIMEOUT && deadline_passed(deadline_ns) ? &error : NULL,
-                   err);
+    bool overdue = status == STATUS_TIMEOUT && deadline_passed(deadline_ns);
+    return confirm(engine, began_ns, deadline_ns, overdue ? &error : NULL, err);
 }
 
 void recovery_reach_nodes(struct engine *engine)
