@@ -18,7 +18,7 @@ method:
     fault: process.freeze
     target: { role: dcs, process: etcd, mode: 51% }
     at: failsafe + 1s
-    for: promise
+    for: failover-limit
     expect: { failover: any, writes: may-stall }
 recovery: { timeout: recovery-limit, settle: 1s }
 stop-conditions:

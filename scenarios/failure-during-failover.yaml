@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-# The primary is lost, and before its leader lock has expired PostgreSQL crashes on a standby.
+# The primary is lost, and one standby hangs until about the time that the leader lock expires.
 schema: ordeal/scenario-1
 title: A second failure during a failover
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
@@ -13,10 +13,11 @@ method:
     target: { role: primary }
     for: until-failover
     expect: { failover: yes }
-  - name: kill
-    fault: process.kill
+  - name: hang
+    fault: process.freeze
     target: { role: standby, process: everything }
-    at: isolate + 14s
+    at: isolate + 1s
+    for: manager-cycle + 15s
 recovery: { timeout: recovery-limit, settle: 3s }
 stop-conditions:
   - probe: writes.available

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
-# One standby is held back: its walreceiver stands still while the other acknowledges for the quorum.
-# Then the primary dies. Only the standby that is ahead may be promoted: the other one stands still until long after the
-# choice, and to promote it would lose all that was acknowledged in the three seconds before.
+# One standby is cut off from the primary while another one acknowledges commits. Then the primary
+# dies. Only the standby that is ahead may be promoted: the other one lacks all that was acknowledged
+# in the three seconds before.
 schema: ordeal/scenario-1
 title: One standby lags, then the primary is killed
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
@@ -11,9 +11,10 @@ steady-state:
   - probe: replication.as-promised
 method:
   - name: lag
-    fault: process.freeze
-    target: { role: spare-standby, process: walreceiver }
-    for: 7s
+    fault: network.partition
+    target: { role: spare-standby }
+    with: { peers: primary }
+    for: until-failover
   # A manager that runs would restart PostgreSQL in place, and this needs a failover.
   - name: freeze-manager
     fault: process.freeze

@@ -13,5 +13,5 @@ scenarios:
   - dcs-quorum-loss
   - proxy-restart
   - failure-during-failover
-# These need agents on the DCS and proxy hosts.
-optional: [dcs-member-loss, dcs-quorum-loss-failsafe, dcs-quorum-loss, proxy-restart]
+# These need the DCS hosts or the proxy in the topology.
+optional: [primary-dcs-cut, dcs-member-loss, dcs-quorum-loss-failsafe, dcs-quorum-loss, proxy-restart]
