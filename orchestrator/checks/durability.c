@@ -278,6 +278,10 @@ static const char *loss_cause(struct durability *d)
     if (loss->unplaced > 0)
         return arena_printf(d->arena, "%" PRIu64 " of them have no recorded position",
                             loss->unplaced);
+    if (d->tokens.synchronous == 0)
+        return arena_printf(
+            d->arena, "asynchronous replication: exactly the tail after the fork of timeline %u",
+            d->history.timeline);
     return arena_printf(d->arena, "exactly the tail after the fork of timeline %u",
                         d->history.timeline);
 }

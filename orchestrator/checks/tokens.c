@@ -118,6 +118,7 @@ static bool count_acknowledged(struct tokens *tokens, enum ledger_level promised
     struct token_writer *writer = &tokens->writers[walk->node];
     enum ledger_level level = walk->client->level;
 
+    tokens->synchronous += walk->client->sync_set != LEDGER_SYNC_EMPTY;
     if (promised > LEDGER_LOCAL && had_empty_sync_set(tokens)) {
         commit_span_add(&writer->alone, walk->at->done_ns);
         tokens->alone++;

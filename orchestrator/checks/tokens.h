@@ -67,7 +67,8 @@ struct tokens {
         int64_t first_ack_ns;
     } timelines[32];
     struct sync_set sync_set;
-    uint64_t alone; /* acknowledged by a server that asked for no standby */
+    uint64_t alone;       /* acknowledged by a server that asked for no standby */
+    uint64_t synchronous; /* acknowledged commits that may have waited for a standby */
     struct token_writer writers[WALK_NODES_MAX]; /* by index in walk.nodes */
 };
 
