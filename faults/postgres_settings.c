@@ -58,8 +58,7 @@ static enum status check_restart(const struct fault_context *context, const json
     if (context->restart == NULL) {
         error_set(err, STATUS_UNSUPPORTED, "Ordeal does not restart PostgreSQL on %s",
                   context->node);
-        error_hint(err,
-                   "It does so through Patroni, and where its own HA manager routes the endpoint.");
+        error_hint(err, "It does so under the HA managers patroni and manual.");
         return STATUS_UNSUPPORTED;
     }
     if (waiting != NULL && !patroni_settings_shared(patroni, waiting)) {

@@ -18,7 +18,7 @@ checks: { single-writer: {}, $3 }
 YAML
 }
 
-found() { echo "table: $1: $(grep -m 1 'because: ' "$run/summary.txt" | cut -c12-260)"; }
+found() { echo "table: $1: $(grep -m 1 -A 1 -E 'because: |^  [a-z-]+ +fail ' "$run/summary.txt" | tr -s ' \n' ' ' | cut -c-300)"; }
 check_is() { holds "[c['verdict'] for c in r['checks'] if c['name'] == '$1'] == ['$2']"; }
 configure() { patronictl edit-config --force -q -s "$1"; }
 sync_set_is() { [ "$(sql "$(leader)" 'SHOW synchronous_standby_names')" = "$1" ]; }
@@ -88,6 +88,7 @@ YAML
     run_expecting 1 loss "$work/loss.yaml" "$(promising local)"
     check_is durability fail
     holds 'r["ledger"]["lost"] > 500 and r["rpo"]["ms"] > 2000'
+    says 'asynchronous replication'
     found "asynchronous, commits lost"
     run_expecting 1 two-writers patroni-freeze "$(promising local)"
     check_is single-writer fail
@@ -107,7 +108,7 @@ watchdog() {
     on n1 cp /tmp/policy.yaml /var/lib/ordeal/agent
     run_expecting 0 watchdog patroni-freeze
     journal_has '"event":"ha.fence","node":"n1".*"path":"watchdog"'
-    holds 'f["happened"]'
+    check_is single-writer pass
 }
 
 lab_up -t topologies/lab-patroni.yaml

@@ -159,7 +159,7 @@ START_TEST(a_fault_restarts_it_and_mends_a_start_that_failed)
     struct error err = {0};
 
     running();
-    managed.endpoint_managed = true;
+    managed.ha.may_restart = true;
     managed.control_address = "127.0.0.1";
     OWNED_JSON json_t *json = fault_context_json(&managed);
     ck_assert_int_eq(fault_context_read(arena, json, "test", deadline_in_ms(PATIENCE_MS), &power,

@@ -144,10 +144,10 @@ END_TEST
 START_TEST(phases_add_up_in_any_order)
 {
     expect(with_lock(6500, 6750), RUN_PASS,
-           "detect 1001 ms, expire 500 ms, elect 100 ms, promote 100 ms, sync 50 ms, route 40 ms, "
+           "expire 1501 ms, elect 100 ms, promote 100 ms, sync 50 ms, route 40 ms, "
            "reconnect 13 ms");
     expect(with_lock(6650, 7000), RUN_PASS,
-           "detect 1001 ms, expire 600 ms, elect 0 ms, promote 100 ms, sync 90 ms, route 0 ms, "
+           "expire 1601 ms, elect 0 ms, promote 100 ms, sync 90 ms, route 0 ms, "
            "reconnect 13 ms");
 }
 END_TEST

@@ -311,7 +311,7 @@ START_TEST(a_plan_shows_the_window_and_the_watchdog)
                       "process: manager } }\n"),
                  &ha, &state, 1, &text);
     ck_assert_str_eq(buffer_text(&text),
-                     "watchdog   step a: the primary's host will be reset after 15s; its policy "
+                     "watchdog   step a: the primary's host will be reset within 15s; its policy "
                      "must allow node.reboot\n"
                      "predicted  step b (node): writes return after 16.0 to 29.0 s\n");
 }
