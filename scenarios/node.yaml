@@ -19,9 +19,10 @@ scenarios:
   - memory-pressure-and-kill
   - swap-frozen-primary
   - disk-hung
-  - disk-vanished
   - disk-full-data
   - disk-full-wal
-  - volume-erased # last: a member that is rebuilt has its WAL in the data folder
-# WAL on a volume of its own, which the default lab has not
-optional: [disk-full-wal]
+  # These two last: a member that is rebuilt has its WAL in the data directory.
+  - disk-vanished
+  - volume-erased
+# These need the WAL on a volume of its own, and behind an endpoint address an agent on the proxy.
+optional: [disk-full-wal, half-open-clients]

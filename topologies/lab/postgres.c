@@ -406,9 +406,14 @@ enum status lab_postgres_move_wal(const struct lab_spec *spec, struct error *err
     OWNED_ARENA struct arena *arena = arena_new();
     const char *wal = arena_printf(arena, "%s/pg_wal", lab_data(arena, spec));
     const char *argv[] = {"mv", wal, NODE_WAL "/", NULL};
-    enum status status = process_run(
-        &(struct process_spec){.argv = argv, .timeout_ms = START_TIMEOUT_MS}, NULL, err);
+    struct file_owner owner;
+    enum status status = files_owner(OS_USER, &owner, err);
 
+    if (status == STATUS_OK) /* Patroni removes pg_wal when it rebuilds a member */
+        status = files_folder(NODE_WAL, 0755, owner, err);
+    if (status == STATUS_OK)
+        status = process_run(&(struct process_spec){.argv = argv, .timeout_ms = START_TIMEOUT_MS},
+                             NULL, err);
     if (status == STATUS_OK && symlink(NODE_WAL "/pg_wal", wal) != 0)
         status = error_system(err, "making the link %s", wal);
     return status;
