@@ -41,6 +41,7 @@ struct partition {
     bool served_here;  /* port: the node listens on it */
     bool served_there; /* port: one of the peers accepted a connection */
     int dcs_port;
+    bool any_dcs;           /* dcs_port is also cut on hosts that the topology does not know */
     const json_t *dcs_link; /* only DCS clients are cut, and `port` is dcs_port; else NULL */
     size_t count, dcs_hosts;
     struct peer *peers;
@@ -95,6 +96,7 @@ static enum status read_record(struct arena *arena, const json_t *record,
         .served_here = json_flag(record, "served_here", false),
         .served_there = json_flag(record, "served_there", false),
         .dcs_port = (int) json_number(record, "dcs_port", 0),
+        .any_dcs = json_flag(record, "any_dcs", false),
         .dcs_link = json_object_get(record, "dcs_link"),
     };
     if (!is_table_name(partition->table))
@@ -174,6 +176,9 @@ static void write_chain(const struct partition *partition, bool input, struct bu
         snprintf(counter, sizeof counter, "%s_%zu", word, i);
         write_peer(partition, &partition->peers[i], input, counter, script);
     }
+    if (partition->any_dcs)
+        buffer_printf(script, "%s != \"lo\" tcp %s %d drop\n", input ? "iifname" : "oifname",
+                      input ? "sport" : "dport", partition->dcs_port);
     if (partition->everybody)
         buffer_printf(script, "%s != \"lo\" drop\n", input ? "iifname" : "oifname");
     buffer_puts(script, "}\n");
@@ -223,7 +228,8 @@ static size_t rules_expected(const struct partition *partition)
 {
     bool link = partition->dcs_link != NULL;
     size_t of_peer = !link && (partition->port != 0 || partition->reject) ? 2 : 1;
-    size_t both = 2 + partition->count * of_peer + (partition->everybody || link ? 1 : 0);
+    size_t both = 2 + partition->count * of_peer +
+                  (partition->everybody || link || partition->any_dcs ? 1 : 0);
     size_t incoming = both + (partition->reject ? 1 : 0);
     size_t outgoing = both + (partition->reject ? 3 : 0);
 
@@ -315,6 +321,9 @@ enum status partition_record(const struct fault_context *context,
         context->database_port, "direction", order->direction, "action", order->action, "port",
         order->dcs_only ? context->ha.dcs_port : order->port, "everybody", order->everybody,
         "dcs_port", context->ha.dcs_port);
+    /* or a leader would keep its lock on hosts that the topology does not list */
+    if (order->dcs_hosts && !order->dcs_only && order->port == 0 && context->ha.process != NULL)
+        json_object_set_new(record, "any_dcs", json_true());
     enum status status = add_peers(context, order, record, err);
     if (status == STATUS_OK && order->dcs_only)
         status = dcs_link_record(context, record, err);
@@ -493,6 +502,8 @@ static const char *scope_of(const struct partition *partition)
 {
     if (partition->everybody || partition->dcs_link != NULL)
         return "";
+    if (partition->any_dcs)
+        return "; of hosts outside the topology only the DCS port is cut";
     return partition->dcs_hosts > 0
                ? "; hosts outside the topology are not cut, except its DCS hosts"
                : "; hosts outside the topology are not cut";

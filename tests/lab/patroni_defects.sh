@@ -64,6 +64,13 @@ proxy_stale() {
     until_ok 60 is_healthy
 }
 
+# No defect: the topology need not list the etcd hosts for a partition to cut them.
+unlisted_dcs() {
+    sed '/roles: \[dcs\]/d' "$topology" >"$work/unlisted.yaml"
+    run_expecting 0 unlisted primary-partition "$work/unlisted.yaml"
+    holds 'f["happened"]'
+}
+
 not_strict() {
     configure synchronous_mode_strict=false
     run_expecting 1 not-strict both-standbys-loss
@@ -112,4 +119,4 @@ watchdog() {
 }
 
 lab_up -t topologies/lab-patroni.yaml
-for case in ${2-state_unknown proxy_down proxy_stale not_strict asynchronous watchdog}; do "$case"; done
+for case in ${2-state_unknown proxy_down proxy_stale unlisted_dcs not_strict asynchronous watchdog}; do "$case"; done
