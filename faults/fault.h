@@ -103,13 +103,14 @@ enum fault_executor {
 
 /* Kinds of failure that an HA manager handles differently, and in different times. */
 enum fault_failure {
-    FAILURE_OTHER,      /* none of these: no failover time is predicted */
-    FAILURE_NODE,       /* the node is gone, or cut off from everybody */
-    FAILURE_POSTGRES,   /* PostgreSQL has crashed; the manager runs */
-    FAILURE_HANG,       /* PostgreSQL or its disk hangs, which can block the manager, too */
-    FAILURE_MANAGER,    /* the manager's daemon hangs; PostgreSQL runs */
-    FAILURE_DCS_LINK,   /* the node cannot reach the DCS */
-    FAILURE_SWITCHOVER, /* planned; of the step of that name, not of a fault */
+    FAILURE_OTHER,        /* none of these: no failover time is predicted */
+    FAILURE_NODE,         /* the node is gone, or cut off from everybody */
+    FAILURE_POSTGRES,     /* PostgreSQL has crashed; the manager runs */
+    FAILURE_HANG,         /* PostgreSQL or its disk hangs, which can block the manager, too */
+    FAILURE_MANAGER,      /* the manager's daemon hangs; PostgreSQL runs */
+    FAILURE_MANAGER_EXIT, /* the daemon dies; its service manager may start it again */
+    FAILURE_DCS_LINK,     /* the node cannot reach the DCS */
+    FAILURE_SWITCHOVER,   /* planned; of the step of that name, not of a fault */
 };
 
 struct fault {

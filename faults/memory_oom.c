@@ -503,6 +503,8 @@ static enum status witness(const struct fault_context *context, const json_t *re
 
 static enum fault_failure failure(const json_t *values)
 {
+    if (process_word_is_manager(json_text(values, "name", "")))
+        return FAILURE_MANAGER_EXIT;
     return process_word_has_postmaster(json_text(values, "process", "")) ? FAILURE_POSTGRES
                                                                          : FAILURE_OTHER;
 }

@@ -354,6 +354,8 @@ static enum fault_failure failure(const json_t *values)
     const char *signal = json_text(values, "signal", "kill");
     bool crash = strcmp(signal, "term") != 0 && strcmp(signal, "int") != 0;
 
+    if (crash && process_word_is_manager(json_text(values, "process", "")))
+        return FAILURE_MANAGER_EXIT;
     return crash && process_word_has_postmaster(json_text(values, "process", "")) ? FAILURE_POSTGRES
                                                                                   : FAILURE_OTHER;
 }

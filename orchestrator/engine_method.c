@@ -12,7 +12,13 @@
 #include "lib/units.h"
 #include "orchestrator/engine_state.h"
 
-enum { ATTEND_MS = 50, SURVEY_EVERY_MS = 1000, SURVEY_MS = 2000, STOP_EVERY_MS = 200 };
+enum {
+    ATTEND_MS = 50,
+    SURVEY_EVERY_MS = 1000,
+    SURVEY_MS = 2000,
+    STOP_EVERY_MS = 200,
+    UNDER_WAY_MS = 1000
+};
 
 /* ---- scheduling ---- */
 
@@ -213,9 +219,22 @@ static enum status turn_until(struct engine *engine, bool (*over)(const struct e
     return status;
 }
 
+/* writes: return. Acknowledgements that were under way at the fault do not count. */
+static bool return_pending(const struct engine *engine)
+{
+    for (size_t i = 0; i < engine->scenario->step_count; i++) {
+        const struct step_run *run = &engine->steps[i];
+
+        if (run->effective_ns != 0 && strcmp(run->step->expect_writes, "return") == 0 &&
+            load_last_ack_ns(engine) < run->effective_ns + UNDER_WAY_MS * NS_PER_MS)
+            return true;
+    }
+    return false;
+}
+
 static bool failover_done(const struct engine *engine)
 {
-    return !failover_pending(engine);
+    return !failover_pending(engine) && !return_pending(engine);
 }
 
 static bool never(const struct engine *engine)

@@ -52,7 +52,7 @@ struct step {
     size_t reference; /* index of the other step */
     int64_t offset_ms;
     const char *expect_failover; /* "yes", "no", "any" */
-    const char *expect_writes;   /* "continue", "stall", "may-stall", "auto", "any" */
+    const char *expect_writes;   /* "continue", "stall", "may-stall", "return", "auto", "any" */
     bool optional;
 };
 

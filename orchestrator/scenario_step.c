@@ -58,7 +58,7 @@ static const struct yaml_field expect_fields[] = {
     {.name = "writes",
      .type = YAML_CHOICE,
      .offset = offsetof(struct step, expect_writes),
-     .choices = "continue|stall|may-stall|auto|any"},
+     .choices = "continue|stall|may-stall|return|auto|any"},
     {.type = YAML_END},
 };
 

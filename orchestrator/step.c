@@ -96,10 +96,15 @@ static const char *expected_writes(const struct step_run *run, const struct targ
         return "any";
     for (size_t i = 0; i < nodes->count; i++)
         taken.nodes[taken.count++] = nodes->nodes[i];
-    for (const struct injection *other = engine->injections; other != NULL; other = other->next)
-        if (!other->over && !target_includes(&taken, other->node))
-            taken.nodes[taken.count++] = other->node;
-    return outlook_writes(run->step, &engine->ha, state, &taken);
+    bool certain = true;
+    for (const struct injection *other = engine->injections; other != NULL; other = other->next) {
+        if (other->over || target_includes(&taken, other->node))
+            continue;
+        taken.nodes[taken.count++] = other->node;
+        certain = certain && outlook_stops_replication(other->run->step);
+    }
+    const char *writes = outlook_writes(run->step, &engine->ha, state, &taken);
+    return !certain && strcmp(writes, "stall") == 0 ? "any" : writes;
 }
 
 /* `nodes`, `params` and `state` are NULL for a step that acts on no node. */

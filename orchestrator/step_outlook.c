@@ -24,6 +24,9 @@ static const char *role_lack(const struct target *target, const struct topology 
 {
     if (target_has_role(target, "proxy") && topology_first(topology, ROLE_PROXY) == NULL)
         return "the topology has no node with the role proxy";
+    if (target_has_role(target, "client-or-proxy") && topology->endpoint.address != NULL &&
+        topology_first(topology, ROLE_PROXY) == NULL)
+        return "clients connect through an endpoint address, and no node has the role proxy";
     if (!target_has_role(target, "dcs") || topology_first(topology, ROLE_DCS) != NULL)
         return NULL;
     if (!peers)
@@ -135,7 +138,9 @@ bool outlook_resets(const struct step *step, const struct ha_settings *settings)
 {
     enum fault_failure failure = own_failure(step, step->params);
 
-    return settings->watchdog_ms > 0 && (failure == FAILURE_HANG || failure == FAILURE_MANAGER) &&
+    return settings->watchdog_ms > 0 &&
+           (failure == FAILURE_HANG || failure == FAILURE_MANAGER ||
+            failure == FAILURE_MANAGER_EXIT) &&
            !target_has_role(&step->target, "standby") &&
            !target_has_role(&step->target, "sync-standby") &&
            !target_has_role(&step->target, "spare-standby");
@@ -210,10 +215,10 @@ enum fault_failure outlook_failure(const struct step *step, const json_t *params
 const char *outlook_failure_name(enum fault_failure failure)
 {
     static const char *const names[] = {
-        [FAILURE_OTHER] = "other",          [FAILURE_NODE] = "node",
-        [FAILURE_POSTGRES] = "postgres",    [FAILURE_HANG] = "hang",
-        [FAILURE_MANAGER] = "manager",      [FAILURE_DCS_LINK] = "dcs-link",
-        [FAILURE_SWITCHOVER] = "switchover"};
+        [FAILURE_OTHER] = "other",       [FAILURE_NODE] = "node",
+        [FAILURE_POSTGRES] = "postgres", [FAILURE_HANG] = "hang",
+        [FAILURE_MANAGER] = "manager",   [FAILURE_MANAGER_EXIT] = "manager-exit",
+        [FAILURE_DCS_LINK] = "dcs-link", [FAILURE_SWITCHOVER] = "switchover"};
 
     return names[failure];
 }
@@ -238,11 +243,20 @@ static bool takes_dcs_quorum(const struct step *step, const struct ha *ha,
     return lost > 0 && 2 * lost >= members;
 }
 
+bool outlook_stops_replication(const struct step *step)
+{
+    enum fault_failure failure = own_failure(step, step->params);
+
+    return failure == FAILURE_NODE || failure == FAILURE_POSTGRES || failure == FAILURE_HANG ||
+           step->node_count > 0;
+}
+
 const char *outlook_writes(const struct step *step, const struct ha *ha,
                            const struct ha_state *state, const struct target_nodes *taken)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     size_t remaining = 0, synchronous = 0;
+    bool waits = false;
     struct quorum_set set;
     struct error ignored;
 
@@ -255,13 +269,18 @@ const char *outlook_writes(const struct step *step, const struct ha *ha,
     for (size_t i = 0; i < state->count; i++) {
         const struct ha_member *member = &state->members[i];
 
+        /* under FIRST a potential standby takes over only once the primary misses this one */
+        waits = waits || (set.method == QUORUM_FIRST && member->sync &&
+                          target_includes(taken, member->node));
         if (member->primary || target_includes(taken, member->node))
             continue;
         remaining++;
         synchronous += member->streaming && quorum_names(&set, member->node->application_name);
     }
     if (synchronous >= set.k)
-        return takes_dcs_quorum(step, ha, taken) ? "any" : "continue";
+        return waits || takes_dcs_quorum(step, ha, taken) ? "any" : "continue";
+    if (!outlook_stops_replication(step))
+        return "any";
     /* a manager that owns the setting may lower its number, down to one */
     size_t needed = ha_owns_setting(ha->driver, "synchronous_standby_names") ? 1 : set.k;
     return remaining < needed && strcmp(ha->topology->promise.durability, "quorum") == 0 ? "stall"

@@ -33,5 +33,7 @@ const char *outlook_failure_name(enum fault_failure failure);
  */
 const char *outlook_writes(const struct step *step, const struct ha *ha,
                            const struct ha_state *state, const struct target_nodes *taken);
+/* Does a standby stop confirming commits under this step's fault? */
+bool outlook_stops_replication(const struct step *step);
 
 #endif

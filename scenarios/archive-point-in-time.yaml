@@ -18,11 +18,11 @@ method:
     fault: process.kill
     target: { role: primary, process: everything }
     at: freeze-manager + 10ms
-    expect: { failover: any }
+    expect: { writes: return }
 recovery: { timeout: recovery-limit, settle: 8s }
 stop-conditions:
   - probe: writes.available
-    false-for: recovery-limit + 30s
+    false-for: failover-limit + 60s
 checks:
   durability: {}
   single-writer: {}

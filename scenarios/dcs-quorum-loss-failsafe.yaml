@@ -23,7 +23,7 @@ method:
 recovery: { timeout: recovery-limit, settle: 1s }
 stop-conditions:
   - probe: writes.available
-    false-for: recovery-limit + 30s
+    false-for: failover-limit + 60s
 checks:
   durability: {}
   single-writer: {}

@@ -15,7 +15,7 @@ method:
 recovery: { timeout: recovery-limit + 60s, settle: 3s }
 stop-conditions:
   - probe: writes.available
-    false-for: recovery-limit + 30s
+    false-for: failover-limit + 60s
 checks:
   durability: { rpo: 12s }
   single-writer: {}

@@ -19,11 +19,11 @@ method:
     fault: process.kill
     target: { role: primary, process: everything }
     at: squeeze + 19s
-    expect: { failover: any }
+    expect: { writes: return }
 recovery: { timeout: recovery-limit, settle: 2s }
 stop-conditions:
   - probe: writes.available
-    false-for: recovery-limit + 30s
+    false-for: failover-limit + 60s
 checks:
   durability: {}
   single-writer: {}

@@ -18,7 +18,7 @@ method:
 recovery: { timeout: recovery-limit, settle: 3s }
 stop-conditions:
   - probe: writes.available
-    false-for: recovery-limit + 30s
+    false-for: failover-limit + 60s
 checks:
   durability: {}
   single-writer: {}

@@ -35,7 +35,7 @@ method: # a kill takes the longer the busier the host is, and two at once are re
 recovery: { timeout: recovery-limit, settle: 3s }
 stop-conditions:
   - probe: writes.available
-    false-for: recovery-limit + 30s
+    false-for: failover-limit + 60s
 checks:
   durability: {}
   single-writer: {}

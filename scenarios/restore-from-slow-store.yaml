@@ -11,11 +11,11 @@ method:
   - name: kill
     fault: process.kill
     target: { role: primary, process: everything }
-    expect: { failover: any }
+    expect: { writes: return }
 recovery: { timeout: recovery-limit, settle: 8s }
 stop-conditions:
   - probe: writes.available
-    false-for: recovery-limit + 30s
+    false-for: failover-limit + 60s
 checks:
   durability: {}
   single-writer: {}

@@ -17,11 +17,11 @@ method:
     fault: process.kill
     target: { role: primary, process: everything }
     at: storm + 5s
-    expect: { failover: any }
+    expect: { writes: return }
 recovery: { timeout: recovery-limit, settle: 4s }
 stop-conditions:
   - probe: writes.available
-    false-for: recovery-limit + 30s
+    false-for: failover-limit + 60s
 checks:
   durability: {}
   single-writer: {}

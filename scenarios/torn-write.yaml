@@ -12,11 +12,11 @@ method:
   - name: tear
     fault: node.torn-write
     target: { role: primary }
-    expect: { failover: any }
+    expect: { writes: return }
 recovery: { timeout: recovery-limit + 30s, settle: 3s }
 stop-conditions:
   - probe: writes.available
-    false-for: recovery-limit + 30s
+    false-for: failover-limit + 60s
 checks:
   durability: {}
   single-writer: {}

@@ -59,11 +59,18 @@ int64_t failover_error_ns(const struct incident *incident)
     return incident->gap.resolution_ns + clock_ns;
 }
 
+/* A fault that is held until the failover covers all of it, and so cannot excuse any of it. */
+static bool ended_its_fault(const struct failover *f, const struct incident *incident)
+{
+    return incident->failover && incident->fault != NULL &&
+           json_flag(evidence_step(f->record, incident->fault->step), "until-failover", false);
+}
+
 int64_t failover_judged_ns(const struct failover *f, const struct incident *incident)
 {
     int64_t length_ns = failover_length_ns(incident);
 
-    if (stalls_touch(&f->stalls, &incident->gap))
+    if (stalls_touch(&f->stalls, &incident->gap) && !ended_its_fault(f, incident))
         return stalls_outside_ns(&f->stalls, &incident->gap);
     return incident->time_ns > length_ns ? incident->time_ns : length_ns;
 }

@@ -192,6 +192,20 @@ START_TEST(may_stall_excuses_the_time_of_the_fault)
 }
 END_TEST
 
+START_TEST(a_failover_that_ends_its_fault_is_not_excused)
+{
+    for (int until = 0; until < 2; until++) {
+        struct run_builder *run = run_standard(&(struct run_plan){
+            .stall = true, .outage_ms = 1800, .expect = json_pack("{s:s}", "writes", "may-stall")});
+        json_t *method =
+            json_object_get(json_object_get(run_find(run, "run.start"), "scenario"), "method");
+
+        json_object_set_new(json_array_get(method, 0), "until-failover", json_boolean(until));
+        expect(run, 1000, until ? VERDICT_FAIL : VERDICT_PASS, "failover");
+    }
+}
+END_TEST
+
 START_TEST(may_stall_does_not_require_a_stall)
 {
     struct run_builder *run = frozen("may-stall", 100);
@@ -235,4 +249,5 @@ TEST_MAIN("check failover-time, stalls", 60, NULL, NULL, samples_show_that_a_sta
           the_limit_counts_from_the_return_of_a_standby, an_attempt_in_flight_observes,
           a_partition_that_spares_the_clients, a_stopped_load_observes_nothing,
           may_stall_excuses_the_time_of_the_fault, may_stall_does_not_require_a_stall,
-          may_stall_ends_with_the_undo, the_value_of_step_start_takes_precedence)
+          may_stall_ends_with_the_undo, a_failover_that_ends_its_fault_is_not_excused,
+          the_value_of_step_start_takes_precedence)

@@ -405,6 +405,15 @@ START_TEST(a_fault_is_held_until_another_node_takes_writes)
 }
 END_TEST
 
+START_TEST(the_method_goes_on_until_writes_return)
+{
+    scene.then = promote;
+    scene.after_ms = 1500;
+    begin(HANG "for: 200ms, expect: { writes: return } }\n");
+    ck_assert_int_ge(run_method(), 1000);
+}
+END_TEST
+
 START_TEST(a_fault_is_held_until_it_has_taken_effect)
 {
     scene.then = promote;
@@ -594,7 +603,7 @@ START_TEST(a_cluster_that_takes_no_writes_has_not_recovered)
 END_TEST
 
 TEST_MAIN("engine-steps", 30, setup, teardown, a_fault_is_held_until_another_node_takes_writes,
-          a_fault_is_held_until_it_has_taken_effect,
+          a_fault_is_held_until_it_has_taken_effect, the_method_goes_on_until_writes_return,
           a_new_timeline_is_no_failover_and_the_limit_is_waited_once,
           a_replay_waits_for_its_own_failover, a_reset_ends_a_fault_that_was_effective,
           a_fault_that_ends_without_a_reset_was_not_effective,

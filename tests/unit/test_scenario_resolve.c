@@ -222,6 +222,9 @@ START_TEST(a_partition_is_classified_by_its_peers)
     ck_assert_str_eq(cut("peers: dcs"), "dcs-link 1");
     ck_assert_str_eq(cut("peers: standby"), "other 2");
     ck_assert_str_eq(cut("peers: proxy"), "lack");
+    ck_assert_str_eq(cut("peers: client-or-proxy"), "other 1");
+    topology.endpoint.address = "db.example";
+    ck_assert_str_eq(cut("peers: client-or-proxy"), "lack");
     topology.node_count = 4;
     ck_assert_str_eq(cut("peers: dcs"), "lack");
     topology.ha.dcs = hosts;
@@ -256,6 +259,13 @@ START_TEST(expected_writes_follow_the_sync_set)
     ck_assert_str_eq(writes(&manager, "ANY 2 (two, n3)", "n3"), "any");
     ck_assert_str_eq(writes(&plain, "", "primary"), "any");
     ck_assert_str_eq(writes(&plain, "", "client"), "any");
+    state.members[2].sync = true;
+    ck_assert_str_eq(writes(&plain, "FIRST 1 (n3, two)", "n3"), "any");
+    const struct step *harmless = step_of("fault: cpu.burn, for: 5s, target: [n2, n3]");
+    const struct target_nodes both = targets_of(harmless);
+    ck_assert_str_eq(outlook_writes(harmless, &(struct ha){.driver = &plain, .topology = &topology},
+                                    &state, &both),
+                     "any");
     topology.promise.durability = "no-loss";
     ck_assert_str_eq(writes(&plain, "ANY 1 (two, n3)", "[n2, n3]"), "any");
     ck_assert_str_eq(writes(&manager, "", "[n2, n3]"), "continue");

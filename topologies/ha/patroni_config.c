@@ -163,7 +163,8 @@ bool patroni_predict(const struct patroni_config *config, const struct topology 
     struct ha_window window = {0};
 
     /* in failsafe mode a leader that reaches all members keeps the lead without the DCS */
-    if (failure == FAILURE_OTHER || (failure == FAILURE_DCS_LINK && config->failsafe_mode))
+    if (failure == FAILURE_OTHER || failure == FAILURE_MANAGER_EXIT ||
+        (failure == FAILURE_DCS_LINK && config->failsafe_mode))
         return false;
     if (failure == FAILURE_POSTGRES) {
         add_crash(&window, config, topology);
