@@ -122,7 +122,7 @@ const struct topology_node *topology_first(const struct topology *topology,
 /* The node with this application_name, which PostgreSQL compares without case, or NULL. */
 const struct topology_node *topology_member(const struct topology *topology, const char *name);
 /* The names of these roles, as a topology file has them. */
-json_t *topology_role_names(unsigned roles);
+json_t *topology_role_names(unsigned mask);
 /* Can it take nodes away and bring them back? */
 bool topology_has_power(const struct topology *topology);
 /* Parameters of session.open for a node. */

@@ -20,7 +20,7 @@ struct patroni_config {
 /* Patroni takes numbers in quotes, too. */
 int64_t patroni_number(const json_t *config, const char *key, int64_t fallback);
 /* The answer of GET /config, with the defaults and corrections of Patroni of that version. */
-struct patroni_config patroni_config_read(const json_t *config, const char *version);
+struct patroni_config patroni_config_read(const json_t *json, const char *version);
 /* By Patroni's names; patroni_config_read() gives the same back. */
 json_t *patroni_config_json(const struct patroni_config *config);
 bool patroni_predict(const struct patroni_config *config, const struct topology *topology,

@@ -34,8 +34,8 @@ static struct lab_service patroni(const char *cgroup)
 size_t lab_services(struct arena *arena, const struct lab_spec *lab, const struct lab_node *node,
                     struct lab_service ret_list[LAB_SERVICES_MAX])
 {
-    static const char *const etcd[] = {ETCD_PROGRAM, "--config-file", ETCD_CONFIG, NULL};
-    static const char *const haproxy[] = {HAPROXY_PROGRAM, "-db", "-f", HAPROXY_CONFIG, NULL};
+    static const char *const etcd[] = {ETCD_PROGRAM, "--config-file", (ETCD_CONFIG), NULL};
+    static const char *const haproxy[] = {HAPROXY_PROGRAM, "-db", "-f", (HAPROXY_CONFIG), NULL};
     struct lab_service *next = ret_list;
 
     *next++ = service("the agent",
