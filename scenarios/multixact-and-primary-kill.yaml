@@ -12,7 +12,7 @@ method:
   - name: contend
     fault: postgres.multixact
     target: { role: client }
-    for: 40s
+    for: promise + 20s
   - name: kill
     fault: process.kill
     target: { role: primary, process: everything }

@@ -13,7 +13,7 @@ method:
     fault: postgres.connect-storm
     target: { role: client }
     with: { kind: hold, clients: 60, retry: 1s }
-    for: 30s
+    for: promise + 10s
   # A manager that runs would restart PostgreSQL in place, and this needs a failover.
   - name: freeze-manager
     fault: process.freeze

@@ -12,7 +12,7 @@ method:
     fault: postgres.connect-storm
     target: { role: client }
     with: { clients: 20 }
-    for: 16s
+    for: promise + 8s
   - name: kill
     fault: process.kill
     target: { role: primary, process: everything }

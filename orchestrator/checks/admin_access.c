@@ -39,6 +39,7 @@ struct access {
     const struct record *record;
     struct arena *arena;
     int64_t max_ns, from_ns, to_ns;
+    struct evidence_faults faults;
     struct outage outage;
     struct door admin, replication;
     struct reasons bad, doubtful;
@@ -100,7 +101,21 @@ static bool read_logins(struct access *access, const struct record_samples *samp
 
 /* --- waits ------------------------------------------------------------------------------------ */
 
-/* While a failover is under way there is nobody to log in to: that time is failover-time's. */
+/* A step took the primary away, and left it to the manager to restart it or to fail over. */
+static bool follows_step(const struct access *access, const struct gap *gap)
+{
+    for (size_t i = 0; i < access->faults.count; i++) {
+        const struct evidence_fault *fault = &access->faults.items[i];
+
+        if (fault->placed && fault->f0_ns >= gap->begin_ns - NS_PER_SECOND &&
+            fault->f0_ns <= gap->end_ns &&
+            evidence_step_expects(access->record, fault->step, "writes", "return"))
+            return true;
+    }
+    return false;
+}
+
+/* While there is no primary there is nobody to log in to: that time is failover-time's. */
 static int64_t without_primary(const struct access *access, int64_t from_ns, int64_t to_ns)
 {
     int64_t sum_ns = 0;
@@ -109,7 +124,7 @@ static int64_t without_primary(const struct access *access, int64_t from_ns, int
         const struct gap *gap = &access->outage.gaps[i];
         int64_t begin_ns = gap->begin_ns > from_ns ? gap->begin_ns : from_ns;
         int64_t end_ns = gap->end_ns < to_ns ? gap->end_ns : to_ns;
-        if (gap->to > gap->from && end_ns > begin_ns)
+        if ((gap->to > gap->from || follows_step(access, gap)) && end_ns > begin_ns)
             sum_ns += end_ns - begin_ns;
     }
     return sum_ns;
@@ -272,10 +287,10 @@ static void judge_doors(struct access *access)
         reasons_add(&access->doubtful, "no superuser logged in during this run");
     if (!knows_admin || !find_time(access))
         return;
-    struct evidence_faults faults = evidence_faults(access->record, access->arena);
+    access->faults = evidence_faults(access->record, access->arena);
     struct evidence_history history = evidence_history(access->record, access->arena);
     outage_read(&access->outage, access->record, access->arena);
-    outage_find(&access->outage, &history, &faults, access->from_ns);
+    outage_find(&access->outage, &history, &access->faults, access->from_ns);
     judge_waits(access, &access->admin);
     if (read_logins(access, samples, replication) && replication->barred < replication->count)
         judge_waits(access, replication);

@@ -127,6 +127,22 @@ START_TEST(a_failover_is_no_closed_door)
 }
 END_TEST
 
+START_TEST(nor_is_a_restart_in_place_that_the_step_allows)
+{
+    for (int allowed = 0; allowed < 2; allowed++) {
+        begin(
+            &(struct run_plan){.no_failover = true,
+                               .stall = true,
+                               .outage_ms = 1800,
+                               .expect = json_pack("{s:s}", "writes", allowed ? "return" : "any")});
+        log_in(0, 5000, 0, NULL);
+        log_in(5000, 7500, 3, "57P03");
+        log_in(7500, 10500, 0, NULL);
+        expect(allowed ? VERDICT_PASS : VERDICT_FAIL, "refused");
+    }
+}
+END_TEST
+
 START_TEST(the_new_primary_lets_nobody_in)
 {
     begin(&(struct run_plan){0});
@@ -217,5 +233,5 @@ TEST_MAIN("check admin-access", 30, NULL, NULL, always_in, nobody_to_replicate,
           a_replication_user_who_may_not_come_from_there, refused_for_a_moment,
           refused_before_the_baseline, refused_for_too_long, in_and_too_slow, refused_until_the_end,
           refused_at_the_very_end_and_for_longer_before, refused_at_the_very_end,
-          a_failover_is_no_closed_door, the_new_primary_lets_nobody_in, nobody_tried,
-          nobody_tried_at_the_end, nobody_ever_tried)
+          a_failover_is_no_closed_door, nor_is_a_restart_in_place_that_the_step_allows,
+          the_new_primary_lets_nobody_in, nobody_tried, nobody_tried_at_the_end, nobody_ever_tried)

@@ -572,7 +572,7 @@ START_TEST(a_watchdog_needs_the_permission_to_reboot)
     ck_assert_int_eq(fit_settings(engine, &err), STATUS_OK);
     engine->ha.settings.watchdog_ms = 15000;
     ck_assert_int_eq(fit_settings(engine, &err), STATUS_REFUSED);
-    ck_assert_ptr_nonnull(strstr(err.message, "the watchdog reset this host after 15s"));
+    ck_assert_ptr_nonnull(strstr(err.message, "the watchdog reset this host within 15s"));
     scene.forbidden = NULL;
     ck_assert_int_eq(fit_settings(engine, &err), STATUS_OK);
 }
