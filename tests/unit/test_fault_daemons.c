@@ -351,10 +351,12 @@ START_TEST(dcs_hosts_without_an_agent_are_cut)
 
     drive_inject(partition, &context, record);
     drive_expect(partition, &context, record, EFFECT_ACTIVE);
-    ck_assert_ptr_nonnull(strstr(drive_text(), "hosts outside the topology are not cut, except"));
+    ck_assert_ptr_nonnull(strstr(drive_text(), "outside the topology only the DCS port is cut"));
     ck_assert_int_eq(net_call(NULL, "10.9.0.3", DCS_PORT), TCP_SILENT);
-    ck_assert_int_eq(net_call(NULL, "10.9.0.2", DCS_PORT), TCP_CONNECTED);
+    ck_assert_int_eq(net_call(NULL, "10.9.0.2", DCS_PORT), TCP_SILENT);
+    ck_assert_int_ne(net_call(NULL, "10.9.0.2", DCS_PORT + 1), TCP_SILENT);
     drive_undo(partition, &context, record);
+    ck_assert_int_eq(net_call(NULL, "10.9.0.2", DCS_PORT), TCP_CONNECTED);
     drive_expect_invalid(partition, "{'peers': ['n2'], 'only': 'dcs', 'port': 1}", "port");
     network_down();
 }
@@ -370,7 +372,7 @@ START_TEST(faults_name_their_kind_of_failure)
         {"node.crash", "{}", FAILURE_NODE},
         {"process.kill", "{'process': 'everything'}", FAILURE_POSTGRES},
         {"process.kill", "{'process': 'postmaster', 'signal': 'term'}", FAILURE_OTHER},
-        {"process.kill", "{'process': 'patroni'}", FAILURE_OTHER},
+        {"process.kill", "{'process': 'patroni'}", FAILURE_MANAGER_EXIT},
         {"memory.oom", "{'process': 'backend'}", FAILURE_OTHER},
         {"process.freeze", "{'process': 'postmaster'}", FAILURE_HANG},
         {"process.freeze", "{'process': 'manager'}", FAILURE_MANAGER},

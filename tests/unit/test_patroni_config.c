@@ -239,6 +239,11 @@ END_TEST
 START_TEST(ttl_moves_only_the_windows_that_wait_for_the_lock)
 {
     for (enum fault_failure failure = FAILURE_NODE; failure <= FAILURE_SWITCHOVER; failure++) {
+        if (failure == FAILURE_MANAGER_EXIT) { /* that depends on the service manager */
+            const struct patroni_config config = config_of(LAB);
+            ck_assert(!patroni_predict(&config, &topology, failure, &(struct ha_window){0}));
+            continue;
+        }
         const struct ha_window at_20 = window_of("'ttl':20," LAB, failure);
         const struct ha_window at_40 = window_of("'ttl':40," LAB, failure);
         int64_t moved_ms = failure == FAILURE_POSTGRES || failure == FAILURE_SWITCHOVER ? 0 : 20000;
