@@ -26,6 +26,11 @@ run_example() { # FAULT
         says 'archive_mode is off|has no archive'
         return
     fi
+    if [[ $1 == patroni.* ]]; then # this lab has no Patroni; tests/unit/test_fault_patroni.c has one
+        expect 4 "$ordeal" "${example[@]}" -t "$topology"
+        says 'n1 is not a database node managed by Patroni'
+        return
+    fi
     if [[ $1 == memory.* ]] && grep -q __asan_init "$ordeal"; then
         echo "$1 is not run: with the address sanitizer every process is too large for it"
         return

@@ -252,7 +252,11 @@ run_profile() { # NAME PROFILE
     says '(primary-)?crash: skipped, step crash needs a power driver \(node.crash\)'
     for run in "$root/runs/$1"/*; do
         case $run in
-        *crash) [[ $run == *kill-and-crash ]] || { grep -q '"verdict": "refused"' "$run/result.json" || failed "$run"; continue; } ;;
+        *kill-and-crash) ;;
+        *crash | *-archive-and-primary-kill) # this topology has no power driver and no archive
+            grep -q '"verdict": "refused"' "$run/result.json" || failed "$run"
+            continue
+            ;;
         esac
         whole
     done

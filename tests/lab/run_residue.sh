@@ -74,9 +74,10 @@ told n3 'queueing discipline pfifo at root of lo' 'tc qdisc del dev lo root'
 told c1 'mount /mnt .*by whom is not known' 'umount /mnt'
 told n2 'sysctl net/ipv4/tcp_retries2: was 15, is 3' 'sysctl -w net/ipv4/tcp_retries2=15'
 told n1 'file .*ordeal-left.fill: left by Ordeal' 'rm -r -- /var/lib/postgresql/15/ordeal-left.fill'
-told n1 'replication slot ordeal_left \(physical, inactive, keeps WAL from ' 'psql .*pg_drop_replication_slot'
-told n1 'lock_timeout of ROLE ordeal_load' 'psql .*ALTER ROLE ordeal_load RESET lock_timeout'
-told n3 'setting work_mem in .*postgresql.auto.conf' 'psql .*ALTER SYSTEM RESET work_mem'
+psql='PGPASSWORD="\$\(head -n 1 [^ ]+/admin.pass\)" psql' # the password's file, never the password
+told n1 'replication slot ordeal_left \(physical, inactive, keeps WAL from ' "$psql .*pg_drop_replication_slot"
+told n1 'lock_timeout of ROLE ordeal_load' "$psql .*ALTER ROLE ordeal_load RESET lock_timeout"
+told n3 'setting work_mem in .*postgresql.auto.conf' "$psql .*ALTER SYSTEM RESET work_mem"
 [ "$(grep -cE '^ +on ' "$work/out")" -eq 10 ] || { cat "$work/out"; fail "something else is told, or not everything"; }
 cp "$work/out" "$work/summary"
 

@@ -19,10 +19,14 @@ locks() { sql n1 "SELECT string_agg(objid::text, ' ' ORDER BY objid) FROM pg_loc
 locked() { [ "$(locks)" = "$1" ]; }
 ended_ms() { echo $((($(date +%s%N) - start) / 1000000)); }
 
+# The shipped scenario allows the whole promise. On this lab, writes must return within 10 s.
+sed 's/failover-time: { max: promise }/failover-time: { max: 10s }/' scenarios/half-open-clients.yaml >"$work/half-open.yaml"
+grep -q 'failover-time: { max: 10s }' "$work/half-open.yaml" || fail "the scenario's limit was not replaced"
+
 lab_up
 topology=$labs/$lab/topology.yaml
 declare -A holding
-"$ordeal" run half-open-clients -t "$topology" -o "$run" >"$run.out" 2>"$run.err" &
+"$ordeal" run "$work/half-open.yaml" -t "$topology" -o "$run" >"$run.out" 2>"$run.err" &
 pid=$!
 until_ok 60 grep -qs '"phase":"baseline"' "$run/journal.ndjson"
 holder 1

@@ -4,6 +4,7 @@
 #
 # usage: tests/soak/profile.sh BUILD PROFILE FOLDER [ARCHIVER]
 #        ARCHIVER, for profile archive: wal-g (on S3), its double, or pgbackrest; else what the lab finds
+# environment: MANAGER   the lab's HA manager instead of the lab file's, such as patroni
 . tests/support/lab.sh "$1" "t-profile-$$"
 profile=$2 run=$3 archiver=${4-}
 declare -A made_for=([node]=node [connections]=pooler [contention]=contention [archive]=archive [store]=archive-s3)
@@ -22,7 +23,7 @@ if grep -q 'storage: s3' "$file"; then
     PATH=$PATH:/var/cache/ordeal/bin command -v versitygw >/dev/null || skip "versitygw is not installed: make s3 builds it"
 fi
 sed "s#tool: auto#tool: $tool#" "$file" >"$work/lab.yaml"
-lab_up -t "$work/lab.yaml"
+lab_up -t "$work/lab.yaml" ${MANAGER:+--manager "$MANAGER"}
 expect 0 "$ordeal" run "scenarios/$profile.yaml" -t "$labs/$lab/topology.yaml" -o "$run"
 cat "$work/out"
 
