@@ -73,8 +73,8 @@ objects = $(patsubst %.c,$(BUILD)/%.o,$(call below,$(1),%.c))
 # Every source of the product is in the archive, except those of a single program.
 MAINS := orchestrator/ordeal.c agents/ordeald.c
 PROGRAM_FOLDERS := agents/guardian agents/http topologies/archive/s3 topologies/power
-GUARDIAN_SOURCES := $(call below,agents/guardian,%.c) lib/error.c lib/clock.c lib/crc32c.c lib/kill_point.c \
-	lib/own_process.c
+GUARDIAN_SOURCES := $(call below,agents/guardian,%.c) lib/base/error.c lib/base/clock.c lib/base/crc32c.c lib/base/kill_point.c \
+	lib/os/own_process.c
 SOURCES := $(filter-out $(MAINS) $(PROGRAM_FOLDERS:=/%),$(call below,lib faults agents topologies orchestrator,%.c)) \
 	agents/guardian/journal.c agents/guardian/member.c
 OBJECTS := $(SOURCES:%.c=$(BUILD)/%.o)
@@ -90,9 +90,9 @@ TEST_HELPERS := $(filter-out $(BUILD)/tests/support/tools/%,$(call objects,tests
 BENCHES := $(patsubst %.c,$(BUILD)/%,$(wildcard tests/bench/bench_*.c))
 TEST_TOOLS := $(patsubst %.c,$(BUILD)/%,$(wildcard tests/support/tools/*.c) $(if $(SAN),tests/sanitizer/plant.c))
 
-# The same programs with the points of lib/kill_point.h, for tests: only what has such points is built again.
+# The same programs with the points of lib/base/kill_point.h, for tests: only what has such points is built again.
 KILL := $(BUILD)/variants/kill
-KILL_SOURCES := lib/kill_point.c $(shell grep -l '^\#include "lib/kill_point.h"' $(SOURCES) $(GUARDIAN_SOURCES) | sort -u)
+KILL_SOURCES := lib/base/kill_point.c $(shell grep -l '^\#include "lib/base/kill_point.h"' $(SOURCES) $(GUARDIAN_SOURCES) | sort -u)
 KILL_PROGRAMS := $(addprefix $(KILL)/,ordeal ordeald ordeal-guardian $(HELPERS))
 kill_objects = $(foreach source,$(1),$(if $(filter $(source),$(KILL_SOURCES)),$(KILL),$(BUILD))/$(source:.c=.o))
 

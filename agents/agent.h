@@ -12,9 +12,9 @@
 #include "agents/guardian_client.h"
 #include "agents/method.h"
 #include "agents/server.h"
-#include "lib/clock.h"
-#include "lib/process.h"
-#include "lib/rpc.h"
+#include "lib/base/clock.h"
+#include "lib/os/process.h"
+#include "lib/rpc/rpc.h"
 
 enum { CONNECTIONS_MAX = 16, JOBS_MAX = 32, END_CALLS_MAX = 8 };
 

@@ -9,10 +9,10 @@
 #include "agents/fingerprint.h"
 #include "agents/power.h"
 #include "agents/spool.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/log.h"
-#include "lib/version.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/base/version.h"
+#include "lib/data/json.h"
 
 enum { POWER_TIMEOUT_MS = 120000, FINGERPRINT_TIMEOUT_MS = 20000 };
 

@@ -7,9 +7,9 @@
 
 #include "agents/postgres_files.h"
 #include "agents/postgres_local.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { MINUTE = 60000, HOUR = 60 * MINUTE, BUSY_MS = 1000 };
 

@@ -16,10 +16,10 @@
 #include "agents/postgres_local.h"
 #include "agents/postgres_methods.h"
 #include "agents/slow_store.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/log.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { TEXT_MAX = 16384, LOOK_MS = 50, CLEAN_MS = 20000, STOP_MS = 5000 };
 enum { LEAST_ROOM = 32 * 1024 * 1024 }; /* two segments of WAL */

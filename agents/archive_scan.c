@@ -20,13 +20,13 @@
 #include "agents/archive_methods.h"
 #include "agents/postgres_files.h"
 #include "agents/postgres_local.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/log.h"
-#include "lib/own_process.h"
-#include "lib/owned.h"
-#include "lib/unpack.h"
-#include "lib/wal_segment.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/own_process.h"
+#include "lib/pg/unpack.h"
+#include "lib/pg/wal_segment.h"
 
 enum { LOOK_MS = 200, TIMELINE_DIGITS = 8, SHA1_DIGITS = 40, HISTORY_MAX = 65536, DEPTH_MAX = 4 };
 enum { CLEAN_MS = 20000, FAILING_MS = 10000 };

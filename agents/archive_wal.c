@@ -9,10 +9,10 @@
 #include <unistd.h>
 
 #include "agents/archive_methods.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/pg.h"
-#include "lib/wal_segment.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg.h"
+#include "lib/pg/wal_segment.h"
 
 enum { TIMELINE_DIGITS = 8 };
 

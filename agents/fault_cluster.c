@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "agents/fault_cluster.h"
 
-#include "lib/json.h"
+#include "lib/data/json.h"
 
 json_t *fault_peer_json(const struct fault_peer *peer)
 {

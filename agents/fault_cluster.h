@@ -4,7 +4,7 @@
 #define ORDEAL_AGENTS_FAULT_CLUSTER_H
 
 #include "faults/fault.h"
-#include "lib/arena.h"
+#include "lib/base/arena.h"
 
 json_t *fault_peer_json(const struct fault_peer *peer);
 /* The texts are borrowed from `json`. */

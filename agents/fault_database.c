@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "agents/fault_database.h"
 
-#include "lib/json.h"
+#include "lib/data/json.h"
 
 static json_t *login_json(const char *user, const char *password_file, const char *database)
 {

@@ -12,10 +12,10 @@
 #include "agents/guardian_client.h"
 #include "agents/permission.h"
 #include "agents/sampler/sampler.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/kill_point.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum {
     AHEAD_MS = 2000,   /* an instant to begin at lies no further ahead */

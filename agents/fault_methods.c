@@ -12,9 +12,9 @@
 #include "agents/fault_record.h"
 #include "agents/fault_recover.h"
 #include "agents/permission.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum {
     INJECT_MS = 60000,

@@ -11,9 +11,9 @@
 #include "agents/fault_database.h"
 #include "agents/fault_restart.h"
 #include "agents/guardian/journal.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { RECORD_VERSION = 1, LOOK_FIRST_MS = 2, LOOK_MAX_MS = 50 };
 

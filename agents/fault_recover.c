@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 
 enum { LINES_MAX = 256 * 1024 };
 

@@ -5,8 +5,8 @@
 #include "faults/database.h"
 #include "faults/needs.h"
 #include "faults/patroni_members.h"
-#include "lib/json.h"
-#include "lib/pg_processes.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg_processes.h"
 
 static json_t *words_json(const char *const *words)
 {

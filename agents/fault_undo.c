@@ -8,11 +8,11 @@
 #include <unistd.h>
 
 #include "agents/fault_record.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/kill_point.h"
-#include "lib/log.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/log.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { UNDO_MS = 55000, GONE_MS = 10000, INPUT_MAX = 1024 * 1024, CHUNK = 4096 };
 

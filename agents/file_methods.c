@@ -11,8 +11,8 @@
 
 #include "agents/method.h"
 #include "agents/spool.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { READ_MAX = 1024 * 1024, NAME_LENGTH_MAX = 128 };
 

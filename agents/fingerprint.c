@@ -7,10 +7,10 @@
 #include <unistd.h>
 
 #include "agents/guardian_client.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/process.h"
 
 enum { LINES_MAX = 256 * 1024, TEXT_SIZE = 4096, PROGRAM_MS = 5000 };
 

@@ -14,7 +14,7 @@
 #define ORDEAL_AGENTS_FINGERPRINT_H
 
 #include "agents/method.h"
-#include "lib/arena.h"
+#include "lib/base/arena.h"
 
 /* The methods node.fingerprint and node.forget. */
 enum status node_fingerprint(const struct method_call *call, json_t **ret_result,

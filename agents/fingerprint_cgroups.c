@@ -12,9 +12,9 @@
 #include <sys/stat.h>
 
 #include "agents/fingerprint.h"
-#include "lib/cgroup.h"
-#include "lib/owned.h"
-#include "lib/pg_processes.h"
+#include "lib/base/owned.h"
+#include "lib/os/cgroup.h"
+#include "lib/pg/pg_processes.h"
 
 enum { DEPTH_MAX = 8, ROOTS_MAX = 16 };
 

@@ -9,7 +9,7 @@
 
 #include "agents/fingerprint.h"
 #include "agents/postgres_local.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 
 /* What an agent has in its state folder while it lives; spools are evidence, no residue. */
 static const char *const furniture[] = {"journal", "guardian.sock", "policy.yaml", "halt",

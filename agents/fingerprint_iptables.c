@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "agents/fingerprint.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 
 /* The program that saves, and the one that changes. Where neither kind has a name of its own, the
  * plain one is asked. */

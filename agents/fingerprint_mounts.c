@@ -7,8 +7,8 @@
 
 #include "agents/fingerprint.h"
 #include "faults/disk.h"
-#include "lib/owned.h"
-#include "lib/path.h"
+#include "lib/base/owned.h"
+#include "lib/base/path.h"
 
 enum { LINE_SIZE = 8192 };
 

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "agents/fingerprint.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 static const char own_prefix[] = "ordeal";
 

@@ -11,8 +11,8 @@
 #include "agents/fingerprint.h"
 #include "agents/postgres_local.h"
 #include "faults/patroni_api.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { ASK_MS = 5000, DIGEST_BYTES = 8 };
 
@@ -73,7 +73,7 @@ static json_t *item_of(const char *key, const json_t *value)
     char digest[2 * DIGEST_BYTES + 1];
 
     if (text == NULL)
-        abort(); /* out of memory, as in lib/arena.h */
+        abort(); /* out of memory, as in lib/base/arena.h */
     if (!may_be_secret(key, value))
         return json_pack("{s:s}", "value", text);
     SHA256((const unsigned char *) text, strlen(text), sum);

@@ -10,9 +10,9 @@
 
 #include "agents/fingerprint.h"
 #include "agents/postgres_local.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { CONNECT_MS = 5000 };
 

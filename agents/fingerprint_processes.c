@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "agents/fingerprint.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 
 enum { ANCESTORS_MAX = 64, AFTER_STATE_TO_START = 19 };
 

@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 
 #include "agents/fingerprint.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 
 enum { DEPTH_MAX = 6 };
 

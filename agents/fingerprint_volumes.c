@@ -3,7 +3,7 @@
 #include "agents/fingerprint.h"
 #include "faults/disk.h"
 #include "faults/disk_health.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 
 /* What is not mounted is told by the mounts. */
 static enum status add_volume(json_t *volumes, const char *name, const char *path,

@@ -12,8 +12,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "lib/clock.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
 
 enum { RECORDS_MAX = 64, INPUT_MAX = 1024 * 1024, CHUNK = 4096 };
 

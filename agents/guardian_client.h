@@ -13,9 +13,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lib/buffer.h"
-#include "lib/error.h"
-#include "lib/loop.h"
+#include "lib/base/buffer.h"
+#include "lib/base/error.h"
+#include "lib/os/loop.h"
 
 /* --- for jobs: blocking ---------------------------------------------------------------------- */
 

@@ -6,9 +6,9 @@
 #include "faults/daemons.h"
 #include "faults/patroni_api.h"
 #include "faults/patroni_watchdog.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { REQUEST_MS = 5000, SWITCHOVER_MS = 60000 };
 

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 
 static const char file_name[] = "halt";
 

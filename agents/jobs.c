@@ -15,10 +15,10 @@
 #include <unistd.h>
 
 #include "agents/agent.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/log.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { GRACE_MS = 2000, TIMEOUT_MAX_MS = 7 * 24 * 3600 * 1000, CHUNK = 16 * 1024 };
 

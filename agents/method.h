@@ -10,7 +10,7 @@
 #define ORDEAL_AGENTS_METHOD_H
 
 #include "agents/session.h"
-#include "lib/loop.h"
+#include "lib/os/loop.h"
 
 struct agent;
 

@@ -13,14 +13,14 @@
 
 #include "agents/fault_record.h"
 #include "agents/server.h"
-#include "lib/arena.h"
-#include "lib/clock.h"
-#include "lib/host_lookup.h"
-#include "lib/log.h"
-#include "lib/own_process.h"
-#include "lib/owned.h"
-#include "lib/units.h"
-#include "lib/version.h"
+#include "lib/base/arena.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/base/owned.h"
+#include "lib/base/units.h"
+#include "lib/base/version.h"
+#include "lib/os/host_lookup.h"
+#include "lib/os/own_process.h"
 
 enum { EXIT_USAGE = 64, EXIT_BROKEN = 70, LOOKUP_MS = 6000 };
 

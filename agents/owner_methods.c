@@ -7,8 +7,8 @@
 #include "agents/halt_file.h"
 #include "agents/method.h"
 #include "agents/permission.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { ASK_MS = 10000, HALT_MS = 70000 /* as `recover` */ };
 

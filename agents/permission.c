@@ -5,8 +5,8 @@
 
 #include "agents/halt_file.h"
 #include "agents/policy.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 /* --- what a method does to the node; one that is not listed changes it ------------------------ */
 

@@ -8,10 +8,10 @@
 #include <sys/stat.h>
 
 #include "faults/fault.h"
-#include "lib/owned.h"
-#include "lib/path.h"
-#include "lib/units.h"
-#include "lib/yaml.h"
+#include "lib/base/owned.h"
+#include "lib/base/path.h"
+#include "lib/base/units.h"
+#include "lib/data/yaml.h"
 
 enum { LONGEST_MS = 3600 * 1000, WORDS_MAX = 256 };
 

@@ -15,9 +15,9 @@
 #include "agents/postgres_files.h"
 #include "agents/postgres_local.h"
 #include "agents/postgres_methods.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { SPARE_BYTES = 64 * 1024 * 1024, CLEAN_UP_MS = 60 * 1000 };
 

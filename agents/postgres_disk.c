@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "agents/postgres_local.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 
 /* Value of a line "KEY:   value" in the program's output, "" without one. Arena memory. */
 static const char *line_value(struct arena *arena, const char *output, const char *key)

@@ -13,8 +13,8 @@
 #include <unistd.h>
 
 #include "agents/postgres_local.h"
-#include "lib/buffer.h"
-#include "lib/owned.h"
+#include "lib/base/buffer.h"
+#include "lib/base/owned.h"
 
 enum { FILE_MAX = 4 * 1024 * 1024 };
 

@@ -11,7 +11,7 @@
 #define ORDEAL_AGENTS_POSTGRES_FILES_H
 
 #include "agents/session.h"
-#include "lib/arena.h"
+#include "lib/base/arena.h"
 
 /*
  * Whoever copies into the data folder or starts its server has it alone until `ret_fd` is closed: a

@@ -12,10 +12,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/slot_name.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/pg/slot_name.h"
 
 enum { TURN_MS = 10, PASSWORD_SIZE = 512, CONNINFO_MAX = 4096, COMMAND_MAX = 8192 };
 

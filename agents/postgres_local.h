@@ -11,9 +11,9 @@
 #define ORDEAL_AGENTS_POSTGRES_LOCAL_H
 
 #include "agents/method.h"
-#include "lib/buffer.h"
-#include "lib/pg_processes.h"
-#include "lib/process.h"
+#include "lib/base/buffer.h"
+#include "lib/os/process.h"
+#include "lib/pg/pg_processes.h"
 
 /* Superuser on `address` (NULL: this node) in `database` (NULL: the session's default). */
 MUST_CHECK enum status postgres_connect(const struct session *session, const char *address,

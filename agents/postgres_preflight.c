@@ -13,9 +13,9 @@
 
 #include "agents/postgres_local.h"
 #include "agents/postgres_methods.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 #define OWN_SETTINGS "'client_min_messages', 'default_transaction_read_only', 'synchronous_commit'"
 

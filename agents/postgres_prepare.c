@@ -11,9 +11,9 @@
 #include "agents/postgres_methods.h"
 #include "agents/postgres_schema.h"
 #include "faults/stress.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 /* What bears the name now. */
 struct schema {

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "agents/row_map.h"
-#include "lib/ledger.h"
+#include "lib/data/ledger.h"
 
 enum { ROWS_MAX = SHRT_MAX, LINE_SIZE = 160 };
 

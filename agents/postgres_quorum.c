@@ -14,9 +14,9 @@
 
 #include "agents/postgres_local.h"
 #include "agents/postgres_methods.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { EAGER_MS = 50, MARGIN_MS = 300 };
 

@@ -17,10 +17,10 @@
 #include "agents/postgres_methods.h"
 #include "agents/postgres_slots.h"
 #include "agents/postgres_stopped.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/log.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { SETTINGS_MAX = 1024 * 1024 };
 

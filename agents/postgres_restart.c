@@ -8,8 +8,8 @@
 
 #include "agents/postgres_local.h"
 #include "agents/postgres_methods.h"
-#include "lib/clock.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
 
 /* The folder of all spools: it is on no volume under test, and outlives the run. */
 static int open_runs(const struct session *session)

@@ -18,8 +18,8 @@
 #include "agents/postgres_stopped.h"
 #include "faults/auto_conf.h"
 #include "faults/disk.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 static const char *marker_of(struct arena *arena, const struct session *session)
 {

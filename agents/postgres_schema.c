@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "lib/pg.h"
+#include "lib/pg/pg.h"
 
 enum status postgres_schema_of(PGconn *connection, const char *run, int64_t deadline_ns,
                                char ret_name[POSTGRES_SCHEMA_SIZE], struct error *err)

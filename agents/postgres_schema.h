@@ -10,7 +10,7 @@
 #include <libpq-fe.h>
 #include <stdint.h>
 
-#include "lib/error.h"
+#include "lib/base/error.h"
 
 #define POSTGRES_SCHEMA_MARK "ordeal run " /* then the run: the whole comment */
 

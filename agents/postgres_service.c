@@ -20,10 +20,10 @@
 #include "agents/postgres_local.h"
 #include "agents/postgres_methods.h"
 #include "agents/postgres_restart.h"
-#include "lib/cgroup.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/cgroup.h"
 
 enum { ATTEMPT_MS = 1000, LOG_TAIL = 4096, KILL_ROUND_MS = 500, SERVICE_MS = 3000 };
 

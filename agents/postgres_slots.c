@@ -9,9 +9,9 @@
 #include "agents/postgres_local.h"
 #include "agents/postgres_methods.h"
 #include "agents/postgres_slots.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 static bool same_state(enum status status, const struct error *err, const char *sqlstate)
 {

@@ -8,7 +8,7 @@
 #include <libpq-fe.h>
 #include <stdint.h>
 
-#include "lib/error.h"
+#include "lib/base/error.h"
 
 /* Make a physical slot with WAL reserved at once; fine when it is there. */
 MUST_CHECK enum status postgres_slot_ensure(PGconn *connection, const char *name,

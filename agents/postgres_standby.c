@@ -12,11 +12,11 @@
 
 #include "agents/postgres_local.h"
 #include "agents/postgres_methods.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/log.h"
-#include "lib/owned.h"
-#include "lib/wal_segment.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/pg/wal_segment.h"
 
 enum { STILL_MS = 150, SHORT_MS = 2000 };
 

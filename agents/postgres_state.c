@@ -17,10 +17,10 @@
 
 #include "agents/postgres_files.h"
 #include "agents/postgres_local.h"
-#include "lib/cgroup.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/cgroup.h"
 
 enum { ASK_MS = 2000, FIRST_TRY_MS = 1200 };
 

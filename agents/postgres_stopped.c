@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #include "agents/postgres_local.h"
-#include "lib/buffer.h"
-#include "lib/clock.h"
-#include "lib/owned.h"
+#include "lib/base/buffer.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
 
 enum { LINE_SIZE = 4096, ARCHIVE_MS = 60000, TRIES = 3, BETWEEN_MS = 1000 };
 

@@ -4,7 +4,7 @@
 #define ORDEAL_AGENTS_POSTGRES_STOPPED_H
 
 #include "agents/session.h"
-#include "lib/arena.h"
+#include "lib/base/arena.h"
 
 /* Its configuration file where that is not in the data folder, else NULL. */
 const char *postgres_stopped_config(struct arena *arena, const struct session *session);

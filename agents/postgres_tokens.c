@@ -18,9 +18,9 @@
 #include "agents/postgres_methods.h"
 #include "agents/postgres_present.h"
 #include "agents/postgres_schema.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { ATTEMPTS = 5, COLUMNS = 6 };
 

@@ -4,10 +4,10 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "lib/buffer.h"
-#include "lib/clock.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/buffer.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/os/process.h"
 
 static const char of_node[] = "{node}", of_instant[] = "{at}";
 

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "lib/arena.h"
+#include "lib/base/arena.h"
 
 enum { WORD_BITS = 64, WORDS_MAX = 16 * 1024 * 1024, CLIENTS_MAX = 65536 };
 

@@ -20,10 +20,10 @@
 #include "agents/halt_file.h"
 #include "agents/method_table.h"
 #include "agents/permission.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/log.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum {
     HANDSHAKE_MS = 5000,

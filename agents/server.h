@@ -8,8 +8,8 @@
 #ifndef ORDEAL_AGENTS_SERVER_H
 #define ORDEAL_AGENTS_SERVER_H
 
-#include "lib/error.h"
-#include "lib/tls.h"
+#include "lib/base/error.h"
+#include "lib/rpc/tls.h"
 
 struct agent_options {
     const char *node, *address;

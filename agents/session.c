@@ -7,9 +7,9 @@
 #include <sys/stat.h>
 
 #include "agents/fault_cluster.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/rpc.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/rpc/rpc.h"
 
 enum { RUN_LENGTH_MAX = 64, PEERS_MAX = 256 };
 

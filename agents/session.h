@@ -10,9 +10,9 @@
 #include <stdint.h>
 
 #include "faults/fault.h"
-#include "lib/arena.h"
-#include "lib/error.h"
-#include "lib/pg.h"
+#include "lib/base/arena.h"
+#include "lib/base/error.h"
+#include "lib/pg/pg.h"
 
 enum { LEASE_MIN_MS = 500, LEASE_MAX_MS = 60000 }; /* of session.open and heartbeat */
 

@@ -7,8 +7,8 @@
 
 #include "agents/postgres_local.h"
 #include "faults/store_way.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 static int serve(void *argument)
 {

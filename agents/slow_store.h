@@ -9,7 +9,7 @@
 
 #include "agents/session.h"
 #include "faults/store_proxy.h"
-#include "lib/process.h"
+#include "lib/os/process.h"
 
 struct slow_store {
     struct store_proxy proxy;

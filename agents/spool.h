@@ -6,7 +6,7 @@
 #ifndef ORDEAL_AGENTS_SPOOL_H
 #define ORDEAL_AGENTS_SPOOL_H
 
-#include "lib/error.h"
+#include "lib/base/error.h"
 
 /* Remove the spool of a run with everything in it; fine when it is not there. */
 MUST_CHECK enum status spool_remove(const char *state_folder, const char *run, struct error *err);

@@ -16,10 +16,10 @@
 
 #include "faults/burden.h"
 #include "faults/needs.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/process.h"
 
 enum { SETTLE_MS = 2000, PACE_MS = 2, REAP_MS = 5000 };
 enum { BOARD_STATE, BOARD_READ_BYTES, BOARD_EXIT_CODE };

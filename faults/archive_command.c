@@ -9,8 +9,8 @@
 #include "faults/archive_state.h"
 #include "faults/local_server.h"
 #include "faults/settings_fault.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { SETTLE_MS = 1000, CUT_BYTES = 256 * 1024, COMMAND_MAX = 16384 };
 

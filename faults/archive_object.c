@@ -18,13 +18,13 @@
 #include <unistd.h>
 
 #include "faults/fault.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/kill_point.h"
-#include "lib/newest_object.h"
-#include "lib/own_process.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/own_process.h"
+#include "lib/os/process.h"
+#include "lib/pg/newest_object.h"
 
 enum { DEPTH_MAX = 8 };
 

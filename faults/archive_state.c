@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "faults/local_server.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 static const char question[] =
     "SELECT json_build_object('archived', archived_count, 'failed', failed_count, 'mode',"

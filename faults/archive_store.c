@@ -21,10 +21,10 @@
 #include "faults/needs.h"
 #include "faults/settings_fault.h"
 #include "faults/store_way.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/process.h"
 
 enum { SETTLE_MS = 5000, PACE_MS = 5, ENVIRONMENT_MAX = 256 * 1024 };
 

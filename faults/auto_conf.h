@@ -11,9 +11,9 @@
 
 #include <stdint.h>
 
-#include "lib/arena.h"
-#include "lib/buffer.h"
-#include "lib/error.h"
+#include "lib/base/arena.h"
+#include "lib/base/buffer.h"
+#include "lib/base/error.h"
 
 enum { AUTO_CONF_MAX = 1024 * 1024 };
 

@@ -14,15 +14,15 @@
 #include <unistd.h>
 
 #include "faults/needs.h"
-#include "lib/cgroup.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/kill_point.h"
-#include "lib/own_process.h"
-#include "lib/owned.h"
-#include "lib/pg_processes.h"
-#include "lib/process.h"
-#include "lib/title.h"
+#include "lib/base/clock.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/cgroup.h"
+#include "lib/os/own_process.h"
+#include "lib/os/process.h"
+#include "lib/os/title.h"
+#include "lib/pg/pg_processes.h"
 
 /* The board is at this descriptor in each of its processes: /proc/PID/fd/3. */
 #define BOARD_NAME "ordeal-board"

@@ -23,7 +23,7 @@
 #include <stdbool.h>
 
 #include "faults/fault.h"
-#include "lib/arena.h"
+#include "lib/base/arena.h"
 
 /* What it weighs on. */
 enum burden_scope {

@@ -10,10 +10,10 @@
 
 #include "faults/burden.h"
 #include "faults/needs.h"
-#include "lib/cgroup.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/cgroup.h"
 
 enum { WORKERS_MAX = 4096, LOOK_MS = 50, PACE_MS = 1 };
 

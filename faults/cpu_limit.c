@@ -13,10 +13,10 @@
 #include "faults/fault.h"
 #include "faults/group_settings.h"
 #include "faults/needs.h"
-#include "lib/cgroup.h"
-#include "lib/cgroup_values.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/cgroup.h"
+#include "lib/os/cgroup_values.h"
 
 enum { LEAST_QUOTA_US = 1000, US_PER_MS = 1000, NO_QUOTA = -1 };
 

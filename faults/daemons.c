@@ -6,8 +6,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "lib/owned.h"
-#include "lib/pg_processes.h"
+#include "lib/base/owned.h"
+#include "lib/pg/pg_processes.h"
 
 enum { TEXT_MAX = 4096 };
 

@@ -11,9 +11,9 @@
 
 #include <stddef.h>
 
-#include "lib/arena.h"
-#include "lib/error.h"
-#include "lib/process.h"
+#include "lib/base/arena.h"
+#include "lib/base/error.h"
+#include "lib/os/process.h"
 
 struct daemon_processes {
     size_t count;

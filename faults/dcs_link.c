@@ -6,8 +6,8 @@
 
 #include "faults/daemons.h"
 #include "faults/tcp_table.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 /* --- the record ------------------------------------------------------------------------------ */
 

@@ -11,7 +11,7 @@
 #define ORDEAL_FAULTS_DCS_LINK_H
 
 #include "faults/fault.h"
-#include "lib/buffer.h"
+#include "lib/base/buffer.h"
 
 /* Adds "dcs_link": {"own_ports", "own_uid"?, "known"} to the record of a partition. */
 MUST_CHECK enum status dcs_link_record(const struct fault_context *context, json_t *record,

@@ -8,9 +8,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/path.h"
+#include "lib/base/owned.h"
+#include "lib/base/path.h"
+#include "lib/data/json.h"
 
 enum { MOUNT_FIELDS_BEFORE = 6, NAMES_MAX = 512 };
 

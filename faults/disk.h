@@ -14,7 +14,7 @@
 #include <sys/ioctl.h>
 
 #include "faults/fault.h"
-#include "lib/arena.h"
+#include "lib/base/arena.h"
 
 /* The parameter by which a step names its volume. */
 #define DISK_PARAM_VOLUME                                                                          \

@@ -11,7 +11,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#include "lib/arena.h"
+#include "lib/base/arena.h"
 
 /* {"by": "wwid", "is": "eui.1234", "partition": 2}; NULL when nothing of it stays. */
 json_t *disk_device_mark(const char *sysfs, const char *device);

@@ -22,10 +22,10 @@
 
 #include "faults/disk.h"
 #include "faults/needs.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/kill_point.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 #define MIB (INT64_C(1024) * 1024)
 

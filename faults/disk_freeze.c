@@ -17,9 +17,9 @@
 #include "faults/disk.h"
 #include "faults/disk_health.h"
 #include "faults/needs.h"
-#include "lib/json.h"
-#include "lib/kill_point.h"
-#include "lib/owned.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 static const struct param params[] = {
     DISK_PARAM_VOLUME,

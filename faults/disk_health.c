@@ -11,9 +11,9 @@
 #include <unistd.h>
 
 #include "faults/disk.h"
-#include "lib/clock.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/os/process.h"
 
 enum {
     HANGS_MS = 200, /* in state D for so long without a break: no slow disk, a hung one */

@@ -9,7 +9,7 @@
 
 #include <stdint.h>
 
-#include "lib/error.h"
+#include "lib/base/error.h"
 
 enum disk_health {
     DISK_ANSWERS,

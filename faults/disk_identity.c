@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 
 enum { HEAD_SIZE = 2048, UUID_BYTES = 16 };
 

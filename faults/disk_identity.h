@@ -6,7 +6,7 @@
 #ifndef ORDEAL_FAULTS_DISK_IDENTITY_H
 #define ORDEAL_FAULTS_DISK_IDENTITY_H
 
-#include "lib/error.h"
+#include "lib/base/error.h"
 
 enum { DISK_UUID_SIZE = 37, DISK_LABEL_SIZE = 17 };
 

@@ -14,9 +14,9 @@
 #include "faults/disk.h"
 #include "faults/disk_limits.h"
 #include "faults/needs.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { LOOK_MS = 100, SETTLE_MS = 1000, IOPS_MAX = 100000000 };
 

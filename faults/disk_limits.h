@@ -13,7 +13,7 @@
 #include <stdint.h>
 
 #include "faults/group_settings.h"
-#include "lib/error.h"
+#include "lib/base/error.h"
 
 enum disk_limit {
     DISK_READS, /* operations */

@@ -17,12 +17,12 @@
 
 #include "faults/daemons.h"
 #include "faults/disk_device.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/kill_point.h"
-#include "lib/owned.h"
-#include "lib/path.h"
-#include "lib/pg_processes.h"
+#include "lib/base/clock.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/owned.h"
+#include "lib/base/path.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg_processes.h"
 
 enum { RELEASE_MS = 5000, LOOK_MS = 20, HOLDERS_MAX = 5, TEXT_MAX = 512 };
 

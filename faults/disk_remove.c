@@ -16,10 +16,10 @@
 #include "faults/disk_remount.h"
 #include "faults/needs.h"
 #include "faults/nvme.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/kill_point.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { LOOK_MS = 20 };
 

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/units.h"
+#include "lib/base/units.h"
+#include "lib/data/json.h"
 
 #define FAULT(descriptor) extern const struct fault descriptor;
 #include "faults/faults.def"

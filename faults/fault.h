@@ -25,8 +25,8 @@
 #include <sys/types.h>
 
 #include "faults/cluster.h"
-#include "lib/error.h"
-#include "lib/param.h"
+#include "lib/base/error.h"
+#include "lib/data/param.h"
 
 enum { FAULT_ABI = 1 };
 

@@ -5,11 +5,11 @@
 #include <signal.h>
 #include <string.h>
 
-#include "lib/cgroup.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/kill_point.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/cgroup.h"
 
 enum { SETTLE_MS = 2 };
 

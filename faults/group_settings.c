@@ -3,10 +3,10 @@
 
 #include <string.h>
 
-#include "lib/cgroup_values.h"
-#include "lib/json.h"
-#include "lib/kill_point.h"
-#include "lib/owned.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/cgroup_values.h"
 
 /* A record, read. */
 struct changed {

@@ -5,10 +5,10 @@
 
 #include "faults/database.h"
 #include "faults/needs.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/pg_processes.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg_processes.h"
 
 enum { CONNECT_MS = 3000, EITHER_WAY_MS = 5000, TURN_MS = 10 };
 

@@ -4,14 +4,14 @@
  *
  * How to reach it stands in the fault's record, since an undo runs in a fresh process that knows
  * nothing else. Sessions are a superuser's, have no settings of their own beside those of
- * lib/pg.h, so that they see what the server gives to everybody, and write nothing that would have
- * to wait for standbys.
+ * lib/pg/pg.h, so that they see what the server gives to everybody, and write nothing that would
+ * have to wait for standbys.
  */
 #ifndef ORDEAL_FAULTS_LOCAL_SERVER_H
 #define ORDEAL_FAULTS_LOCAL_SERVER_H
 
 #include "faults/fault.h"
-#include "lib/pg.h"
+#include "lib/pg/pg.h"
 
 /* The node serves a PostgreSQL, and somebody may log in there. */
 MUST_CHECK enum status needs_local_server(const struct fault_context *context, struct error *err);

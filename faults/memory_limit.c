@@ -17,12 +17,12 @@
 #include "faults/group_settings.h"
 #include "faults/needs.h"
 #include "faults/swap_reads.h"
-#include "lib/cgroup.h"
-#include "lib/cgroup_values.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/units.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/base/units.h"
+#include "lib/data/json.h"
+#include "lib/os/cgroup.h"
+#include "lib/os/cgroup_values.h"
 
 #define MIB (INT64_C(1024) * 1024)
 enum { SHRINK_MS = 5000, WRITEBACK_MS = 5, SETTLE_MS = 500, LOOK_MS = 20 };

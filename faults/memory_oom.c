@@ -23,11 +23,11 @@
 #include "faults/oom_log.h"
 #include "faults/oom_scores.h"
 #include "faults/process_set.h"
-#include "lib/cgroup.h"
-#include "lib/cgroup_values.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/cgroup.h"
+#include "lib/os/cgroup_values.h"
 
 #define MIB (INT64_C(1024) * 1024)
 #define ROOM_BYTES (16 * MIB) /* above what the group uses: PostgreSQL works on until the end */

@@ -18,12 +18,12 @@
 #include "faults/needs.h"
 #include "faults/oom_log.h"
 #include "faults/pressure_process.h"
-#include "lib/cgroup.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/pg_processes.h"
-#include "lib/units.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/base/units.h"
+#include "lib/data/json.h"
+#include "lib/os/cgroup.h"
+#include "lib/pg/pg_processes.h"
 
 enum {
     BASE_MS = 2000,    /* the load's own pressure is measured so long before the fault */

@@ -5,10 +5,10 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "lib/clock.h"
-#include "lib/owned.h"
-#include "lib/process.h"
-#include "lib/title.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/os/process.h"
+#include "lib/os/title.h"
 
 enum { LOOK_MS = 10000 };
 

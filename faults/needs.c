@@ -9,10 +9,10 @@
 #include <unistd.h>
 
 #include "faults/database.h"
-#include "lib/cgroup.h"
-#include "lib/owned.h"
-#include "lib/path.h"
-#include "lib/pg_processes.h"
+#include "lib/base/owned.h"
+#include "lib/base/path.h"
+#include "lib/os/cgroup.h"
+#include "lib/pg/pg_processes.h"
 
 enum status needs_database(const struct fault_context *context, struct error *err)
 {

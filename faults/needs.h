@@ -7,7 +7,7 @@
 #define ORDEAL_FAULTS_NEEDS_H
 
 #include "faults/fault.h"
-#include "lib/arena.h"
+#include "lib/base/arena.h"
 
 /* The node serves a PostgreSQL and its data directory is known. */
 MUST_CHECK enum status needs_database(const struct fault_context *context, struct error *err);

@@ -7,8 +7,8 @@
 
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 static const struct param params[] = {
     {.name = "peers",

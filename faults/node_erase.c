@@ -22,11 +22,11 @@
 #include "faults/disk_identity.h"
 #include "faults/disk_remount.h"
 #include "faults/needs.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/kill_point.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/process.h"
 
 extern const struct fault fault_disk_shutdown;
 

@@ -7,7 +7,7 @@
  */
 #include "faults/partition.h"
 
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 
 static const struct param params[] = {{0}};
 

@@ -17,11 +17,11 @@
 #include "faults/fault.h"
 #include "faults/needs.h"
 #include "faults/sysrq.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/kill_point.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/process.h"
 
 enum { ID_SHOWN = 8 };
 

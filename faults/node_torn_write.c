@@ -20,9 +20,9 @@
 #include "faults/needs.h"
 #include "faults/process_set.h"
 #include "faults/wal_pages.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { HALF_MAX = 16384, FIRST_USER_RELATION = 16384, LOOK_MS = 10000, READS_MAX = 100 };
 

@@ -10,8 +10,8 @@
 
 #include <stdbool.h>
 
-#include "lib/arena.h"
-#include "lib/error.h"
+#include "lib/base/arena.h"
+#include "lib/base/error.h"
 
 /*
  * The folder of its PCI device, resolved. `device`: "259:1". STATUS_UNSUPPORTED when it lies on no

@@ -11,10 +11,10 @@
 #include <unistd.h>
 
 #include "faults/oom_scores.h"
-#include "lib/cgroup.h"
-#include "lib/cgroup_values.h"
-#include "lib/own_process.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/os/cgroup.h"
+#include "lib/os/cgroup_values.h"
+#include "lib/os/own_process.h"
 
 enum {
     TEXT_SIZE = 1024,

@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/cgroup_values.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/os/cgroup_values.h"
 
 enum { RECORD_SIZE = 8192, FIRST_ROOM = 8 };
 

@@ -13,8 +13,8 @@
 
 #include <jansson.h>
 
-#include "lib/error.h"
-#include "lib/process.h"
+#include "lib/base/error.h"
+#include "lib/os/process.h"
 
 enum { OOM_SCORE_CHOSEN = 1000 };
 

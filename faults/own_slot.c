@@ -10,9 +10,9 @@
 #include "faults/database.h"
 #include "faults/local_server.h"
 #include "faults/patroni_change.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/pg_processes.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg_processes.h"
 
 /* --- made ------------------------------------------------------------------------------------ */
 

@@ -12,7 +12,7 @@
 #include <stdbool.h>
 
 #include "faults/fault.h"
-#include "lib/pg.h"
+#include "lib/pg/pg.h"
 
 /* Can this server have one? A logical one needs wal_level = logical, and the plugin. */
 MUST_CHECK enum status own_slot_supported(const struct fault_context *context, bool logical,

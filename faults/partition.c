@@ -12,10 +12,10 @@
 #include "faults/nft.h"
 #include "faults/tcp_probe.h"
 #include "faults/tcp_table.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/kill_point.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { PROBE_MS = 300, SCRIPT_MAX = 256 * 1024, PRIORITY = -450 };
 

@@ -5,11 +5,11 @@
 #include <netdb.h>
 #include <string.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/own_process.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/own_process.h"
+#include "lib/os/process.h"
 
 enum { EXIT_MS = 500, NAMES_MAX = 8 };
 enum { HTTP_OK = 200, HTTP_UNAUTHORIZED = 401, HTTP_FORBIDDEN = 403 };

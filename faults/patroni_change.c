@@ -4,10 +4,10 @@
 #include <inttypes.h>
 
 #include "faults/patroni_edit.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/kill_point.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { ACCESS_MS = 2000, MEMBER_MS = 10000, WRITES_MAX = 20 };
 enum { HTTP_OK = 200, HTTP_BAD_REQUEST = 400, HTTP_CONFLICT = 409 };

@@ -13,9 +13,9 @@
 #include "faults/patroni_edit.h"
 #include "faults/patroni_keys.h"
 #include "faults/server_settings.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { TEXT_MAX = 200, READ_MS = 2000 };
 

@@ -13,8 +13,8 @@
 
 #include <jansson.h>
 
-#include "lib/arena.h"
-#include "lib/error.h"
+#include "lib/base/arena.h"
+#include "lib/base/error.h"
 
 /* "ordeal_UID" */
 const char *patroni_claim_key(struct arena *arena, const char *uid);

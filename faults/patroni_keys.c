@@ -10,8 +10,8 @@
 #include "faults/patroni_change.h"
 #include "faults/patroni_edit.h"
 #include "faults/setting_list.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 

@@ -5,7 +5,7 @@
 
 #include <jansson.h>
 
-#include "lib/error.h"
+#include "lib/base/error.h"
 
 #define PATRONI_PARAMETERS "postgresql.parameters."
 

@@ -5,9 +5,9 @@
 #include <string.h>
 #include <strings.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 /* A reload ends with a pause of one second, after which Patroni sets pending_restart. */
 enum { APPLY_MS = 2000, STATUS_MS = 1500, BUSY_POLL_MS = 250, HTTP_OK = 200 };

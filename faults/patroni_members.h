@@ -7,7 +7,7 @@
 #define ORDEAL_FAULTS_PATRONI_MEMBERS_H
 
 #include "faults/patroni_api.h"
-#include "lib/arena.h"
+#include "lib/base/arena.h"
 
 struct patroni_members {
     size_t count;

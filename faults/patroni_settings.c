@@ -6,8 +6,8 @@
 
 #include "faults/patroni_change.h"
 #include "faults/patroni_keys.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 bool patroni_settings_takes(const struct fault_context *context, const char *name)
 {

@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 
 enum { MISC_MAJOR = 10, WATCHDOG_MINOR = 130 };
 

@@ -5,8 +5,8 @@
 
 #include <sys/types.h>
 
-#include "lib/arena.h"
-#include "lib/error.h"
+#include "lib/base/arena.h"
+#include "lib/base/error.h"
 
 /*
  * The path of a watchdog character device, or of the named pipe of Patroni's driver `testing`; NULL

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "faults/stress.h"
-#include "lib/json.h"
+#include "lib/data/json.h"
 
 enum { SETTLE_MS = 1000, PAUSE_MAX_MS = 60000 };
 

@@ -6,7 +6,7 @@
 #include <inttypes.h>
 
 #include "faults/stress.h"
-#include "lib/json.h"
+#include "lib/data/json.h"
 
 enum { SETTLE_MS = 2000, RELATIONS_MAX = 1000000, BATCH = 100 };
 

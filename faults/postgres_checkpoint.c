@@ -6,7 +6,7 @@
 #include <inttypes.h>
 
 #include "faults/stress.h"
-#include "lib/json.h"
+#include "lib/data/json.h"
 
 enum { SETTLE_MS = 3000, EVERY_MAX_MS = 3600000, ROW_BYTES = 1000, ROWS_A_PAGE = 7 };
 

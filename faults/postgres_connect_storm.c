@@ -10,8 +10,8 @@
 #include "faults/needs.h"
 #include "faults/storm_fault.h"
 #include "faults/storm_process.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum {
     CLIENTS = 20,

@@ -10,8 +10,8 @@
 #include "faults/needs.h"
 #include "faults/ramp.h"
 #include "faults/storm_fault.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 _Static_assert((int) RAMP_NUMBERS <= (int) BURDEN_NUMBERS, "the rows do not fit on the board");
 

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "faults/stress.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { SETTLE_MS = 1000, TIME_MAX_MS = 3600000 };
 

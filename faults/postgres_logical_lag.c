@@ -10,10 +10,10 @@
 #include "faults/burden.h"
 #include "faults/local_server.h"
 #include "faults/own_slot.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/kill_point.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { SETTLE_MS = 2000, READ_EVERY_MS = 200, READ_MS = 60000, REACHED_PERCENT = 80 };
 

@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "faults/stress.h"
-#include "lib/buffer.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/buffer.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum {
     READS_MS = 15000, /* until versions are older than what 8 and 16 buffers hold */

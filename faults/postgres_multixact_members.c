@@ -9,7 +9,7 @@
 #include <inttypes.h>
 
 #include "faults/stress.h"
-#include "lib/json.h"
+#include "lib/data/json.h"
 
 enum {
     SETTLE_MS = 4000,

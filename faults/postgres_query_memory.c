@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "faults/stress.h"
-#include "lib/json.h"
+#include "lib/data/json.h"
 
 enum { SETTLE_MS = 3000, ROWS_MAX = 100000000, KNOWN_PART = 1000 };
 

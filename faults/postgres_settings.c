@@ -20,11 +20,11 @@
 #include "faults/server_settings.h"
 #include "faults/setting_list.h"
 #include "faults/settings_fault.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/kill_point.h"
-#include "lib/owned.h"
-#include "lib/pg_processes.h"
+#include "lib/base/clock.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg_processes.h"
 
 enum { TEXT_MAX = 200 };
 

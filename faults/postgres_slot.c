@@ -8,8 +8,8 @@
 
 #include "faults/local_server.h"
 #include "faults/own_slot.h"
-#include "lib/json.h"
-#include "lib/kill_point.h"
+#include "lib/base/kill_point.h"
+#include "lib/data/json.h"
 
 enum { SETTLE_MS = 1000 };
 

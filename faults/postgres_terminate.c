@@ -12,11 +12,11 @@
 
 #include "faults/fault.h"
 #include "faults/local_server.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/kill_point.h"
-#include "lib/owned.h"
-#include "lib/pg_processes.h"
+#include "lib/base/clock.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg_processes.h"
 
 enum { WAIT_GONE_MS = 5000, TURN_MS = 10, EVERYBODY = INT32_MAX, ALL_PERCENT = 100 };
 

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "faults/stress.h"
-#include "lib/json.h"
+#include "lib/data/json.h"
 
 enum {
     SETTLE_MS = 3000,

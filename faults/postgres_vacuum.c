@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "faults/stress.h"
-#include "lib/json.h"
+#include "lib/data/json.h"
 
 enum { SETTLE_MS = 5000, LOOK_MS = 20, ROWS_MAX = 1000000000, LEAST_MEMORY = 1 << 20 };
 

@@ -3,8 +3,8 @@
 #include <inttypes.h>
 
 #include "faults/stress.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum {
     SETTLE_MS = 3000,

@@ -7,10 +7,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/arena.h"
-#include "lib/cgroup.h"
-#include "lib/cgroup_values.h"
-#include "lib/owned.h"
+#include "lib/base/arena.h"
+#include "lib/base/owned.h"
+#include "lib/os/cgroup.h"
+#include "lib/os/cgroup_values.h"
 
 enum { TEXT_SIZE = 16 * 1024, KIB = 1024 };
 

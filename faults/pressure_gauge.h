@@ -12,7 +12,7 @@
 
 #include <stdint.h>
 
-#include "lib/error.h"
+#include "lib/base/error.h"
 
 enum pressure_measure {
     MEASURE_SWAP_IN,       /* bytes that came back from swap, so far */

@@ -8,7 +8,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 
 enum { PAGE = 4096, LOCK_STEP = 64 * PAGE, TOUCH_STEP = 64 * PAGE };
 

@@ -8,7 +8,7 @@
 
 #include <stdint.h>
 
-#include "lib/error.h"
+#include "lib/base/error.h"
 
 enum pressure_kind {
     PRESSURE_LOCKED,    /* never swapped: others make room for it */

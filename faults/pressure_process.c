@@ -8,9 +8,9 @@
 #include "faults/oom_log.h"
 #include "faults/oom_scores.h"
 #include "faults/pressure_memory.h"
-#include "lib/clock.h"
-#include "lib/own_process.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/os/own_process.h"
 
 #define PERIOD_NS (PRESSURE_PERIOD_MS * NS_PER_MS)
 

@@ -15,10 +15,10 @@
 #include "faults/needs.h"
 #include "faults/process_set.h"
 #include "faults/tcp_probe.h"
-#include "lib/cgroup.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/cgroup.h"
 
 enum { WITNESS_MS = 500 };
 

@@ -18,10 +18,10 @@
 #include "faults/fault.h"
 #include "faults/needs.h"
 #include "faults/process_set.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/kill_point.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { WAIT_GONE_MS = 5000 };
 

@@ -7,7 +7,7 @@
 #include "faults/daemons.h"
 #include "faults/needs.h"
 #include "faults/tcp_probe.h"
-#include "lib/json.h"
+#include "lib/data/json.h"
 
 enum { WITNESS_MS = 500 };
 

@@ -7,9 +7,9 @@
 #define ORDEAL_FAULTS_PROCESS_SET_H
 
 #include "faults/fault.h"
-#include "lib/pg_processes.h"
+#include "lib/pg/pg_processes.h"
 
-/* Values of the parameter `process` besides the classes of lib/pg_processes.h. */
+/* Values of the parameter `process` besides the classes of lib/pg/pg_processes.h. */
 #define PROCESS_CHILDREN "children"         /* all but the postmaster */
 #define PROCESS_EVERYTHING "everything"     /* the postmaster and its children */
 #define PROCESS_ARCHIVING "archive-command" /* what the archiver has called, while that runs */

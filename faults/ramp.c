@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "faults/memory_watch.h"
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 
 enum {
     TURN_MS = 10,

@@ -7,9 +7,9 @@
 #include <strings.h>
 
 #include "faults/local_server.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { RELOAD_MS = 3000, TURN_MS = 10 };
 

@@ -9,8 +9,8 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#include "lib/error.h"
-#include "lib/pg.h"
+#include "lib/base/error.h"
+#include "lib/pg/pg.h"
 
 /*
  * {"started", "waiting", "settings": [{"context", "source", "value", "shown", "pending"}]}:

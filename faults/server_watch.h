@@ -15,7 +15,7 @@
 #include <stdint.h>
 
 #include "faults/database.h"
-#include "lib/pg.h"
+#include "lib/pg/pg.h"
 
 struct server_watch {
     const struct fault_database *database;

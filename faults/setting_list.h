@@ -8,7 +8,7 @@
 
 #include <jansson.h>
 
-#include "lib/error.h"
+#include "lib/base/error.h"
 
 /* [{"name", "value"}], at least one; STATUS_INVALID says which is wrong, and why. */
 MUST_CHECK enum status setting_list_parse(const char *text, json_t **ret_list, struct error *err);

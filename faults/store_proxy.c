@@ -17,9 +17,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "lib/buffer.h"
-#include "lib/clock.h"
-#include "lib/owned.h"
+#include "lib/base/buffer.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
 
 enum {
     HEAD_MAX = 64 * 1024, /* of a request */

@@ -6,10 +6,10 @@
 #include <stdio.h>
 #include <sys/socket.h>
 
-#include "lib/json.h"
-#include "lib/own_process.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/own_process.h"
+#include "lib/os/process.h"
 
 enum { REACH_MS = 10000 };
 

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "faults/storm_inside.h"
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 
 enum {
     EVENTS = 256,

@@ -21,9 +21,9 @@
 #include <stdint.h>
 #include <sys/socket.h>
 
-#include "lib/error.h"
-#include "lib/histogram.h"
-#include "lib/wire.h"
+#include "lib/base/error.h"
+#include "lib/base/histogram.h"
+#include "lib/pgwire/wire.h"
 
 enum { STORM_CLIENTS_MAX = 200000, STORM_HOSTS_MAX = 16, STORM_ERRORS = 12 };
 

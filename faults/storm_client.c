@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "faults/storm_inside.h"
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 
 /* --- counting -------------------------------------------------------------------------------- */
 

@@ -3,7 +3,7 @@
 
 #include "faults/needs.h"
 #include "faults/storm_sources.h"
-#include "lib/json.h"
+#include "lib/data/json.h"
 
 enum status storm_can_hold(const struct storm_plan *plan, struct error *err)
 {

@@ -13,11 +13,11 @@
 #include <unistd.h>
 
 #include "faults/storm_watch.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/pg.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/process.h"
+#include "lib/pg/pg.h"
 
 enum { TELL_MS = 100, PASSWORD_SIZE = 512, POOLER_TEST_MS = 2000 };
 

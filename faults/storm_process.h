@@ -11,7 +11,7 @@
 
 #include "faults/database.h"
 #include "faults/storm.h"
-#include "lib/arena.h"
+#include "lib/base/arena.h"
 
 enum { STORM_ERROR_NUMBERS = 2 * STORM_ERRORS }; /* pairs: a code, how often */
 

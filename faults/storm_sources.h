@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <sys/socket.h>
 
-#include "lib/error.h"
+#include "lib/base/error.h"
 
 enum { STORM_SOURCES_MAX = 64 };
 

@@ -4,8 +4,8 @@
 #include <poll.h>
 #include <signal.h>
 
-#include "lib/clock.h"
-#include "lib/title.h"
+#include "lib/base/clock.h"
+#include "lib/os/title.h"
 
 enum {
     LOOK_EVERY_MS = 500,

@@ -8,12 +8,12 @@
 
 #include "faults/needs.h"
 #include "faults/server_watch.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/kill_point.h"
-#include "lib/owned.h"
-#include "lib/process.h"
-#include "lib/title.h"
+#include "lib/base/clock.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/process.h"
+#include "lib/os/title.h"
 
 _Static_assert((int) STRESS_NUMBERS <= (int) BURDEN_NUMBERS, "the figures do not fit on the board");
 

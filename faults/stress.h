@@ -15,7 +15,7 @@
 
 #include "faults/storm_fault.h"
 #include "faults/storm_process.h"
-#include "lib/pg.h"
+#include "lib/pg/pg.h"
 
 enum { STRESS_WORKS_MAX = 4, STRESS_FIGURES_MAX = 24 };
 

@@ -4,7 +4,7 @@
 #define ORDEAL_FAULTS_STRESS_INSIDE_H
 
 #include "faults/stress.h"
-#include "lib/pg.h"
+#include "lib/pg/pg.h"
 
 /* A statement whose answer does not matter. */
 MUST_CHECK enum status stress_say(PGconn *connection, const char *sql, int64_t deadline_ns,

@@ -5,10 +5,10 @@
 
 #include "faults/server_watch.h"
 #include "faults/stress_inside.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/kill_point.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum {
     HOST_MS = 2000, /* for one host */

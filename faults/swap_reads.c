@@ -12,8 +12,8 @@
 
 #include "faults/disk.h"
 #include "faults/disk_limits.h"
-#include "lib/owned.h"
-#include "lib/path.h"
+#include "lib/base/owned.h"
+#include "lib/base/path.h"
 
 enum { DEVICE_SIZE = 32 };
 

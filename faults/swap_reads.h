@@ -10,7 +10,7 @@
 #include <jansson.h>
 #include <stdint.h>
 
-#include "lib/error.h"
+#include "lib/base/error.h"
 
 /*
  * As disk_limits_record(), for DISK_READS of the disks with swap; changes nothing. `group` is that

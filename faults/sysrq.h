@@ -9,7 +9,7 @@
 #ifndef ORDEAL_FAULTS_SYSRQ_H
 #define ORDEAL_FAULTS_SYSRQ_H
 
-#include "lib/error.h"
+#include "lib/base/error.h"
 
 /*
  * `trigger` NULL: the kernel's own, which STATUS_UNSUPPORTED keeps from whoever does not have the

@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "lib/error.h"
+#include "lib/base/error.h"
 
 enum tcp_outcome { TCP_SILENT, TCP_UNREACHABLE, TCP_REFUSED, TCP_CONNECTED };
 

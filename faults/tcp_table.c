@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "faults/tcp_probe.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 
 enum { LOCAL = 1, REMOTE = 2, STATE = 3, UID = 7, INODE = 9, FIELDS, WORD_DIGITS = 8 };
 

@@ -7,9 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/clock.h"
-#include "lib/pg_processes.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/os/process.h"
+#include "lib/pg/pg_processes.h"
 
 #define RECORDS_MAX "2000" /* some 200 bytes of text each: below what process_run() keeps */
 

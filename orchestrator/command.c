@@ -8,10 +8,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/arena.h"
-#include "lib/log.h"
-#include "lib/owned.h"
-#include "lib/param.h"
+#include "lib/base/arena.h"
+#include "lib/base/log.h"
+#include "lib/base/owned.h"
+#include "lib/data/param.h"
 #include "orchestrator/manual.h"
 
 #define COMMAND(descriptor) extern const struct command descriptor;

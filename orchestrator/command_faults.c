@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "faults/fault.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 #include "orchestrator/command.h"
 
 enum { TEXT_MAX = 64 * 1024, NAMES_MAX = 256 };

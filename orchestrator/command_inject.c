@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/units.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/base/units.h"
+#include "lib/data/json.h"
 #include "orchestrator/files.h"
 #include "orchestrator/owners.h"
 #include "orchestrator/single_fault.h"

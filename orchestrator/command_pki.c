@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/owned.h"
-#include "lib/tls.h"
-#include "lib/units.h"
+#include "lib/base/owned.h"
+#include "lib/base/units.h"
+#include "lib/rpc/tls.h"
 #include "orchestrator/files.h"
 
 enum { CA_DAYS = 3650, LEAF_DAYS = 825, DAYS_MAX = 36500, TEXT_MAX = 16 * 1024 };

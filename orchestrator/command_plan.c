@@ -2,7 +2,7 @@
 /* `ordeal plan SCENARIO`: what a run would do to this cluster now. Changes nothing. */
 #include <stdio.h>
 
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 #include "orchestrator/files.h"
 #include "orchestrator/plan.h"
 #include "topologies/ha/ha.h"

@@ -2,8 +2,8 @@
 /* `ordeal replay RUN`: the resolved schedule of a recorded run once more. */
 #include <stdio.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "orchestrator/engine.h"
 #include "orchestrator/files.h"
 #include "orchestrator/record.h"

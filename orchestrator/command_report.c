@@ -2,7 +2,7 @@
 /* `ordeal report RUN` and `ordeal checks [NAME]`. */
 #include <stdio.h>
 
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 #include "orchestrator/checks/check.h"
 #include "orchestrator/command.h"
 #include "orchestrator/reports/report.h"

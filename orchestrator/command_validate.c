@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 #include "orchestrator/files.h"
 
 static const char *schema_of(const struct yaml_node *root)

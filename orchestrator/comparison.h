@@ -10,7 +10,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_COMPARISON_H
 #define ORDEAL_ORCHESTRATOR_COMPARISON_H
 
-#include "lib/buffer.h"
+#include "lib/base/buffer.h"
 #include "orchestrator/measures.h"
 #include "orchestrator/paired.h"
 

@@ -8,9 +8,9 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/version.h"
+#include "lib/base/owned.h"
+#include "lib/base/version.h"
+#include "lib/data/json.h"
 #include "orchestrator/command.h"
 #include "orchestrator/engine_state.h"
 #include "orchestrator/owners.h"

@@ -7,11 +7,11 @@
 #include <string.h>
 #include <time.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/pg.h"
-#include "lib/units.h"
-#include "lib/wal_segment.h"
+#include "lib/base/owned.h"
+#include "lib/base/units.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg.h"
+#include "lib/pg/wal_segment.h"
 #include "orchestrator/engine_archive_inside.h"
 #include "orchestrator/engine_state.h"
 #include "topologies/archive/archiver.h"

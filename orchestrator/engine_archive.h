@@ -3,8 +3,8 @@
 #ifndef ORDEAL_ORCHESTRATOR_ENGINE_ARCHIVE_H
 #define ORDEAL_ORCHESTRATOR_ENGINE_ARCHIVE_H
 
-#include "lib/pg.h"
-#include "lib/wal_segment.h"
+#include "lib/pg/pg.h"
+#include "lib/pg/wal_segment.h"
 #include "topologies/ha/ha.h"
 
 struct engine;

@@ -3,9 +3,9 @@
  * After the recovery: every segment since the base backup is looked at, and its archiver is asked
  * what it thinks of them.
  */
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/pg.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg.h"
 #include "orchestrator/engine_archive_inside.h"
 #include "orchestrator/engine_state.h"
 

@@ -3,9 +3,9 @@
  * Does the scenario fit this cluster? What the topology lacks is known before the preflight; the
  * limits, and what they ask of the nodes' policies, are known after it.
  */
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/units.h"
+#include "lib/base/owned.h"
+#include "lib/base/units.h"
+#include "lib/data/json.h"
 #include "orchestrator/engine_state.h"
 #include "orchestrator/owners.h"
 #include "orchestrator/step_outlook.h"

@@ -7,8 +7,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "orchestrator/engine_state.h"
 
 enum { SERVICE_MS = 60000, MARGIN_MS = 5000, STREAM_MS = 60000, LOOK_MS = 200 };

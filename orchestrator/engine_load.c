@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "orchestrator/engine_state.h"
 
 enum { PREPARE_MS = 30000, START_MS = 30000, FIRST_ACK_MS = 20000, STOP_MARGIN_MS = 20000 };

@@ -7,9 +7,9 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/units.h"
+#include "lib/base/owned.h"
+#include "lib/base/units.h"
+#include "lib/data/json.h"
 #include "orchestrator/engine_state.h"
 
 enum {

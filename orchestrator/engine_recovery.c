@@ -6,8 +6,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "orchestrator/engine_state.h"
 
 /* A brownout is over after 10 s of ordinary service: whoever sets it a bound has to see them. */

@@ -6,8 +6,8 @@
  * The agents keep what they told before, until the node was found clean: when this orchestrator
  * dies, or what is left is removed by hand later, `ordeal recover` compares with that.
  */
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "orchestrator/engine_state.h"
 #include "orchestrator/residue_audit.h"
 

@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "faults/fault.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "orchestrator/engine_state.h"
 #include "orchestrator/record.h"
 

@@ -6,7 +6,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_ENGINE_STATE_H
 #define ORDEAL_ORCHESTRATOR_ENGINE_STATE_H
 
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 #include "orchestrator/engine.h"
 #include "orchestrator/engine_archive.h"
 #include "orchestrator/engine_load.h"

@@ -5,7 +5,7 @@
  * No fault comes to a cluster that is not whole by then: what the run would find is the failure
  * that was there already, and a second one beside it may cost what one alone never does.
  */
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 #include "orchestrator/engine_state.h"
 
 enum { LOOK_MS = 200 };

@@ -12,10 +12,10 @@
 #include <unistd.h>
 
 #include "faults/setting_list.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/units.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/base/units.h"
+#include "lib/data/json.h"
 #include "topologies/lab/lab.h"
 
 enum { CONNECT_MS = 10000, CONNECT_SOME_MS = 4000, LIST_MS = 5000 };

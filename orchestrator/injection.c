@@ -10,8 +10,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "orchestrator/engine_state.h"
 #include "orchestrator/owners.h"
 #include "orchestrator/step_outlook.h"

@@ -11,8 +11,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/error.h"
-#include "lib/loop.h"
+#include "lib/base/error.h"
+#include "lib/os/loop.h"
 #include "topologies/ha/ha.h"
 #include "topologies/topology.h"
 

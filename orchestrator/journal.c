@@ -12,11 +12,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "lib/buffer.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/buffer.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/process.h"
 
 enum { LINE_MAX_BYTES = 4 * 1024 * 1024, RESERVE_BYTES = 16 * 1024 * 1024 };
 
@@ -73,7 +73,7 @@ static enum status open_as(const char *folder, int flags,
     struct journal *journal = calloc(1, sizeof *journal);
 
     if (journal == NULL)
-        abort(); /* lib/arena.h says why */
+        abort(); /* lib/base/arena.h says why */
     journal->events = journal->schedule = journal->reserve = -1;
     journal->watch = watch;
     journal->argument = argument;

@@ -11,8 +11,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lib/error.h"
-#include "lib/loop.h"
+#include "lib/base/error.h"
+#include "lib/os/loop.h"
 
 struct journal;
 

@@ -5,8 +5,8 @@
 #ifndef ORDEAL_ORCHESTRATOR_MANUAL_H
 #define ORDEAL_ORCHESTRATOR_MANUAL_H
 
-#include "lib/buffer.h"
-#include "lib/version.h"
+#include "lib/base/buffer.h"
+#include "lib/base/version.h"
 #include "orchestrator/command.h"
 
 void manual_overview(const struct command *const *commands, struct buffer *text);

@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "orchestrator/checks/service.h"
 #include "orchestrator/record.h"
 

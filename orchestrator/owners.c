@@ -3,8 +3,8 @@
 
 #include <inttypes.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { ASK_MS = 15000 };
 

@@ -4,8 +4,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "lib/owned.h"
-#include "lib/units.h"
+#include "lib/base/owned.h"
+#include "lib/base/units.h"
 #include "orchestrator/step_outlook.h"
 
 enum mark { MARK_NEW, MARK_OPEN, MARK_DONE };

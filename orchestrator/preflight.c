@@ -10,9 +10,9 @@
 #include <strings.h>
 #include <sys/statvfs.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/process.h"
 #include "orchestrator/engine_state.h"
 #include "orchestrator/owners.h"
 #include "orchestrator/plan.h"

@@ -9,7 +9,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#include "lib/error.h"
+#include "lib/base/error.h"
 
 /* Is this synchronous_commit weaker than the promise ("quorum", "local", "none")? */
 bool preflight_weaker(const char *synchronous_commit, const char *promise);

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 #include "orchestrator/survey.h"
 #include "topologies/ha/quorum.h"
 

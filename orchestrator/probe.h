@@ -7,8 +7,8 @@
 
 #include <jansson.h>
 
-#include "lib/error.h"
-#include "lib/param.h"
+#include "lib/base/error.h"
+#include "lib/data/param.h"
 #include "orchestrator/scenario_limits.h"
 #include "topologies/ha/ha.h"
 

@@ -13,9 +13,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lib/arena.h"
-#include "lib/error.h"
-#include "lib/ledger.h"
+#include "lib/base/arena.h"
+#include "lib/base/error.h"
+#include "lib/data/ledger.h"
 
 struct record_ledger {
     const char *path;    /* within the run directory */

@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/version.h"
+#include "lib/base/owned.h"
+#include "lib/base/version.h"
+#include "lib/data/json.h"
 
 void replay_done(struct replay *replay)
 {

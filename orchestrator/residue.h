@@ -16,7 +16,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#include "lib/arena.h"
+#include "lib/base/arena.h"
 #include "topologies/ha/ha.h"
 
 struct residue_question {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/residue_audit.h"
 
-#include "lib/clock.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
 
 enum { ASK_MS = 15000, AGAIN_MS = 500, TRIES = 6 };
 

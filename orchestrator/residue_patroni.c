@@ -2,7 +2,7 @@
 /* Patroni's dynamic configuration as residue, and the remedies that go through patronictl. */
 #include <string.h>
 
-#include "lib/json.h"
+#include "lib/data/json.h"
 #include "orchestrator/residue_class.h"
 
 #define SECTION "patroni_config"

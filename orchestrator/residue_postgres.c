@@ -5,8 +5,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "orchestrator/residue_class.h"
 
 enum { SLOT_NAME_MAX = 63, SLOT_TEXT_MAX = 1024 };

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 #include "orchestrator/residue_class.h"
 
 enum { QUOTED_MAX = 1024 * 1024 };

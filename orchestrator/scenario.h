@@ -12,7 +12,7 @@
 #include <stdint.h>
 
 #include "faults/fault.h"
-#include "lib/yaml.h"
+#include "lib/data/yaml.h"
 #include "orchestrator/probe.h"
 #include "orchestrator/scenario_limits.h"
 #include "orchestrator/target.h"

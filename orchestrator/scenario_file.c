@@ -5,8 +5,8 @@
  */
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "orchestrator/checks/check.h"
 #include "orchestrator/scenario.h"
 

@@ -4,8 +4,8 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "lib/param.h"
-#include "lib/units.h"
+#include "lib/base/units.h"
+#include "lib/data/param.h"
 
 enum {
     PROMISE_MS = 30000,  /* where the topology promises no failover time */

@@ -9,7 +9,7 @@
 
 #include <stdint.h>
 
-#include "lib/yaml.h"
+#include "lib/data/yaml.h"
 #include "topologies/ha/ha.h"
 
 enum limit_name { LIMIT_NONE, LIMIT_PROMISE, LIMIT_FAILOVER, LIMIT_RECOVERY, LIMIT_CYCLE };

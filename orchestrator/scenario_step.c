@@ -8,9 +8,9 @@
 #include <stddef.h>
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/units.h"
+#include "lib/base/owned.h"
+#include "lib/base/units.h"
+#include "lib/data/json.h"
 #include "orchestrator/checks/check.h"
 #include "orchestrator/scenario.h"
 

@@ -9,8 +9,8 @@
 
 #include <jansson.h>
 
-#include "lib/arena.h"
-#include "lib/buffer.h"
+#include "lib/base/arena.h"
+#include "lib/base/buffer.h"
 #include "orchestrator/part.h"
 
 /*

@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "orchestrator/plan.h"
 #include "topologies/ha/quorum.h"
 

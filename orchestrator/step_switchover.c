@@ -5,7 +5,7 @@
  */
 #include <string.h>
 
-#include "lib/json.h"
+#include "lib/data/json.h"
 #include "orchestrator/engine_state.h"
 
 struct switchover {

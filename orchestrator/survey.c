@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/pg.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg.h"
 
 struct survey {
     struct arena *arena; /* owns this, freed after the call */

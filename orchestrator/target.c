@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/owned.h"
-#include "lib/param.h"
-#include "lib/units.h"
+#include "lib/base/owned.h"
+#include "lib/base/units.h"
+#include "lib/data/param.h"
 #include "topologies/ha/quorum.h"
 
 /* ---- roles ---- */

@@ -16,8 +16,8 @@
 #include <jansson.h>
 #include <stdint.h>
 
-#include "lib/param.h"
-#include "lib/yaml.h"
+#include "lib/data/param.h"
+#include "lib/data/yaml.h"
 #include "topologies/ha/ha.h"
 #include "topologies/topology.h"
 

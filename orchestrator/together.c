@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/together.h"
 
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 
 enum { TOGETHER_MS = 150 }; /* to prepare and record on every node before all begin */
 

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 
 static json_t *nodes_json(const struct topology *topology)
 {

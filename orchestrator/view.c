@@ -8,10 +8,10 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "lib/buffer.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/buffer.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "orchestrator/residue.h"
 
 enum { NAME_SIZE = 128, FAULTS_MAX = 32, LINE_SIZE = 512, DRAW_MS = 100 };
@@ -31,7 +31,7 @@ struct view *view_new(bool terminal, bool colour)
     struct view *view = calloc(1, sizeof *view);
 
     if (view == NULL)
-        abort(); /* lib/arena.h says why */
+        abort(); /* lib/base/arena.h says why */
     view->terminal = terminal;
     view->colour = colour;
     view->started_ns = clock_boot_ns();

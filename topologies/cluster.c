@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/tls.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/rpc/tls.h"
 #include "topologies/cluster_link.h"
 
 enum {

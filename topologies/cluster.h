@@ -17,8 +17,8 @@
 #include <jansson.h>
 #include <stdint.h>
 
-#include "lib/error.h"
-#include "lib/loop.h"
+#include "lib/base/error.h"
+#include "lib/os/loop.h"
 #include "topologies/topology.h"
 
 struct cluster;

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/json.h"
+#include "lib/data/json.h"
 #include "topologies/cluster_link.h"
 
 /* ---- requests ---- */
@@ -18,7 +18,7 @@ static struct pending *new_pending(struct link *link, const char *method, int64_
     struct pending *pending = calloc(1, sizeof *pending);
 
     if (pending == NULL || (pending->method = strdup(method)) == NULL)
-        abort(); /* lib/arena.h says why */
+        abort(); /* lib/base/arena.h says why */
     pending->link = link;
     pending->id = ++cluster->last_id;
     pending->timeout_ms = timeout_ms;

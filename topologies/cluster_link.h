@@ -10,9 +10,9 @@
 #include <openssl/ssl.h>
 #include <stdbool.h>
 
-#include "lib/arena.h"
-#include "lib/clock.h"
-#include "lib/rpc.h"
+#include "lib/base/arena.h"
+#include "lib/base/clock.h"
+#include "lib/rpc/rpc.h"
 #include "topologies/cluster.h"
 
 enum link_state {

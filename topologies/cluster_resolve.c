@@ -5,7 +5,7 @@
  * rule takes no name. The endpoint's address stays a name, which clients resolve as they connect.
  */
 #include "faults/tcp_probe.h"
-#include "lib/host_lookup.h"
+#include "lib/os/host_lookup.h"
 #include "topologies/cluster_link.h"
 
 enum { LOOKUP_MS = 6000, PROBE_MS = 1000 }; /* the resolver tries its second server after 5 s */

@@ -9,9 +9,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lib/arena.h"
-#include "lib/error.h"
-#include "lib/yaml.h"
+#include "lib/base/arena.h"
+#include "lib/base/error.h"
+#include "lib/data/yaml.h"
 
 enum topology_role {
     ROLE_DATABASE = 1,

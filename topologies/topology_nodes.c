@@ -3,7 +3,7 @@
 #include <arpa/inet.h>
 #include <string.h>
 
-#include "lib/slot_name.h"
+#include "lib/pg/slot_name.h"
 #include "topologies/topology_reading.h"
 
 enum { AGENT_PORT = 7432, HOST_NAME_LENGTH = 253 };

@@ -4,8 +4,8 @@
  */
 #include <string.h>
 
-#include "lib/owned.h"
-#include "lib/rpc.h"
+#include "lib/base/owned.h"
+#include "lib/rpc/rpc.h"
 #include "topologies/archive/archiver.h"
 #include "topologies/ha/ha.h"
 #include "topologies/topology.h"

@@ -28,7 +28,7 @@
 #include "agents/guardian/records.h"
 #include "agents/guardian/supervise.h"
 #include "agents/guardian/writer.h"
-#include "lib/own_process.h"
+#include "lib/os/own_process.h"
 
 enum { EXIT_USAGE = 64, EXIT_BROKEN = 70, LOCK_PATIENCE_MS = 5000, LOCK_RETRY_MS = 50 };
 

@@ -20,8 +20,8 @@
 #include <sys/types.h>
 
 #include "agents/guardian/journal.h"
-#include "lib/clock.h"
-#include "lib/error.h"
+#include "lib/base/clock.h"
+#include "lib/base/error.h"
 
 enum {
     RECORDS_MAX = 64,

@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/crc32c.h"
+#include "lib/base/crc32c.h"
 
 enum { PREFIX_LENGTH = 11 }; /* "1 xxxxxxxx " */
 

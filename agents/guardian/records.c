@@ -14,7 +14,7 @@
 #include "agents/guardian/member.h"
 #include "agents/guardian/undo.h"
 #include "agents/guardian/writer.h"
-#include "lib/kill_point.h"
+#include "lib/base/kill_point.h"
 
 enum { HISTORY_MAX = 1024 * 1024 };
 

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "agents/guardian/records.h"
-#include "lib/kill_point.h"
+#include "lib/base/kill_point.h"
 
 enum { STOP_MS = 2000 };
 

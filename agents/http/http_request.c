@@ -4,9 +4,9 @@
 #include <curl/curl.h>
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/pg.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg.h"
 
 enum { PASSWORD_SIZE = 256, PORT_MAX = 65535 };
 

@@ -5,8 +5,8 @@
 
 #include <jansson.h>
 
-#include "lib/buffer.h"
-#include "lib/error.h"
+#include "lib/base/buffer.h"
+#include "lib/base/error.h"
 
 /* Less than what process_run() keeps of a program's output. */
 enum { HTTP_ANSWER_MAX = 960 * 1024 };

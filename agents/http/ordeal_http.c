@@ -10,8 +10,8 @@
 #include <stdio.h>
 
 #include "agents/http/http_request.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { EXIT_USAGE = 2 };
 

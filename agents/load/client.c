@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "agents/load/warm.h"
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 
 enum { TOKEN_RETRY_MS = 50 }; /* in case an event of the flusher is missed */
 

@@ -20,7 +20,7 @@
 
 #include "agents/load/schedule.h"
 #include "agents/load/worker.h"
-#include "lib/ledger_server.h"
+#include "lib/data/ledger_server.h"
 
 enum {
     CONNECT_MS = 1000,     /* TCP, TLS, authentication and set-up of one host together */
@@ -75,7 +75,7 @@ struct client {
     unsigned failures;
     uint16_t peer;   /* in plan->nodes: what it connects to */
     uint16_t node;   /* and what it has reached: the same, except through an endpoint address */
-    uint64_t server; /* identity (lib/ledger_server.h), 0 unknown */
+    uint64_t server; /* identity (lib/data/ledger_server.h), 0 unknown */
     enum ledger_sync_set sync_set;
     uint32_t timeline;
     enum ledger_level level;

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "agents/load/client.h"
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 
 static void copy_field(char *text, size_t size, const PGresult *result, int field)
 {

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "agents/load/client.h"
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 
 /* --- which node ------------------------------------------------------------------------------ */
 

@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 
 #include "agents/load/client.h"
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 
 static void watch(struct client *client, uint32_t events)
 {

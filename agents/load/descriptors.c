@@ -4,7 +4,7 @@
 #include <stdbool.h>
 #include <stdlib.h>
 
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 
 static bool is_kept(int fd, const int *kept, size_t count)
 {

@@ -2,7 +2,7 @@
 #include "agents/load/fresh.h"
 
 #include "agents/load/client.h"
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 
 /*
  * Each standby ahead of the primary in the host list costs a handshake. While writes succeed, the

@@ -9,7 +9,7 @@
 
 #include "agents/load/schedule.h"
 #include "agents/load/timers.h"
-#include "lib/ledger.h"
+#include "lib/data/ledger.h"
 
 struct client;
 

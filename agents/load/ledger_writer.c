@@ -12,9 +12,9 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "lib/clock.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/os/process.h"
 
 _Static_assert(LEDGER_STEP_SIZE % 4096 == 0 && sizeof(struct ledger_record) == 72,
                "steps are whole pages of whole records");

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Writing a ledger (lib/ledger.h): one file, one worker, one child that makes it durable.
+ * Writing a ledger (lib/data/ledger.h): one file, one worker, one child that makes it durable.
  *
  * A record is stored in a shared mapping of the file: from then on it survives the death of every
  * process of this node. The child runs fdatasync() at most every LEDGER_FLUSH_MS, since flushes
@@ -13,7 +13,7 @@
 #ifndef ORDEAL_AGENTS_LOAD_LEDGER_WRITER_H
 #define ORDEAL_AGENTS_LOAD_LEDGER_WRITER_H
 
-#include "lib/ledger.h"
+#include "lib/data/ledger.h"
 
 enum { LEDGER_FLUSH_MS = 5 };
 

@@ -10,10 +10,10 @@
 #include <sys/wait.h>
 
 #include "agents/load/worker.h"
-#include "lib/clock.h"
-#include "lib/log.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/base/owned.h"
+#include "lib/os/process.h"
 
 enum {
     STATUS_MS = 200,

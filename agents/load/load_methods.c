@@ -5,9 +5,9 @@
 #include <stdlib.h>
 
 #include "agents/load/load.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 /* A node carries one load at a time, and an agent is one process. */
 static struct load *current;

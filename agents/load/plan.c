@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/ledger_server.h"
-#include "lib/owned.h"
-#include "lib/param.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/data/ledger_server.h"
+#include "lib/data/param.h"
 
 enum {
     PROBE_PAYLOAD = 8,

@@ -12,9 +12,9 @@
 
 #include <jansson.h>
 
-#include "lib/arena.h"
-#include "lib/ledger.h"
-#include "lib/pg.h"
+#include "lib/base/arena.h"
+#include "lib/data/ledger.h"
+#include "lib/pg/pg.h"
 
 enum {
     LOAD_CLIENTS_MAX = 4096,

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "agents/load/schedule.h"
 
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 
 void schedule_init(struct schedule *schedule, int64_t begin_ns, double rate, size_t clients,
                    size_t index)

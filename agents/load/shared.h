@@ -12,7 +12,7 @@
 #include <stdint.h>
 
 #include "agents/load/plan.h"
-#include "lib/histogram.h"
+#include "lib/base/histogram.h"
 
 struct load_counters { /* written by one worker */
     _Atomic uint64_t acked, errors;
@@ -30,7 +30,8 @@ struct load_shared {
     _Atomic int32_t route;     /* written by the agent: node index or LOAD_ROUTE_CLOSED */
     _Atomic int64_t routed_ns; /* and just before that: the route before it held until then */
     _Atomic int64_t stop_ns;   /* 0: run; else what is in flight may go on until then */
-    /* written by any direct connection: identity of each node's server (lib/ledger_server.h) */
+    /* written by any direct connection: identity of each node's server (lib/data/ledger_server.h)
+     */
     _Atomic uint64_t servers[LEDGER_NODES_MAX];
     _Atomic int64_t served_ns; /* start of the latest new connection whose write was acknowledged */
     struct load_counters workers[LOAD_WORKERS_MAX];

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/ledger.h"
+#include "lib/data/ledger.h"
 
 enum { FIXED_SIZE = 1536, ROW_SIZE = 128 }; /* without payload: six numbers and punctuation */
 

@@ -2,7 +2,7 @@
 #include "agents/load/warm.h"
 
 #include "agents/load/client.h"
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 
 enum { NO_HOST = -1, STUCK_MS = 250 /* a slower answer is not waited for when others come */ };
 

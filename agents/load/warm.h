@@ -28,7 +28,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/ledger.h"
+#include "lib/data/ledger.h"
 
 struct arena;
 struct client;

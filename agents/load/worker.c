@@ -14,8 +14,8 @@
 #include "agents/load/client.h"
 #include "agents/load/descriptors.h"
 #include "agents/load/warm.h"
-#include "lib/clock.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
 
 enum {
     EVENTS_AT_ONCE = 64,

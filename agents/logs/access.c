@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "agents/policy.h"
-#include "lib/owned.h"
-#include "lib/path.h"
+#include "lib/base/owned.h"
+#include "lib/base/path.h"
 
 static const char *resolved(struct arena *arena, const char *path)
 {

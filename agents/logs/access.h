@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 
 #include "agents/session.h"
-#include "lib/tls.h"
+#include "lib/rpc/tls.h"
 
 struct log_access {
     struct arena *arena;

@@ -4,7 +4,7 @@
 #include <stdarg.h>
 #include <string.h>
 
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 
 static void trim_tail(struct excerpt *excerpt, size_t kept)
 {

@@ -5,7 +5,7 @@
 
 #include <stdint.h>
 
-#include "lib/buffer.h"
+#include "lib/base/buffer.h"
 
 enum { EXCERPT_PART_BYTES = 2 * 1024 * 1024, EXCERPT_MAX_BYTES = 4 * EXCERPT_PART_BYTES };
 

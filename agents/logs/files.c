@@ -5,10 +5,10 @@
 #include <glob.h>
 #include <string.h>
 
-#include "lib/clock.h"
-#include "lib/crc32c.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/crc32c.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { FILES_MAX = 64, CHECKED_BYTES = 1024, CHUNK_BYTES = 64 * 1024 };
 

@@ -5,9 +5,9 @@
 #include <poll.h>
 #include <sys/wait.h>
 
-#include "lib/clock.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/os/process.h"
 
 enum { CHUNK_BYTES = 64 * 1024, NS_PER_US = 1000, CANNOT_EXECUTE = 127 };
 

@@ -7,9 +7,9 @@
 #include <time.h>
 
 #include "agents/logs/journald.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { RECORD_BYTES = 8192, NS_PER_US = 1000 };
 

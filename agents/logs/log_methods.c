@@ -15,8 +15,8 @@
 #include "agents/logs/redact.h"
 #include "agents/logs/sources.h"
 #include "agents/spool.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { MARK_MS = 3000, COLLECT_MS = 10000, WRITE_MS = 2000, SECRET_BYTES = 1024 };
 

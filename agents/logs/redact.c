@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <string.h>
 
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 
 enum { MD5_DIGITS = 32, AWS_KEY_CHARACTERS = 16 };
 

@@ -8,9 +8,9 @@
 
 #include "agents/logs/access.h"
 #include "faults/daemons.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/pg_processes.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg_processes.h"
 
 enum { YEAR_DIGITS = 4 };
 

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/cgroup_values.h"
-#include "lib/clock.h"
+#include "lib/base/clock.h"
+#include "lib/os/cgroup_values.h"
 
 enum { RETRY_MS = 1000, NAMED_MAX = 24, LONGEST_LINE = 512 };
 

@@ -9,8 +9,8 @@
 
 #include "agents/sampler/line.h"
 #include "agents/sampler/parse.h"
-#include "lib/arena.h"
-#include "lib/cgroup.h"
+#include "lib/base/arena.h"
+#include "lib/os/cgroup.h"
 
 enum { KERNEL_TEXT_SIZE = 64 * 1024, KERNEL_DISKS = 256, KERNEL_NETS = 64 };
 

@@ -2,7 +2,7 @@
 #include "agents/sampler/logins.h"
 
 #include "agents/fault_database.h"
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 
 enum { LINE_SIZE = 512 };
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "agents/sampler/memory.h"
 
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 
 enum { LINE_SIZE = 8 * 1024, BUDGET_DIVISOR = 100 /* a hundredth of one processor */ };
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * What PostgreSQL's processes hold in memory, by class, once a second in a thread of its own: to
- * read it is dear and may wait (lib/pg_memory.h), which must delay no other sample.
+ * read it is dear and may wait (lib/pg/pg_memory.h), which must delay no other sample.
  *
  * A turn reads only as many processes as its share of the processor allows, new ones first, then
  * those whose figures are the oldest; for those that have slept since then, whose memory changes
@@ -13,7 +13,7 @@
 
 #include "agents/sampler/processes.h"
 #include "agents/sampler/stream.h"
-#include "lib/pg_memory.h"
+#include "lib/pg/pg_memory.h"
 
 struct memory_item {
     struct roster_entry who;

@@ -9,8 +9,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "lib/clock.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
 
 enum { SCAN_MS = 1000, LOOKS_MIN = 2, LOOKS_MAX = 20, STAT_SIZE = 1024 };
 /* Of hundreds of sessions most are idle: those are looked at by turns. */

@@ -14,7 +14,7 @@
 #include <pthread.h>
 
 #include "agents/sampler/kernel.h"
-#include "lib/pg_processes.h"
+#include "lib/pg/pg_processes.h"
 
 enum { PROCESSES_MAX = 4096 };
 

@@ -9,10 +9,10 @@
 #include <sys/wait.h>
 
 #include "agents/agent.h"
-#include "lib/clock.h"
-#include "lib/log.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/base/owned.h"
+#include "lib/os/process.h"
 
 enum { RESTART_MS = 1000, GRACE_MS = 3000, LOOK_MS = 5000, LONELY_MS = 60000 };
 

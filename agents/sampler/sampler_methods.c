@@ -2,10 +2,10 @@
 /* Methods sample.start, .stop and .memory of the agent (docs/formats.md). */
 #include "agents/sampler/sampler.h"
 
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/pg_memory.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg_memory.h"
 
 enum { PERIOD_MIN_MS = 10, PERIOD_MAX_MS = 60000, SURVEY_MS = 60000 };
 

@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "agents/sampler/parse.h"
-#include "lib/clock.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
 
 enum { FILE_MAX = 256 * 1024 * 1024, SCRATCH_SIZE = 2 * STREAM_INTRO_SIZE, LATE_PERIODS = 2 };
 

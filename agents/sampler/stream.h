@@ -12,7 +12,7 @@
 #include <pthread.h>
 
 #include "agents/sampler/line.h"
-#include "lib/error.h"
+#include "lib/base/error.h"
 
 enum { STREAM_INTRO_SIZE = 1024 };
 

@@ -5,7 +5,7 @@
 #include <poll.h>
 #include <time.h>
 
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 
 static bool told_to_stop(const struct ticker *ticker, int64_t until_ns)
 {

@@ -8,8 +8,8 @@
 
 #include "agents/postgres_local.h"
 #include "agents/sampler/parse.h"
-#include "lib/clock.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
 
 enum {
     CONNECT_MS = 2000,

@@ -11,8 +11,8 @@
 #include "agents/sampler/stream.h"
 #include "agents/sampler/ticker.h"
 #include "agents/session.h"
-#include "lib/buffer.h"
-#include "lib/pg.h"
+#include "lib/base/buffer.h"
+#include "lib/pg/pg.h"
 
 struct views {
     const struct session *session;

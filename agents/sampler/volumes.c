@@ -3,7 +3,7 @@
 
 #include <sys/statvfs.h>
 
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 
 enum { LINE_SIZE = 4096, KIB = 1024 };
 

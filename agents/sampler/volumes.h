@@ -8,7 +8,7 @@
 
 #include "agents/sampler/stream.h"
 #include "agents/session.h"
-#include "lib/arena.h"
+#include "lib/base/arena.h"
 
 struct volumes {
     const struct session *session;

@@ -18,9 +18,9 @@
 #include "agents/sampler/stream.h"
 #include "agents/sampler/views.h"
 #include "agents/sampler/volumes.h"
-#include "lib/clock.h"
-#include "lib/log.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/base/owned.h"
 
 enum {
     LINE_SIZE = 256 * 1024,

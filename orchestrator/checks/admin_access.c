@@ -4,8 +4,8 @@
  * everybody comes at once, that is who puts it right. So does the replication user, where there is
  * one: standbys and base backups come as he does. Each is judged apart.
  */
-#include "lib/clock.h"
-#include "lib/json.h"
+#include "lib/base/clock.h"
+#include "lib/data/json.h"
 #include "orchestrator/checks/outage.h"
 #include "orchestrator/record_samples.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/checks/against_baseline.h"
 
-#include "lib/clock.h"
-#include "lib/json.h"
+#include "lib/base/clock.h"
+#include "lib/data/json.h"
 
 enum {
     SHORTEST_MS = 1000, /* of a time that is measured */

@@ -9,10 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/pg.h"
-#include "lib/wal_segment.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg.h"
+#include "lib/pg/wal_segment.h"
 #include "orchestrator/checks/evidence.h"
 #include "orchestrator/record_samples.h"
 

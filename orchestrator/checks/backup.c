@@ -5,8 +5,8 @@
  */
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/units.h"
+#include "lib/base/units.h"
+#include "lib/data/json.h"
 #include "orchestrator/checks/evidence.h"
 #include "topologies/archive/archiver.h"
 

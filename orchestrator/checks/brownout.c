@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/checks/brownout.h"
 
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 #include "orchestrator/checks/service.h"
 
 enum {

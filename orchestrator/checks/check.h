@@ -9,8 +9,8 @@
 #ifndef ORDEAL_ORCHESTRATOR_CHECKS_CHECK_H
 #define ORDEAL_ORCHESTRATOR_CHECKS_CHECK_H
 
-#include "lib/arena.h"
-#include "lib/param.h"
+#include "lib/base/arena.h"
+#include "lib/data/param.h"
 #include "orchestrator/record.h"
 
 enum verdict { VERDICT_PASS, VERDICT_INCONCLUSIVE, VERDICT_FAIL, VERDICT_SKIPPED };

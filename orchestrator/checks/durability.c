@@ -8,8 +8,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
+#include "lib/base/clock.h"
+#include "lib/data/json.h"
 #include "orchestrator/checks/exposure.h"
 #include "orchestrator/checks/loss.h"
 #include "orchestrator/checks/present_sets.h"

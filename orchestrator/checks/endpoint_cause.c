@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "lib/clock.h"
-#include "lib/ledger_server.h"
+#include "lib/base/clock.h"
+#include "lib/data/ledger_server.h"
 #include "orchestrator/checks/walk.h"
 
 /* Any proxy needs a moment to notice a new primary. */

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "faults/fault.h"
-#include "lib/clock.h"
-#include "lib/json.h"
+#include "lib/base/clock.h"
+#include "lib/data/json.h"
 
 /* --- faults ----------------------------------------------------------------------------------- */
 

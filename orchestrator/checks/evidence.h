@@ -6,7 +6,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_CHECKS_EVIDENCE_H
 #define ORDEAL_ORCHESTRATOR_CHECKS_EVIDENCE_H
 
-#include "lib/buffer.h"
+#include "lib/base/buffer.h"
 #include "orchestrator/checks/check.h"
 
 struct evidence_fault {

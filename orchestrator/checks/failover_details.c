@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The details of the check `failover-time`, as result.json has them. */
-#include "lib/json.h"
+#include "lib/data/json.h"
 #include "orchestrator/checks/failover.h"
 
 static json_t *clients_json(const struct failover *f, const struct incident *incident)

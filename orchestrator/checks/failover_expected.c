@@ -2,7 +2,7 @@
 /* Did a failover happen when, and only when, the scenario expects one? */
 #include <string.h>
 
-#include "lib/json.h"
+#include "lib/data/json.h"
 #include "orchestrator/checks/endpoint_cause.h"
 #include "orchestrator/checks/failover.h"
 

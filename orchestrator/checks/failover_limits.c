@@ -2,7 +2,7 @@
 /* Each outage against its limit, and whether the load observed it well enough for a verdict. */
 #include <inttypes.h>
 
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 #include "orchestrator/checks/blind.h"
 #include "orchestrator/checks/endpoint_cause.h"
 #include "orchestrator/checks/failover.h"

@@ -2,8 +2,8 @@
 /* Where the time of a failover went, and the window that the HA driver predicted for it. */
 #include <string.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
+#include "lib/base/clock.h"
+#include "lib/data/json.h"
 #include "orchestrator/checks/failover.h"
 
 /* A phase ends with its event. */

@@ -7,9 +7,9 @@
  */
 #include <string.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/units.h"
+#include "lib/base/clock.h"
+#include "lib/base/units.h"
+#include "lib/data/json.h"
 #include "orchestrator/checks/failover.h"
 
 /* --- what is asked ---------------------------------------------------------------------------- */

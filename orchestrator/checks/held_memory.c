@@ -3,9 +3,9 @@
  * Each server holds no more memory at the end than in the baseline, and a connection costs no more
  * than is allowed. What counts as memory, and how it is sampled: memory_levels.h.
  */
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/units.h"
+#include "lib/base/clock.h"
+#include "lib/base/units.h"
+#include "lib/data/json.h"
 #include "orchestrator/checks/evidence.h"
 #include "orchestrator/checks/memory_levels.h"
 #include "orchestrator/checks/windows.h"

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 
 /* A fault and the end of writes belong together within it. */
 #define SHORTLY_NS NS_PER_SECOND

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The workload's writes are answered as soon as in the baseline, by their p99. */
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 #include "orchestrator/checks/against_baseline.h"
 
 static struct estimate of(const struct service *service)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/checks/loss.h"
 
-#include "lib/json.h"
+#include "lib/data/json.h"
 
 /* The last outcome of a client, until its upper bound is known. */
 struct pending {

@@ -3,8 +3,8 @@
 
 #include <stdio.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
+#include "lib/base/clock.h"
+#include "lib/data/json.h"
 
 enum { BASELINE_MS = 60000, BASELINE_LEAST_MS = 1000, WINDOW_MOST_MS = 2 * MEMORY_WINDOW_MS };
 #define MIB (1024.0 * 1024)

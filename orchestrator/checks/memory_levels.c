@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/checks/memory_levels.h"
 
-#include "lib/json.h"
+#include "lib/data/json.h"
 #include "orchestrator/checks/series.h"
 
 enum { PEAK_SAMPLES = 10 };

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/clock.h"
-#include "lib/ledger_server.h"
+#include "lib/base/clock.h"
+#include "lib/data/ledger_server.h"
 #include "orchestrator/checks/walk.h"
 
 /* The probe waits a second for a connection: an earlier failure came from the other side. */

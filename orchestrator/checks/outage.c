@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 #include "orchestrator/checks/walk.h"
 
 /* --- reading ---------------------------------------------------------------------------------- */

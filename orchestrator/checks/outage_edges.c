@@ -5,7 +5,7 @@
  */
 #include <string.h>
 
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 #include "orchestrator/checks/outage.h"
 
 enum {

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "lib/json.h"
+#include "lib/data/json.h"
 
 const json_t *present_event(const struct record *record, const char *node)
 {

@@ -5,9 +5,9 @@
  */
 #include <inttypes.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/units.h"
+#include "lib/base/clock.h"
+#include "lib/base/units.h"
+#include "lib/data/json.h"
 #include "orchestrator/checks/evidence.h"
 #include "orchestrator/checks/memory.h"
 

@@ -7,8 +7,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/slot_name.h"
+#include "lib/data/json.h"
+#include "lib/pg/slot_name.h"
 #include "orchestrator/checks/tokens.h"
 #include "topologies/ha/quorum.h"
 

@@ -11,9 +11,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/pg.h"
+#include "lib/base/clock.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg.h"
 #include "orchestrator/checks/present_sets.h"
 
 enum { BUCKET_MS = 10, BUCKETS_MAX = 100000000 };

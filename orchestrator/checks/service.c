@@ -3,7 +3,7 @@
 
 #include <math.h>
 
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 
 enum {
     WARM_UP_MS = 1000,

@@ -11,8 +11,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
+#include "lib/base/clock.h"
+#include "lib/data/json.h"
 #include "orchestrator/checks/blind.h"
 #include "orchestrator/checks/direct_probes.h"
 #include "orchestrator/checks/evidence.h"

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
+#include "lib/base/clock.h"
+#include "lib/data/json.h"
 #include "orchestrator/checks/evidence.h"
 #include "orchestrator/checks/windows.h"
 #include "orchestrator/record_samples.h"

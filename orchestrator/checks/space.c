@@ -4,8 +4,8 @@
  * room, and a volume of local disks cannot grow. Who crosses the margin is told how long the
  * operators had from there until it was as full as it got.
  */
-#include "lib/clock.h"
-#include "lib/json.h"
+#include "lib/base/clock.h"
+#include "lib/data/json.h"
 #include "orchestrator/checks/evidence.h"
 #include "orchestrator/record_samples.h"
 

@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
+#include "lib/base/clock.h"
+#include "lib/data/json.h"
 #include "orchestrator/checks/series.h"
 #include "orchestrator/record_samples.h"
 

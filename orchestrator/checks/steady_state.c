@@ -2,7 +2,7 @@
 /* What the scenario calls healthy was so before the method, and is so again after it. */
 #include <string.h>
 
-#include "lib/json.h"
+#include "lib/data/json.h"
 #include "orchestrator/checks/evidence.h"
 
 struct sides {

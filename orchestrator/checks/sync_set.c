@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "lib/json.h"
+#include "lib/data/json.h"
 #include "orchestrator/record_samples.h"
 
 struct reading {

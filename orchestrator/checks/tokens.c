@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "lib/json.h"
+#include "lib/data/json.h"
 
 void commit_span_add(struct commit_span *span, int64_t done_ns)
 {

@@ -9,8 +9,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
+#include "lib/base/clock.h"
+#include "lib/data/json.h"
 #include "orchestrator/checks/evidence.h"
 #include "orchestrator/checks/windows.h"
 #include "orchestrator/record_samples.h"

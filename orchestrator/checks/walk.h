@@ -15,7 +15,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_CHECKS_WALK_H
 #define ORDEAL_ORCHESTRATOR_CHECKS_WALK_H
 
-#include "lib/ledger_server.h"
+#include "lib/data/ledger_server.h"
 #include "orchestrator/record.h"
 
 enum { WALK_NODES_MAX = 64 };

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/checks/windows.h"
 
-#include "lib/json.h"
+#include "lib/data/json.h"
 #include "orchestrator/checks/evidence.h"
 
 bool windows_find(const struct record *record, int64_t most_ms, struct windows *ret_windows)

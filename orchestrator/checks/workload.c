@@ -3,8 +3,8 @@
 
 #include <stdlib.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
+#include "lib/base/clock.h"
+#include "lib/data/json.h"
 
 /*
  * A client that backs off waits for about as long as it was refused, and then has to connect: so

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The lines of the summary about availability: outage, failover, prediction, brownout. */
-#include "lib/json.h"
+#include "lib/data/json.h"
 #include "orchestrator/reports/report.h"
 
 static double number(const json_t *value)

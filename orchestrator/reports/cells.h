@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "lib/buffer.h"
+#include "lib/base/buffer.h"
 
 /* A number of a fault's effect, and how it is shown. */
 struct column {

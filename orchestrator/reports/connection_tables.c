@@ -6,8 +6,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "orchestrator/reports/cells.h"
 #include "orchestrator/reports/report.h"
 

@@ -2,8 +2,8 @@
 /* What the audit at the end of the run found, for people and for machines. */
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "orchestrator/reports/report.h"
 #include "orchestrator/residue.h"
 

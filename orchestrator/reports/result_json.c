@@ -2,7 +2,7 @@
 /* result.json: the contract for machines, docs/result.schema.json. */
 #include <string.h>
 
-#include "lib/json.h"
+#include "lib/data/json.h"
 #include "orchestrator/checks/token_counts.h"
 #include "orchestrator/reports/report.h"
 

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "faults/fault.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "orchestrator/reports/cells.h"
 #include "orchestrator/reports/report.h"
 

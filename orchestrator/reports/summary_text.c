@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/json.h"
+#include "lib/data/json.h"
 #include "orchestrator/record_samples.h"
 #include "orchestrator/reports/report.h"
 

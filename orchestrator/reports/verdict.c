@@ -5,8 +5,8 @@
  */
 #include <string.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
+#include "lib/base/clock.h"
+#include "lib/data/json.h"
 #include "orchestrator/command.h"
 #include "orchestrator/reports/report.h"
 #include "orchestrator/residue.h"

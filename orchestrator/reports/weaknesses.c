@@ -5,7 +5,7 @@
  */
 #include <string.h>
 
-#include "lib/json.h"
+#include "lib/data/json.h"
 #include "orchestrator/reports/report.h"
 
 static void add(json_t *list, const char *text)

@@ -18,10 +18,10 @@
 #include <time.h>
 
 #include "faults/storm.h"
-#include "lib/clock.h"
-#include "lib/owned.h"
-#include "lib/pg.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/os/process.h"
+#include "lib/pg/pg.h"
 #include "tests/support/postgres_fixture.h"
 
 enum { ROUNDS_MAX = 100, CLIENTS = 4, STORM_CLIENTS = 20, STORM_MS = 5000, WAIT_MS = 120000 };

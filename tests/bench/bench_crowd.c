@@ -21,8 +21,8 @@
 #include <unistd.h>
 
 #include "faults/storm.h"
-#include "lib/clock.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
 
 enum { IDLE_MS = 5000, AT_ONCE = 50, PATIENCE_MS = 120000, OTHER_FILES = 64 };
 

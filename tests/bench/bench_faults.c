@@ -12,10 +12,10 @@
 #include <unistd.h>
 
 #include "faults/fault.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/process.h"
 #include "topologies/cluster.h"
 
 enum { TIMES = 20, TIMES_MAX = 1000, HOLD_MS = 20000, CALL_MS = 60000, UID_SIZE = 32 };

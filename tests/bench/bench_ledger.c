@@ -20,10 +20,10 @@
 #include <sys/resource.h>
 
 #include "agents/load/worker.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/process.h"
 #include "tests/support/throwaway_postgres.h"
 
 enum { RECORDS = 1000000, PAYLOAD = 64, OUTCOMES_MAX = 10000, OUTCOME_GOAL_MS = 10 };

@@ -12,10 +12,10 @@
 #include <unistd.h>
 
 #include "faults/pressure_gauge.h"
-#include "lib/arena.h"
-#include "lib/clock.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/arena.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/os/process.h"
 
 enum { WARM_MS = 10000, WINDOWS = 3, WINDOW_MS = 10000, LOAD_SCALE = 20, GOAL_PERCENT = 10 };
 

@@ -15,12 +15,12 @@
 #include <unistd.h>
 
 #include "agents/sampler/parse.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/pg.h"
-#include "lib/pg_processes.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/process.h"
+#include "lib/pg/pg.h"
+#include "lib/pg/pg_processes.h"
 #include "tests/support/agent_fixture.h"
 #include "tests/support/throwaway_postgres.h"
 

@@ -13,11 +13,11 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "lib/clock.h"
-#include "lib/owned.h"
-#include "lib/pg.h"
-#include "lib/unpack.h"
-#include "lib/wal_segment.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/pg/pg.h"
+#include "lib/pg/unpack.h"
+#include "lib/pg/wal_segment.h"
 #include "tests/support/suite.h"
 #include "tests/support/throwaway_postgres.h"
 

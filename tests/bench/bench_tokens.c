@@ -11,11 +11,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/ledger.h"
-#include "lib/owned.h"
-#include "lib/pg.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/data/ledger.h"
+#include "lib/pg/pg.h"
 #include "orchestrator/checks/series.h"
 #include "tests/support/postgres_fixture.h"
 #include "tests/support/suite.h"

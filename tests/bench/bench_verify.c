@@ -14,10 +14,10 @@
 #include <string.h>
 #include <sys/resource.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/pg.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg.h"
 #include "tests/support/run_judge.h"
 
 enum { CLIENTS = 100, FIRST_CLIENT = 100, BATCH = 4096, NODES = 3, SIZES_MAX = 8 };

@@ -13,11 +13,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/pg.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/process.h"
+#include "lib/pg/pg.h"
 #include "topologies/cluster.h"
 
 enum { LAB_MS = 60000, CALL_MS = 60000, WAIT_MS = 20000 };

@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/rpc.h"
-#include "lib/tls.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/rpc/rpc.h"
+#include "lib/rpc/tls.h"
 
 enum { HANDSHAKE_MS = 2000, BEAT_MS = 100, CALL_MS = 30000, AGAIN_MS = 20 };
 

@@ -9,7 +9,7 @@
 #include <jansson.h>
 #include <stdint.h>
 
-#include "lib/error.h"
+#include "lib/base/error.h"
 #include "topologies/topology.h"
 
 enum { KILL_LEASE_MS = 500 };

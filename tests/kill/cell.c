@@ -9,11 +9,11 @@
 #include <unistd.h>
 
 #include "faults/tcp_probe.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/pg.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/process.h"
+#include "lib/pg/pg.h"
 #include "orchestrator/residue.h"
 #include "tests/kill/caller.h"
 #include "tests/kill/strike.h"

@@ -34,7 +34,7 @@ const char *victim_name(enum victim victim);
 
 struct moment {
     const char *name;
-    const char *point; /* of lib/kill_point.h, NULL: the fault holds */
+    const char *point; /* of lib/base/kill_point.h, NULL: the fault holds */
     int nth;           /* which arrival at the point */
     bool holding_only; /* an instant has no such moment */
     bool of_undo;      /* an instant comes there only when it was cut short */

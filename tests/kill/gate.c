@@ -11,7 +11,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 
 enum { BACKLOG = 64, NAME_MS = 1000 };
 

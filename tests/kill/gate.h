@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* The other end of lib/kill_point.h: processes of one host come here with the point they are at. */
+/* The other end of lib/base/kill_point.h: processes of one host come here with the point they are
+ * at. */
 #ifndef ORDEAL_TESTS_KILL_GATE_H
 #define ORDEAL_TESTS_KILL_GATE_H
 
 #include <stdbool.h>
 #include <sys/types.h>
 
-#include "lib/error.h"
+#include "lib/base/error.h"
 
 struct gate {
     int listener; /* -1: closed; processes go on by themselves */

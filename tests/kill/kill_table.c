@@ -21,10 +21,10 @@
 #include <unistd.h>
 
 #include "faults/stress.h"
-#include "lib/clock.h"
-#include "lib/owned.h"
-#include "lib/pg.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/os/process.h"
+#include "lib/pg/pg.h"
 #include "tests/kill/caller.h"
 #include "tests/kill/cell.h"
 #include "tests/kill/skip.h"

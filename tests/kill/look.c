@@ -12,8 +12,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/owned.h"
+#include "lib/os/process.h"
 #include "topologies/lab/lab.h"
 
 enum { COMMAND_SIZE = 512, TOOL_MS = 5000, DEPTH_MAX = 8 };

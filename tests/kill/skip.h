@@ -3,7 +3,7 @@
 #ifndef ORDEAL_TESTS_KILL_SKIP_H
 #define ORDEAL_TESTS_KILL_SKIP_H
 
-#include "lib/error.h"
+#include "lib/base/error.h"
 
 /* For the hosts of a NULL-terminated list; prints "ready" and returns only when it fails. */
 MUST_CHECK enum status skip_injections(const char *folder, char *const *hosts, struct error *err);

@@ -5,7 +5,7 @@
 #include <signal.h>
 #include <stdio.h>
 
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 #include "topologies/lab/lab.h"
 
 enum { NFT_MS = 5000, GONE_MS = 5000, BOOT_MS = 20000, AGAIN_MS = 10 };

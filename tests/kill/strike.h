@@ -3,7 +3,7 @@
 #ifndef ORDEAL_TESTS_KILL_STRIKE_H
 #define ORDEAL_TESTS_KILL_STRIKE_H
 
-#include "lib/process.h"
+#include "lib/os/process.h"
 #include "tests/kill/cell.h"
 
 /* `orchestrator` is reaped when it is the victim. */

@@ -16,7 +16,7 @@
 #include <jansson.h>
 #include <sys/types.h>
 
-#include "lib/error.h"
+#include "lib/base/error.h"
 
 void agent_fixture_start(void);
 /* The same with the state folder on a disk of its own: a tmpfs with these options ("size=1m"). */

@@ -5,7 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "lib/process.h"
+#include "lib/os/process.h"
 
 void must_shell(const char *format, ...)
 {

@@ -3,7 +3,7 @@
 #ifndef ORDEAL_TESTS_SUPPORT_COMMANDS_H
 #define ORDEAL_TESTS_SUPPORT_COMMANDS_H
 
-#include "lib/arena.h"
+#include "lib/base/arena.h"
 
 /* Runs them; a command that fails ends the test with its last words. */
 void must_shell(const char *format, ...) PRINTF_LIKE(1, 2);

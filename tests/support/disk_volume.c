@@ -16,9 +16,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/clock.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/os/process.h"
 #include "topologies/lab/volume.h"
 
 enum { IMAGE_BYTES = 320 * 1024 * 1024, MKFS_MS = 60000, DETACH_MS = 10000 };

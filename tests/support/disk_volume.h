@@ -9,7 +9,7 @@
 #ifndef ORDEAL_TESTS_SUPPORT_DISK_VOLUME_H
 #define ORDEAL_TESTS_SUPPORT_DISK_VOLUME_H
 
-#include "lib/error.h"
+#include "lib/base/error.h"
 
 struct disk_volume {
     const char *type;

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 
 #define PROGRAMS "/usr/lib/postgresql/15/bin/"
 #define STANDBY "/tmp/standby"

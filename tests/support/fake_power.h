@@ -8,7 +8,7 @@
 
 #include <stdint.h>
 
-#include "lib/error.h"
+#include "lib/base/error.h"
 #include "tests/support/net_lab.h"
 
 struct fake_power {

@@ -7,8 +7,8 @@
 #include <sys/eventfd.h>
 #include <sys/mman.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 struct throwaway load_rig_server;
 static struct arena *load_rig_arena;

@@ -16,8 +16,8 @@
 #include <unistd.h>
 
 #include "agents/load/worker.h"
-#include "lib/clock.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/os/process.h"
 #include "tests/support/throwaway_postgres.h"
 
 extern struct throwaway load_rig_server;

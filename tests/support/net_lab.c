@@ -11,8 +11,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "lib/clock.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/os/process.h"
 
 enum { CALL_MS = 400 };
 

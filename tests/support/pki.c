@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/process.h"
+#include "lib/os/process.h"
 
 enum { DAYS = 10 };
 

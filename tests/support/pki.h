@@ -8,7 +8,7 @@
 
 #include <openssl/ssl.h>
 
-#include "lib/tls.h"
+#include "lib/rpc/tls.h"
 
 void test_pki_new(void); /* creates it; fails the test when it cannot */
 void test_pki_remove(void);

@@ -19,11 +19,11 @@
 #include <unistd.h>
 
 #include "agents/postgres_methods.h"
-#include "lib/clock.h"
-#include "lib/owned.h"
-#include "lib/pg.h"
-#include "lib/pg_processes.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/os/process.h"
+#include "lib/pg/pg.h"
+#include "lib/pg/pg_processes.h"
 
 #define OWNER "postgres"
 #define CHECKED(call)                                                                              \

@@ -20,7 +20,7 @@
 #include <stddef.h>
 
 #include "agents/session.h"
-#include "lib/arena.h"
+#include "lib/base/arena.h"
 
 enum { POSTGRES_FIXTURE_SERVERS = 3 };
 

@@ -24,7 +24,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lib/ledger.h"
+#include "lib/data/ledger.h"
 
 enum {
     RUN_NODES = 4, /* n1, n2, n3, c1 */

@@ -4,7 +4,7 @@
 #include <check.h>
 #include <string.h>
 
-#include "lib/json.h"
+#include "lib/data/json.h"
 
 struct judged run_judge(struct run_builder *run, const char *check, json_t *params)
 {

@@ -19,11 +19,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "lib/cgroup.h"
-#include "lib/clock.h"
-#include "lib/owned.h"
-#include "lib/pg_processes.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/os/cgroup.h"
+#include "lib/os/process.h"
+#include "lib/pg/pg_processes.h"
 
 #define PROGRAMS "/usr/lib/postgresql/15/bin/"
 #define TEMPLATE "/tmp/ordeal-template"

@@ -3,7 +3,7 @@
 #ifndef ORDEAL_TESTS_UNIT_HA_ACTIONS_H
 #define ORDEAL_TESTS_UNIT_HA_ACTIONS_H
 
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 #include "tests/unit/ha_model.h"
 
 static int64_t fake_now_ns = 1000 * NS_PER_SECOND;

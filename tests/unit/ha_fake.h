@@ -10,9 +10,9 @@
 
 #include <limits.h>
 
-#include "lib/buffer.h"
-#include "lib/clock.h"
-#include "lib/loop.h"
+#include "lib/base/buffer.h"
+#include "lib/base/clock.h"
+#include "lib/os/loop.h"
 #include "tests/unit/ha_actions.h"
 #include "tests/unit/ha_post.h"
 #include "topologies/cluster.h"

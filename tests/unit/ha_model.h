@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/pg.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg.h"
 #include "topologies/ha/quorum.h"
 #include "topologies/topology.h"
 

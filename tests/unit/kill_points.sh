@@ -6,7 +6,7 @@
 set -euo pipefail
 build=$1
 
-points() { # PROGRAM: what of lib/kill_point.c is in it
+points() { # PROGRAM: what of lib/base/kill_point.c is in it
     { nm "$1" | grep -w kill_point || true; grep -aoE 'kill-points|before-inject|journal-durable' "$1" || true; } | sort -u
 }
 for program in ordeal ordeald ordeal-guardian; do

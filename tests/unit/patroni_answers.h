@@ -6,8 +6,8 @@
 #include <check.h>
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 /* JSON in which ' stands for ". */
 static inline json_t *quoted_json(const char *text)

@@ -10,7 +10,7 @@
 #include <stdio.h>
 
 #include "faults/database.h"
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 #include "tests/support/fault_drive.h"
 #include "tests/support/throwaway_postgres.h"
 

@@ -6,8 +6,8 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "lib/json.h"
-#include "lib/pg.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg.h"
 #include "tests/unit/storm_server.h"
 
 enum { WAIT_MS = 15000 };

@@ -11,9 +11,9 @@
 #include <unistd.h>
 
 #include "agents/archive_methods.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "tests/support/commands.h"
 #include "tests/support/suite.h"
 #include "tests/support/throwaway_postgres.h"

@@ -4,10 +4,10 @@
 #include <errno.h>
 #include <string.h>
 
-#include "lib/clock.h"
-#include "lib/crc32c.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/crc32c.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "tests/support/suite.h"
 
 static size_t released_count;

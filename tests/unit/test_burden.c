@@ -18,11 +18,11 @@
 #include <unistd.h>
 
 #include "faults/burden.h"
-#include "lib/cgroup.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/cgroup.h"
+#include "lib/os/process.h"
 #include "tests/support/suite.h"
 
 enum { LIMIT_MS = 5000, BEGAN = 5, DEATH_STEP_NS = 50000 };

@@ -7,11 +7,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "lib/cgroup.h"
-#include "lib/cgroup_values.h"
-#include "lib/clock.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/os/cgroup.h"
+#include "lib/os/cgroup_values.h"
+#include "lib/os/process.h"
 #include "tests/support/suite.h"
 
 enum { MIB = 1024 * 1024, HELD_MIB = 40, LIMIT_MIB = 60, LIMIT_MS = 5000 };

@@ -6,7 +6,7 @@
  */
 #include <check.h>
 
-#include "lib/json.h"
+#include "lib/data/json.h"
 #include "tests/support/run_judge.h"
 #include "tests/support/run_more.h"
 #include "tests/support/suite.h"

@@ -3,8 +3,8 @@
 /* Which base backups there must have been when a run began; and how each archiver lists them. */
 #include <check.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "tests/support/run_judge.h"
 #include "tests/support/suite.h"
 #include "topologies/archive/archiver.h"

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 #include "orchestrator/checks/check.h"
 #include "tests/support/suite.h"
 

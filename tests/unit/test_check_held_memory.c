@@ -3,7 +3,7 @@
 /* What servers hold at the end against the baseline, and what a connection costs. */
 #include <check.h>
 
-#include "lib/json.h"
+#include "lib/data/json.h"
 #include "tests/support/run_judge.h"
 #include "tests/support/suite.h"
 

@@ -7,7 +7,7 @@
 #include <check.h>
 #include <string.h>
 
-#include "lib/json.h"
+#include "lib/data/json.h"
 #include "tests/support/run_judge.h"
 #include "tests/support/run_more.h"
 #include "tests/support/suite.h"

@@ -6,9 +6,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "lib/json.h"
-#include "lib/ledger_server.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/data/ledger_server.h"
 #include "tests/support/run_judge.h"
 #include "tests/support/suite.h"
 

@@ -3,7 +3,7 @@
 #include <check.h>
 #include <string.h>
 
-#include "lib/json.h"
+#include "lib/data/json.h"
 #include "tests/support/run_judge.h"
 #include "tests/support/suite.h"
 

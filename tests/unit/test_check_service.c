@@ -7,8 +7,8 @@
  */
 #include <check.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "orchestrator/reports/report.h"
 #include "tests/support/run_judge.h"
 #include "tests/support/run_more.h"

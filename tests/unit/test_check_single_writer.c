@@ -4,9 +4,9 @@
 #include <check.h>
 #include <string.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/ledger_server.h"
+#include "lib/base/clock.h"
+#include "lib/data/json.h"
+#include "lib/data/ledger_server.h"
 #include "tests/support/run_judge.h"
 #include "tests/support/suite.h"
 

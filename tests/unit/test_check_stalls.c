@@ -3,8 +3,8 @@
 /* Stalls that a step requires or allows: how long they last, and how exactly they are measured. */
 #include <check.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
+#include "lib/base/clock.h"
+#include "lib/data/json.h"
 #include "tests/support/run_endpoint.h"
 #include "tests/support/run_judge.h"
 #include "tests/support/suite.h"

@@ -2,7 +2,7 @@
 /* tier: fast */
 #include <check.h>
 
-#include "lib/json.h"
+#include "lib/data/json.h"
 #include "tests/support/run_judge.h"
 #include "tests/support/suite.h"
 

@@ -3,7 +3,7 @@
 /* What is judged by PostgreSQL's own views and by volumes: checks slru, vacuum and space. */
 #include <check.h>
 
-#include "lib/json.h"
+#include "lib/data/json.h"
 #include "tests/support/run_judge.h"
 #include "tests/support/run_more.h"
 #include "tests/support/suite.h"

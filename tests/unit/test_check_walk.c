@@ -4,7 +4,7 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 #include "orchestrator/checks/walk.h"
 
 enum { N1, N2, UNKNOWN, RESTARTED = 1001, STRANGER = 1002 };

@@ -4,7 +4,7 @@
 #include <check.h>
 #include <string.h>
 
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 #include "tests/support/run_judge.h"
 #include "tests/support/suite.h"
 

@@ -14,12 +14,12 @@
 #include <sys/mount.h>
 #include <sys/socket.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/process.h"
-#include "lib/rpc.h"
-#include "lib/tls.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/process.h"
+#include "lib/rpc/rpc.h"
+#include "lib/rpc/tls.h"
 #include "tests/support/suite.h"
 #include "topologies/cluster.h"
 

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "faults/fault.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 #include "orchestrator/command.h"
 #include "tests/support/suite.h"
 

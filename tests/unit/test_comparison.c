@@ -6,8 +6,8 @@
 #include <math.h>
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "orchestrator/command.h"
 #include "orchestrator/comparison.h"
 #include "tests/support/run_more.h"

@@ -14,11 +14,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/process.h"
-#include "lib/rpc.h"
-#include "lib/tls.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/process.h"
+#include "lib/rpc/rpc.h"
+#include "lib/rpc/tls.h"
 #include "orchestrator/checks/evidence.h"
 #include "orchestrator/engine_state.h"
 #include "orchestrator/replay.h"

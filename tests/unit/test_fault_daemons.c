@@ -7,11 +7,11 @@
 #include <sys/socket.h>
 
 #include "faults/daemons.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/namespace.h"
-#include "lib/owned.h"
-#include "lib/pg_processes.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/namespace.h"
+#include "lib/pg/pg_processes.h"
 #include "tests/support/fault_drive.h"
 #include "tests/support/net_lab.h"
 #include "tests/support/suite.h"

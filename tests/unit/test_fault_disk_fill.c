@@ -11,9 +11,9 @@
 #include <unistd.h>
 
 #include "faults/fault.h"
-#include "lib/clock.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/os/process.h"
 #include "tests/support/disk_volume.h"
 #include "tests/support/fault_drive.h"
 #include "tests/support/suite.h"

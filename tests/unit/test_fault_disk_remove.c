@@ -17,10 +17,10 @@
 #include <unistd.h>
 
 #include "faults/disk_remount.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/process.h"
 #include "tests/support/disk_volume.h"
 #include "tests/support/fault_drive.h"
 #include "tests/support/suite.h"

@@ -13,9 +13,9 @@
 #include <unistd.h>
 
 #include "faults/disk.h"
-#include "lib/clock.h"
-#include "lib/owned.h"
-#include "lib/pg_processes.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/pg/pg_processes.h"
 #include "tests/support/disk_volume.h"
 #include "tests/support/fault_drive.h"
 #include "tests/support/suite.h"

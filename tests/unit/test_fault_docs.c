@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "faults/fault.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 #include "tests/support/suite.h"
 
 #define FOLDER "docs/faults"

@@ -8,12 +8,12 @@
 #include <string.h>
 #include <sys/mount.h>
 
-#include "lib/cgroup.h"
-#include "lib/cgroup_values.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/cgroup.h"
+#include "lib/os/cgroup_values.h"
+#include "lib/os/process.h"
 #include "tests/support/fault_drive.h"
 #include "tests/support/suite.h"
 #include "tests/support/throwaway_postgres.h"

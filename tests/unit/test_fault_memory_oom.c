@@ -12,13 +12,13 @@
 #include <unistd.h>
 
 #include "faults/oom_log.h"
-#include "lib/cgroup.h"
-#include "lib/cgroup_values.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/pg_processes.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/cgroup.h"
+#include "lib/os/cgroup_values.h"
+#include "lib/os/process.h"
+#include "lib/pg/pg_processes.h"
 #include "tests/support/fault_drive.h"
 #include "tests/support/throwaway_postgres.h"
 

@@ -9,10 +9,10 @@
 #include <unistd.h>
 
 #include "faults/fault.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/process.h"
 #include "tests/support/fault_drive.h"
 #include "tests/support/net_lab.h"
 #include "tests/support/throwaway_postgres.h"

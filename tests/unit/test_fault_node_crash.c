@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "faults/fault.h"
-#include "lib/clock.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
 #include "tests/support/fake_power.h"
 #include "tests/support/fault_drive.h"
 #include "tests/support/net_lab.h"

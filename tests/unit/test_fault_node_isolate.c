@@ -6,8 +6,8 @@
 #include <unistd.h>
 
 #include "faults/fault.h"
-#include "lib/clock.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
 #include "tests/support/fault_drive.h"
 #include "tests/support/net_lab.h"
 #include "tests/support/suite.h"

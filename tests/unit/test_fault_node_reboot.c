@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "faults/fault.h"
-#include "lib/clock.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
 #include "tests/support/fake_boot.h"
 #include "tests/support/fault_drive.h"
 #include "tests/support/suite.h"

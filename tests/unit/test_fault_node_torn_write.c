@@ -6,9 +6,9 @@
 
 #include "faults/fault.h"
 #include "faults/wal_pages.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "tests/support/fault_drive.h"
 #include "tests/support/suite.h"
 #include "tests/support/throwaway_postgres.h"

@@ -9,10 +9,10 @@
 #include <string.h>
 
 #include "faults/server_memory.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/pg.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg.h"
 #include "tests/support/suite.h"
 #include "tests/unit/storm_server.h"
 

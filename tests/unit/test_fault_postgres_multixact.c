@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "faults/stress.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 #include "tests/support/suite.h"
 #include "tests/unit/stress_server.h"
 

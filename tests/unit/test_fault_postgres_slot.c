@@ -6,10 +6,10 @@
 #include <stdlib.h>
 
 #include "faults/database.h"
-#include "lib/clock.h"
-#include "lib/owned.h"
-#include "lib/pg.h"
-#include "lib/pg_processes.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/pg/pg.h"
+#include "lib/pg/pg_processes.h"
 #include "tests/support/fault_drive.h"
 #include "tests/support/suite.h"
 #include "tests/support/throwaway_postgres.h"

@@ -7,7 +7,7 @@
 #include <check.h>
 #include <string.h>
 
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 #include "tests/support/suite.h"
 #include "tests/unit/stress_server.h"
 

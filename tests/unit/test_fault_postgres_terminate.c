@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "faults/database.h"
-#include "lib/clock.h"
-#include "lib/owned.h"
-#include "lib/pg.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/pg/pg.h"
 #include "tests/support/fault_drive.h"
 #include "tests/support/throwaway_postgres.h"
 

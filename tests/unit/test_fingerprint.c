@@ -13,10 +13,10 @@
 #include <unistd.h>
 
 #include "agents/fingerprint.h"
-#include "lib/cgroup.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/cgroup.h"
 #include "tests/support/disk_volume.h"
 #include "tests/support/residue_case.h"
 #include "tests/support/throwaway_postgres.h"

@@ -12,10 +12,10 @@
 
 #include "agents/fingerprint.h"
 #include "agents/postgres_methods.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/pg.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg.h"
 #include "tests/support/postgres_fixture.h"
 #include "tests/support/residue_case.h"
 

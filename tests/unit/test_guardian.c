@@ -12,9 +12,9 @@
 #include <unistd.h>
 
 #include "agents/guardian/journal.h"
-#include "lib/clock.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/os/process.h"
 #include "tests/support/guardian_rig.h"
 #include "tests/support/suite.h"
 

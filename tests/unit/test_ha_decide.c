@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
 /* Every decision of the runbook as a function of what is seen and remembered. */
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 #include "tests/unit/ha_scene.h"
 #include "topologies/ha/decide.h"
 

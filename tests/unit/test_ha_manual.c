@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
 /* The runbook of `ha: manual` against a model of three nodes: what it does, and in which order. */
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 #include "tests/unit/ha_scene.h"
 
 static void setup(void)

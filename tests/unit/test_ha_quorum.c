@@ -3,7 +3,7 @@
 /* Sync sets in all of PostgreSQL's forms, and the arithmetic of loss. */
 #include <string.h>
 
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 #include "tests/support/suite.h"
 #include "topologies/ha/quorum.h"
 

@@ -6,7 +6,7 @@
  * cluster back as the first one would have: one primary that holds every acknowledged commit,
  * everybody streams, the endpoint is open.
  */
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 #include "tests/unit/ha_scene.h"
 
 enum { RECOVERY_MS = 60000, MOMENTS_MIN = 15, MOMENTS_MAX = 500 };

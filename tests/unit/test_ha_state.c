@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
 /* What the members say, read into one state; health in words; `observe`, which only looks. */
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 #include "tests/unit/ha_post.h"
 #include "tests/unit/ha_scene.h"
 

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 #include "tests/support/suite.h"
 #include "topologies/lab/lab.h"
 #include "topologies/lab/preflight.h"

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 #include "tests/support/suite.h"
 #include "topologies/lab/files.h"
 #include "topologies/lab/pooler.h"

@@ -8,9 +8,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "lib/clock.h"
-#include "lib/ledger.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/ledger.h"
 
 static char path[] = "/tmp/ordeal-ledger-XXXXXX";
 

@@ -13,9 +13,9 @@
 #include <unistd.h>
 
 #include "agents/load/ledger_writer.h"
-#include "lib/clock.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/os/process.h"
 #include "tests/support/suite.h"
 
 static char folder[64], path[96];

@@ -7,7 +7,7 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 
-#include "lib/ledger_server.h"
+#include "lib/data/ledger_server.h"
 #include "tests/support/endpoint_rig.h"
 
 #define WORKLOAD "{\"clients\": 2, \"rate\": 200}"

@@ -3,7 +3,7 @@
 /* The probe on new connections keeps its schedule, within limits, while earlier attempts hang. */
 #include <stdlib.h>
 
-#include "lib/ledger_server.h"
+#include "lib/data/ledger_server.h"
 #include "tests/support/endpoint_rig.h"
 
 enum { WARM_WORKER, DIRECT_WORKER, NEW_WORKER };

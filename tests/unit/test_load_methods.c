@@ -10,10 +10,10 @@
 
 #include "agents/load/worker.h"
 #include "agents/method.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/process.h"
 #include "tests/support/postgres_fixture.h"
 
 extern const struct method load_methods[];

@@ -13,9 +13,9 @@
 #include "agents/load/schedule.h"
 #include "agents/load/statement.h"
 #include "agents/load/timers.h"
-#include "lib/clock.h"
-#include "lib/ledger.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/ledger.h"
 #include "tests/support/suite.h"
 
 static struct arena *arena;

@@ -9,7 +9,7 @@
 
 #include "agents/load/client.h"
 #include "agents/load/warm.h"
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 #include "tests/support/suite.h"
 
 enum { HOSTS = 3, LEGS = 2, CLIENTS = 1 + HOSTS * LEGS, INTERVAL_MS = 4 };

@@ -15,10 +15,10 @@
 #include <sys/wait.h>
 
 #include "agents/load/worker.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/process.h"
 #include "tests/support/load_rig.h"
 
 START_TEST(two_seconds_of_load)

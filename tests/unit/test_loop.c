@@ -4,8 +4,8 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include "lib/clock.h"
-#include "lib/loop.h"
+#include "lib/base/clock.h"
+#include "lib/os/loop.h"
 #include "tests/support/suite.h"
 
 static struct loop *loop;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
-#include "lib/newest_object.h"
+#include "lib/pg/newest_object.h"
 
 #include <check.h>
 #include <string.h>

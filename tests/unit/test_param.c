@@ -2,8 +2,8 @@
 /* tier: fast */
 #include <string.h>
 
-#include "lib/owned.h"
-#include "lib/param.h"
+#include "lib/base/owned.h"
+#include "lib/data/param.h"
 #include "tests/support/suite.h"
 
 static const struct param params[] = {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
-#include "lib/path.h"
+#include "lib/base/path.h"
 #include "tests/support/suite.h"
 
 static const struct {

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "lib/process.h"
+#include "lib/os/process.h"
 #include "tests/support/suite.h"
 #include "tests/unit/patroni_answers.h"
 #include "topologies/ha/patroni_config.h"

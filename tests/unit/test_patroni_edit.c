@@ -5,8 +5,8 @@
 
 #include "faults/patroni_edit.h"
 #include "faults/patroni_keys.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "tests/support/fault_drive.h"
 #include "tests/support/suite.h"
 

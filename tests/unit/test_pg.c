@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
-#include "lib/pg.h"
+#include "lib/pg/pg.h"
 
 #include <check.h>
 #include <fcntl.h>
@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 #include "tests/support/postgres_fixture.h"
 
 START_TEST(test_lsn_both_ways)

@@ -9,8 +9,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "lib/owned.h"
-#include "lib/pg_memory.h"
+#include "lib/base/owned.h"
+#include "lib/pg/pg_memory.h"
 #include "tests/support/suite.h"
 
 enum { MIB = 1024 * 1024, KIB_ERROR = 100 };

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
-#include "lib/pg_processes.h"
+#include "lib/pg/pg_processes.h"
 
 #include <check.h>
 #include <linux/capability.h>
@@ -11,8 +11,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "lib/clock.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
 #include "tests/support/throwaway_postgres.h"
 
 static struct throwaway server;

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "agents/policy.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 #include "tests/support/suite.h"
 
 #define HEAD "schema: ordeal/policy-1\n"

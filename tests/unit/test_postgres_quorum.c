@@ -3,9 +3,9 @@
 #include <check.h>
 #include <string.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "tests/support/postgres_fixture.h"
 
 static struct postgres_fixture *fixture;

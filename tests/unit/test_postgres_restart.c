@@ -10,9 +10,9 @@
 
 #include "agents/fault_record.h"
 #include "agents/postgres_restart.h"
-#include "lib/clock.h"
-#include "lib/owned.h"
-#include "lib/pg_processes.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/pg/pg_processes.h"
 #include "tests/support/fault_drive.h"
 #include "tests/support/postgres_fixture.h"
 

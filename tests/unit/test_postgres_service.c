@@ -11,11 +11,11 @@
 #include <unistd.h>
 
 #include "agents/postgres_methods.h"
-#include "lib/cgroup.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/pg_processes.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/cgroup.h"
+#include "lib/pg/pg_processes.h"
 #include "tests/support/postgres_fixture.h"
 
 static struct postgres_fixture *fixture;

@@ -7,10 +7,10 @@
 #include <unistd.h>
 
 #include "agents/postgres_present.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/ledger.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/data/ledger.h"
 #include "tests/support/postgres_fixture.h"
 
 /* --- folding, without a server ---------------------------------------------------------------- */

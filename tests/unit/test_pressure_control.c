@@ -9,7 +9,7 @@
 #include <stdbool.h>
 
 #include "faults/pressure_control.h"
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 #include "tests/support/suite.h"
 
 #define MIB 0x1p20

@@ -4,7 +4,7 @@
 #include <math.h>
 #include <string.h>
 
-#include "lib/json.h"
+#include "lib/data/json.h"
 #include "orchestrator/probe.h"
 #include "tests/support/suite.h"
 

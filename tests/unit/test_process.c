@@ -8,8 +8,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "lib/clock.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/os/process.h"
 #include "tests/support/suite.h"
 
 #define WORDS(...)                                                                                 \

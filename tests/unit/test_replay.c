@@ -10,9 +10,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/version.h"
+#include "lib/base/owned.h"
+#include "lib/base/version.h"
+#include "lib/data/json.h"
 #include "orchestrator/replay.h"
 #include "tests/support/suite.h"
 

@@ -4,8 +4,8 @@
 #include <check.h>
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "orchestrator/reports/report.h"
 #include "tests/support/run_builder.h"
 #include "tests/support/suite.h"

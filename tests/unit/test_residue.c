@@ -3,8 +3,8 @@
 /* What counts as a difference between two fingerprints, in which words, and what is natural. */
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "orchestrator/residue.h"
 #include "tests/support/suite.h"
 

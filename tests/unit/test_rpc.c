@@ -7,11 +7,11 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/rpc.h"
-#include "lib/tls.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/rpc/rpc.h"
+#include "lib/rpc/tls.h"
 #include "tests/support/pki.h"
 #include "tests/support/suite.h"
 

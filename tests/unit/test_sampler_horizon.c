@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "agents/sampler/views.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "tests/support/postgres_fixture.h"
 #include "tests/support/suite.h"
 

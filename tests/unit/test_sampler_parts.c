@@ -14,9 +14,9 @@
 #include "agents/sampler/kernel.h"
 #include "agents/sampler/stream.h"
 #include "agents/sampler/views.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "tests/support/suite.h"
 
 static char folder[64], path[96];

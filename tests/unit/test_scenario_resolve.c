@@ -5,8 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "orchestrator/plan.h"
 #include "orchestrator/step_outlook.h"
 #include "tests/support/suite.h"

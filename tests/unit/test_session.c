@@ -8,8 +8,8 @@
 
 #include "agents/fault_record.h"
 #include "agents/session.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "tests/support/agent_fixture.h"
 #include "tests/support/suite.h"
 #include "topologies/topology.h"

@@ -2,8 +2,8 @@
 /* tier: fast */
 #include <string.h>
 
-#include "lib/owned.h"
-#include "lib/slot_name.h"
+#include "lib/base/owned.h"
+#include "lib/pg/slot_name.h"
 #include "tests/support/suite.h"
 
 /* The expected names are those of slot_name_from_member_name() in Patroni 4.1.5. */

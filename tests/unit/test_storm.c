@@ -12,10 +12,10 @@
 #include <unistd.h>
 
 #include "faults/storm_sources.h"
-#include "lib/clock.h"
-#include "lib/owned.h"
-#include "lib/pg.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/os/process.h"
+#include "lib/pg/pg.h"
 #include "tests/support/suite.h"
 #include "tests/support/throwaway_postgres.h"
 

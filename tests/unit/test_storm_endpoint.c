@@ -6,8 +6,8 @@
 
 #include "agents/fault_database.h"
 #include "faults/storm_process.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "tests/support/endpoint_rig.h"
 #include "tests/support/fault_drive.h"
 

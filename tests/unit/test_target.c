@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 #include "orchestrator/target.h"
 #include "tests/support/suite.h"
 

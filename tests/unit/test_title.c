@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/owned.h"
-#include "lib/process.h"
-#include "lib/title.h"
+#include "lib/base/owned.h"
+#include "lib/os/process.h"
+#include "lib/os/title.h"
 #include "tests/support/suite.h"
 
 /* What ps would show: the arguments, NUL bytes turned into blanks. */

@@ -8,9 +8,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "lib/owned.h"
-#include "lib/process.h"
-#include "lib/tls.h"
+#include "lib/base/owned.h"
+#include "lib/os/process.h"
+#include "lib/rpc/tls.h"
 #include "tests/support/suite.h"
 
 enum { DAYS = 10 };

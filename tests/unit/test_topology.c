@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 #include "topologies/topology.h"
 
 #define HOSTS "hosts: [n1, n2], routing: manager"

@@ -3,7 +3,7 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "lib/units.h"
+#include "lib/base/units.h"
 
 struct row {
     const char *text;

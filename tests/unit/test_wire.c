@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
 /* The small client of storms against a real server: TLS, every way to log in, queries, ends. */
-#include "lib/wire.h"
+#include "lib/pgwire/wire.h"
 
 #include <arpa/inet.h>
 #include <check.h>
@@ -13,10 +13,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/clock.h"
-#include "lib/owned.h"
-#include "lib/process.h"
-#include "lib/scram.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/os/process.h"
+#include "lib/pgwire/scram.h"
 #include "tests/support/postgres_fixture.h"
 
 enum { WAIT_MS = 20000 };

@@ -13,10 +13,10 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "lib/owned.h"
-#include "lib/scram.h"
-#include "lib/wire.h"
-#include "lib/wire_auth.h"
+#include "lib/base/owned.h"
+#include "lib/pgwire/scram.h"
+#include "lib/pgwire/wire.h"
+#include "lib/pgwire/wire_auth.h"
 #include "tests/support/suite.h"
 
 /* A whole session by trust, and then the answer to one query: a row "1" and a NULL. */

@@ -7,8 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/owned.h"
-#include "lib/yaml.h"
+#include "lib/base/owned.h"
+#include "lib/data/yaml.h"
 
 static struct arena *arena;
 static struct yaml_errors errors;

@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-#include "lib/buffer.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/buffer.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "topologies/topology.h"
 
 #define ARCHIVER(descriptor) extern const struct archiver descriptor;

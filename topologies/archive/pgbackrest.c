@@ -4,8 +4,8 @@
 
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 #define CALL "{program} --config={config} --stanza={stanza} "
 

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/pg.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg.h"
 
 #define ROOM_BYTES (INT64_C(16) * 1024 * 1024) /* a WAL segment */
 

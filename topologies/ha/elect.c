@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/pg.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg.h"
 
 static bool is_candidate(const struct memory *memory, const struct ha_member *member)
 {

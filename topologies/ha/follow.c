@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 #include "topologies/ha/runbook.h"
 
 enum { CALL_MS = 10000, ANSWER_MARGIN_MS = 1000 };

@@ -6,10 +6,10 @@
 #include <stdarg.h>
 #include <string.h>
 
-#include "lib/buffer.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/pg.h"
+#include "lib/base/buffer.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg.h"
 #include "topologies/ha/quorum.h"
 
 /* An agent gives a hung server two seconds and then describes it from outside. */

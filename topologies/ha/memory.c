@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/json.h"
+#include "lib/data/json.h"
 
 const struct ha_member *memory_member(const struct ha_state *state,
                                       const struct topology_node *node)

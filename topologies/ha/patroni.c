@@ -5,8 +5,8 @@
  */
 #include <stdlib.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "topologies/ha/patroni_calls.h"
 #include "topologies/ha/patroni_cluster.h"
 #include "topologies/ha/patroni_lock.h"

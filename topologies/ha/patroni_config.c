@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/json.h"
+#include "lib/data/json.h"
 
 enum { TTL_MIN = 20, LOOP_WAIT_MIN = 1, RETRY_TIMEOUT_MIN = 3, SECOND_MS = 1000 };
 /* What no setting gives: allowances for a healthy host. */

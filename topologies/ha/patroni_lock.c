@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 #include "topologies/ha/patroni_calls.h"
 #include "topologies/ha/patroni_cluster.h"
 #include "topologies/ha/watch.h"

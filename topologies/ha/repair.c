@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include <string.h>
 
-#include "lib/json.h"
+#include "lib/data/json.h"
 #include "topologies/ha/decide.h"
 
 enum { START_TRIES = 2, POINT_TRIES = 3 };

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#include "lib/clock.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
 #include "topologies/ha/runbook.h"
 
 enum { ROUTE_TIMEOUT_MS = 2000 };

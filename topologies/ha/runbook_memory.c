@@ -5,8 +5,8 @@
  */
 #include <string.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
+#include "lib/base/clock.h"
+#include "lib/data/json.h"
 #include "topologies/ha/runbook.h"
 
 static const char *const stages[] = {

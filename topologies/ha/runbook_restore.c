@@ -6,9 +6,9 @@
  */
 #include <stdio.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "topologies/archive/archiver.h"
 #include "topologies/ha/runbook.h"
 

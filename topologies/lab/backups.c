@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "lib/buffer.h"
-#include "lib/owned.h"
+#include "lib/base/buffer.h"
+#include "lib/base/owned.h"
 #include "topologies/archive/archiver.h"
 #include "topologies/lab/postgres.h"
 #include "topologies/topology.h"

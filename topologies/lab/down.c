@@ -3,9 +3,9 @@
 #include <poll.h>
 #include <signal.h>
 
-#include "lib/cgroup.h"
-#include "lib/clock.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/os/cgroup.h"
 #include "topologies/lab/clear.h"
 #include "topologies/lab/state.h"
 #include "topologies/lab/swap.h"

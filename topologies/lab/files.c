@@ -8,8 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/buffer.h"
-#include "lib/owned.h"
+#include "lib/base/buffer.h"
+#include "lib/base/owned.h"
 
 enum { FILE_SIZE_MAX = 1024 * 1024 };
 

@@ -3,7 +3,7 @@
 #ifndef ORDEAL_TOPOLOGIES_LAB_HAPROXY_H
 #define ORDEAL_TOPOLOGIES_LAB_HAPROXY_H
 
-#include "lib/buffer.h"
+#include "lib/base/buffer.h"
 #include "topologies/lab/lab.h"
 
 #define HAPROXY_PROGRAM "haproxy"

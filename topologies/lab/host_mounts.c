@@ -6,8 +6,8 @@
 #include <sys/mount.h>
 
 #include "faults/disk.h"
-#include "lib/owned.h"
-#include "lib/path.h"
+#include "lib/base/owned.h"
+#include "lib/base/path.h"
 
 static bool comes_and_goes(const char *point)
 {

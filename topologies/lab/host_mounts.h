@@ -6,7 +6,7 @@
 #ifndef ORDEAL_TOPOLOGIES_LAB_HOST_MOUNTS_H
 #define ORDEAL_TOPOLOGIES_LAB_HOST_MOUNTS_H
 
-#include "lib/error.h"
+#include "lib/base/error.h"
 
 /*
  * In a mount namespace of our own: without the mounts below folders where people and sessions mount

@@ -15,9 +15,9 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "lib/arena.h"
-#include "lib/error.h"
-#include "lib/yaml.h"
+#include "lib/base/arena.h"
+#include "lib/base/error.h"
+#include "lib/data/yaml.h"
 #include "topologies/topology.h"
 
 #define LAB_ROOT "/var/lib/ordeal/labs"

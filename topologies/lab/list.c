@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 #include "topologies/lab/lab.h"
 #include "topologies/lab/state.h"
 

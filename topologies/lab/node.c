@@ -14,13 +14,13 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "lib/cgroup.h"
-#include "lib/clock.h"
-#include "lib/log.h"
-#include "lib/loop.h"
-#include "lib/owned.h"
-#include "lib/process.h"
-#include "lib/title.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/base/owned.h"
+#include "lib/os/cgroup.h"
+#include "lib/os/loop.h"
+#include "lib/os/process.h"
+#include "lib/os/title.h"
 #include "topologies/lab/node_mounts.h"
 #include "topologies/lab/services.h"
 #include "topologies/lab/switch.h"

@@ -10,8 +10,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/log.h"
-#include "lib/owned.h"
+#include "lib/base/log.h"
+#include "lib/base/owned.h"
 #include "topologies/lab/state.h"
 #include "topologies/lab/volume.h"
 

@@ -9,11 +9,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "lib/cgroup.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/namespace.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/cgroup.h"
+#include "lib/os/namespace.h"
 #include "topologies/lab/lab.h"
 #include "topologies/lab/probe.h"
 #include "topologies/lab/state.h"

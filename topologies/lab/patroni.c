@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/units.h"
+#include "lib/base/owned.h"
+#include "lib/base/units.h"
+#include "lib/data/json.h"
 #include "topologies/lab/etcd.h"
 #include "topologies/lab/watchdog.h"
 

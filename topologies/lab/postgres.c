@@ -7,9 +7,9 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-#include "lib/owned.h"
-#include "lib/pg_processes.h"
-#include "lib/process.h"
+#include "lib/base/owned.h"
+#include "lib/os/process.h"
+#include "lib/pg/pg_processes.h"
 #include "topologies/archive/archiver.h"
 #include "topologies/lab/files.h"
 #include "topologies/topology.h"

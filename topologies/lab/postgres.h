@@ -9,8 +9,8 @@
 #ifndef ORDEAL_TOPOLOGIES_LAB_POSTGRES_H
 #define ORDEAL_TOPOLOGIES_LAB_POSTGRES_H
 
-#include "lib/buffer.h"
-#include "lib/scram.h"
+#include "lib/base/buffer.h"
+#include "lib/pgwire/scram.h"
 #include "topologies/lab/lab.h"
 
 enum { PASSWORD_TEXT_SIZE = 33 };

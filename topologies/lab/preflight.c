@@ -12,10 +12,10 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "lib/cgroup.h"
-#include "lib/clock.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/os/cgroup.h"
+#include "lib/os/process.h"
 #include "topologies/archive/archiver.h"
 #include "topologies/lab/etcd.h"
 #include "topologies/lab/haproxy.h"

@@ -5,7 +5,7 @@
 #ifndef ORDEAL_TOPOLOGIES_LAB_PREFLIGHT_H
 #define ORDEAL_TOPOLOGIES_LAB_PREFLIGHT_H
 
-#include "lib/cgroup.h"
+#include "lib/os/cgroup.h"
 #include "topologies/lab/lab.h"
 
 /* STATUS_REFUSED, STATUS_UNSUPPORTED or STATUS_EXISTS with a remedy. */

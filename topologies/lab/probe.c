@@ -11,9 +11,9 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "lib/clock.h"
-#include "lib/owned.h"
-#include "lib/pg.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/pg/pg.h"
 #include "topologies/lab/lab.h"
 #include "topologies/lab/state.h"
 

@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lib/error.h"
+#include "lib/base/error.h"
 
 /* Does somebody accept a connection there? */
 bool probe_tcp(const char *address, int port, int64_t deadline_ns);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "topologies/lab/services.h"
 
-#include "lib/pg_processes.h"
+#include "lib/pg/pg_processes.h"
 #include "topologies/lab/backups.h"
 #include "topologies/lab/etcd.h"
 #include "topologies/lab/haproxy.h"

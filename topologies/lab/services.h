@@ -3,7 +3,7 @@
 #ifndef ORDEAL_TOPOLOGIES_LAB_SERVICES_H
 #define ORDEAL_TOPOLOGIES_LAB_SERVICES_H
 
-#include "lib/process.h"
+#include "lib/os/process.h"
 #include "topologies/lab/lab.h"
 
 enum { LAB_SERVICES_MAX = 7 };

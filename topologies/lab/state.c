@@ -12,9 +12,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "topologies/lab/lab.h"
 
 enum { OPEN_MAX_FTW = 16, POLL_MS = 10 };

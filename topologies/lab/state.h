@@ -12,9 +12,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lib/arena.h"
-#include "lib/error.h"
-#include "lib/process.h"
+#include "lib/base/arena.h"
+#include "lib/base/error.h"
+#include "lib/os/process.h"
 
 const char *lab_path(struct arena *arena, const char *name, const char *below);
 

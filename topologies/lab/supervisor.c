@@ -12,12 +12,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "lib/cgroup.h"
-#include "lib/clock.h"
-#include "lib/log.h"
-#include "lib/namespace.h"
-#include "lib/owned.h"
-#include "lib/title.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/base/owned.h"
+#include "lib/os/cgroup.h"
+#include "lib/os/namespace.h"
+#include "lib/os/title.h"
 #include "topologies/lab/files.h"
 #include "topologies/lab/host_mounts.h"
 #include "topologies/lab/node.h"

@@ -20,7 +20,7 @@
 #ifndef ORDEAL_TOPOLOGIES_LAB_SUPERVISOR_H
 #define ORDEAL_TOPOLOGIES_LAB_SUPERVISOR_H
 
-#include "lib/process.h"
+#include "lib/os/process.h"
 #include "topologies/lab/lab.h"
 
 /* Returns when it is ready to be asked. */

@@ -11,10 +11,10 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/log.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "topologies/lab/state.h"
 #include "topologies/lab/supervisor.h"
 #include "topologies/lab/supervisor_state.h"

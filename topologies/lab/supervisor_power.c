@@ -11,11 +11,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "lib/cgroup.h"
-#include "lib/clock.h"
-#include "lib/log.h"
-#include "lib/namespace.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/base/owned.h"
+#include "lib/os/cgroup.h"
+#include "lib/os/namespace.h"
 #include "topologies/lab/node.h"
 #include "topologies/lab/state.h"
 #include "topologies/lab/supervisor_state.h"

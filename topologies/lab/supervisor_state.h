@@ -6,8 +6,8 @@
 #ifndef ORDEAL_TOPOLOGIES_LAB_SUPERVISOR_STATE_H
 #define ORDEAL_TOPOLOGIES_LAB_SUPERVISOR_STATE_H
 
-#include "lib/loop.h"
-#include "lib/process.h"
+#include "lib/os/loop.h"
+#include "lib/os/process.h"
 #include "topologies/lab/lab.h"
 
 enum { SLOT_VOLUMES = 3 };

@@ -8,7 +8,7 @@
 #include <sys/swap.h>
 #include <unistd.h>
 
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 
 /* The first page of a swap area, include/linux/swap.h: union swap_header. */
 enum { BOOT_SIZE = 1024, VERSION = 1, PAGE_MAX = 65536 };

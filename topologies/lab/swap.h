@@ -11,7 +11,7 @@
 
 #include <stdint.h>
 
-#include "lib/error.h"
+#include "lib/base/error.h"
 
 /* Make the file and swap to it. Nothing is left when it fails: not every file system can do it. */
 MUST_CHECK enum status swap_start(const char *path, int64_t bytes, struct error *err);

@@ -9,10 +9,10 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "lib/arena.h"
-#include "lib/buffer.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/arena.h"
+#include "lib/base/buffer.h"
+#include "lib/base/owned.h"
+#include "lib/os/process.h"
 
 enum { IP_TIMEOUT_MS = 10000, SCRIPT_MAX = 4096 };
 

@@ -12,7 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/error.h"
+#include "lib/base/error.h"
 
 struct task {
     const char *what; /* context of its errors: "starting PostgreSQL on n1" */

@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "lib/owned.h"
-#include "lib/units.h"
+#include "lib/base/owned.h"
+#include "lib/base/units.h"
 #include "topologies/archive/archiver.h"
 #include "topologies/ha/ha.h"
 #include "topologies/lab/haproxy.h"

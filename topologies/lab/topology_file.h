@@ -5,7 +5,7 @@
 #ifndef ORDEAL_TOPOLOGIES_LAB_TOPOLOGY_FILE_H
 #define ORDEAL_TOPOLOGIES_LAB_TOPOLOGY_FILE_H
 
-#include "lib/buffer.h"
+#include "lib/base/buffer.h"
 #include "topologies/lab/lab.h"
 
 /* `supervisor`: the pid whose network namespace is the switch. */

@@ -9,10 +9,10 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/namespace.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/namespace.h"
 #include "topologies/lab/clear.h"
 #include "topologies/lab/haproxy.h"
 #include "topologies/lab/patroni.h"

@@ -2,9 +2,9 @@
 /* What `lab up` prepares on the host: certificates, passwords, images, control groups. */
 #include <stdio.h>
 
-#include "lib/cgroup.h"
-#include "lib/owned.h"
-#include "lib/tls.h"
+#include "lib/base/owned.h"
+#include "lib/os/cgroup.h"
+#include "lib/rpc/tls.h"
 #include "topologies/lab/pooler.h"
 #include "topologies/lab/state.h"
 #include "topologies/lab/store.h"

@@ -2,10 +2,10 @@
 /* The supervisor starts, nodes boot and get their files, agents start. */
 #include <unistd.h>
 
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/process.h"
 #include "topologies/archive/archiver.h"
 #include "topologies/lab/pooler.h"
 #include "topologies/lab/state.h"

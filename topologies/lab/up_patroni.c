@@ -7,10 +7,10 @@
 #include <string.h>
 
 #include "faults/patroni_api.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/namespace.h"
-#include "lib/owned.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/namespace.h"
 #include "topologies/lab/etcd.h"
 #include "topologies/lab/files.h"
 #include "topologies/lab/haproxy.h"

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* PostgreSQL is made once, copied cold to the standbys, and started. */
 
-#include "lib/namespace.h"
-#include "lib/owned.h"
-#include "lib/process.h"
+#include "lib/base/owned.h"
+#include "lib/os/namespace.h"
+#include "lib/os/process.h"
 #include "topologies/archive/archiver.h"
 #include "topologies/lab/tasks.h"
 #include "topologies/lab/up.h"

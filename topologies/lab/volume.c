@@ -14,9 +14,9 @@
 #include <unistd.h>
 
 #include "faults/disk.h"
-#include "lib/owned.h"
-#include "lib/path.h"
-#include "lib/process.h"
+#include "lib/base/owned.h"
+#include "lib/base/path.h"
+#include "lib/os/process.h"
 
 enum { MKFS_TIMEOUT_MS = 60000, ATTACH_TRIES = 64 };
 

@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lib/error.h"
+#include "lib/base/error.h"
 
 /* A sparse image with a file system on it. */
 MUST_CHECK enum status volume_create(const char *image, int64_t bytes, struct error *err);

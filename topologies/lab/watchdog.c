@@ -7,8 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/clock.h"
-#include "lib/log.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
 #include "topologies/lab/files.h"
 
 enum { DEFAULT_TIMEOUT_S = 60, LONGEST_TIMEOUT_S = 65535 };

@@ -4,8 +4,8 @@
 #ifndef ORDEAL_TOPOLOGIES_LAB_WATCHDOG_H
 #define ORDEAL_TOPOLOGIES_LAB_WATCHDOG_H
 
-#include "lib/arena.h"
-#include "lib/loop.h"
+#include "lib/base/arena.h"
+#include "lib/os/loop.h"
 
 #define WATCHDOG_DEVICE "/run/ordeal/watchdog"
 

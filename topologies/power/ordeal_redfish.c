@@ -10,9 +10,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/clock.h"
-#include "lib/owned.h"
-#include "lib/yaml.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/yaml.h"
 #include "topologies/power/redfish.h"
 
 /* An agent that waits for it ends it earlier. */

@@ -5,11 +5,11 @@
 #include <poll.h>
 #include <string.h>
 
-#include "lib/buffer.h"
-#include "lib/clock.h"
-#include "lib/json.h"
-#include "lib/owned.h"
-#include "lib/pg.h"
+#include "lib/base/buffer.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg.h"
 
 enum { ANSWER_MAX = 1024 * 1024, REQUEST_MS = 15000, LOOK_MS = 500, PASSWORD_SIZE = 256 };
 

@@ -11,7 +11,7 @@
 
 #include <stdint.h>
 
-#include "lib/error.h"
+#include "lib/base/error.h"
 
 struct redfish {
     const char *name;                 /* of the node */

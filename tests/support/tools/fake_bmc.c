@@ -16,8 +16,8 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-#include "lib/owned.h"
-#include "lib/tls.h"
+#include "lib/base/owned.h"
+#include "lib/rpc/tls.h"
 
 enum { REQUEST_MAX = 8192 };
 

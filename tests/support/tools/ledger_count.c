@@ -22,10 +22,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/ledger.h"
-#include "lib/owned.h"
-#include "lib/pg.h"
-#include "lib/units.h"
+#include "lib/base/owned.h"
+#include "lib/base/units.h"
+#include "lib/data/ledger.h"
+#include "lib/pg/pg.h"
 
 enum { CLIENTS_MAX = 256, FAILED = 1, USAGE = 4 };
 

@@ -29,9 +29,9 @@
 #include <sysexits.h>
 #include <unistd.h>
 
-#include "lib/newest_object.h"
-#include "lib/owned.h"
-#include "lib/wal_segment.h"
+#include "lib/base/owned.h"
+#include "lib/pg/newest_object.h"
+#include "lib/pg/wal_segment.h"
 #include "topologies/archive/s3/s3.h"
 
 enum { EXIT_USAGE = 64, TIMELINE_DIGITS = 8, HTTP = 80, HTTPS = 443 };

@@ -9,8 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/buffer.h"
-#include "lib/owned.h"
+#include "lib/base/buffer.h"
+#include "lib/base/owned.h"
 
 /* https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListObjectsV2.html: 1000 keys an answer */
 enum { ANSWER_MAX = 4 * 1024 * 1024, REQUEST_S = 60, CONNECT_S = 10, SLOWEST = 1024 };

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/owned.h"
+#include "lib/base/owned.h"
 #include "topologies/archive/s3/s3.h"
 
 enum { LINE_SIZE = 1024 };

@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: MIT */
+#include "lib/os/cgroup_hierarchy.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/base/owned.h"
+
+static const char *const names[HIERARCHIES] = {"memory", "cpu", "freezer", "blkio", "unified"};
+
+bool hierarchy_listed(const char *options, const char *name)
+{
+    size_t length = strlen(name);
+
+    for (const char *at = options; at != NULL; at = strchr(at, ',')) {
+        at += *at == ',';
+        if (strncmp(at, name, length) == 0 && (at[length] == ',' || at[length] == '\0'))
+            return true;
+    }
+    return false;
+}
+
+static void note_v1_mount(struct hierarchies *found, const char *where, const char *options)
+{
+    for (int i = 0; i < UNIFIED; i++)
+        if (found->root[i][0] == '\0' && hierarchy_listed(options, names[i])) {
+            snprintf(found->root[i], HIERARCHY_PATH, "%s", where);
+            found->version = CGROUP_V1;
+        }
+}
+
+struct hierarchies hierarchies_find(void)
+{
+    struct hierarchies found = {0};
+    char unified[HIERARCHY_PATH] = "", line[4096];
+    OWNED_FILE FILE *mounts = fopen("/proc/self/mounts", "re");
+
+    while (mounts != NULL && fgets(line, sizeof(line), mounts) != NULL) {
+        char where[HIERARCHY_PATH], type[32], options[1024];
+
+        if (sscanf(line, "%*s %511s %31s %1023s", where, type, options) != 3)
+            continue;
+        if (strcmp(type, "cgroup") == 0)
+            note_v1_mount(&found, where, options);
+        else if (strcmp(type, "cgroup2") == 0 && unified[0] == '\0')
+            snprintf(unified, sizeof(unified), "%s", where);
+    }
+    if (found.version == CGROUP_NONE && unified[0] != '\0') {
+        found.version = CGROUP_V2;
+        snprintf(found.root[MEMORY], HIERARCHY_PATH, "%s", unified);
+    } else
+        snprintf(found.root[UNIFIED], HIERARCHY_PATH, "%s", unified);
+    return found;
+}
+
+static enum status check_path(const char *path, struct error *err)
+{
+    if (path[0] == '\0' || path[0] == '/' || strstr(path, "..") != NULL ||
+        strlen(path) > HIERARCHY_PATH / 2)
+        return error_set(err, STATUS_INVALID, "\"%s\" is not a path of a control group", path);
+    return STATUS_OK;
+}
+
+enum status hierarchies_for(const char *path, struct hierarchies *ret_found, struct error *err)
+{
+    enum status status = check_path(path, err);
+
+    if (status != STATUS_OK)
+        return status;
+    *ret_found = hierarchies_find();
+    if (ret_found->version == CGROUP_NONE) {
+        error_set(err, STATUS_UNSUPPORTED, "no control group hierarchy is mounted");
+        error_hint(err, "Mount cgroup2 on /sys/fs/cgroup.");
+        return STATUS_UNSUPPORTED;
+    }
+    return STATUS_OK;
+}
+
+const char *hierarchy_root(const struct hierarchies *found, const char *controller)
+{
+    if (found->version == CGROUP_V2)
+        return found->root[MEMORY];
+    for (int i = 0; i < HIERARCHIES; i++)
+        if (strcmp(controller, names[i]) == 0)
+            return found->root[i];
+    return "";
+}
+
+void hierarchy_file(char text[HIERARCHY_PATH * 2], const char *root, const char *path,
+                    const char *file)
+{
+    snprintf(text, HIERARCHY_PATH * 2, "%s/%s%s%s", root, path, file[0] != '\0' ? "/" : "", file);
+}
+
+enum status hierarchy_read(const char *root, const char *path, const char *file, char *text,
+                           size_t size, struct error *err)
+{
+    char name[HIERARCHY_PATH * 2];
+
+    hierarchy_file(name, root, path, file);
+    OWNED_FD int fd = open(name, O_RDONLY | O_CLOEXEC);
+    ssize_t length = fd < 0 ? -1 : read(fd, text, size - 1);
+    if (length < 0)
+        return error_system(err, "cannot read %s", name);
+    text[length] = '\0';
+    return STATUS_OK;
+}
+
+enum status hierarchy_write(const char *root, const char *path, const char *file, const char *text,
+                            struct error *err)
+{
+    char name[HIERARCHY_PATH * 2];
+
+    hierarchy_file(name, root, path, file);
+    OWNED_FD int fd = open(name, O_WRONLY | O_CLOEXEC);
+    if (fd < 0 || write(fd, text, strlen(text)) < 0)
+        return error_system(err, "cannot write \"%s\" to %s", text, name);
+    return STATUS_OK;
+}
+
+enum status hierarchy_need(const char *controller, bool wanted, struct error *err)
+{
+    if (!wanted || cgroup_has(controller))
+        return STATUS_OK;
+    error_set(err, STATUS_UNSUPPORTED, "the control group controller \"%s\" is not there",
+              controller);
+    error_hint(err, "Mount it, or enable it in the kernel's configuration.");
+    return STATUS_UNSUPPORTED;
+}

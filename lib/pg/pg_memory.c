@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: MIT */
+#include "lib/pg/pg_memory.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/owned.h"
+
+enum { TEXT_SIZE = 4096 };
+
+static bool read_text(pid_t pid, const char *name, char text[TEXT_SIZE])
+{
+    char path[64];
+
+    snprintf(path, sizeof path, "/proc/%d/%s", (int) pid, name);
+    OWNED_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
+    ssize_t length = fd < 0 ? -1 : read(fd, text, TEXT_SIZE - 1);
+    text[length > 0 ? length : 0] = '\0';
+    return length > 0;
+}
+
+/* Of a line "NAME:   123 kB", given as "\nNAME:"; -1 when there is none. */
+static int64_t kib_of(const char *text, const char *mark)
+{
+    const char *at = strstr(text, mark);
+
+    return at == NULL ? -1 : strtoll(at + strlen(mark), NULL, 10);
+}
+
+bool pg_memory_read(pid_t pid, struct pg_memory *ret_memory)
+{
+    char pages[TEXT_SIZE], status[TEXT_SIZE];
+
+    if (!read_text(pid, "smaps_rollup", pages) || !read_text(pid, "status", status))
+        return false;
+    const struct pg_memory memory = {.own_kib = kib_of(pages, "\nPss_Anon:"),
+                                     .swapped_kib = kib_of(pages, "\nSwapPss:"),
+                                     .shared_kib = kib_of(pages, "\nPss_Shmem:"),
+                                     .file_kib = kib_of(pages, "\nPss_File:"),
+                                     .page_tables_kib = kib_of(status, "\nVmPTE:")};
+    if (memory.own_kib < 0 || memory.swapped_kib < 0 || memory.shared_kib < 0 ||
+        memory.file_kib < 0 || memory.page_tables_kib < 0)
+        return false;
+    *ret_memory = memory;
+    return true;
+}
+
+void pg_memory_add(struct pg_memory *memory, const struct pg_memory *other)
+{
+    memory->own_kib += other->own_kib;
+    memory->swapped_kib += other->swapped_kib;
+    memory->shared_kib += other->shared_kib;
+    memory->file_kib += other->file_kib;
+    memory->page_tables_kib += other->page_tables_kib;
+}
+
+int64_t pg_memory_held_kib(const struct pg_memory *memory)
+{
+    return memory->own_kib + memory->swapped_kib + memory->page_tables_kib;
+}
+
+enum status pg_memory_survey(const char *data_directory, struct pg_memory_sum ret_sums[PG_CLASSES],
+                             struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct pg_processes all = {0};
+    enum status status = pg_processes_list(arena, data_directory, &all, err);
+
+    memset(ret_sums, 0, PG_CLASSES * sizeof *ret_sums);
+    if (status != STATUS_OK)
+        return status;
+    for (size_t i = 0; i < all.count; i++) {
+        struct pg_memory_sum *sum = &ret_sums[all.items[i].class];
+        struct pg_memory memory;
+
+        sum->processes++;
+        if (!pg_memory_read(all.items[i].id.pid, &memory))
+            continue;
+        sum->read++;
+        pg_memory_add(&sum->memory, &memory);
+    }
+    return STATUS_OK;
+}

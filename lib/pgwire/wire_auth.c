@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: MIT */
+#include "lib/pgwire/wire_auth.h"
+
+#include <arpa/inet.h>
+#include <string.h>
+
+/* Requests of the server's, by their codes. */
+enum {
+    REQUEST_OK = 0,
+    REQUEST_CLEARTEXT = 3,
+    REQUEST_MD5 = 5,
+    REQUEST_SASL = 10,
+    REQUEST_SASL_CONTINUE = 11,
+    REQUEST_SASL_FINAL = 12
+};
+
+static const char plain[] = "SCRAM-SHA-256", plus[] = "SCRAM-SHA-256-PLUS";
+
+static void put_length(struct buffer *out, size_t length)
+{
+    uint32_t wire = htonl((uint32_t) length);
+
+    buffer_append(out, &wire, sizeof wire);
+}
+
+void wire_put(struct buffer *out, char type, const void *data, size_t length)
+{
+    buffer_append(out, &type, 1);
+    put_length(out, length + sizeof(uint32_t));
+    buffer_append(out, data, length);
+}
+
+/* A list of names, ended by an empty one. */
+static bool read_mechanisms(struct wire_frame *request, bool *ret_plain, bool *ret_plus)
+{
+    const char *name = "";
+
+    do {
+        if (!wire_frame_text(request, &name))
+            return false;
+        *ret_plain = *ret_plain || strcmp(name, plain) == 0;
+        *ret_plus = *ret_plus || strcmp(name, plus) == 0;
+    } while (name[0] != '\0');
+    return true;
+}
+
+/* With a binding wherever both sides can. */
+static enum status begin_scram(struct wire_auth *auth, struct wire_frame *request,
+                               struct buffer *out, struct error *err)
+{
+    bool has_plain = false, has_plus = false;
+
+    if (auth->scram != AUTH_NONE || !read_mechanisms(request, &has_plain, &has_plus))
+        return error_set(err, STATUS_PROTOCOL, "a request for SASL that is none");
+    bool binds = has_plus && auth->encrypted && auth->peer.binding_length > 0;
+    if (!binds && !has_plain)
+        return error_set(err, STATUS_UNSUPPORTED, "the server wants a SASL that is not SCRAM");
+    enum status status = scram_begin(&auth->exchange, binds ? auth->peer.binding : NULL,
+                                     binds ? auth->peer.binding_length : 0, err);
+    if (status != STATUS_OK)
+        return status;
+    const char *name = binds ? plus : plain;
+    size_t name_size = strlen(name) + 1, length = strlen(auth->exchange.first);
+    buffer_append(out, "p", 1);
+    put_length(out, sizeof(uint32_t) + name_size + sizeof(uint32_t) + length);
+    buffer_append(out, name, name_size);
+    put_length(out, length);
+    buffer_append(out, auth->exchange.first, length);
+    auth->scram = AUTH_BEGUN;
+    return STATUS_OK;
+}
+
+static enum status continue_scram(struct wire_auth *auth, const struct wire_secret *secret,
+                                  const struct wire_frame *request, struct buffer *out,
+                                  struct error *err)
+{
+    if (auth->scram != AUTH_BEGUN)
+        return error_set(err, STATUS_PROTOCOL, "a SCRAM challenge out of turn");
+    enum status status = scram_continue(&auth->exchange, secret->keys, secret->password,
+                                        (const char *) request->data, request->length, err);
+    if (status != STATUS_OK)
+        return status;
+    wire_put(out, 'p', auth->exchange.final, strlen(auth->exchange.final));
+    auth->scram = AUTH_PROVEN;
+    return STATUS_OK;
+}
+
+static enum status end_scram(struct wire_auth *auth, const struct wire_frame *request,
+                             struct error *err)
+{
+    if (auth->scram != AUTH_PROVEN)
+        return error_set(err, STATUS_PROTOCOL, "a SCRAM signature out of turn");
+    enum status status =
+        scram_verify(&auth->exchange, (const char *) request->data, request->length, err);
+    if (status == STATUS_OK)
+        auth->scram = AUTH_VERIFIED;
+    return status;
+}
+
+static enum status answer_md5(const struct wire_secret *secret, struct wire_frame *request,
+                              struct buffer *out, struct error *err)
+{
+    char answer[MD5_ANSWER_SIZE];
+    const uint8_t *salt = NULL;
+
+    if (!wire_frame_bytes(request, 4, &salt))
+        return error_set(err, STATUS_PROTOCOL, "a request for MD5 without a salt");
+    enum status status = md5_answer(secret->user, secret->password, salt, answer, err);
+    if (status == STATUS_OK)
+        wire_put(out, 'p', answer, sizeof answer);
+    return status;
+}
+
+static enum status answer_cleartext(const struct wire_auth *auth, const struct wire_secret *secret,
+                                    struct buffer *out, struct error *err)
+{
+    if (!auth->encrypted || !secret->checked)
+        return error_set(err, STATUS_REFUSED,
+                         "the server asks for the password as it stands, and nobody has checked "
+                         "who it is");
+    wire_put(out, 'p', secret->password, strlen(secret->password) + 1);
+    return STATUS_OK;
+}
+
+/* A server that was to prove itself must not leave that out. */
+static enum status accept_end(const struct wire_auth *auth, bool *ret_done, struct error *err)
+{
+    if (auth->scram != AUTH_NONE && auth->scram != AUTH_VERIFIED)
+        return error_set(err, STATUS_PROTOCOL, "the server has not proved that it knows the user");
+    *ret_done = true;
+    return STATUS_OK;
+}
+
+enum status wire_auth_answer(struct wire_auth *auth, const struct wire_secret *secret,
+                             struct wire_frame request, struct buffer *out, bool *ret_done,
+                             struct error *err)
+{
+    int32_t code = -1;
+
+    if (!wire_frame_int32(&request, &code))
+        return error_set(err, STATUS_PROTOCOL, "a request for authentication without a code");
+    if (code != REQUEST_OK && secret->password == NULL)
+        return error_set(err, STATUS_INVALID, "the server asks for a password, and there is none");
+    switch (code) {
+    case REQUEST_OK:
+        return accept_end(auth, ret_done, err);
+    case REQUEST_CLEARTEXT:
+        return answer_cleartext(auth, secret, out, err);
+    case REQUEST_MD5:
+        return answer_md5(secret, &request, out, err);
+    case REQUEST_SASL:
+        return begin_scram(auth, &request, out, err);
+    case REQUEST_SASL_CONTINUE:
+        return continue_scram(auth, secret, &request, out, err);
+    case REQUEST_SASL_FINAL:
+        return end_scram(auth, &request, err);
+    default:
+        return error_set(err, STATUS_UNSUPPORTED, "the server asks for authentication of kind %d",
+                         (int) code);
+    }
+}
