@@ -2,9 +2,9 @@
 #include "agents/fault_restart.h"
 
 #include "agents/postgres_restart.h"
+#include "faults/common/needs.h"
 #include "faults/database.h"
-#include "faults/needs.h"
-#include "faults/patroni_members.h"
+#include "faults/patroni/patroni_members.h"
 #include "lib/data/json.h"
 #include "lib/pg/pg_processes.h"
 

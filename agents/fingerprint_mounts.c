@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "agents/fingerprint.h"
-#include "faults/disk.h"
+#include "faults/disk/disk.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 

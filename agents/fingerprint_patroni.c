@@ -10,7 +10,7 @@
 
 #include "agents/fingerprint.h"
 #include "agents/postgres_local.h"
-#include "faults/patroni_api.h"
+#include "faults/patroni/patroni_api.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* Volumes under test that hang or are dead: nothing else on the node shows it before it is used. */
 #include "agents/fingerprint.h"
-#include "faults/disk.h"
-#include "faults/disk_health.h"
+#include "faults/disk/disk.h"
+#include "faults/disk/disk_health.h"
 #include "lib/base/owned.h"
 
 /* What is not mounted is told by the mounts. */

@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "agents/method.h"
-#include "faults/daemons.h"
-#include "faults/patroni_api.h"
-#include "faults/patroni_watchdog.h"
+#include "faults/common/daemons.h"
+#include "faults/patroni/patroni_api.h"
+#include "faults/patroni/patroni_watchdog.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"

@@ -10,7 +10,7 @@
 #include "agents/postgres_local.h"
 #include "agents/postgres_methods.h"
 #include "agents/postgres_schema.h"
-#include "faults/stress.h"
+#include "faults/postgres/stress.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"

@@ -16,8 +16,8 @@
 #include "agents/postgres_local.h"
 #include "agents/postgres_methods.h"
 #include "agents/postgres_stopped.h"
-#include "faults/auto_conf.h"
-#include "faults/disk.h"
+#include "faults/disk/disk.h"
+#include "faults/settings/auto_conf.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 

@@ -6,7 +6,7 @@
 #include <sys/mman.h>
 
 #include "agents/postgres_local.h"
-#include "faults/store_way.h"
+#include "faults/archive/store_way.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 

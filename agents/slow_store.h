@@ -8,7 +8,7 @@
 #define ORDEAL_AGENTS_SLOW_STORE_H
 
 #include "agents/session.h"
-#include "faults/store_proxy.h"
+#include "faults/archive/store_proxy.h"
 #include "lib/os/process.h"
 
 struct slow_store {

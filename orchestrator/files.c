@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "faults/setting_list.h"
+#include "faults/common/setting_list.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/base/units.h"

@@ -65,7 +65,7 @@ const char *residue_patronictl(const struct residue_item *item, const char *comm
                         residue_shell(item->arena, node->application_name));
 }
 
-/* The key with which a fault claims its changes (faults/patroni_change.h). */
+/* The key with which a fault claims its changes (faults/patroni/patroni_change.h). */
 static bool config_ours(const struct residue_item *item)
 {
     return strncmp(item->key, "ordeal_", strlen("ordeal_")) == 0;

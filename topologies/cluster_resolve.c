@@ -4,7 +4,7 @@
  * agents get numeric addresses: a fault may cut a node off from its name server, and a firewall
  * rule takes no name. The endpoint's address stays a name, which clients resolve as they connect.
  */
-#include "faults/tcp_probe.h"
+#include "faults/common/tcp_probe.h"
 #include "lib/os/host_lookup.h"
 #include "topologies/cluster_link.h"
 

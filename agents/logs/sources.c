@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 
 #include "agents/logs/access.h"
-#include "faults/daemons.h"
+#include "faults/common/daemons.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/pg/pg_processes.h"

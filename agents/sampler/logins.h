@@ -10,7 +10,7 @@
 
 #include "agents/sampler/stream.h"
 #include "agents/session.h"
-#include "faults/server_watch.h"
+#include "faults/connections/server_watch.h"
 
 /* A login is given up after this; a slow one is no gap of the stream, whose period it is. */
 enum { LOGINS_PATIENCE_MS = 12000 };

@@ -17,7 +17,7 @@
 #include <sys/resource.h>
 #include <time.h>
 
-#include "faults/storm.h"
+#include "faults/connections/storm.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/os/process.h"

@@ -20,7 +20,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "faults/storm.h"
+#include "faults/connections/storm.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 

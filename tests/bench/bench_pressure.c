@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "faults/pressure_gauge.h"
+#include "faults/memory/pressure_gauge.h"
 #include "lib/base/arena.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"

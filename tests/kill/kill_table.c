@@ -20,7 +20,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "faults/stress.h"
+#include "faults/postgres/stress.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/os/process.h"

@@ -12,7 +12,7 @@
 
 #include <stdbool.h>
 
-#include "faults/tcp_probe.h"
+#include "faults/common/tcp_probe.h"
 
 enum { NET_LISTENERS = 4 };
 

@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "faults/auto_conf.h"
+#include "faults/settings/auto_conf.h"
 #include "lib/base/owned.h"
 #include "tests/support/suite.h"
 

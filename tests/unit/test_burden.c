@@ -17,7 +17,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "faults/burden.h"
+#include "faults/common/burden.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"

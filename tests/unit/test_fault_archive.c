@@ -14,9 +14,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "faults/archive_state.h"
+#include "faults/archive/archive_state.h"
+#include "faults/common/local_server.h"
 #include "faults/database.h"
-#include "faults/local_server.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"

@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "faults/disk.h"
+#include "faults/disk/disk.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/pg/pg_processes.h"

@@ -13,9 +13,9 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "faults/burden.h"
+#include "faults/common/burden.h"
 #include "faults/fault.h"
-#include "faults/pressure_gauge.h"
+#include "faults/memory/pressure_gauge.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"

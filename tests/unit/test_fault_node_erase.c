@@ -12,8 +12,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "faults/disk_identity.h"
-#include "faults/disk_remount.h"
+#include "faults/disk/disk_identity.h"
+#include "faults/disk/disk_remount.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "faults/fault.h"
-#include "faults/wal_pages.h"
+#include "faults/node/wal_pages.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"

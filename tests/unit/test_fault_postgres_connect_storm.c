@@ -4,9 +4,9 @@
 #include <check.h>
 #include <string.h>
 
-#include "faults/server_watch.h"
-#include "faults/storm_process.h"
-#include "faults/storm_watch.h"
+#include "faults/connections/server_watch.h"
+#include "faults/connections/storm_process.h"
+#include "faults/connections/storm_watch.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/os/process.h"

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "faults/server_memory.h"
+#include "faults/connections/server_memory.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"

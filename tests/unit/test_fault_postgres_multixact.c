@@ -4,7 +4,7 @@
 #include <check.h>
 #include <string.h>
 
-#include "faults/stress.h"
+#include "faults/postgres/stress.h"
 #include "lib/base/owned.h"
 #include "tests/support/suite.h"
 #include "tests/unit/stress_server.h"

@@ -7,8 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "faults/auto_conf.h"
 #include "faults/database.h"
+#include "faults/settings/auto_conf.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/pg/pg.h"

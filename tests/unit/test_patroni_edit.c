@@ -3,8 +3,8 @@
 /* Edits of Patroni's configuration by overlapping faults, and which keys and values are allowed. */
 #include <string.h>
 
-#include "faults/patroni_edit.h"
-#include "faults/patroni_keys.h"
+#include "faults/patroni/patroni_edit.h"
+#include "faults/patroni/patroni_keys.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "tests/support/fault_drive.h"

@@ -8,7 +8,7 @@
 #include <math.h>
 #include <stdbool.h>
 
-#include "faults/pressure_control.h"
+#include "faults/memory/pressure_control.h"
 #include "lib/base/clock.h"
 #include "tests/support/suite.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: full */
 /* The engine of the stresses with connections, against a real server with 20 places. */
-#include "faults/storm.h"
+#include "faults/connections/storm.h"
 
 #include <arpa/inet.h>
 #include <check.h>
@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "faults/storm_sources.h"
+#include "faults/connections/storm_sources.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/os/process.h"

@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "agents/fault_database.h"
-#include "faults/storm_process.h"
+#include "faults/connections/storm_process.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "tests/support/endpoint_rig.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <sys/mount.h>
 
-#include "faults/disk.h"
+#include "faults/disk/disk.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 

@@ -13,7 +13,7 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
-#include "faults/disk.h"
+#include "faults/disk/disk.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 #include "lib/os/process.h"

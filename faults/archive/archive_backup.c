@@ -1,0 +1,199 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * archive.backup: a base backup is begun with the cluster's own archiver, and killed in its middle.
+ *
+ * Archivers tell their progress each in its own way, or not at all. The kernel knows how much any
+ * process has read (rchar of /proc/PID/io, proc(5)), and the burden's group who belongs to it.
+ */
+#include <inttypes.h>
+#include <poll.h>
+#include <pwd.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "faults/common/burden.h"
+#include "faults/common/needs.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/process.h"
+
+enum { SETTLE_MS = 2000, PACE_MS = 2, REAP_MS = 5000 };
+enum { BOARD_STATE, BOARD_READ_BYTES, BOARD_EXIT_CODE };
+enum state { RUNNING, KILLED, ENDED, NOT_BEGUN };
+
+static const struct param params[] = {
+    {.name = "after",
+     .type = PARAM_SIZE,
+     .fallback = "8MiB",
+     .minimum = 4 << 20, /* a program reads some before it does anything */
+     .maximum = INT64_MAX,
+     .help = "that the archiver has read when it is killed"},
+    {0},
+};
+
+static enum status supported(const struct fault_context *context, const json_t *values,
+                             struct error *err)
+{
+    (void) values;
+    if (context->archive == NULL) {
+        error_set(err, STATUS_UNSUPPORTED, "the topology has no archive");
+        error_hint(err, "Give the topology an archive section.");
+        return STATUS_UNSUPPORTED;
+    }
+    if (access("/proc/self/io", R_OK) != 0) {
+        error_set(err, STATUS_UNSUPPORTED, "this kernel does not count what a process reads");
+        error_hint(err, "Use one with CONFIG_TASK_IO_ACCOUNTING.");
+        return STATUS_UNSUPPORTED;
+    }
+    return needs_database(context, err);
+}
+
+static enum status prepare(const struct fault_context *context, const json_t *values,
+                           json_t **ret_record, struct error *err)
+{
+    json_t *burden = NULL;
+    struct stat info;
+    const struct passwd *owner =
+        stat(context->data_directory, &info) == 0 ? getpwuid(info.st_uid) : NULL;
+
+    if (owner == NULL)
+        return error_set(err, STATUS_NOT_FOUND, "nobody owns %s", context->data_directory);
+    OWNED_JSON json_t *user = json_string(owner->pw_name);
+    enum status status = burden_record(context, BURDEN_NODE, &burden, err);
+    if (status == STATUS_OK)
+        *ret_record = json_pack("{s:o, s:o, s:O, s:I}", "burden", burden, "argv",
+                                json_deep_copy(context->archive->back_up), "user", user,
+                                "after_bytes", (json_int_t) json_number(values, "after", 0));
+    return status;
+}
+
+/* --- the burden ------------------------------------------------------------------------------- */
+
+static int64_t read_by(pid_t pid)
+{
+    char path[48];
+    int64_t bytes = 0;
+
+    snprintf(path, sizeof path, "/proc/%d/io", (int) pid);
+    OWNED_FILE FILE *file = fopen(path, "re");
+    return file != NULL && fscanf(file, "rchar: %" SCNd64, &bytes) == 1 ? bytes : 0;
+}
+
+static int64_t read_by_others(const json_t *burden)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    pid_t *pids = NULL;
+    size_t count = 0;
+    int64_t bytes = 0;
+
+    if (burden_members(arena, burden, &pids, &count, NULL) != STATUS_OK)
+        return 0;
+    for (size_t i = 0; i < count; i++)
+        bytes += pids[i] != getpid() ? read_by(pids[i]) : 0;
+    return bytes;
+}
+
+/* Whether it was killed is the kernel's word: it may have ended just before. */
+static enum state watch(const json_t *record, struct process *archiver, struct burden_board *board)
+{
+    struct pollfd ended = {.fd = archiver->pidfd, .events = POLLIN};
+    int how = 0;
+
+    while (board->numbers[BOARD_READ_BYTES] < json_number(record, "after_bytes", 0) &&
+           poll(&ended, 1, PACE_MS) <= 0)
+        board->numbers[BOARD_READ_BYTES] = read_by_others(json_object_get(record, "burden"));
+    kill(-archiver->pid, SIGKILL);
+    if (process_reap(archiver, deadline_in_ms(REAP_MS), &how, NULL) != STATUS_OK)
+        return RUNNING;
+    board->numbers[BOARD_EXIT_CODE] = WIFEXITED(how) ? WEXITSTATUS(how) : 128 + WTERMSIG(how);
+    return WIFSIGNALED(how) && ended.revents == 0 ? KILLED : ENDED;
+}
+
+/* It stays until the undo, since the board lives no longer than it does. */
+static int back_up(void *argument, struct burden_board *board)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const json_t *record = *(const json_t **) argument;
+    const struct process_spec spec = {.argv = json_argv(arena, json_object_get(record, "argv")),
+                                      .user = json_text(record, "user", "")};
+    struct process archiver;
+
+    board->numbers[BOARD_STATE] = process_start(&spec, &archiver, NULL) == STATUS_OK
+                                      ? watch(record, &archiver, board)
+                                      : NOT_BEGUN;
+    while (pause() < 0)
+        continue;
+    return 0;
+}
+
+/* --- the fault -------------------------------------------------------------------------------- */
+
+static enum status inject(const struct fault_context *context, const json_t *record,
+                          struct error *err)
+{
+    return burden_start(json_object_get(record, "burden"), "archive.backup", back_up, &record,
+                        context->deadline_ns, err);
+}
+
+static void describe(const int64_t *board, struct observation *observation)
+{
+    double mib = (double) board[BOARD_READ_BYTES] / 0x1p20;
+    json_t *numbers = json_pack("{s:I}", "read_bytes", (json_int_t) board[BOARD_READ_BYTES]);
+
+    if (board[BOARD_STATE] == KILLED)
+        observation_set(observation, EFFECT_ACTIVE, numbers,
+                        "a base backup was killed when it had read %.1f MiB", mib);
+    else if (board[BOARD_STATE] == RUNNING)
+        observation_set(observation, EFFECT_PARTIAL, numbers,
+                        "a base backup has read %.1f MiB so far", mib);
+    else if (board[BOARD_STATE] == ENDED)
+        observation_set(observation, EFFECT_PARTIAL, numbers,
+                        "the archiver ended by itself, with %" PRId64 ", before it was killed",
+                        board[BOARD_EXIT_CODE]);
+    else
+        observation_set(observation, EFFECT_PARTIAL, numbers, "the archiver could not be started");
+}
+
+static enum status observe(const struct fault_context *context, const json_t *record,
+                           struct observation *ret_observation, struct error *err)
+{
+    int64_t board[BURDEN_NUMBERS] = {0};
+    enum status status = burden_look(json_object_get(record, "burden"), board, err);
+
+    (void) context;
+    if (status == STATUS_OK)
+        describe(board, ret_observation);
+    if (status != STATUS_NOT_FOUND)
+        return status;
+    error_clear(err);
+    observation_set(ret_observation, EFFECT_ABSENT, NULL, "no process of that backup runs");
+    return STATUS_OK;
+}
+
+static enum status undo(const struct fault_context *context, const json_t *record,
+                        struct error *err)
+{
+    return burden_end(json_object_get(record, "burden"), context->deadline_ns, err);
+}
+
+const struct fault fault_archive_backup = {
+    .abi = FAULT_ABI,
+    .name = "archive.backup",
+    .summary = "a base backup is begun, and killed in its middle",
+    .executor = EXECUTE_NODE,
+    .holds = true,
+    .reversible = true,
+    .loses = "room in the store, for the parts of that backup, until the archiver removes them",
+    .excludes = "base-backup",
+    .params = params,
+    .supported = supported,
+    .prepare = prepare,
+    .inject = inject,
+    .observe = observe,
+    .undo = undo,
+    .settle_ms = SETTLE_MS,
+};

@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: MIT */
+#include "faults/archive/archive_state.h"
+
+#include <string.h>
+
+#include "faults/common/local_server.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+
+static const char question[] =
+    "SELECT json_build_object('archived', archived_count, 'failed', failed_count, 'mode',"
+    " current_setting('archive_mode'), 'command', current_setting('archive_command'), 'waiting',"
+    " (SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'))"
+    " FROM pg_stat_archiver";
+
+enum status archive_state(const json_t *server, int64_t deadline_ns, json_t **ret_state,
+                          struct error *err)
+{
+    OWNED_PG PGconn *connection = NULL;
+    OWNED_JSON json_t *state = NULL;
+    enum status status = local_server_connect(server, deadline_ns, &connection, err);
+
+    if (status == STATUS_OK)
+        status = local_server_json_query(connection, question, 0, NULL, deadline_ns, &state, err);
+    if (status != STATUS_OK)
+        return status;
+    if (strcmp(json_text(state, "mode", ""), "off") == 0) {
+        error_set(err, STATUS_UNSUPPORTED, "this PostgreSQL archives nothing: archive_mode is off");
+        error_hint(err, "Archiving needs archive_mode = on, and a restart.");
+        return STATUS_UNSUPPORTED;
+    }
+    *ret_state = json_incref(state);
+    return STATUS_OK;
+}
+
+enum status archive_state_command(const json_t *state, const char **ret_command, struct error *err)
+{
+    *ret_command = json_text(state, "command", "");
+    if (**ret_command == '\0' || strcmp(*ret_command, "(disabled)") == 0)
+        return error_set(err, STATUS_UNSUPPORTED, "this server has no archive_command");
+    return STATUS_OK;
+}
+
+enum status archive_state_needs(const struct fault_context *context, struct error *err)
+{
+    OWNED_JSON json_t *server = local_server_json(context), *state = NULL;
+    enum status status = needs_local_server(context, err);
+
+    if (status != STATUS_OK)
+        return status;
+    status = archive_state(server, context->deadline_ns, &state, err);
+    if (status == STATUS_UNSUPPORTED)
+        return status;
+    error_clear(err);
+    return STATUS_OK;
+}

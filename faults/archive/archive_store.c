@@ -1,0 +1,304 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * archive.store: the store of the archive answers with errors, slowly, loses connections in the
+ * middle of an upload, or gets other bytes than were sent.
+ *
+ * The server's archive_command is given an environment in which the archiver asks a proxy on this
+ * node, which asks the store (faults/archive/store_proxy.h). Base backups and restores go on as
+ * they were.
+ */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "faults/archive/archive_state.h"
+#include "faults/archive/store_way.h"
+#include "faults/common/local_server.h"
+#include "faults/common/needs.h"
+#include "faults/settings/settings_fault.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/process.h"
+
+enum { SETTLE_MS = 5000, PACE_MS = 5, ENVIRONMENT_MAX = 256 * 1024 };
+
+/* Marks what was started with that environment. */
+#define MARK "ORDEAL_FAULT="
+
+static const struct param params[] = {
+    {.name = "kind",
+     .type = PARAM_CHOICE,
+     .choices = "error|slow|cut|damage",
+     .required = true,
+     .help = "it refuses; it takes its time; the connection ends in the middle of an upload; or a "
+             "byte of each upload arrives as another one"},
+    {.name = "code",
+     .type = PARAM_INTEGER,
+     .fallback = "503",
+     .minimum = 400,
+     .maximum = 599,
+     .help = "of an error: 503 is what S3 says to who asks too often"},
+    {.name = "share",
+     .type = PARAM_PERCENTAGE,
+     .fallback = "100%",
+     .minimum = 1,
+     .maximum = 100,
+     .help = "of the requests that this happens to"},
+    {.name = "delay",
+     .type = PARAM_DURATION,
+     .fallback = "0s",
+     .maximum = 600000,
+     .help = "of each request, when it is slow"},
+    {.name = "rate",
+     .type = PARAM_THROUGHPUT,
+     .minimum = 1024,
+     .maximum = INT64_C(1) << 40,
+     .help = "of all requests together, when it is slow"},
+    {0},
+};
+
+static enum status validate(const json_t *values, struct error *err)
+{
+    bool slow = strcmp(json_text(values, "kind", ""), "slow") == 0;
+
+    if (slow && json_number(values, "delay", 0) == 0 && json_object_get(values, "rate") == NULL)
+        return error_set(err, STATUS_INVALID, "kind slow needs a delay or a rate");
+    return STATUS_OK;
+}
+
+static enum status need_store(const struct fault_context *context, struct error *err)
+{
+    OWNED_JSON json_t *way = NULL;
+
+    if (context->archive == NULL || context->archive->files != NULL) {
+        error_set(err, STATUS_UNSUPPORTED, "the topology has no archive in a bucket of S3");
+        error_hint(err, "archive.command breaks any archive on the server's side.");
+        return STATUS_UNSUPPORTED;
+    }
+    if (store_way_find(context->archive->tool, context->archive->config, &way, err) == STATUS_OK)
+        return STATUS_OK;
+    error_context(err, "the way to the archive's store");
+    error_hint(err, "Its address must be in %s.", context->archive->config);
+    return STATUS_UNSUPPORTED;
+}
+
+static enum status supported(const struct fault_context *context, const json_t *values,
+                             struct error *err)
+{
+    enum status status = archive_state_needs(context, err);
+
+    (void) values;
+    return status == STATUS_OK ? need_store(context, err) : status;
+}
+
+/* --- prepare ---------------------------------------------------------------------------------- */
+
+/* A failure of any kind is one that the server counts and tries again soon. */
+static const char *detour(struct arena *arena, const char *uid, const json_t *way,
+                          const char *command)
+{
+    return arena_printf(arena, "export " MARK "%s %s; ( %s ) || exit 1", uid,
+                        json_text(way, "through", ""), command);
+}
+
+static enum status prepare(const struct fault_context *context, const json_t *values,
+                           json_t **ret_record, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_JSON json_t *way = NULL, *burden = NULL, *list = NULL;
+    OWNED_JSON json_t *server = local_server_json(context), *state = NULL;
+    enum status status = archive_state(server, context->deadline_ns, &state, err);
+    const char *command = NULL;
+
+    if (status == STATUS_OK)
+        status = archive_state_command(state, &command, err);
+    if (status == STATUS_OK)
+        status = store_way_find(context->archive->tool, context->archive->config, &way, err);
+    if (status == STATUS_OK)
+        status = burden_record(context, BURDEN_NODE, &burden, err);
+    if (status != STATUS_OK)
+        return status;
+    list = json_pack("[{s:s, s:s}]", "name", "archive_command", "value",
+                     detour(arena, context->uid, way, command));
+    status = settings_record(context, list, false, ret_record, err);
+    if (status != STATUS_OK)
+        return status;
+    json_object_update_new(*ret_record,
+                           json_pack("{s:O, s:O, s:O, s:o}", "way", way, "burden", burden, "asked",
+                                     values, "mark", json_sprintf(MARK "%s", context->uid)));
+    return STATUS_OK;
+}
+
+/* --- inject, undo ----------------------------------------------------------------------------- */
+
+static struct store_proxy read_proxy(const json_t *record)
+{
+    static const char *const kinds[] = {[PROXY_SLOW] = "slow",
+                                        [PROXY_ERROR] = "error",
+                                        [PROXY_CUT] = "cut",
+                                        [PROXY_DAMAGE] = "damage"};
+    const json_t *asked = json_object_get(record, "asked");
+    struct store_proxy proxy = store_way_proxy(json_object_get(record, "way"));
+
+    proxy.code = (int) json_number(asked, "code", 0);
+    proxy.percent = json_number_value(json_object_get(asked, "share"));
+    proxy.delay_ms = json_number(asked, "delay", 0);
+    proxy.rate = json_number(asked, "rate", 0);
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
+        if (strcmp(kinds[i], json_text(asked, "kind", "")) == 0)
+            proxy.kind = (enum proxy_kind) i;
+    return proxy;
+}
+
+static enum status await_proxy(const json_t *burden, int64_t deadline_ns, struct error *err)
+{
+    int64_t numbers[BURDEN_NUMBERS] = {0};
+
+    for (;;) {
+        enum status status = burden_look(burden, numbers, err);
+        if (status != STATUS_OK || numbers[PROXY_READY] > 0)
+            return status;
+        if (numbers[PROXY_READY] < 0)
+            return error_set(err, STATUS_FAILED, "the proxy does not listen: %s",
+                             strerror((int) -numbers[PROXY_READY]));
+        if (deadline_passed(deadline_ns))
+            return error_set(err, STATUS_TIMEOUT, "the proxy does not listen");
+        poll(NULL, 0, PACE_MS);
+    }
+}
+
+static enum status inject(const struct fault_context *context, const json_t *record,
+                          struct error *err)
+{
+    const json_t *burden = json_object_get(record, "burden");
+    struct store_proxy proxy = read_proxy(record);
+    enum status status =
+        burden_start(burden, "archive.store", store_proxy_run, &proxy, context->deadline_ns, err);
+
+    if (status == STATUS_OK)
+        status = await_proxy(burden, context->deadline_ns, err);
+    return status == STATUS_OK ? settings_inject(context, record, err) : status;
+}
+
+static bool is_marked(pid_t pid, const char *mark)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_FD int fd =
+        open(arena_printf(arena, "/proc/%d/environ", (int) pid), O_RDONLY | O_CLOEXEC);
+    char *text = arena_alloc(arena, ENVIRONMENT_MAX);
+    ssize_t length = 0, got = 0;
+
+    while (fd >= 0 && length < ENVIRONMENT_MAX &&
+           (got = read(fd, text + length, (size_t) (ENVIRONMENT_MAX - length))) > 0)
+        length += got;
+    return length > 0 && memmem(text, (size_t) length, mark, strlen(mark) + 1) != NULL;
+}
+
+/*
+ * An archiver that is on the detour would try for minutes to reach a proxy that is gone, and
+ * nothing would be archived meanwhile: it ends, and the server calls it anew.
+ */
+static void end_archivers(const char *mark)
+{
+    OWNED_DIR DIR *folder = opendir("/proc");
+
+    for (const struct dirent *entry; folder != NULL && (entry = readdir(folder)) != NULL;) {
+        struct process_id id;
+        pid_t pid = (pid_t) strtol(entry->d_name, NULL, 10);
+        if (pid > 0 && process_identify(pid, &id, NULL) == STATUS_OK && is_marked(pid, mark) &&
+            process_signal(id, SIGKILL, NULL) != STATUS_OK)
+            continue; /* it has ended by itself */
+    }
+}
+
+static enum status undo(const struct fault_context *context, const json_t *record,
+                        struct error *err)
+{
+    const char *mark = NULL;
+    enum status status = json_read(record, "record", err, "{s:s}", "mark", &mark);
+
+    if (status == STATUS_OK && strncmp(mark, MARK, strlen(MARK)) != 0)
+        status = error_set(err, STATUS_INVALID, "record: \"%s\" marks no fault", mark);
+    if (status != STATUS_OK)
+        return status;
+    status = settings_undo(context, record, err);
+    end_archivers(mark);
+    enum status ended = burden_end(json_object_get(record, "burden"), context->deadline_ns,
+                                   status == STATUS_OK ? err : NULL);
+    return status == STATUS_OK ? ended : status;
+}
+
+/* --- observe ---------------------------------------------------------------------------------- */
+
+/* The setting is what it was: is the proxy gone, too? */
+static enum status see_burden(const json_t *record, struct observation *observation,
+                              struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    pid_t *pids = NULL;
+    size_t count = 0;
+    enum status status =
+        burden_members(arena, json_object_get(record, "burden"), &pids, &count, err);
+
+    if (status != STATUS_OK || count == 0)
+        return status;
+    json_decref(observation->numbers);
+    observation_set(observation, EFFECT_PARTIAL, NULL, "%zu processes of the proxy are left",
+                    count);
+    return STATUS_OK;
+}
+
+static enum status observe(const struct fault_context *context, const json_t *record,
+                           struct observation *ret_observation, struct error *err)
+{
+    int64_t numbers[BURDEN_NUMBERS] = {0};
+    enum status status = settings_observe(context, record, ret_observation, err);
+
+    if (status == STATUS_OK && context->undone && ret_observation->effect == EFFECT_ABSENT)
+        return see_burden(record, ret_observation, err);
+    if (status != STATUS_OK || ret_observation->effect != EFFECT_ACTIVE)
+        return status;
+    json_decref(ret_observation->numbers);
+    ret_observation->numbers = NULL;
+    if (burden_look(json_object_get(record, "burden"), numbers, NULL) != STATUS_OK) {
+        observation_set(ret_observation, EFFECT_PARTIAL, NULL,
+                        "the proxy is gone, and the store out of reach for the archiver");
+        return STATUS_OK;
+    }
+    observation_set(ret_observation, numbers[PROXY_HIT] > 0 ? EFFECT_ACTIVE : EFFECT_PARTIAL,
+                    json_pack("{s:I, s:I, s:I}", "requests", (json_int_t) numbers[PROXY_REQUESTS],
+                              "hit", (json_int_t) numbers[PROXY_HIT], "bytes",
+                              (json_int_t) numbers[PROXY_BYTES]),
+                    "%lld of %lld requests of the archiver were met, %.0f KiB went through",
+                    (long long) numbers[PROXY_HIT], (long long) numbers[PROXY_REQUESTS],
+                    (double) numbers[PROXY_BYTES] / 1024);
+    return STATUS_OK;
+}
+
+const struct fault fault_archive_store = {
+    .abi = FAULT_ABI,
+    .name = "archive.store",
+    .summary = "the archive's store refuses, is slow, loses connections, or gets other bytes",
+    .executor = EXECUTE_NODE,
+    .holds = true,
+    .reversible = true,
+    .loses = "nothing by itself: the server keeps its WAL until it is archived. With damage, "
+             "segments, if neither archiver nor store holds checksums against what arrives",
+    .excludes = "postgres-settings",
+    .secret = "settings", /* an archive_command may have the store's key in it */
+    .params = params,
+    .validate = validate,
+    .supported = supported,
+    .prepare = prepare,
+    .inject = inject,
+    .observe = observe,
+    .undo = undo,
+    .settle_ms = SETTLE_MS,
+};

@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: MIT */
+#include "faults/archive/store_way.h"
+
+#include <arpa/inet.h>
+#include <limits.h>
+#include <stdio.h>
+#include <sys/socket.h>
+
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/own_process.h"
+#include "lib/os/process.h"
+
+enum { REACH_MS = 10000 };
+
+/* One that nobody listens on now. */
+static enum status free_port(int *ret_port, struct error *err)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t size = sizeof address;
+    OWNED_FD int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+    if (fd < 0 || bind(fd, (struct sockaddr *) &address, size) != 0 ||
+        getsockname(fd, (struct sockaddr *) &address, &size) != 0)
+        return error_system(err, "finding a free port");
+    *ret_port = ntohs(address.sin_port);
+    return STATUS_OK;
+}
+
+enum status store_way_find(const char *tool, const char *config, json_t **ret_way,
+                           struct error *err)
+{
+    OWNED_RESULT struct process_result result = {0};
+    char program[PATH_MAX], number[16];
+    const char *const argv[] = {program, "reach", tool, config, number, NULL};
+    int port = 0;
+    enum status status = free_port(&port, err);
+
+    snprintf(number, sizeof number, "%d", port);
+    if (status == STATUS_OK)
+        status = own_program_beside(program, sizeof program, "ordeal-s3", err);
+    if (status == STATUS_OK)
+        status =
+            process_run(&(struct process_spec){.argv = argv, .timeout_ms = REACH_MS}, &result, err);
+    if (status == STATUS_OK)
+        status = json_parse_text(buffer_text(&result.output), result.output.length, ret_way, err);
+    if (status == STATUS_OK)
+        json_object_set_new(*ret_way, "proxy", json_integer(port));
+    return status;
+}
+
+struct store_proxy store_way_proxy(const json_t *way)
+{
+    return (struct store_proxy){.port = (int) json_number(way, "proxy", 0),
+                                .sealed = json_flag(way, "through_tls", false),
+                                .store_port = (int) json_number(way, "port", 0),
+                                .store_tls = json_flag(way, "tls", true),
+                                .ca = json_text(way, "ca", NULL),
+                                .kind = PROXY_SLOW,
+                                .percent = 100};
+}

@@ -1,0 +1,411 @@
+/* SPDX-License-Identifier: MIT */
+#include "faults/common/burden.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "faults/common/needs.h"
+#include "lib/base/clock.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/cgroup.h"
+#include "lib/os/own_process.h"
+#include "lib/os/process.h"
+#include "lib/os/title.h"
+#include "lib/pg/pg_processes.h"
+
+/* The board is at this descriptor in each of its processes: /proc/PID/fd/3. */
+#define BOARD_NAME "ordeal-board"
+
+enum { BOARD_FD = 3, REPORT_FD = 4, FAR_FD = 10 };
+
+/* The first is the one by which members are found and killed. On version 2 it is the only one. */
+static const char *const controllers[] = {"freezer", "memory", "cpu", "blkio"};
+enum { CONTROLLERS = sizeof controllers / sizeof controllers[0] };
+
+enum burden_scope burden_scope_from_name(const char *name)
+{
+    return strcmp(name, "node") == 0 ? BURDEN_NODE : BURDEN_SERVER;
+}
+
+/* --- the record ------------------------------------------------------------------------------ */
+
+/* PostgreSQL's postmaster; where no server runs, this agent is as good a landmark. */
+static enum status find_landmark(struct arena *arena, const struct fault_context *context,
+                                 struct process_id *ret_id, struct error *err)
+{
+    struct pg_processes all = {0};
+    enum status status = STATUS_OK;
+
+    if (context->data_directory != NULL)
+        status = pg_processes_list(arena, context->data_directory, &all, err);
+    if (status != STATUS_OK || all.count == 0)
+        return status == STATUS_OK ? process_identify(getpid(), ret_id, err) : status;
+    *ret_id = all.items[0].id;
+    return STATUS_OK;
+}
+
+/* Below that group, or beside it. */
+static const char *own_group(struct arena *arena, const char *home, enum burden_scope scope,
+                             const char *uid)
+{
+    const char *slash = strrchr(home, '/');
+    int length = scope == BURDEN_SERVER ? (int) strlen(home)
+                 : slash == NULL        ? 0
+                                        : (int) (slash - home);
+
+    return arena_printf(arena, "%.*s%sordeal-%s", length, home, length == 0 ? "" : "/", uid);
+}
+
+/*
+ * Version 1 has a hierarchy for each controller. A burden on the server joins the server's own
+ * groups there, so that it is one process among its processes; for the node it is a neighbour with
+ * groups of its own. On version 2 the one group is both, as it has no controllers of its own below
+ * a group with processes.
+ */
+static enum status choose_groups(struct arena *arena, const char *uid, enum burden_scope scope,
+                                 pid_t landmark, json_t *made, json_t *joined, struct error *err)
+{
+    size_t hierarchies = cgroup_version() == CGROUP_V1 ? CONTROLLERS : 1;
+    enum status status = STATUS_OK;
+
+    for (size_t i = 0; i < hierarchies && status == STATUS_OK; i++) {
+        const char *home = "";
+        if (i > 0 && !cgroup_has(controllers[i]))
+            continue;
+        status = cgroup_of_in(arena, controllers[i], landmark, &home, err);
+        bool makes = i == 0 || scope == BURDEN_NODE;
+        json_object_set_new(makes ? made : joined, controllers[i],
+                            json_string(makes ? own_group(arena, home, scope, uid) : home));
+    }
+    return status;
+}
+
+static enum status record(const struct fault_context *context, enum burden_scope scope,
+                          struct process_id landmark, json_t **ret_burden, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_JSON json_t *made = json_object();
+    OWNED_JSON json_t *joined = json_object();
+    enum status status = choose_groups(arena, context->uid, scope, landmark.pid, made, joined, err);
+
+    if (status == STATUS_OK)
+        *ret_burden = json_pack("{s:s, s:O, s:O, s:{s:i, s:I}}", "scope",
+                                scope == BURDEN_SERVER ? "server" : "node", "groups", made,
+                                "joined", joined, "landmark", "pid", (int) landmark.pid,
+                                "start_ticks", (json_int_t) landmark.start_ticks);
+    return status;
+}
+
+enum status burden_record(const struct fault_context *context, enum burden_scope scope,
+                          json_t **ret_burden, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    /* on version 2 any of them is in the one group, and the burden itself needs no controller */
+    const char *controller = cgroup_version() == CGROUP_V2 ? controllers[0] : "memory";
+    const char *group = NULL;
+    struct process_id landmark = {0};
+    enum status status = STATUS_OK;
+
+    if (scope == BURDEN_SERVER)
+        status = needs_own_group(arena, context, controller, &group, err);
+    if (status == STATUS_OK)
+        status = find_landmark(arena, context, &landmark, err);
+    return status == STATUS_OK ? record(context, scope, landmark, ret_burden, err) : status;
+}
+
+enum status burden_record_among(const struct fault_context *context, pid_t pid, json_t **ret_burden,
+                                struct error *err)
+{
+    struct process_id landmark = {0};
+    enum status status = process_identify(pid, &landmark, err);
+
+    return status == STATUS_OK ? record(context, BURDEN_SERVER, landmark, ret_burden, err) : status;
+}
+
+static enum status read_group(const json_t *burden, const char **ret_group, struct error *err)
+{
+    *ret_group = json_text(json_object_get(burden, "groups"), controllers[0], NULL);
+    if (*ret_group == NULL)
+        return error_set(err, STATUS_INVALID, "record: a burden without a group");
+    return STATUS_OK;
+}
+
+/* --- the process ----------------------------------------------------------------------------- */
+
+struct start {
+    const json_t *groups, *joined;
+    const char *title;
+    int (*run)(void *argument, struct burden_board *board);
+    void *argument;
+    int board, go, report; /* descriptors */
+    pid_t parent;
+};
+
+/* What it tells the job: where it failed, and errno 0 when it did not. */
+struct report {
+    int errnum;
+    char step[160];
+};
+
+static _Noreturn void fail(const struct start *start, const char *step)
+{
+    struct report report = {.errnum = errno != 0 ? errno : EIO};
+
+    snprintf(report.step, sizeof report.step, "%s", step);
+    ssize_t ignored = write(start->report, &report, sizeof report);
+    (void) ignored;
+    _exit(1);
+}
+
+static void join_groups(const struct start *start, const json_t *groups)
+{
+    const char *controller;
+    json_t *group;
+
+    json_object_foreach((json_t *) (uintptr_t) groups, controller, group)
+    {
+        struct error err = {0};
+        if (cgroup_join_in(controller, json_string_value(group), getpid(), &err) != STATUS_OK)
+            fail(start, err.message);
+    }
+}
+
+/* Only the board and the report are left, at their places. */
+static void keep_descriptors(struct start *start)
+{
+    int null = open("/dev/null", O_RDWR | O_CLOEXEC);
+    int board = fcntl(start->board, F_DUPFD_CLOEXEC, FAR_FD);
+    int report = fcntl(start->report, F_DUPFD_CLOEXEC, FAR_FD);
+
+    if (null < 0 || board < 0 || report < 0)
+        fail(start, "giving up the agent's descriptors");
+    for (int fd = 0; fd < BOARD_FD; fd++)
+        dup2(null, fd);
+    dup2(board, BOARD_FD);
+    dup2(report, REPORT_FD);
+    start->report = REPORT_FD;
+    syscall(SYS_close_range, REPORT_FD + 1U, UINT_MAX, 0U);
+}
+
+/*
+ * From birth until it is in its group it dies with the job; from then on whoever undoes finds it.
+ * The guardian undoes only after the job's death, and the kernel signals the children of the dead
+ * before it tells anybody else: there is no moment between the two.
+ */
+static _Noreturn void be_burden(struct start *start)
+{
+    struct report ready = {0};
+    char word = 0;
+
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (getppid() != start->parent || read(start->go, &word, 1) != 1)
+        _exit(1);
+    own_signals_reset();
+    setsid();
+    if (!own_oom_score_set(0)) /* an agent's lowered one would save the burden */
+        fail(start, "giving up the agent's protection from the OOM killer");
+    join_groups(start, start->groups);
+    join_groups(start, start->joined);
+    prctl(PR_SET_PDEATHSIG, 0);
+    keep_descriptors(start);
+    struct burden_board *board =
+        mmap(NULL, sizeof *board, PROT_READ | PROT_WRITE, MAP_SHARED, BOARD_FD, 0);
+    if (board == MAP_FAILED)
+        fail(start, "mapping its numbers");
+    if (chdir("/") != 0)
+        fail(start, "changing the directory");
+    title_set("ordeal %s", start->title);
+    if (write(REPORT_FD, &ready, sizeof ready) != (ssize_t) sizeof ready)
+        _exit(1);
+    close(REPORT_FD);
+    _exit(start->run(start->argument, board));
+}
+
+/* --- the job's side -------------------------------------------------------------------------- */
+
+static enum status await_report(int fd, const char *title, int64_t deadline_ns, struct error *err)
+{
+    struct pollfd ready = {.fd = fd, .events = POLLIN};
+    struct report report = {0};
+
+    while (poll(&ready, 1, deadline_left_ms(deadline_ns)) <= 0)
+        if (deadline_passed(deadline_ns))
+            return error_set(err, STATUS_TIMEOUT, "the process of %s does not get into its group",
+                             title);
+    if (read(fd, &report, sizeof report) != (ssize_t) sizeof report)
+        return error_set(err, STATUS_FAILED, "the process of %s was killed as it started", title);
+    if (report.errnum == 0)
+        return STATUS_OK;
+    errno = report.errnum;
+    return error_system(err, "starting the process of %s: %s", title, report.step);
+}
+
+static enum status create_groups(const json_t *groups, struct error *err)
+{
+    const char *controller;
+    json_t *group;
+    enum status status = STATUS_OK;
+
+    json_object_foreach((json_t *) (uintptr_t) groups, controller, group)
+    {
+        if (status == STATUS_OK)
+            status = cgroup_create_in(controller, json_string_value(group), err);
+    }
+    return status;
+}
+
+/* It is born, and waits for the word to go on. */
+static enum status bear(struct start *start, int64_t deadline_ns, struct error *err)
+{
+    int go[2], report[2];
+
+    if (pipe2(go, O_CLOEXEC) != 0)
+        return error_system(err, "making a pipe");
+    OWNED_FD int go_in = go[0], go_out = go[1];
+    if (pipe2(report, O_CLOEXEC) != 0)
+        return error_system(err, "making a pipe");
+    OWNED_FD int report_in = report[0], report_out = report[1];
+    start->go = go_in;
+    start->report = report_out;
+    start->parent = getpid();
+    fflush(NULL);
+    pid_t pid = fork();
+    if (pid < 0)
+        return error_system(err, "forking");
+    if (pid == 0) {
+        close(go_out); /* else it would wait for itself */
+        be_burden(start);
+    }
+    close(take_fd(&report_out));
+    KILL_POINT("inside-inject");
+    if (write(go_out, "g", 1) != 1)
+        return error_system(err, "writing to the process of %s", start->title);
+    return await_report(report_in, start->title, deadline_ns, err);
+}
+
+enum status burden_start(const json_t *burden, const char *title,
+                         int (*run)(void *argument, struct burden_board *board), void *argument,
+                         int64_t deadline_ns, struct error *err)
+{
+    const char *group = NULL;
+    OWNED_FD int board = (int) syscall(SYS_memfd_create, BOARD_NAME, 1U /* MFD_CLOEXEC */);
+    struct start start = {.groups = json_object_get(burden, "groups"),
+                          .joined = json_object_get(burden, "joined"),
+                          .title = title,
+                          .run = run,
+                          .argument = argument,
+                          .board = board};
+    enum status status = read_group(burden, &group, err);
+
+    if (status == STATUS_OK &&
+        (board < 0 || ftruncate(board, (off_t) sizeof(struct burden_board)) != 0))
+        status = error_system(err, "making memory for the numbers of %s", title);
+    if (status == STATUS_OK)
+        status = create_groups(start.groups, err);
+    return status == STATUS_OK ? bear(&start, deadline_ns, err) : status;
+}
+
+/* --- looking at it --------------------------------------------------------------------------- */
+
+enum status burden_members(struct arena *arena, const json_t *burden, pid_t **ret_pids,
+                           size_t *ret_count, struct error *err)
+{
+    const char *group = NULL;
+    enum status status = read_group(burden, &group, err);
+
+    *ret_count = 0;
+    if (status == STATUS_OK)
+        status = cgroup_members_in(arena, controllers[0], group, ret_pids, ret_count, err);
+    if (status != STATUS_NOT_FOUND)
+        return status;
+    error_clear(err);
+    return STATUS_OK;
+}
+
+static bool is_on_server(const json_t *burden)
+{
+    return burden_scope_from_name(json_text(burden, "scope", "server")) == BURDEN_SERVER;
+}
+
+bool burden_ended_with_server(const json_t *burden)
+{
+    const json_t *landmark = json_object_get(burden, "landmark");
+    struct process_id server = {.pid = (pid_t) json_number(landmark, "pid", 0),
+                                .start_ticks = (uint64_t) json_number(landmark, "start_ticks", 0)};
+
+    return is_on_server(burden) && server.pid != 0 && !process_alive(server);
+}
+
+const char *burden_group_in_server(const json_t *burden)
+{
+    return cgroup_version() == CGROUP_V2 && is_on_server(burden)
+               ? json_text(json_object_get(burden, "groups"), controllers[0], NULL)
+               : NULL;
+}
+
+/* A program that a burden has started has a file of its own there. */
+static int open_board(struct arena *arena, pid_t pid)
+{
+    static const char wanted[] = "/memfd:" BOARD_NAME;
+    const char *path = arena_printf(arena, "/proc/%d/fd/%d", (int) pid, BOARD_FD);
+    char target[sizeof wanted] = "";
+
+    if (readlink(path, target, sizeof target - 1) < 0 || strcmp(target, wanted) != 0)
+        return -1;
+    return open(path, O_RDONLY | O_CLOEXEC);
+}
+
+enum status burden_look(const json_t *burden, int64_t ret_numbers[BURDEN_NUMBERS],
+                        struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    pid_t *pids = NULL;
+    size_t count = 0;
+    enum status status = burden_members(arena, burden, &pids, &count, err);
+
+    for (size_t i = 0; i < count && status == STATUS_OK; i++) {
+        OWNED_FD int fd = open_board(arena, pids[i]);
+        const struct burden_board *board =
+            fd < 0 ? MAP_FAILED : mmap(NULL, sizeof *board, PROT_READ, MAP_SHARED, fd, 0);
+        if (board == MAP_FAILED)
+            continue; /* it ends */
+        for (size_t j = 0; j < BURDEN_NUMBERS; j++)
+            ret_numbers[j] = atomic_load(&board->numbers[j]);
+        munmap((void *) (uintptr_t) board, sizeof *board);
+        return STATUS_OK;
+    }
+    if (status == STATUS_OK)
+        status = error_set(err, STATUS_NOT_FOUND, "no process of the fault lives");
+    return status;
+}
+
+/* --- the end --------------------------------------------------------------------------------- */
+
+enum status burden_end(const json_t *burden, int64_t deadline_ns, struct error *err)
+{
+    const json_t *groups = json_object_get(burden, "groups");
+    const char *group = NULL, *controller;
+    json_t *path;
+    enum status status = read_group(burden, &group, err);
+
+    if (status == STATUS_OK)
+        status = cgroup_kill(group, deadline_ns, err);
+    KILL_POINT("inside-undo");
+    json_object_foreach((json_t *) (uintptr_t) groups, controller, path)
+    {
+        if (status == STATUS_OK)
+            status = cgroup_remove_in(controller, json_string_value(path), deadline_ns, err);
+    }
+    return status;
+}

@@ -1,0 +1,230 @@
+/* SPDX-License-Identifier: MIT */
+#include "faults/common/daemons.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "lib/base/owned.h"
+#include "lib/pg/pg_processes.h"
+
+enum { TEXT_MAX = 4096 };
+
+/* --- what a process runs --------------------------------------------------------------------- */
+
+/* The content of /proc/PID/NAME, followed by two NUL bytes; empty when the process has exited. */
+static const char *read_proc(struct arena *arena, pid_t pid, const char *name)
+{
+    char *text = arena_alloc(arena, TEXT_MAX + 2);
+    OWNED_FD int fd =
+        open(arena_printf(arena, "/proc/%d/%s", (int) pid, name), O_RDONLY | O_CLOEXEC);
+
+    return fd >= 0 && read(fd, text, TEXT_MAX) > 0 ? text : "\0";
+}
+
+static const char *base_name(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+
+    return slash != NULL ? slash + 1 : path;
+}
+
+/* After a package upgrade the link reads "/usr/sbin/haproxy (deleted)". */
+static const char *executable_of(struct arena *arena, pid_t pid)
+{
+    char *target = arena_alloc(arena, PATH_MAX);
+
+    if (readlink(arena_printf(arena, "/proc/%d/exe", (int) pid), target, PATH_MAX - 1) < 0)
+        return "";
+    char *deleted = strstr(target, " (deleted)");
+    if (deleted != NULL)
+        *deleted = '\0';
+    return base_name(target);
+}
+
+static const char *next_argument(const char *argument)
+{
+    return *argument == '\0' ? argument : argument + strlen(argument) + 1;
+}
+
+static bool is_name_with(const char *word, const char *name, const char *suffix)
+{
+    size_t length = strlen(name);
+
+    return strncmp(word, name, length) == 0 &&
+           (word[length] == '\0' || strcmp(word + length, suffix) == 0);
+}
+
+/* `patroni --validate-config` and the like print something and exit. */
+static bool is_one_off(const char *argument)
+{
+    static const char *const options[] = {"--validate", "--generate", "--version", "--help"};
+
+    for (; *argument != '\0'; argument = next_argument(argument))
+        for (size_t i = 0; i < sizeof options / sizeof options[0]; i++)
+            if (strncmp(argument, options[i], strlen(options[i])) == 0)
+                return true;
+    return false;
+}
+
+/* python [options] (-c command | -m module | script); -W and -X take a value, too. */
+static bool python_runs(const char *command_line, const char *name)
+{
+    const char *argument = next_argument(command_line);
+
+    for (; argument[0] == '-'; argument = next_argument(argument)) {
+        const char *option = argument[1] == '-' ? NULL : strpbrk(argument, "cmWX");
+        if (option == NULL)
+            continue;
+        if (option[1] == '\0')
+            argument = next_argument(argument);
+        if (*option == 'c' || *option == 'm')
+            return *option == 'm' &&
+                   is_name_with(option[1] == '\0' ? argument : option + 1, name, ".__main__");
+    }
+    return is_name_with(base_name(argument), name, ".py");
+}
+
+static bool runs(pid_t pid, const char *name)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *executable = executable_of(arena, pid);
+    const char *command_line = read_proc(arena, pid, "cmdline");
+
+    if (is_one_off(command_line))
+        return false;
+    if (strstr(executable, "python") != NULL)
+        return python_runs(command_line, name);
+    /* a symbolic link such as haproxy -> haproxy-2.8 shows in argv[0] and comm only */
+    return strcmp(executable, name) == 0 ||
+           (strcmp(base_name(command_line), name) == 0 &&
+            is_name_with(read_proc(arena, pid, "comm"), name, "\n"));
+}
+
+static bool is_in_namespace(pid_t pid, const struct stat *namespace)
+{
+    char path[48];
+    struct stat info;
+
+    snprintf(path, sizeof path, "/proc/%d/ns/pid", (int) pid);
+    return stat(path, &info) == 0 && info.st_dev == namespace->st_dev &&
+           info.st_ino == namespace->st_ino;
+}
+
+/* --- all processes of a name ----------------------------------------------------------------- */
+
+static int by_age(const void *left, const void *right)
+{
+    const struct process_id *a = left, *b = right;
+
+    if (a->start_ticks != b->start_ticks)
+        return a->start_ticks < b->start_ticks ? -1 : 1;
+    return (a->pid > b->pid) - (a->pid < b->pid);
+}
+
+static void append(struct arena *arena, struct daemon_processes *list, struct process_id id)
+{
+    list->items = arena_grow(arena, list->items, list->count, list->count + 1, sizeof id);
+    list->items[list->count++] = id;
+}
+
+/* As pid 1 of a container, Patroni only reaps children and runs the real daemon as one of them. */
+enum status daemon_find(struct arena *arena, const char *name, struct daemon_processes *ret_found,
+                        struct error *err)
+{
+    OWNED_DIR DIR *proc = opendir("/proc");
+    struct daemon_processes found = {0};
+    struct stat namespace;
+
+    if (proc == NULL || stat("/proc/self/ns/pid", &namespace) != 0)
+        return error_system(err, "reading /proc");
+    for (const struct dirent *entry; (entry = readdir(proc)) != NULL;) {
+        pid_t pid = (pid_t) strtol(entry->d_name, NULL, 10);
+        struct process_id id;
+        if (pid > 1 && is_in_namespace(pid, &namespace) &&
+            process_identify(pid, &id, NULL) == STATUS_OK && runs(pid, name))
+            append(arena, &found, id);
+    }
+    if (found.count == 0) {
+        error_set(err, STATUS_NOT_FOUND, "no %s process is running on this node", name);
+        error_hint(err, "Choose a node that runs it. Processes in containers are not considered.");
+        return STATUS_NOT_FOUND;
+    }
+    qsort(found.items, found.count, sizeof *found.items, by_age);
+    *ret_found = found;
+    return STATUS_OK;
+}
+
+/* --- one manager of several ------------------------------------------------------------------ */
+
+static bool descends_from(pid_t pid, pid_t ancestor)
+{
+    struct process_id id;
+
+    while (pid > 1 && pid != ancestor && process_identify(pid, &id, NULL) == STATUS_OK)
+        pid = process_parent(id);
+    return pid == ancestor;
+}
+
+/* An instance is a process with its descendants. */
+static size_t count_instances(const struct daemon_processes *list)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < list->count; i++) {
+        bool root = true;
+        for (size_t j = 0; j < list->count && root; j++)
+            root = j == i || !descends_from(list->items[i].pid, list->items[j].pid);
+        count += root;
+    }
+    return count;
+}
+
+static bool shares_cgroup(pid_t pid, pid_t other)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    return strcmp(read_proc(arena, pid, "cgroup"), read_proc(arena, other, "cgroup")) == 0;
+}
+
+static bool is_ancestor(pid_t pid, pid_t of)
+{
+    return descends_from(of, pid);
+}
+
+static struct daemon_processes related_to(struct arena *arena, const struct daemon_processes *all,
+                                          pid_t postmaster, bool (*related)(pid_t, pid_t))
+{
+    struct daemon_processes chosen = {0};
+
+    for (size_t i = 0; i < all->count && postmaster != 0; i++)
+        if (related(all->items[i].pid, postmaster))
+            append(arena, &chosen, all->items[i]);
+    return chosen;
+}
+
+enum status daemon_find_manager(struct arena *arena, const char *name, const char *data_directory,
+                                struct daemon_processes *ret_found, struct error *err)
+{
+    struct daemon_processes all = {0};
+    enum status status = daemon_find(arena, name, &all, err);
+
+    if (status != STATUS_OK)
+        return status;
+    struct daemon_processes chosen = all;
+    pid_t postmaster = data_directory != NULL ? pg_postmaster(data_directory) : 0;
+    if (count_instances(&chosen) != 1)
+        chosen = related_to(arena, &all, postmaster, is_ancestor);
+    if (count_instances(&chosen) != 1)
+        chosen = related_to(arena, &all, postmaster, shares_cgroup);
+    if (count_instances(&chosen) != 1) {
+        error_set(err, STATUS_CONFLICT,
+                  "%zu instances of %s are running; cannot tell which one manages this cluster",
+                  count_instances(&all), name);
+        error_hint(err, "Run each in a systemd unit or cgroup of its own, with its PostgreSQL.");
+        return STATUS_CONFLICT;
+    }
+    *ret_found = chosen;
+    return STATUS_OK;
+}

@@ -1,0 +1,112 @@
+/* SPDX-License-Identifier: MIT */
+#include "faults/common/local_server.h"
+
+#include <poll.h>
+
+#include "faults/common/needs.h"
+#include "faults/database.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg_processes.h"
+
+enum { CONNECT_MS = 3000, EITHER_WAY_MS = 5000, TURN_MS = 10 };
+
+enum status needs_local_server(const struct fault_context *context, struct error *err)
+{
+    OWNED_JSON json_t *server = local_server_json(context);
+    enum status status = needs_database(context, err);
+
+    if (status != STATUS_OK || server != NULL)
+        return status;
+    error_set(err, STATUS_UNSUPPORTED, "node %s: no superuser of its PostgreSQL is known",
+              context->node);
+    error_hint(err, "Name one under \"database: superuser\" of the topology.");
+    return STATUS_UNSUPPORTED;
+}
+
+json_t *local_server_json(const struct fault_context *context)
+{
+    const struct fault_database *database = context->database;
+    const char *address = context_address(context, context->node);
+
+    if (context->data_directory == NULL || database == NULL || address == NULL)
+        return NULL;
+    return json_pack("{s:s, s:i, s:s, s:s*, s:s*}", "address", address, "port", database->port,
+                     "user", database->superuser.user, "password_file",
+                     database->superuser.password_file, "ssl_root", database->ssl_root);
+}
+
+enum status local_server_connect(const json_t *server, int64_t deadline_ns, PGconn **ret_connection,
+                                 struct error *err)
+{
+    int64_t limit_ns = deadline_in_ms(CONNECT_MS);
+    struct pg_target target = {
+        .host = json_text(server, "address", NULL),
+        .port = (int) json_number(server, "port", 0),
+        .user = json_text(server, "user", NULL),
+        .password_file = json_text(server, "password_file", NULL),
+        .database = json_text(server, "database", NULL),
+        .ssl_root = json_text(server, "ssl_root", NULL),
+        .application = "ordeal-fault",
+    };
+
+    if (target.host == NULL || target.port == 0 || target.user == NULL)
+        return error_set(err, STATUS_INVALID, "record: it does not say how to reach PostgreSQL");
+    if (target.ssl_root != NULL)
+        target.sslmode = "verify-ca";
+    return pg_connect(&target, limit_ns < deadline_ns ? limit_ns : deadline_ns, ret_connection,
+                      err);
+}
+
+enum status local_server_json_query(PGconn *connection, const char *sql, int count,
+                                    const char *const *values, int64_t deadline_ns,
+                                    json_t **ret_json, struct error *err)
+{
+    OWNED_PG_RESULT PGresult *result = NULL;
+    enum status status = pg_query_params(connection, sql, count, values, deadline_ns, &result, err);
+
+    if (status != STATUS_OK)
+        return status;
+    if (PQntuples(result) != 1 || PQnfields(result) != 1)
+        return error_set(err, STATUS_INTERNAL, "a query for JSON gave %d rows", PQntuples(result));
+    return json_parse_text(PQgetvalue(result, 0, 0), (size_t) PQgetlength(result, 0, 0), ret_json,
+                           err);
+}
+
+enum status local_server_either_way(
+    const char *data_directory,
+    enum status (*by_server)(const void *argument, int64_t deadline_ns, struct error *err),
+    enum status (*on_disk)(const void *argument, int64_t deadline_ns, struct error *err),
+    const void *argument, int64_t deadline_ns, struct error *err)
+{
+    int64_t limit_ns = deadline_in_ms(EITHER_WAY_MS);
+
+    if (deadline_ns < limit_ns)
+        limit_ns = deadline_ns;
+    for (;;) {
+        bool running = pg_postmaster(data_directory) != 0;
+        enum status status =
+            running ? by_server(argument, deadline_ns, err) : on_disk(argument, limit_ns, err);
+        if (status == STATUS_OK && (pg_postmaster(data_directory) != 0) == running)
+            return STATUS_OK;
+        if (deadline_passed(limit_ns))
+            return status == STATUS_OK ? error_set(err, STATUS_TIMEOUT,
+                                                   "PostgreSQL starts and ends again and again")
+                                       : status;
+        poll(NULL, 0, TURN_MS); /* the pace of trying */
+    }
+}
+
+enum status local_server_observed(enum status status, const struct error *why,
+                                  struct observation *ret_observation, struct error *err)
+{
+    if (status == STATUS_UNREACHABLE || status == STATUS_TIMEOUT || status == STATUS_DATABASE) {
+        observation_set(ret_observation, EFFECT_UNKNOWN, NULL, "nobody could be asked: %s",
+                        why->message);
+        return STATUS_OK;
+    }
+    if (status != STATUS_OK && err != NULL)
+        *err = *why;
+    return status;
+}

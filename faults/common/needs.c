@@ -1,0 +1,177 @@
+/* SPDX-License-Identifier: MIT */
+#include "faults/common/needs.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "faults/database.h"
+#include "lib/base/owned.h"
+#include "lib/base/path.h"
+#include "lib/os/cgroup.h"
+#include "lib/pg/pg_processes.h"
+
+enum status needs_database(const struct fault_context *context, struct error *err)
+{
+    if (context->data_directory != NULL)
+        return STATUS_OK;
+    error_set(err, STATUS_UNSUPPORTED, "node %s serves no PostgreSQL", context->node);
+    error_hint(err, "Choose a target with the role \"database\".");
+    return STATUS_UNSUPPORTED;
+}
+
+enum status needs_endpoint(const struct fault_context *context, struct error *err)
+{
+    if (context->database != NULL && context->database->host_count > 0)
+        return STATUS_OK;
+    error_set(err, STATUS_UNSUPPORTED, "node %s knows no PostgreSQL to connect to", context->node);
+    error_hint(err, "Give the topology a database, and its endpoint hosts.");
+    return STATUS_UNSUPPORTED;
+}
+
+enum status needs_capability(int capability, const char *name, struct error *err)
+{
+    OWNED_FILE FILE *file = fopen("/proc/self/status", "re");
+    static const char label[] = "CapEff:\t";
+    uint64_t effective = 0;
+    char line[256];
+
+    if (file == NULL)
+        return error_system(err, "opening /proc/self/status");
+    while (fgets(line, sizeof line, file) != NULL)
+        if (strncmp(line, label, sizeof label - 1) == 0)
+            effective = strtoull(line + sizeof label - 1, NULL, 16);
+    if ((effective >> capability & 1) != 0)
+        return STATUS_OK;
+    error_set(err, STATUS_UNSUPPORTED, "this process does not have %s", name);
+    error_hint(err, "Run the agent as root, with %s in its bounding set.", name);
+    return STATUS_UNSUPPORTED;
+}
+
+enum status needs_pidfd(struct error *err)
+{
+    OWNED_FD int pidfd = (int) syscall(SYS_pidfd_open, getpid(), 0U);
+
+    if (pidfd >= 0)
+        return STATUS_OK;
+    error_set(err, STATUS_UNSUPPORTED, "this kernel gives no pidfd: %s", strerror(errno));
+    error_hint(err, "A kernel of 5.4 or later is needed.");
+    return STATUS_UNSUPPORTED;
+}
+
+static bool on_path(const char *name, const char *path)
+{
+    OWNED_BUFFER struct buffer file = BUFFER(4096);
+
+    while (*path != '\0') {
+        size_t length = strcspn(path, ":");
+        buffer_reset(&file);
+        buffer_printf(&file, "%.*s/%s", (int) length, path, name);
+        if (!file.overflow && length > 0 && access(buffer_text(&file), X_OK) == 0)
+            return true;
+        path += length + (path[length] == ':');
+    }
+    return false;
+}
+
+enum status needs_program(const char *name, const char *package, struct error *err)
+{
+    const char *path = getenv("PATH");
+
+    if (on_path(name, path != NULL ? path : "/bin:/usr/bin"))
+        return STATUS_OK;
+    error_set(err, STATUS_UNSUPPORTED, "the program %s is not on PATH", name);
+    error_hint(err, "Install the package %s.", package);
+    return STATUS_UNSUPPORTED;
+}
+
+static enum status complain_of_group(const char *what, const char *controller, const char *why,
+                                     struct error *err)
+{
+    error_set(err, STATUS_UNSUPPORTED, "%s has no control group of its own for %s%s", what,
+              controller, why);
+    error_hint(err, "Start it as a unit of systemd, or in a control group of its own.");
+    return STATUS_UNSUPPORTED;
+}
+
+/* What makes systemd pass a controller down to a unit; each is the default or changes nothing. */
+static const struct {
+    const char *controller, *setting;
+} switches[] = {
+    {"memory", "MemoryAccounting=yes"}, {"cpu", "CPUWeight=100"}, {"blkio", "IOAccounting=yes"}};
+
+static enum status needs_controller_in(const char *group, const char *what, const char *controller,
+                                       struct error *err)
+{
+    const char *slash = strrchr(group, '/'), *unit = slash == NULL ? group : slash + 1;
+    const char *setting = "";
+
+    if (cgroup_has_in(controller, group))
+        return STATUS_OK;
+    for (size_t i = 0; i < sizeof switches / sizeof switches[0]; i++)
+        if (strcmp(switches[i].controller, controller) == 0)
+            setting = switches[i].setting;
+    error_set(err, STATUS_UNSUPPORTED,
+              "the control group of %s, %s, does not have the controller \"%s\"", what, group,
+              strcmp(controller, "blkio") == 0 ? "io" : controller);
+    if (strchr(unit, '.') != NULL)
+        error_hint(err, "Run: systemctl set-property %s %s", unit, setting);
+    else
+        error_hint(err, "Pass it down in cgroup.subtree_control of all groups above it.");
+    return STATUS_UNSUPPORTED;
+}
+
+enum status needs_group_of(struct arena *arena, pid_t pid, const char *what, const char *controller,
+                           const char **ret_group, struct error *err)
+{
+    const char *group = "", *agents = "";
+    enum status status = cgroup_of_in(arena, controller, pid, &group, err);
+
+    if (status == STATUS_OK)
+        status = cgroup_of_in(arena, controller, getpid(), &agents, err);
+    if (status != STATUS_OK)
+        return status;
+    if (group[0] == '\0')
+        return complain_of_group(what, controller, "", err);
+    if (path_is_within(agents, group))
+        return complain_of_group(what, controller, ": this agent is in it, too", err);
+    *ret_group = group;
+    return needs_controller_in(group, what, controller, err);
+}
+
+enum status needs_own_group(struct arena *arena, const struct fault_context *context,
+                            const char *controller, const char **ret_group, struct error *err)
+{
+    struct pg_processes all = {0};
+    enum status status = needs_database(context, err);
+
+    if (status == STATUS_OK)
+        status = pg_processes_list(arena, context->data_directory, &all, err);
+    if (status == STATUS_OK && all.count == 0)
+        return error_set(err, STATUS_NOT_FOUND, "no PostgreSQL runs in %s",
+                         context->data_directory);
+    return status == STATUS_OK ? needs_group_of(arena, all.items[0].id.pid, "PostgreSQL",
+                                                controller, ret_group, err)
+                               : status;
+}
+
+const char *context_address(const struct fault_context *context, const char *node)
+{
+    for (size_t i = 0; i < context->peer_count; i++)
+        if (strcmp(context->peers[i].name, node) == 0)
+            return context->peers[i].address;
+    return NULL;
+}
+
+enum status touches_every_disk(const struct fault_context *context, const json_t *values,
+                               json_t *paths, struct error *err)
+{
+    (void) context;
+    (void) values;
+    (void) err;
+    json_array_append_new(paths, json_string("/"));
+    return STATUS_OK;
+}

@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: MIT */
+#include "faults/common/server_settings.h"
+
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "faults/common/local_server.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+
+enum { RELOAD_MS = 3000, TURN_MS = 10 };
+
+/* --- what there is --------------------------------------------------------------------------- */
+
+/* Why the files cannot be loaded; a line that waits for a restart does not stop the others. */
+#define PROBLEM                                                                                    \
+    "(SELECT format('%s line %s: %s', sourcefile, sourceline, error) FROM pg_file_settings"        \
+    " WHERE error <> 'setting could not be applied' LIMIT 1)"
+
+static const char look[] =
+    "SELECT json_build_object('started', (extract(epoch FROM pg_postmaster_start_time()) * 1000)"
+    "::bigint, 'waiting', (SELECT min(name) FROM pg_settings WHERE pending_restart),"
+    " 'settings', json_agg(json_build_object('context', context, 'source', source,"
+    " 'value', reset_val, 'shown', current_setting(wanted, true), 'pending', pending_restart)"
+    " ORDER BY place))"
+    " FROM json_array_elements_text($1::json) WITH ORDINALITY AS asked (wanted, place)"
+    " LEFT JOIN pg_settings ON lower(name) = lower(wanted)";
+
+enum status server_settings_look(PGconn *connection, const json_t *list, int64_t deadline_ns,
+                                 json_t **ret_seen, struct error *err)
+{
+    OWNED_JSON json_t *names = json_array();
+
+    for (size_t i = 0; i < json_array_size(list); i++)
+        json_array_append(names, json_object_get(json_array_get(list, i), "name"));
+    OWNED_MEMORY char *text = json_dumps(names, JSON_COMPACT);
+    const char *values[] = {text};
+    return local_server_json_query(connection, look, 1, values, deadline_ns, ret_seen, err);
+}
+
+static enum status unsupported(struct error *err, const char *hint)
+{
+    error_hint(err, "%s", hint);
+    return STATUS_UNSUPPORTED;
+}
+
+/*
+ * A standby stops its recovery for good at the record that says that its primary has more of these
+ * than itself. It would still be there after the undo.
+ */
+static bool stops_standbys(const char *name, const char *value, const char *now)
+{
+    static const char *const names[] = {"max_connections", "max_worker_processes",
+                                        "max_wal_senders", "max_prepared_transactions",
+                                        "max_locks_per_transaction"};
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (strcasecmp(name, names[i]) == 0)
+            return strtoll(value, NULL, 10) > strtoll(now, NULL, 10);
+    return false;
+}
+
+enum status server_settings_check(const json_t *setting, const json_t *seen, bool restart,
+                                  struct error *err)
+{
+    const char *name = json_text(setting, "name", "");
+    const char *context = json_text(seen, "context", NULL);
+    const char *source = json_text(seen, "source", "");
+
+    if (context == NULL)
+        return error_set(err, STATUS_INVALID, "this PostgreSQL has no setting %s", name);
+    if (strcmp(context, "internal") == 0) {
+        error_set(err, STATUS_UNSUPPORTED, "%s cannot be set", name);
+        return unsupported(err, "It tells how the server was built or made.");
+    }
+    if (strcmp(context, "postmaster") == 0 && !restart) {
+        error_set(err, STATUS_UNSUPPORTED, "%s is read at the start of PostgreSQL only", name);
+        return unsupported(err, "With restart=yes it is restarted, now and at the end.");
+    }
+    if (stops_standbys(name, json_text(setting, "value", ""), json_text(seen, "value", ""))) {
+        error_set(err, STATUS_UNSUPPORTED, "%s cannot be raised on one server alone", name);
+        return unsupported(err, "Standbys with less would stop their recovery, and stay so: raise "
+                                "it on all servers, standbys first.");
+    }
+    if (strcmp(source, "command line") == 0 && !json_flag(setting, "dcs", false)) {
+        error_set(err, STATUS_UNSUPPORTED, "%s stands on the server's command line", name);
+        return unsupported(err,
+                           "What the service or the HA manager sets there outranks every file.");
+    }
+    if (strstr(source, "database") != NULL || strcmp(source, "user") == 0 ||
+        strcmp(source, "global") == 0 || strcmp(source, "client") == 0) {
+        error_set(err, STATUS_UNSUPPORTED, "%s of Ordeal's own sessions is set by their %s", name,
+                  source);
+        return unsupported(err, "Nobody would see whether the server's value is in force.");
+    }
+    return STATUS_OK;
+}
+
+/* --- changing it ----------------------------------------------------------------------------- */
+
+enum status server_settings_alter(PGconn *connection, const char *name, const char *value,
+                                  int64_t deadline_ns, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *sql = arena_printf(arena, "ALTER SYSTEM RESET %s", name);
+
+    if (value != NULL) {
+        char *literal = PQescapeLiteral(connection, value, strlen(value));
+        if (literal == NULL)
+            return error_set(err, STATUS_INVALID, "%s: a value that is no text", name);
+        sql = arena_printf(arena, "ALTER SYSTEM SET %s = %s", name, literal);
+        PQfreemem(literal);
+    }
+    return pg_query(connection, sql, deadline_ns, NULL, err);
+}
+
+/* One wrong line, and none of them is loaded. */
+static enum status check_files(PGconn *connection, int64_t deadline_ns, struct error *err)
+{
+    char problem[512];
+    enum status status =
+        pg_query_text(connection, "SELECT " PROBLEM, deadline_ns, problem, sizeof problem, err);
+
+    if (status == STATUS_OK && problem[0] != '\0')
+        return error_set(err, STATUS_FAILED, "PostgreSQL cannot load its files: %s", problem);
+    return status;
+}
+
+/*
+ * The postmaster reads the files before it tells its children to: once a connection has read them,
+ * every new one begins with them.
+ */
+enum status server_settings_reload(PGconn *connection, int64_t deadline_ns, struct error *err)
+{
+    static const char when[] = "SELECT pg_conf_load_time()";
+    int64_t limit_ns = deadline_in_ms(RELOAD_MS);
+    char before[64] = "", now[64];
+    enum status status = check_files(connection, deadline_ns, err);
+
+    if (status == STATUS_OK)
+        status = pg_query_text(connection, when, deadline_ns, before, sizeof before, err);
+    if (status == STATUS_OK)
+        status = pg_query(connection, "SELECT pg_reload_conf()", deadline_ns, NULL, err);
+    while (status == STATUS_OK) {
+        status = pg_query_text(connection, when, deadline_ns, now, sizeof now, err);
+        if (status != STATUS_OK || strcmp(before, now) != 0)
+            return status;
+        if (deadline_passed(limit_ns))
+            return error_set(err, STATUS_TIMEOUT, "PostgreSQL did not load its files within %d ms",
+                             RELOAD_MS);
+        poll(NULL, 0, TURN_MS); /* the pace of looking */
+    }
+    return status;
+}

@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: MIT */
+#include "faults/common/tcp_table.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <netinet/tcp.h>
+#include <string.h>
+
+#include "faults/common/tcp_probe.h"
+#include "lib/base/owned.h"
+
+enum { LOCAL = 1, REMOTE = 2, STATE = 3, UID = 7, INODE = 9, FIELDS, WORD_DIGITS = 8 };
+
+static struct in6_addr mapped(uint32_t ipv4)
+{
+    struct in6_addr address = {0};
+
+    address.s6_addr32[2] = htonl(0xffff);
+    address.s6_addr32[3] = ipv4;
+    return address;
+}
+
+/* proc_net_tcp(5): one or four 32-bit words in hexadecimal, as they lie in memory, and ":PORT". */
+static int parse_end(const char *text, struct in6_addr *ret_address)
+{
+    size_t digits = strcspn(text, ":");
+
+    for (size_t i = 0; i < 4 && i < digits / WORD_DIGITS; i++) {
+        char word[WORD_DIGITS + 1] = "";
+        memcpy(word, text + i * WORD_DIGITS, WORD_DIGITS);
+        ret_address->s6_addr32[i] = (uint32_t) strtoul(word, NULL, 16);
+    }
+    if (digits == WORD_DIGITS)
+        *ret_address = mapped(ret_address->s6_addr32[0]);
+    return text[digits] == ':' ? (int) strtol(text + digits + 1, NULL, 16) : 0;
+}
+
+static bool parse_line(char *line, struct tcp_socket *ret_socket)
+{
+    const char *fields[FIELDS];
+    char *rest = NULL;
+
+    for (size_t i = 0; i < FIELDS; i++) {
+        fields[i] = strtok_r(i == 0 ? line : NULL, " ", &rest);
+        if (fields[i] == NULL)
+            return false;
+    }
+    long state = strtol(fields[STATE], NULL, 16);
+    *ret_socket = (struct tcp_socket){.listening = state == TCP_LISTEN,
+                                      .uid = (uid_t) strtoul(fields[UID], NULL, 10),
+                                      .inode = strtoul(fields[INODE], NULL, 10)};
+    ret_socket->local_port = parse_end(fields[LOCAL], &ret_socket->local);
+    ret_socket->remote_port = parse_end(fields[REMOTE], &ret_socket->remote);
+    return state == TCP_LISTEN || state == TCP_ESTABLISHED;
+}
+
+enum status tcp_table_read(struct arena *arena, struct tcp_table *ret_table, struct error *err)
+{
+    static const char *const paths[] = {"/proc/self/net/tcp", "/proc/self/net/tcp6"};
+    struct tcp_table table = {0};
+    struct tcp_socket socket;
+    size_t capacity = 0;
+    char line[512];
+
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+        OWNED_FILE FILE *file = fopen(paths[i], "re");
+        if (file == NULL && (i == 0 || errno != ENOENT)) /* a kernel may lack IPv6 */
+            return error_system(err, "opening %s", paths[i]);
+        while (file != NULL && fgets(line, sizeof line, file) != NULL) {
+            if (!parse_line(line, &socket))
+                continue;
+            if (table.count == capacity) {
+                capacity = capacity * 2 + 64;
+                table.items = arena_grow(arena, table.items, table.count, capacity, sizeof socket);
+            }
+            table.items[table.count++] = socket;
+        }
+    }
+    *ret_table = table;
+    return STATUS_OK;
+}
+
+bool tcp_socket_leads_to(const struct tcp_socket *socket, const char *address)
+{
+    struct in6_addr parsed;
+    struct in_addr ipv4;
+
+    if (inet_pton(AF_INET, address, &ipv4) == 1)
+        parsed = mapped(ipv4.s_addr);
+    else if (inet_pton(AF_INET6, address, &parsed) != 1)
+        return false;
+    return IN6_ARE_ADDR_EQUAL(&parsed, &socket->remote);
+}
+
+void tcp_socket_remote_text(const struct tcp_socket *socket, char text[INET6_ADDRSTRLEN])
+{
+    if (IN6_IS_ADDR_V4MAPPED(&socket->remote))
+        inet_ntop(AF_INET, &socket->remote.s6_addr32[3], text, INET6_ADDRSTRLEN);
+    else
+        inet_ntop(AF_INET6, &socket->remote, text, INET6_ADDRSTRLEN);
+}
+
+bool tcp_socket_is_local(const struct tcp_socket *socket)
+{
+    char remote[INET6_ADDRSTRLEN];
+
+    tcp_socket_remote_text(socket, remote);
+    return IN6_ARE_ADDR_EQUAL(&socket->local, &socket->remote) || tcp_address_is_loopback(remote);
+}
+
+bool tcp_socket_is_held_by(const struct tcp_socket *socket, pid_t pid)
+{
+    char path[48], wanted[48];
+
+    snprintf(path, sizeof path, "/proc/%d/fd", (int) pid);
+    snprintf(wanted, sizeof wanted, "socket:[%lu]", socket->inode);
+    OWNED_DIR DIR *files = opendir(path);
+    for (const struct dirent *entry; files != NULL && (entry = readdir(files)) != NULL;) {
+        char target[sizeof wanted] = "";
+        if (readlinkat(dirfd(files), entry->d_name, target, sizeof target - 1) > 0 &&
+            strcmp(target, wanted) == 0)
+            return true;
+    }
+    return false;
+}

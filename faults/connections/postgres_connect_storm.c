@@ -1,0 +1,388 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * postgres.connect-storm: many clients connect at once, from one process, and do with their
+ * connections what real ones do when something went wrong.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "faults/common/needs.h"
+#include "faults/connections/storm_fault.h"
+#include "faults/connections/storm_process.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+
+enum {
+    CLIENTS = 20,
+    CLIENTS_OPEN_LOOP = 1000,
+    SATURATED_PERCENT = 90,
+    WAITS_PERCENT = 50,
+    SETTLED_MS = 1000, /* the first moment is all work */
+    RECENT_MS = 3000,  /* who is turned away comes again after `retry`, and waits for his answer */
+    ABOUT_PERCENT = 90,
+    BEYOND_PERCENT = 5, /* of what was due: with fewer the server keeps up */
+    RATE_MAX = 100000,
+    DURATION_MAX_MS = 3600000
+};
+
+static const struct param params[] = {
+    {.name = "kind",
+     .type = PARAM_CHOICE,
+     .choices = "reconnect|hold|half-done|in-transaction",
+     .fallback = "reconnect",
+     .help = "what a client does once it is connected"},
+    {.name = "clients",
+     .type = PARAM_INTEGER,
+     .minimum = 1,
+     .maximum = STORM_CLIENTS_MAX,
+     .help = "how many at once, at most; when not given, 20, and 1000 with a rate"},
+    {.name = "rate",
+     .type = PARAM_RATE,
+     .minimum = 0,
+     .maximum = RATE_MAX,
+     .help = "so many begin in a second, whether the server keeps up or not; when not given, each "
+             "begins anew when it is done"},
+    {.name = "saturate",
+     .type = PARAM_BOOLEAN,
+     .fallback = "no",
+     .help =
+         "the rate has to be more than the server can take: while it keeps up, the storm is only "
+         "partial"},
+    {.name = "query",
+     .type = PARAM_STRING,
+     .fallback = "SELECT 1",
+     .help = "what each connection asks first"},
+    STORM_TARGET_PARAMS,
+    {.name = "timeout",
+     .type = PARAM_DURATION,
+     .fallback = "10s",
+     .minimum = 1,
+     .maximum = DURATION_MAX_MS,
+     .help = "a client gives up when its first answer takes longer"},
+    {.name = "retry",
+     .type = PARAM_DURATION,
+     .fallback = "100ms",
+     .maximum = DURATION_MAX_MS,
+     .help = "pause of a client that did not get in"},
+    {0},
+};
+
+/* --- the plan -------------------------------------------------------------------------------- */
+
+static enum storm_kind kind_of(const json_t *values)
+{
+    const char *name = json_text(values, "kind", "");
+
+    return strcmp(name, "hold") == 0             ? STORM_HOLD
+           : strcmp(name, "half-done") == 0      ? STORM_HALF_DONE
+           : strcmp(name, "in-transaction") == 0 ? STORM_IN_TRANSACTION
+                                                 : STORM_RECONNECT;
+}
+
+static size_t clients_of(const json_t *values)
+{
+    bool open_loop = json_number_value(json_object_get(values, "rate")) > 0;
+
+    return (size_t) json_number(values, "clients", open_loop ? CLIENTS_OPEN_LOOP : CLIENTS);
+}
+
+/* Clients who stay come one after the other when there is a rate, and then nobody more does. */
+static int64_t settles_ms(const json_t *values)
+{
+    double rate = json_number_value(json_object_get(values, "rate"));
+
+    if (kind_of(values) == STORM_RECONNECT)
+        return SETTLED_MS;
+    return 2 * SETTLED_MS + (rate > 0 ? (int64_t) (1000 * (double) clients_of(values) / rate) : 0);
+}
+
+static enum status validate(const json_t *values, struct error *err)
+{
+    bool open_loop = json_number_value(json_object_get(values, "rate")) > 0;
+
+    if (!json_flag(values, "saturate", false) || (open_loop && kind_of(values) == STORM_RECONNECT))
+        return STATUS_OK;
+    error_set(err, STATUS_INVALID, "saturate: only with a rate at which clients reconnect");
+    error_hint(err, "Without one each client waits for the server, and nobody is ever late.");
+    return STATUS_INVALID;
+}
+
+/* All of a storm, as the parameters in the record have it. */
+struct storming {
+    struct storm_target target;
+    struct storm_plan plan;
+};
+
+static enum status make_plan(struct arena *arena, const struct fault_context *context,
+                             const json_t *values, struct storming *ret_storming, struct error *err)
+{
+    struct storming storming = {.target = storm_target_read(arena, context, values),
+                                .plan = {.kind = kind_of(values),
+                                         .clients = clients_of(values),
+                                         .rate = json_number_value(json_object_get(values, "rate")),
+                                         .timeout_ms = json_number(values, "timeout", 0),
+                                         .retry_ms = json_number(values, "retry", 0),
+                                         .sql = json_text(values, "query", "")}};
+    enum status status = storm_aim(arena, &storming.target, &storming.plan, err);
+
+    if (status == STATUS_OK)
+        *ret_storming = storming;
+    return status;
+}
+
+/* --- before ---------------------------------------------------------------------------------- */
+
+static enum status supported(const struct fault_context *context, const json_t *values,
+                             struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct storming storming;
+    enum status status = needs_endpoint(context, err);
+
+    if (status == STATUS_OK)
+        status = make_plan(arena, context, values, &storming, err);
+    return status == STATUS_OK ? storm_can_hold(&storming.plan, err) : status;
+}
+
+/* --- inject ---------------------------------------------------------------------------------- */
+
+static int rage(void *argument, struct burden_board *board)
+{
+    const struct storming *storming = argument;
+
+    return storm_rage(&storming->plan, &storming->target, board->numbers);
+}
+
+static enum status inject(const struct fault_context *context, const json_t *record,
+                          struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const json_t *burden = NULL, *values = NULL;
+    struct storming storming = {0};
+    enum status status = storm_parts(context, record, &burden, &values, err);
+
+    if (status == STATUS_OK)
+        status = make_plan(arena, context, values, &storming, err);
+    return status == STATUS_OK ? burden_start(burden, "postgres.connect-storm", rage, &storming,
+                                              context->deadline_ns, err)
+                               : status;
+}
+
+/* --- observe --------------------------------------------------------------------------------- */
+
+static int64_t per(int64_t amount, int64_t count)
+{
+    return count > 0 ? amount / count : 0;
+}
+
+static int64_t server_us(const int64_t *numbers)
+{
+    return per(numbers[STORM_SERVER_US], numbers[STORM_SERVER_CONNECTIONS]);
+}
+
+static int64_t client_busy_percent(const int64_t *numbers)
+{
+    return per(100 * numbers[STORM_BUSY_US], numbers[STORM_ELAPSED_US]);
+}
+
+/*
+ * What is measured then is this client and not the server: it has used up its processor, or its
+ * clients wait for it for more than half of the time. Waiting for a processor alone says nothing
+ * where the server computes on the same host.
+ */
+static bool is_own_limit(const int64_t *numbers)
+{
+    int64_t cpu_percent = per(100 * numbers[STORM_CPU_US], numbers[STORM_ELAPSED_US]);
+    int64_t waits_percent = client_busy_percent(numbers) * numbers[STORM_QUEUE_PERCENT] / 100;
+
+    return numbers[STORM_STARVED] > 0 ||
+           (numbers[STORM_ELAPSED_US] >= SETTLED_MS * 1000 &&
+            (cpu_percent >= SATURATED_PERCENT || waits_percent >= WAITS_PERCENT));
+}
+
+/* Who else tried to get in meanwhile. */
+static json_t *logins_json(const int64_t *numbers)
+{
+    json_t *json = json_pack("{s:I, s:I, s:I}", "admin_logins", (json_int_t) numbers[STORM_LOGINS],
+                             "admin_refusals", (json_int_t) numbers[STORM_REFUSALS],
+                             "admin_slowest_us", (json_int_t) numbers[STORM_LOGIN_US]);
+
+    if (numbers[STORM_REPLICATION_LOGINS] + numbers[STORM_REPLICATION_REFUSALS] > 0)
+        json_object_update_new(json, json_pack("{s:I, s:I, s:I}", "replication_logins",
+                                               (json_int_t) numbers[STORM_REPLICATION_LOGINS],
+                                               "replication_refusals",
+                                               (json_int_t) numbers[STORM_REPLICATION_REFUSALS],
+                                               "replication_slowest_us",
+                                               (json_int_t) numbers[STORM_REPLICATION_LOGIN_US]));
+    return json;
+}
+
+static json_t *numbers_json(enum storm_kind kind, const int64_t *numbers)
+{
+    double seconds = (double) numbers[STORM_ELAPSED_US] / 1e6;
+    int64_t ended = numbers[STORM_DONE] + numbers[STORM_FAILED];
+    json_t *json = json_pack(
+        "{s:f, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I}", "connections_per_second",
+        seconds > 0 ? (double) numbers[STORM_DONE] / seconds : 0.0, "started",
+        (json_int_t) numbers[STORM_STARTED], "done", (json_int_t) numbers[STORM_DONE], "failed",
+        (json_int_t) numbers[STORM_FAILED], "elsewhere", (json_int_t) numbers[STORM_ELSEWHERE],
+        "open", (json_int_t) numbers[STORM_OPEN], "half_done", (json_int_t) numbers[STORM_STALLED],
+        "behind", (json_int_t) numbers[STORM_BEHIND], "lost", (json_int_t) numbers[STORM_LOST]);
+    json_t *more = json_pack(
+        "{s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:o}", "p50_us",
+        (json_int_t) numbers[STORM_P50_US], "p90_us", (json_int_t) numbers[STORM_P90_US], "p99_us",
+        (json_int_t) numbers[STORM_P99_US], "slowest_us", (json_int_t) numbers[STORM_SLOWEST_US],
+        "back_us", (json_int_t) numbers[STORM_BACK_US], "client_busy_percent",
+        (json_int_t) client_busy_percent(numbers), "client_queue_percent",
+        (json_int_t) numbers[STORM_QUEUE_PERCENT], "client_us_per_connection",
+        (json_int_t) per(numbers[STORM_CPU_US], ended), "client_starved",
+        (json_int_t) numbers[STORM_STARVED], "errors",
+        storm_errors_json(&numbers[STORM_FIRST_ERROR]));
+
+    if (numbers[STORM_SESSIONS] >= 0)
+        json_object_set_new(json, "server_sessions", json_integer(numbers[STORM_SESSIONS]));
+    if (kind == STORM_RECONNECT && numbers[STORM_SERVER_CONNECTIONS] > 0) {
+        json_object_set_new(json, "server_us_per_connection", json_integer(server_us(numbers)));
+        json_object_set_new(json, "server_us_shared",
+                            json_boolean(numbers[STORM_SERVER_SHARED] != 0));
+    }
+    json_object_update_new(json, more);
+    json_object_update_new(json, logins_json(numbers));
+    return json;
+}
+
+/*
+ * Clients that stay: are all of them there now, or as many as the server lets in? It turns others
+ * away then, nobody more has got in for a while, and whoever lost his session is back.
+ */
+static bool are_there(const json_t *values, const int64_t *numbers)
+{
+    int64_t there = numbers[STORM_OPEN] + numbers[STORM_STALLED];
+    int64_t recent_ms = RECENT_MS + json_number(values, "retry", 0);
+    bool full = numbers[STORM_FULL_MS] >= 0 && numbers[STORM_FULL_MS] <= recent_ms &&
+                numbers[STORM_MOST_MS] >= SETTLED_MS;
+
+    return there >= (int64_t) clients_of(values) ||
+           (full && there > 0 && 100 * there >= ABOUT_PERCENT * numbers[STORM_MOST]);
+}
+
+/* Of an open loop: starts that are late, and those that came to nothing. */
+static bool is_beyond(const json_t *values, const int64_t *numbers)
+{
+    double seconds = (double) numbers[STORM_ELAPSED_US] / 1e6;
+    double due = seconds * json_number_value(json_object_get(values, "rate"));
+    double missed = (double) (numbers[STORM_BEHIND] + numbers[STORM_FAILED]);
+
+    return due > 0 && 100 * missed >= BEYOND_PERCENT * due;
+}
+
+static enum effect effect_of(const json_t *values, const int64_t *numbers)
+{
+    bool there =
+        kind_of(values) == STORM_RECONNECT ? numbers[STORM_DONE] > 0 : are_there(values, numbers);
+    bool keeps_up = json_flag(values, "saturate", false) && !is_beyond(values, numbers);
+
+    return there && !keeps_up && !is_own_limit(numbers) ? EFFECT_ACTIVE : EFFECT_PARTIAL;
+}
+
+/* What its clients do now. */
+static void describe_clients(const json_t *values, const int64_t *numbers, struct buffer *text)
+{
+    enum storm_kind kind = kind_of(values);
+    double seconds = (double) numbers[STORM_ELAPSED_US] / 1e6;
+
+    if (kind == STORM_RECONNECT)
+        buffer_printf(text, "%.0f connections/s, p50 %.1f ms, p99 %.1f ms",
+                      seconds > 0 ? (double) numbers[STORM_DONE] / seconds : 0.0,
+                      (double) numbers[STORM_P50_US] / 1000, (double) numbers[STORM_P99_US] / 1000);
+    else if (kind == STORM_HALF_DONE)
+        buffer_printf(text, "%" PRId64 " of %zu clients keep the server waiting",
+                      numbers[STORM_STALLED], clients_of(values));
+    else
+        buffer_printf(text, "%" PRId64 " of %zu clients have a session", numbers[STORM_OPEN],
+                      clients_of(values));
+    if (numbers[STORM_BACK_US] > 0)
+        buffer_printf(text, ", as many as before were back after %.1f s",
+                      (double) numbers[STORM_BACK_US] / 1e6);
+}
+
+/* What they are to the server: with a pooler between them less than one would think. */
+static void describe_server(const json_t *values, const int64_t *numbers, struct buffer *text)
+{
+    enum storm_kind kind = kind_of(values);
+
+    if (kind == STORM_RECONNECT && numbers[STORM_SERVER_CONNECTIONS] > 0)
+        buffer_printf(text, ", %.1f ms of the server's processors each%s",
+                      (double) server_us(numbers) / 1000,
+                      numbers[STORM_SERVER_SHARED] != 0 ? " with others' logins" : "");
+    else if (kind != STORM_RECONNECT && numbers[STORM_SESSIONS] >= 0)
+        buffer_printf(text, ", the server counts %" PRId64, numbers[STORM_SESSIONS]);
+}
+
+static void describe_logins(const int64_t *numbers, struct buffer *text)
+{
+    int64_t tried = numbers[STORM_REPLICATION_LOGINS] + numbers[STORM_REPLICATION_REFUSALS];
+
+    buffer_printf(text, "; the superuser got in %" PRId64 " times of %" PRId64,
+                  numbers[STORM_LOGINS], numbers[STORM_LOGINS] + numbers[STORM_REFUSALS]);
+    if (tried > 0)
+        buffer_printf(text, ", replication %" PRId64 " of %" PRId64,
+                      numbers[STORM_REPLICATION_LOGINS], tried);
+    else
+        buffer_puts(text, ", replication was not tried");
+}
+
+static void describe(const json_t *values, const int64_t *numbers, struct buffer *text)
+{
+    if (numbers[STORM_DONE] + numbers[STORM_FAILED] + numbers[STORM_STALLED] == 0) {
+        buffer_printf(text, "%zu clients are on their way", clients_of(values));
+        return;
+    }
+    describe_clients(values, numbers, text);
+    describe_server(values, numbers, text);
+    buffer_printf(text, ", %" PRId64 " failed", numbers[STORM_FAILED]);
+    describe_logins(numbers, text);
+    if (is_own_limit(numbers))
+        buffer_puts(text, "; it is limited by its own client");
+    else if (json_flag(values, "saturate", false) && !is_beyond(values, numbers))
+        buffer_puts(text, "; the server keeps up");
+}
+
+static enum status observe(const struct fault_context *context, const json_t *record,
+                           struct observation *ret_observation, struct error *err)
+{
+    const json_t *values = json_object_get(record, "params");
+    int64_t numbers[BURDEN_NUMBERS] = {0};
+    OWNED_BUFFER struct buffer text = BUFFER(sizeof ret_observation->text);
+    enum status status = storm_look(record, numbers, ret_observation, err);
+
+    (void) context;
+    if (status != STATUS_OK || ret_observation->effect == EFFECT_ABSENT)
+        return status;
+    describe(values, numbers, &text);
+    observation_set(ret_observation, effect_of(values, numbers),
+                    numbers_json(kind_of(values), numbers), "%s", buffer_text(&text));
+    return STATUS_OK;
+}
+
+const struct fault fault_postgres_connect_storm = {
+    .abi = FAULT_ABI,
+    .name = "postgres.connect-storm",
+    .summary = "many clients connect at once: in a loop, to stay, without ever logging in, or into "
+               "transactions that do not end",
+    .executor = EXECUTE_NODE,
+    .holds = true,
+    .reversible = true,
+    .loses = "nothing by itself; others may find no connection left, and a manager that gets none "
+             "may promote another node",
+    .excludes = "postgres-connect-storm",
+    .params = params,
+    .validate = validate,
+    .supported = supported,
+    .prepare = storm_prepare,
+    .inject = inject,
+    .observe = observe,
+    .undo = storm_undo,
+    .settles_ms = settles_ms,
+};

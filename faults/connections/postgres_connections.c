@@ -1,0 +1,412 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * postgres.connections: idle connections in steps, and the memory that each of them costs the
+ * server.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "faults/common/needs.h"
+#include "faults/connections/ramp.h"
+#include "faults/connections/storm_fault.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+
+_Static_assert((int) RAMP_NUMBERS <= (int) BURDEN_NUMBERS, "the rows do not fit on the board");
+
+enum {
+    DURATION_MAX_MS = 3600000,
+    RATE_MAX = 100000,
+    PARTS = 5,
+    TIMEOUT_MS = 30000,
+    FILL_MS = 600000, /* who takes a large part of a large server's memory is not stuck */
+    RETRY_MS = 100,
+    SWAPPED_BYTES = 8 << 20,
+    ASKED_PERCENT = 80 /* with fewer questions it is another load than the one that was wanted */
+};
+
+/* Touches the caches of a session, as a client that looks at the schema does. */
+static const char catalog_query[] =
+    "SELECT count(*) FROM pg_class c JOIN pg_attribute a ON a.attrelid = c.oid"
+    " JOIN pg_type t ON t.oid = a.atttypid LEFT JOIN pg_index i ON i.indexrelid = c.oid"
+    " WHERE format_type(t.oid, a.atttypmod) <> '' AND pg_table_is_visible(c.oid)";
+
+static const struct param params[] = {
+    {.name = "connections",
+     .type = PARAM_INTEGER,
+     .fallback = "100",
+     .minimum = 1,
+     .maximum = STORM_CLIENTS_MAX,
+     .help = "how many in the end, unless the server or the memory ends before"},
+    {.name = "step",
+     .type = PARAM_INTEGER,
+     .minimum = 1,
+     .maximum = STORM_CLIENTS_MAX,
+     .help = "how many more at a time; when not given, a fifth of all"},
+    {.name = "hold",
+     .type = PARAM_DURATION,
+     .fallback = "5s",
+     .minimum = 1,
+     .maximum = DURATION_MAX_MS,
+     .help = "how long memory is measured before the first step and after each"},
+    {.name = "query",
+     .type = PARAM_STRING,
+     .fallback = "SELECT 1",
+     .help = "what each connection asks after each step; catalog: a join of the catalog"},
+    {.name = "trickle",
+     .type = PARAM_RATE,
+     .minimum = 0,
+     .maximum = RATE_MAX,
+     .help = "questions a second meanwhile, in all; when not given, they are idle"},
+    {.name = "fill",
+     .type = PARAM_PERCENTAGE,
+     .minimum = 1,
+     .maximum = 10000,
+     .help = "of the memory that the server may have: so much all of them keep in the end, each "
+             "its share, beside what it needs by itself"},
+    {.name = "phases",
+     .type = PARAM_BOOLEAN,
+     .fallback = "no",
+     .help = "once all are there, memory is measured three times more: they are idle, each asks "
+             "SELECT 1, each joins the catalog"},
+    {.name = "reach",
+     .type = PARAM_CHOICE,
+     .choices = "swap|crash",
+     .help = "what has to come of it, so that it is more than partial"},
+    {.name = "available",
+     .type = PARAM_SIZE,
+     .minimum = 1,
+     .maximum = INT64_MAX,
+     .help = "no further step once MemAvailable of the server's host is down to this"},
+    {.name = "close",
+     .type = PARAM_PERCENTAGE,
+     .minimum = 1,
+     .maximum = 100,
+     .help = "this part of them leaves after the last step, and memory is measured again"},
+    STORM_TARGET_PARAMS,
+    {0},
+};
+
+/* --- the plan -------------------------------------------------------------------------------- */
+
+struct ramping {
+    struct ramp_plan ramp;
+    struct storm_plan plan;
+    struct storm_target target;
+};
+
+static struct ramp_plan ramp_of(const json_t *values)
+{
+    size_t most = (size_t) json_number(values, "connections", 0);
+    double close = json_number_value(json_object_get(values, "close")) / 100;
+    const char *query = json_text(values, "query", "");
+
+    return (struct ramp_plan){
+        .most = most,
+        .step = (size_t) json_number(values, "step", (json_int_t) ((most + PARTS - 1) / PARTS)),
+        .hold_ms = json_number(values, "hold", 0),
+        .available_bytes = json_number(values, "available", 0),
+        .close = (size_t) ((double) most * close),
+        .fill = json_number_value(json_object_get(values, "fill")) / 100,
+        .trickle = json_number_value(json_object_get(values, "trickle")),
+        .question = strcmp(query, "catalog") == 0 ? catalog_query : query,
+        .catalog = json_flag(values, "phases", false) ? catalog_query : NULL};
+}
+
+static size_t steps_of(const struct ramp_plan *ramp)
+{
+    return (ramp->most + ramp->step - 1) / ramp->step;
+}
+
+static enum status validate(const json_t *values, struct error *err)
+{
+    struct ramp_plan ramp = ramp_of(values);
+
+    if (steps_of(&ramp) <= RAMP_STEPS_MAX)
+        return STATUS_OK;
+    error_set(err, STATUS_INVALID,
+              "step: %zu connections in steps of %zu are %zu steps, at most %d", ramp.most,
+              ramp.step, steps_of(&ramp), RAMP_STEPS_MAX);
+    return STATUS_INVALID;
+}
+
+/* Memory is measured before, after each step and in each phase, and when some have left. */
+static int64_t settles_ms(const json_t *values)
+{
+    struct ramp_plan ramp = ramp_of(values);
+    int64_t holds =
+        1 + (int64_t) steps_of(&ramp) + (ramp.catalog != NULL ? 3 : 0) + (ramp.close > 0);
+
+    return holds * ramp.hold_ms;
+}
+
+static enum status make_plan(struct arena *arena, const struct fault_context *context,
+                             const json_t *values, struct ramping *ret_ramping, struct error *err)
+{
+    struct ramping ramping = {.ramp = ramp_of(values),
+                              .target = storm_target_read(arena, context, values)};
+
+    ramping.plan = (struct storm_plan){.kind = STORM_HOLD,
+                                       .clients = ramping.ramp.most,
+                                       .empty = true,
+                                       .timeout_ms = ramping.ramp.fill > 0 ? FILL_MS : TIMEOUT_MS,
+                                       .retry_ms = RETRY_MS,
+                                       .sql = "SELECT 1"};
+    enum status status = storm_aim(arena, &ramping.target, &ramping.plan, err);
+    if (status == STATUS_OK)
+        *ret_ramping = ramping;
+    return status;
+}
+
+/* --- before ---------------------------------------------------------------------------------- */
+
+static enum status supported(const struct fault_context *context, const json_t *values,
+                             struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct ramping ramping;
+    enum status status = needs_endpoint(context, err);
+
+    if (status == STATUS_OK)
+        status = make_plan(arena, context, values, &ramping, err);
+    return status == STATUS_OK ? storm_can_hold(&ramping.plan, err) : status;
+}
+
+/* --- inject ---------------------------------------------------------------------------------- */
+
+static int climb(void *argument, struct burden_board *board)
+{
+    const struct ramping *ramping = argument;
+
+    return ramp_climb(&ramping->ramp, &ramping->plan, &ramping->target, board->numbers);
+}
+
+static enum status inject(const struct fault_context *context, const json_t *record,
+                          struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const json_t *burden = NULL, *values = NULL;
+    struct ramping ramping = {0};
+    enum status status = storm_parts(context, record, &burden, &values, err);
+
+    if (status == STATUS_OK)
+        status = make_plan(arena, context, values, &ramping, err);
+    return status == STATUS_OK ? burden_start(burden, "postgres.connections", climb, &ramping,
+                                              context->deadline_ns, err)
+                               : status;
+}
+
+/* --- observe --------------------------------------------------------------------------------- */
+
+static const int64_t *row_of(const int64_t *numbers, int64_t row)
+{
+    return &numbers[RAMP_FIRST_ROW + row * RAMP_COLUMNS];
+}
+
+static json_t *known(int64_t value)
+{
+    return value < 0 ? json_null() : json_integer(value);
+}
+
+static const char *const phase_names[RAMP_PHASES] = {
+    [RAMP_BEFORE] = "before",   [RAMP_STEP] = "step",       [RAMP_IDLE] = "idle",
+    [RAMP_SELECT] = "SELECT 1", [RAMP_CATALOG] = "catalog", [RAMP_CLOSED] = "closed"};
+
+static json_t *row_json(const int64_t *row)
+{
+    static const char *const names[RAMP_COLUMNS] = {[RAMP_SESSIONS] = "connections",
+                                                    [RAMP_AVAILABLE] = "available_bytes",
+                                                    [RAMP_SWAP_USED] = "swap_used_bytes",
+                                                    [RAMP_SWAPPED_IN] = "swapped_in_bytes",
+                                                    [RAMP_GROUP] = "group_bytes",
+                                                    [RAMP_OWN] = "own_bytes",
+                                                    [RAMP_PAGE_TABLES] = "page_table_bytes",
+                                                    [RAMP_CONTEXTS] = "fresh_context_bytes",
+                                                    [RAMP_P50_US] = "p50_us",
+                                                    [RAMP_P99_US] = "p99_us",
+                                                    [RAMP_LOOKS] = "looks"};
+    json_t *json = json_pack("{s:s}", "phase", phase_names[row[RAMP_PHASE]]);
+
+    for (int i = 0; i < RAMP_COLUMNS; i++)
+        if (names[i] != NULL)
+            json_object_set_new(json, names[i], known(row[i]));
+    if (row[RAMP_TRICKLE] >= 0)
+        json_object_set_new(json, "questions_per_second",
+                            json_real((double) row[RAMP_TRICKLE] / 1000));
+    return json;
+}
+
+static json_t *rows_json(const int64_t *numbers)
+{
+    json_t *rows = json_array();
+
+    for (int64_t i = 0; i < numbers[RAMP_ROWS]; i++)
+        json_array_append_new(rows, row_json(row_of(numbers, i)));
+    return rows;
+}
+
+/* The last one of that phase, or NULL. */
+static const int64_t *find_row(const int64_t *numbers, enum ramp_phase phase)
+{
+    for (int64_t i = numbers[RAMP_ROWS]; i-- > 0;)
+        if (row_of(numbers, i)[RAMP_PHASE] == phase)
+            return row_of(numbers, i);
+    return NULL;
+}
+
+/* MiB for each connection that `more` has and `less` has not; < 0: not known. */
+static double each_mib(const int64_t *more, const int64_t *less, enum ramp_column column)
+{
+    if (more == NULL || less == NULL || more[RAMP_SESSIONS] <= less[RAMP_SESSIONS])
+        return -1;
+    bool by_sessions = column == RAMP_OWN || column == RAMP_PAGE_TABLES;
+    int64_t rest = by_sessions && less[RAMP_SESSIONS] == 0 ? 0 : less[column];
+    if (more[column] < 0 || rest < 0)
+        return -1;
+    double bytes = (double) (more[column] - rest);
+    return (column == RAMP_AVAILABLE ? -bytes : bytes) /
+           (double) (more[RAMP_SESSIONS] - less[RAMP_SESSIONS]) / 0x1p20;
+}
+
+static const struct {
+    const char *name, *words;
+    enum ramp_column column;
+} measures[] = {{"available", "by the host", RAMP_AVAILABLE},
+                {"group", "by its control group", RAMP_GROUP},
+                {"own", "by its own memory", RAMP_OWN},
+                {"page_tables", NULL, RAMP_PAGE_TABLES}};
+
+enum { MEASURES = sizeof measures / sizeof measures[0] };
+
+static json_t *each_json(const int64_t *more, const int64_t *less)
+{
+    json_t *each = json_object();
+
+    for (size_t i = 0; i < MEASURES && more != NULL && less != NULL; i++)
+        json_object_set_new(each, measures[i].name,
+                            json_real(each_mib(more, less, measures[i].column)));
+    return each;
+}
+
+static json_t *numbers_json(const int64_t *numbers)
+{
+    const int64_t *top = find_row(numbers, RAMP_STEP), *closed = find_row(numbers, RAMP_CLOSED);
+
+    return json_pack("{s:I, s:I, s:I, s:I, s:b, s:o, s:o, s:o, s:o}", "open",
+                     (json_int_t) numbers[RAMP_OPEN], "reached", (json_int_t) numbers[RAMP_REACHED],
+                     "lost", (json_int_t) numbers[RAMP_LOST_SESSIONS], "failed",
+                     (json_int_t) numbers[RAMP_FAILED], "crashed",
+                     numbers[RAMP_STATE] == RAMP_CRASHED, "errors",
+                     storm_errors_json(&numbers[RAMP_FIRST_ERROR]), "mib_per_connection",
+                     each_json(top, find_row(numbers, RAMP_BEFORE)), "mib_given_back",
+                     each_json(closed == NULL ? NULL : closed - RAMP_COLUMNS, closed), "steps",
+                     rows_json(numbers));
+}
+
+static const struct {
+    enum effect effect;
+    const char *text;
+} states[] = {
+    [RAMP_BEGINS] = {EFFECT_PARTIAL, "memory is measured before the first"},
+    [RAMP_GROWS] = {EFFECT_PARTIAL, "it still grows"},
+    [RAMP_COMPLETE] = {EFFECT_ACTIVE, "all steps are done"},
+    [RAMP_SHORT] = {EFFECT_ACTIVE, "memory is down to the set point"},
+    [RAMP_FULL] = {EFFECT_PARTIAL, "the server lets nobody else in"},
+    [RAMP_LOST] = {EFFECT_PARTIAL, "sessions were lost, and nothing shows that the server crashed"},
+    [RAMP_CRASHED] = {EFFECT_ACTIVE, "the server crashed"},
+};
+
+/* More swap in use than before the first connection; others use a little of it. */
+static bool has_swapped(const int64_t *numbers)
+{
+    return numbers[RAMP_SWAP_FIRST] >= 0 &&
+           numbers[RAMP_SWAP_MOST] >= numbers[RAMP_SWAP_FIRST] + SWAPPED_BYTES;
+}
+
+/* Questions a second over all rows with somebody to ask; < 0: there is none. */
+static double asked_rate(const int64_t *numbers)
+{
+    double sum = 0;
+    int count = 0;
+
+    for (int64_t i = 0; i < numbers[RAMP_ROWS]; i++)
+        if (row_of(numbers, i)[RAMP_TRICKLE] >= 0) {
+            sum += (double) row_of(numbers, i)[RAMP_TRICKLE] / 1000;
+            count++;
+        }
+    return count > 0 ? sum / count : -1;
+}
+
+static bool asks_too_little(const json_t *values, const int64_t *numbers)
+{
+    double asked = asked_rate(numbers);
+
+    return asked >= 0 && 100 * asked < ASKED_PERCENT * ramp_of(values).trickle;
+}
+
+static enum effect effect_of(const json_t *values, const int64_t *numbers)
+{
+    const char *reach = json_text(values, "reach", "");
+
+    if ((strcmp(reach, "crash") == 0 && numbers[RAMP_STATE] != RAMP_CRASHED) ||
+        (strcmp(reach, "swap") == 0 && !has_swapped(numbers)) || asks_too_little(values, numbers))
+        return EFFECT_PARTIAL;
+    return states[numbers[RAMP_STATE]].effect;
+}
+
+static void describe(const json_t *values, const int64_t *numbers, struct buffer *text)
+{
+    const int64_t *top = find_row(numbers, RAMP_STEP), *before = find_row(numbers, RAMP_BEFORE);
+    const char *gap = ";";
+
+    buffer_printf(text, "%" PRId64 " connections at most, %s", numbers[RAMP_REACHED],
+                  states[numbers[RAMP_STATE]].text);
+    if (asks_too_little(values, numbers))
+        buffer_printf(text, ", %.0f of %.0f questions/s were answered", asked_rate(numbers),
+                      ramp_of(values).trickle);
+    for (size_t i = 0; i < MEASURES; i++) {
+        double mib = each_mib(top, before, measures[i].column);
+        if (mib < 0 || measures[i].words == NULL)
+            continue;
+        buffer_printf(text, "%s %.1f MiB each %s", gap, mib, measures[i].words);
+        gap = ",";
+    }
+}
+
+static enum status observe(const struct fault_context *context, const json_t *record,
+                           struct observation *ret_observation, struct error *err)
+{
+    int64_t numbers[BURDEN_NUMBERS] = {0};
+    const json_t *values = json_object_get(record, "params");
+    OWNED_BUFFER struct buffer text = BUFFER(sizeof ret_observation->text);
+    enum status status = storm_look(record, numbers, ret_observation, err);
+
+    (void) context;
+    if (status != STATUS_OK || ret_observation->effect == EFFECT_ABSENT)
+        return status;
+    describe(values, numbers, &text);
+    observation_set(ret_observation, effect_of(values, numbers), numbers_json(numbers), "%s",
+                    buffer_text(&text));
+    return STATUS_OK;
+}
+
+const struct fault fault_postgres_connections = {
+    .abi = FAULT_ABI,
+    .name = "postgres.connections",
+    .summary = "idle connections in steps, to a count, a level of memory or the crash: what each "
+               "costs the server",
+    .executor = EXECUTE_NODE,
+    .holds = true,
+    .reversible = true,
+    .loses = "what a crash of the server loses, when its memory ends before the connections do",
+    .excludes = "postgres-connections",
+    .params = params,
+    .validate = validate,
+    .supported = supported,
+    .prepare = storm_prepare,
+    .inject = inject,
+    .observe = observe,
+    .undo = storm_undo,
+    .settles_ms = settles_ms,
+};

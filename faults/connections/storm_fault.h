@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * What faults have in common whose effect is a process full of clients of PostgreSQL: where these
+ * connect to, the record, the beginning and the end. Each has a plan and words of its own.
+ */
+#ifndef ORDEAL_FAULTS_STORM_FAULT_H
+#define ORDEAL_FAULTS_STORM_FAULT_H
+
+#include "faults/common/burden.h"
+#include "faults/connections/storm.h"
+#include "faults/fault.h"
+
+/* Of storm_target_read(). */
+#define STORM_TARGET_PARAMS                                                                        \
+    {.name = "tls",                                                                                \
+     .type = PARAM_CHOICE,                                                                         \
+     .choices = "topology|on|off|direct",                                                          \
+     .fallback = "topology",                                                                       \
+     .help = "topology: on when that has an ssl-root; direct: without asking first, of "           \
+             "PostgreSQL 17 and later"},                                                           \
+    {                                                                                              \
+        .name = "port", .type = PARAM_INTEGER, .minimum = 1, .maximum = UINT16_MAX,                \
+        .help = "on the database hosts, such as a pooler's; when not given, the endpoint is used"  \
+    }
+
+/*
+ * For fault.supported, with a plan that has been aimed: may one process have so many files open,
+ * and has the node as many ports for one of the servers? All clients may come to one.
+ */
+MUST_CHECK enum status storm_can_hold(const struct storm_plan *plan, struct error *err);
+/* fault.prepare: the record is {"burden", "params"}. */
+enum status storm_prepare(const struct fault_context *context, const json_t *values,
+                          json_t **ret_record, struct error *err);
+/* fault.undo: the kernel closes the sockets of the dead, and the server ends their sessions. */
+enum status storm_undo(const struct fault_context *context, const json_t *record,
+                       struct error *err);
+/* For fault.inject: both parts of the record, where there is an endpoint to go to. */
+MUST_CHECK enum status storm_parts(const struct fault_context *context, const json_t *record,
+                                   const json_t **ret_burden, const json_t **ret_values,
+                                   struct error *err);
+/*
+ * For fault.observe: the numbers of the process as they are now. When it is gone, the observation
+ * is complete: EFFECT_ABSENT.
+ */
+MUST_CHECK enum status storm_look(const json_t *record, int64_t ret_numbers[BURDEN_NUMBERS],
+                                  struct observation *ret_observation, struct error *err);
+
+#endif

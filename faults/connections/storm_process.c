@@ -1,0 +1,321 @@
+/* SPDX-License-Identifier: MIT */
+#include "faults/connections/storm_process.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "faults/connections/storm_watch.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/process.h"
+#include "lib/pg/pg.h"
+
+enum { TELL_MS = 100, PASSWORD_SIZE = 512, POOLER_TEST_MS = 2000 };
+
+/* --- where it goes --------------------------------------------------------------------------- */
+
+static enum wire_encryption encryption_of(const char *tls, bool has_root)
+{
+    if (strcmp(tls, "direct") == 0)
+        return WIRE_TLS_DIRECT;
+    return strcmp(tls, "on") == 0 || (strcmp(tls, "topology") == 0 && has_root) ? WIRE_TLS
+                                                                                : WIRE_PLAIN;
+}
+
+/*
+ * A pooler gives its clients a process ID of its own making; a TCP proxy passes on the server's. An
+ * endpoint that does not answer counts as a pooler, since what suits a pooler suits a server too.
+ */
+static bool endpoint_may_pool(const struct fault_database *database)
+{
+    struct pg_target target = {.host = database->endpoint_address,
+                               .port = database->endpoint_port,
+                               .database = database->workload.database,
+                               .user = database->workload.user,
+                               .password_file = database->workload.password_file,
+                               .sslmode = database->ssl_root != NULL ? "verify-ca" : NULL,
+                               .ssl_root = database->ssl_root,
+                               .pooled = true};
+    int64_t deadline_ns = deadline_in_ms(POOLER_TEST_MS);
+    OWNED_PG PGconn *connection = NULL;
+    char pid[16] = "";
+
+    return pg_connect(&target, deadline_ns, &connection, NULL) != STATUS_OK ||
+           pg_query_text(connection, "SELECT pg_catalog.pg_backend_pid()", deadline_ns, pid,
+                         sizeof pid, NULL) != STATUS_OK ||
+           strtol(pid, NULL, 10) != PQbackendPID(connection);
+}
+
+struct storm_target storm_target_read(struct arena *arena, const struct fault_context *context,
+                                      const json_t *values)
+{
+    const struct fault_database *database = context->database;
+    bool has_address = database->endpoint_address != NULL;
+    int port =
+        (int) json_number(values, "port", has_address ? database->endpoint_port : database->port);
+    bool routed = has_address && port == database->endpoint_port;
+
+    return (struct storm_target){
+        .database = database,
+        .address = routed ? database->endpoint_address : NULL,
+        .port = port,
+        .pooled = routed ? endpoint_may_pool(database) : port != database->port,
+        .application = arena_printf(arena, "ordeal %s", context->uid),
+        .encryption = encryption_of(json_text(values, "tls", ""), database->ssl_root != NULL)};
+}
+
+/* Appends the host's addresses to `hosts`, until that has `most`. */
+static enum status resolve(const struct fault_peer *host, int port, struct sockaddr_storage *hosts,
+                           size_t *count, size_t most, struct error *err)
+{
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found = NULL;
+    char service[16];
+
+    snprintf(service, sizeof service, "%d", port);
+    int code = getaddrinfo(host->address, service, &hints, &found);
+    if (code != 0)
+        return error_set(err, STATUS_UNREACHABLE, "address %s of %s: %s", host->address, host->name,
+                         gai_strerror(code));
+    for (const struct addrinfo *at = found; at != NULL && *count < most; at = at->ai_next)
+        memcpy(&hosts[(*count)++], at->ai_addr, at->ai_addrlen);
+    freeaddrinfo(found);
+    return STATUS_OK;
+}
+
+static enum status find_hosts(struct arena *arena, const struct storm_target *target,
+                              struct storm_plan *plan, struct error *err)
+{
+    const struct fault_database *database = target->database;
+    const struct fault_peer endpoint = {.name = "the endpoint", .address = target->address};
+    size_t room = target->address != NULL ? STORM_HOSTS_MAX : database->host_count;
+    struct sockaddr_storage *hosts = arena_array(arena, room, sizeof *hosts);
+    enum status status = STATUS_OK;
+
+    plan->hosts = hosts;
+    plan->host_count = 0;
+    plan->routed = target->address != NULL;
+    if (plan->routed)
+        return resolve(&endpoint, target->port, hosts, &plan->host_count, room, err);
+    for (size_t i = 0; i < room && status == STATUS_OK; i++)
+        status = resolve(&database->hosts[i], target->port, hosts, &plan->host_count, i + 1, err);
+    return status;
+}
+
+static enum status read_password(struct arena *arena, const char *file, const char **ret_password,
+                                 struct error *err)
+{
+    char password[PASSWORD_SIZE] = "";
+    enum status status = STATUS_OK;
+
+    *ret_password = NULL;
+    if (file != NULL)
+        status = pg_password(file, password, sizeof password, err);
+    if (file != NULL && status == STATUS_OK)
+        *ret_password = arena_strdup(arena, password);
+    explicit_bzero(password, sizeof password);
+    return status;
+}
+
+const char *storm_if_we_die(struct arena *arena, int version, const char *before, const char *after)
+{
+    static const struct {
+        const char *setting;
+        int since; /* major version */
+    } settings[] = {{"tcp_keepalives_idle=5", 0},
+                    {"tcp_keepalives_interval=3", 0},
+                    {"tcp_keepalives_count=3", 0},
+                    {"client_connection_check_interval=500", 14}};
+    const char *text = "";
+
+    for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)
+        if (version >= settings[i].since)
+            text = arena_printf(arena, "%s%s%s%s", text, before, settings[i].setting, after);
+    return text;
+}
+
+/* A pooler takes none, and looks after its clients itself. */
+static const char *options_of(struct arena *arena, const struct storm_target *target)
+{
+    return target->pooled ? NULL : storm_if_we_die(arena, target->database->version, " -c ", "");
+}
+
+enum status storm_aim(struct arena *arena, const struct storm_target *target,
+                      struct storm_plan *plan, struct error *err)
+{
+    const struct fault_database *database = target->database;
+    struct wire_client *trial = NULL;
+    enum status status = find_hosts(arena, target, plan, err);
+
+    /* a pooler tells its clients what its server was when it first met it */
+    plan->asks_role = database->version < 14 || target->pooled;
+    plan->login = (struct wire_login){.user = database->workload.user,
+                                      .database = database->workload.database,
+                                      .application = target->application,
+                                      .options = options_of(arena, target),
+                                      .encryption = target->encryption,
+                                      .ssl_root = database->ssl_root};
+    if (status == STATUS_OK)
+        status = read_password(arena, database->workload.password_file, &plan->login.password, err);
+    if (status == STATUS_OK)
+        status = wire_client_new(&plan->login, &trial, err);
+    wire_client_free(trial);
+    return status;
+}
+
+/* --- what it tells --------------------------------------------------------------------------- */
+
+/* Its phase, the number of a system error and the five characters of a SQLSTATE, in one number. */
+static int64_t error_code(const struct storm_error *error)
+{
+    uint64_t code = (uint64_t) error->phase << 16 | (uint16_t) error->errnum;
+
+    for (size_t i = 0; i < SQLSTATE_SIZE - 1; i++)
+        code = code << 8 | (unsigned char) error->sqlstate[i];
+    return (int64_t) code;
+}
+
+static void error_words(int64_t number, char *text, size_t size)
+{
+    uint64_t code = (uint64_t) number;
+    char sqlstate[SQLSTATE_SIZE] = "", reason[96] = "closed by the server";
+
+    for (size_t i = SQLSTATE_SIZE - 1; i > 0; i--, code >>= 8)
+        sqlstate[i - 1] = (char) (code & 0xff);
+    int errnum = (int) (code & 0xffff);
+    if (sqlstate[0] != '\0') {
+        snprintf(text, size, "%s", sqlstate);
+        return;
+    }
+    if (errnum != 0)
+        snprintf(reason, sizeof reason, "%s", strerror(errnum));
+    snprintf(text, size, "%s: %s", wire_phase_name((enum wire_phase)(code >> 16)), reason);
+}
+
+void storm_tell_errors(const struct storm_counts *counts,
+                       _Atomic int64_t numbers[STORM_ERROR_NUMBERS])
+{
+    for (size_t i = 0; i < STORM_ERRORS; i++) {
+        atomic_store(&numbers[2 * i], error_code(&counts->errors[i]));
+        atomic_store(&numbers[2 * i + 1], counts->errors[i].count);
+    }
+}
+
+json_t *storm_errors_json(const int64_t numbers[STORM_ERROR_NUMBERS])
+{
+    json_t *errors = json_object();
+
+    for (size_t i = 0; i < STORM_ERRORS; i++) {
+        const int64_t *pair = &numbers[2 * i];
+        char words[128] = "others";
+        if (pair[1] == 0)
+            continue;
+        if (i + 1 < STORM_ERRORS)
+            error_words(pair[0], words, sizeof words);
+        /* the same code may have come in two phases */
+        json_int_t before = json_integer_value(json_object_get(errors, words));
+        json_object_set_new(errors, words, json_integer(before + pair[1]));
+    }
+    return errors;
+}
+
+static int64_t own_cpu_us(void)
+{
+    struct timespec used = {0};
+
+    clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used);
+    return (int64_t) used.tv_sec * 1000000 + used.tv_nsec / 1000;
+}
+
+/* How long it could have run and did not, since others had the processors; 0 when nobody counts. */
+static int64_t waited_us(int schedstat)
+{
+    char text[128] = "";
+    char *end = text;
+
+    if (schedstat < 0 || pread(schedstat, text, sizeof text - 1, 0) <= 0)
+        return 0;
+    strtoll(text, &end, 10);
+    return strtoll(end, NULL, 10) / 1000;
+}
+
+static void tell_latency(const struct storm_counts *counts, _Atomic int64_t *numbers)
+{
+    static const struct {
+        enum storm_number number;
+        double percent;
+    } shown[] = {{STORM_P50_US, 50}, {STORM_P90_US, 90}, {STORM_P99_US, 99}};
+
+    for (size_t i = 0; i < sizeof shown / sizeof shown[0]; i++)
+        atomic_store(&numbers[shown[i].number],
+                     (int64_t) histogram_percentile(&counts->latency, shown[i].percent));
+    atomic_store(&numbers[STORM_SLOWEST_US], (int64_t) counts->slowest_us);
+}
+
+static int64_t since_ms(int64_t boot_ns)
+{
+    return (clock_boot_ns() - boot_ns) / NS_PER_MS;
+}
+
+static void tell(const struct storm_counts *counts, _Atomic int64_t *numbers)
+{
+    const struct {
+        enum storm_number number;
+        int64_t value;
+    } told[] = {{STORM_STARTED, counts->started},
+                {STORM_DONE, counts->done},
+                {STORM_FAILED, counts->failed},
+                {STORM_ELSEWHERE, counts->elsewhere},
+                {STORM_LOST, counts->lost},
+                {STORM_STARVED, counts->starved},
+                {STORM_OPEN, (int64_t) counts->open},
+                {STORM_STALLED, (int64_t) counts->stalled},
+                {STORM_BEHIND, counts->behind},
+                {STORM_BACK_US, counts->back_us},
+                {STORM_REFUSED, counts->refused},
+                {STORM_MOST, (int64_t) counts->most},
+                {STORM_MOST_MS, since_ms(counts->most_ns)},
+                {STORM_FULL_MS, counts->full_ns > 0 ? since_ms(counts->full_ns) : -1}};
+
+    for (size_t i = 0; i < sizeof told / sizeof told[0]; i++)
+        atomic_store(&numbers[told[i].number], told[i].value);
+    storm_tell_errors(counts, &numbers[STORM_FIRST_ERROR]);
+    tell_latency(counts, numbers);
+}
+
+/* --- the storm ------------------------------------------------------------------------------- */
+
+int storm_rage(const struct storm_plan *plan, const struct storm_target *target,
+               _Atomic int64_t *numbers)
+{
+    OWNED_FD int schedstat = open("/proc/self/schedstat", O_RDONLY | O_CLOEXEC);
+    struct storm_watching watching = {.target = target, .numbers = numbers};
+    struct storm *storm = NULL;
+    struct process child;
+
+    signal(SIGPIPE, SIG_IGN);
+    atomic_store(&numbers[STORM_SESSIONS], -1);
+    atomic_store(&numbers[STORM_FULL_MS], -1);
+    if (storm_new(plan, &storm, NULL) != STATUS_OK)
+        return 1;
+    if (process_fork(storm_watch, &watching, &child, NULL) != STATUS_OK)
+        return 1;
+    int64_t begun_ns = clock_boot_ns(), begun_us = own_cpu_us(), waited = waited_us(schedstat);
+    for (;;) {
+        storm_turn(storm, deadline_in_ms(TELL_MS));
+        int64_t used_us = own_cpu_us() - begun_us;
+        atomic_store(&numbers[STORM_CPU_US], used_us);
+        atomic_store(&numbers[STORM_BUSY_US], used_us + waited_us(schedstat) - waited);
+        atomic_store(&numbers[STORM_QUEUE_PERCENT], (int64_t) (100 * storm_queue(storm)));
+        tell(storm_counts(storm), numbers);
+        atomic_store(&numbers[STORM_ELAPSED_US], (clock_boot_ns() - begun_ns) / 1000);
+    }
+}

@@ -1,0 +1,194 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * cpu.burn: processes that do nothing but use processor time, beside PostgreSQL or among its own.
+ */
+#include <inttypes.h>
+#include <poll.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "faults/common/burden.h"
+#include "faults/common/needs.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/cgroup.h"
+
+enum { WORKERS_MAX = 4096, LOOK_MS = 50, PACE_MS = 1 };
+
+static const struct param params[] = {
+    {.name = "workers",
+     .type = PARAM_INTEGER,
+     .minimum = 1,
+     .maximum = WORKERS_MAX,
+     .help = "how many processes spin; when not given, one for each processor"},
+    {.name = "scope",
+     .type = PARAM_CHOICE,
+     .choices = "node|server",
+     .fallback = "node",
+     .help = "node: a neighbour of PostgreSQL; server: in its own control group, within its quota"},
+    {0},
+};
+
+static enum status supported(const struct fault_context *context, const json_t *values,
+                             struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *group = NULL;
+    enum status status = needs_database(context, err);
+
+    if (status != STATUS_OK || strcmp(json_text(values, "scope", ""), "server") != 0)
+        return status;
+    return needs_own_group(arena, context, "cpu", &group, err);
+}
+
+static enum status prepare(const struct fault_context *context, const json_t *values,
+                           json_t **ret_record, struct error *err)
+{
+    json_t *burden = NULL;
+    enum status status = burden_record(
+        context, burden_scope_from_name(json_text(values, "scope", "")), &burden, err);
+
+    if (status == STATUS_OK)
+        *ret_record = json_pack("{s:o, s:I}", "burden", burden, "workers",
+                                json_number(values, "workers", sysconf(_SC_NPROCESSORS_ONLN)));
+    return status;
+}
+
+/* The first of them is the parent of the others. */
+static int burn(void *argument, struct burden_board *board)
+{
+    int64_t workers = *(const int64_t *) argument;
+
+    (void) board;
+    while (--workers > 0 && fork() > 0)
+        continue;
+    for (volatile uint64_t turns = 0;; turns = turns + 1)
+        continue;
+    return 0;
+}
+
+/* The first of them bears the others. */
+static enum status await_workers(const json_t *burden, int64_t workers, int64_t deadline_ns,
+                                 struct error *err)
+{
+    for (;;) {
+        OWNED_ARENA struct arena *arena = arena_new();
+        pid_t *pids = NULL;
+        size_t count = 0;
+        enum status status = burden_members(arena, burden, &pids, &count, err);
+
+        if (status != STATUS_OK || (int64_t) count >= workers)
+            return status;
+        if (deadline_passed(deadline_ns))
+            return error_set(err, STATUS_TIMEOUT, "only %zu of %" PRId64 " processes began to spin",
+                             count, workers);
+        poll(NULL, 0, PACE_MS);
+    }
+}
+
+static enum status inject(const struct fault_context *context, const json_t *record,
+                          struct error *err)
+{
+    const json_t *burden = json_object_get(record, "burden");
+    int64_t workers = json_number(record, "workers", 0);
+    enum status status =
+        burden_start(burden, "cpu.burn", burn, &workers, context->deadline_ns, err);
+
+    return status == STATUS_OK ? await_workers(burden, workers, context->deadline_ns, err) : status;
+}
+
+static enum status undo(const struct fault_context *context, const json_t *record,
+                        struct error *err)
+{
+    return burden_end(json_object_get(record, "burden"), context->deadline_ns, err);
+}
+
+/* --- observe --------------------------------------------------------------------------------- */
+
+/* Processor time of another process since it began; 0 when it has ended. */
+static int64_t used_ns(pid_t pid)
+{
+    struct timespec used = {0};
+    clockid_t clock;
+
+    if (clock_getcpuclockid(pid, &clock) != 0 || clock_gettime(clock, &used) != 0)
+        return 0;
+    return (int64_t) used.tv_sec * NS_PER_SECOND + used.tv_nsec;
+}
+
+struct burning {
+    size_t alive, busy;
+    double percent; /* of one processor, all together */
+};
+
+static enum status look(const json_t *record, struct burning *ret_burning, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    pid_t *pids = NULL;
+    struct burning seen = {0};
+    enum status status =
+        burden_members(arena, json_object_get(record, "burden"), &pids, &seen.alive, err);
+
+    if (status != STATUS_OK)
+        return status;
+    int64_t *before_ns = arena_array(arena, seen.alive, sizeof *before_ns);
+    int64_t began_ns = clock_boot_ns(), sum_ns = 0;
+    for (size_t i = 0; i < seen.alive; i++)
+        before_ns[i] = used_ns(pids[i]);
+    if (seen.alive > 0)
+        poll(NULL, 0, LOOK_MS);
+    for (size_t i = 0; i < seen.alive; i++) {
+        int64_t more_ns = used_ns(pids[i]) - before_ns[i];
+        seen.busy += more_ns > 0;
+        sum_ns += more_ns > 0 ? more_ns : 0;
+    }
+    seen.percent = 100 * (double) sum_ns / (double) (clock_boot_ns() - began_ns);
+    *ret_burning = seen;
+    return STATUS_OK;
+}
+
+static enum status observe(const struct fault_context *context, const json_t *record,
+                           struct observation *ret_observation, struct error *err)
+{
+    size_t workers = (size_t) json_number(record, "workers", 0);
+    struct burning seen = {0};
+    enum status status = look(record, &seen, err);
+
+    (void) context;
+    if (status != STATUS_OK)
+        return status;
+    if (seen.alive == 0 && burden_ended_with_server(json_object_get(record, "burden"))) {
+        observation_set(ret_observation, EFFECT_ABSENT, json_pack("{s:b}", "over", true),
+                        "PostgreSQL has ended, and no process spins");
+        return STATUS_OK;
+    }
+    observation_set(ret_observation,
+                    seen.alive == 0                          ? EFFECT_ABSENT
+                    : seen.alive < workers || seen.busy == 0 ? EFFECT_PARTIAL
+                                                             : EFFECT_ACTIVE,
+                    json_pack("{s:I, s:I, s:f}", "alive", (json_int_t) seen.alive, "busy",
+                              (json_int_t) seen.busy, "cpu_percent", seen.percent),
+                    "%zu of %zu processes spin and used %.0f %% of a processor within %d ms",
+                    seen.alive, workers, seen.percent, LOOK_MS);
+    return STATUS_OK;
+}
+
+const struct fault fault_cpu_burn = {
+    .abi = FAULT_ABI,
+    .name = "cpu.burn",
+    .summary = "processes that only use processor time run beside PostgreSQL, or among its own",
+    .executor = EXECUTE_NODE,
+    .holds = true,
+    .reversible = true,
+    .loses = "nothing by itself; what is slow may be taken for dead, and a manager may promote "
+             "another node",
+    .excludes = "cpu-burn",
+    .params = params,
+    .supported = supported,
+    .prepare = prepare,
+    .inject = inject,
+    .observe = observe,
+    .undo = undo,
+};

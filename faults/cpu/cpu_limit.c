@@ -1,0 +1,208 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * cpu.limit: a quota of processor time for PostgreSQL's own control group.
+ *
+ * A quota that is never used up changes nothing: the fault is active once the kernel has held
+ * PostgreSQL back.
+ */
+#include <inttypes.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "faults/common/group_settings.h"
+#include "faults/common/needs.h"
+#include "faults/fault.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/cgroup.h"
+#include "lib/os/cgroup_values.h"
+
+enum { LEAST_QUOTA_US = 1000, US_PER_MS = 1000, NO_QUOTA = -1 };
+
+static const struct param params[] = {
+    {.name = "cpu",
+     .type = PARAM_PERCENTAGE,
+     .required = true,
+     .minimum = 1,
+     .maximum = 100000,
+     .help = "what PostgreSQL may use, of one processor: 50% is half of one, 200% are two"},
+    {0},
+};
+
+static enum status supported(const struct fault_context *context, const json_t *values,
+                             struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *group = NULL;
+
+    (void) values;
+    return needs_own_group(arena, context, "cpu", &group, err);
+}
+
+/* --- prepare --------------------------------------------------------------------------------- */
+
+struct quota {
+    int64_t quota_us, period_us; /* NO_QUOTA: as much as there is */
+};
+
+/* Version 1 has two files, version 2 one: "max 100000". */
+static enum status read_quota(struct arena *arena, const char *group, struct quota *ret_quota,
+                              struct error *err)
+{
+    bool first = cgroup_version() == CGROUP_V1;
+    const char *quota = "", *period = "";
+    enum status status =
+        cgroup_get(arena, "cpu", group, first ? "cpu.cfs_quota_us" : "cpu.max", &quota, err);
+
+    if (status == STATUS_OK && first)
+        status = cgroup_get(arena, "cpu", group, "cpu.cfs_period_us", &period, err);
+    if (status != STATUS_OK)
+        return status;
+    if (!first)
+        period = quota + strcspn(quota, " ");
+    *ret_quota = (struct quota){.quota_us = quota[0] == 'm' ? NO_QUOTA : strtoll(quota, NULL, 10),
+                                .period_us = strtoll(period, NULL, 10)};
+    if (ret_quota->period_us <= 0)
+        return error_set(err, STATUS_SYSTEM, "the quota of control group %s has no period", group);
+    return STATUS_OK;
+}
+
+static enum status record_quota(struct arena *arena, const char *group, double percent,
+                                json_t **ret_json, struct error *err)
+{
+    struct quota now = {0};
+    enum status status = read_quota(arena, group, &now, err);
+
+    if (status != STATUS_OK)
+        return status;
+    int64_t quota_us = (int64_t) (percent / 100 * (double) now.period_us);
+    if (quota_us < LEAST_QUOTA_US)
+        quota_us = LEAST_QUOTA_US;
+    if (now.quota_us >= 0 && quota_us >= now.quota_us)
+        return error_set(err, STATUS_REFUSED,
+                         "cpu: PostgreSQL may use no more than %" PRId64 "%% already",
+                         now.quota_us * 100 / now.period_us);
+    bool first = cgroup_version() == CGROUP_V1;
+    struct group_setting setting = {
+        .file = first ? "cpu.cfs_quota_us" : "cpu.max",
+        .value = first ? arena_printf(arena, "%" PRId64, quota_us)
+                       : arena_printf(arena, "%" PRId64 " %" PRId64, quota_us, now.period_us)};
+    status = group_settings_record("cpu", group, &setting, 1, ret_json, err);
+    if (status == STATUS_OK)
+        json_object_set_new(*ret_json, "period_us", json_integer(now.period_us));
+    return status;
+}
+
+static enum status prepare(const struct fault_context *context, const json_t *values,
+                           json_t **ret_record, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    double percent = json_number_value(json_object_get(values, "cpu"));
+    struct cgroup_cpu before = {0};
+    const char *group = NULL;
+    json_t *quota = NULL;
+    enum status status = needs_own_group(arena, context, "cpu", &group, err);
+
+    if (status == STATUS_OK)
+        status = cgroup_cpu(group, &before, err);
+    if (status == STATUS_OK)
+        status = record_quota(arena, group, percent, &quota, err);
+    if (status == STATUS_OK)
+        *ret_record = json_pack("{s:o, s:f, s:I, s:I}", "quota", quota, "percent", percent,
+                                "throttled_before", before.throttled, "throttled_us_before",
+                                before.throttled_us);
+    return status;
+}
+
+/* --- inject and undo ------------------------------------------------------------------------- */
+
+static enum status inject(const struct fault_context *context, const json_t *record,
+                          struct error *err)
+{
+    (void) context;
+    return group_settings_apply(json_object_get(record, "quota"), err);
+}
+
+static enum status undo(const struct fault_context *context, const json_t *record,
+                        struct error *err)
+{
+    (void) context;
+    return group_settings_restore(json_object_get(record, "quota"), err);
+}
+
+/* --- observe --------------------------------------------------------------------------------- */
+
+/* A busy server uses its quota up within two periods: so long it is waited for. */
+static enum status look(const json_t *record, const char *group, struct cgroup_cpu *cpu,
+                        struct error *err)
+{
+    int64_t period_us = json_number(json_object_get(record, "quota"), "period_us", 0);
+    int64_t before = json_number(record, "throttled_before", 0);
+    enum status status = cgroup_cpu(group, cpu, err);
+
+    if (status != STATUS_OK || cpu->throttled > before)
+        return status;
+    poll(NULL, 0, (int) (2 * period_us / US_PER_MS));
+    return cgroup_cpu(group, cpu, err);
+}
+
+static void describe(const json_t *record, const struct cgroup_cpu *cpu,
+                     struct observation *observation)
+{
+    int64_t throttled = cpu->throttled - json_number(record, "throttled_before", 0);
+    int64_t ms = (cpu->throttled_us - json_number(record, "throttled_us_before", 0)) / US_PER_MS;
+    double percent = json_number_value(json_object_get(record, "percent"));
+    json_t *numbers = json_pack("{s:f, s:I, s:I}", "cpu_percent", percent, "times_held_back",
+                                throttled, "held_back_ms", ms);
+
+    if (throttled > 0)
+        observation_set(observation, EFFECT_ACTIVE, numbers,
+                        "PostgreSQL may use %g %% of a processor and was held back %" PRId64
+                        " times, %" PRId64 " ms",
+                        percent, throttled, ms);
+    else
+        observation_set(observation, EFFECT_PARTIAL, numbers,
+                        "PostgreSQL may use %g %% of a processor, and has not wanted more so far",
+                        percent);
+}
+
+static enum status observe(const struct fault_context *context, const json_t *record,
+                           struct observation *ret_observation, struct error *err)
+{
+    const json_t *quota = json_object_get(record, "quota");
+    struct group_settings_seen seen = {0};
+    struct cgroup_cpu cpu = {0};
+    enum status status = group_settings_look(quota, &seen, err);
+
+    (void) context;
+    if (status == STATUS_OK && seen.in_force > 0)
+        status = look(record, json_text(quota, "group", ""), &cpu, err);
+    if (status != STATUS_OK)
+        return status;
+    if (seen.in_force > 0)
+        describe(record, &cpu, ret_observation);
+    else
+        observation_set(ret_observation, EFFECT_ABSENT, json_pack("{s:b}", "over", seen.gone),
+                        seen.gone ? "PostgreSQL's control group is gone"
+                                  : "PostgreSQL has the quota that it had before");
+    return STATUS_OK;
+}
+
+const struct fault fault_cpu_limit = {
+    .abi = FAULT_ABI,
+    .name = "cpu.limit",
+    .summary = "PostgreSQL gets less processor time: a quota of its control group",
+    .executor = EXECUTE_NODE,
+    .holds = true,
+    .reversible = true,
+    .loses = "nothing by itself; what is slow may be taken for dead, and a manager may promote "
+             "another node",
+    .excludes = "cpu-limit",
+    .params = params,
+    .supported = supported,
+    .prepare = prepare,
+    .inject = inject,
+    .observe = observe,
+    .undo = undo,
+};

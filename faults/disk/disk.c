@@ -1,0 +1,232 @@
+/* SPDX-License-Identifier: MIT */
+#include "faults/disk/disk.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "lib/base/owned.h"
+#include "lib/base/path.h"
+#include "lib/data/json.h"
+
+enum { MOUNT_FIELDS_BEFORE = 6, NAMES_MAX = 512 };
+
+/* ---- which volume ---- */
+
+static enum status no_such_volume(const struct fault_context *context, const char *name,
+                                  struct error *err)
+{
+    OWNED_BUFFER struct buffer known = BUFFER(NAMES_MAX);
+
+    for (size_t i = 0; i < context->volume_count; i++)
+        buffer_printf(&known, "%s%s", i == 0 ? "" : ", ", context->volumes[i].name);
+    error_set(err, STATUS_UNSUPPORTED, "node %s has no volume \"%s\" under test", context->node,
+              name);
+    if (context->volume_count > 0)
+        error_hint(err, "It has: %s.", buffer_text(&known));
+    else
+        error_hint(err, "List it in the topology: volumes: { %s: /its/mount/point }.", name);
+    return STATUS_UNSUPPORTED;
+}
+
+static enum status check_root(const struct fault_volume *volume, bool root_allowed,
+                              struct error *err)
+{
+    struct stat info, root;
+
+    if (stat(volume->path, &info) != 0 || stat("/", &root) != 0)
+        return error_system(err, "looking at volume %s, %s", volume->name, volume->path);
+    if (info.st_dev != root.st_dev || root_allowed)
+        return STATUS_OK;
+    error_set(err, STATUS_UNSUPPORTED, "volume %s, %s, lies on the root file system", volume->name,
+              volume->path);
+    error_hint(err, "Give PostgreSQL a file system of its own, or choose another volume.");
+    return STATUS_UNSUPPORTED;
+}
+
+enum status disk_choose(const struct fault_context *context, const json_t *params,
+                        bool root_allowed, const struct fault_volume **ret_volume,
+                        struct error *err)
+{
+    const char *name = json_text(params, "volume", "");
+
+    for (size_t i = 0; i < context->volume_count; i++) {
+        const struct fault_volume *volume = &context->volumes[i];
+        if (strcmp(volume->name, name) != 0)
+            continue;
+        enum status status = check_root(volume, root_allowed, err);
+        if (status == STATUS_OK)
+            *ret_volume = volume;
+        return status;
+    }
+    return no_such_volume(context, name, err);
+}
+
+/* ---- its mount ---- */
+
+enum status disk_open(const char *point, int *ret_fd, struct error *err)
+{
+    OWNED_FD int fd = open(point, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct stat info, around;
+
+    if (fd < 0)
+        return errno == ENOENT ? error_set(err, STATUS_NOT_FOUND, "there is no %s", point)
+                               : error_system(err, "opening %s", point);
+    if (fstat(fd, &info) != 0 || fstatat(fd, "..", &around, 0) != 0)
+        return error_system(err, "looking at %s", point);
+    if (info.st_dev == around.st_dev)
+        return error_set(err, STATUS_NOT_FOUND, "nothing is mounted on %s", point);
+    *ret_fd = take_fd(&fd);
+    return STATUS_OK;
+}
+
+const char *disk_unescape(char *text)
+{
+    char *to = text;
+
+    for (const char *from = text; *from != '\0'; to++) {
+        unsigned code = 0;
+        if (*from == '\\' && sscanf(from + 1, "%3o", &code) == 1) {
+            *to = (char) code;
+            from += 4;
+        } else
+            *to = *from++;
+    }
+    *to = '\0';
+    return text;
+}
+
+/* ID PARENT MAJOR:MINOR ROOT POINT OPTIONS [TAG]... - TYPE SOURCE SUPER-OPTIONS */
+static bool parse_mount(char *line, struct disk_mount *mount)
+{
+    char *before[MOUNT_FIELDS_BEFORE] = {NULL};
+    char *rest = strstr(line, " - ");
+
+    if (rest == NULL)
+        return false;
+    *rest = '\0';
+    rest += 3;
+    rest[strcspn(rest, "\n")] = '\0';
+    for (size_t i = 0; i < MOUNT_FIELDS_BEFORE; i++)
+        before[i] = strsep(&line, " ");
+    const char *type = strsep(&rest, " ");
+    char *source = strsep(&rest, " ");
+    if (before[MOUNT_FIELDS_BEFORE - 1] == NULL || source == NULL || rest == NULL)
+        return false;
+    *mount = (struct disk_mount){.device = before[2],
+                                 .root = disk_unescape(before[3]),
+                                 .point = disk_unescape(before[4]),
+                                 .options = before[5],
+                                 .type = type,
+                                 .source = disk_unescape(source),
+                                 .super = rest};
+    return true;
+}
+
+enum status disk_read_mounts(struct arena *arena, struct disk_mount **ret_mounts, size_t *ret_count,
+                             struct error *err)
+{
+    OWNED_FILE FILE *file = fopen("/proc/self/mountinfo", "re");
+    OWNED_MEMORY char *line = NULL;
+    struct disk_mount *mounts = NULL, mount;
+    size_t capacity = 0, room = 0, count = 0;
+
+    if (file == NULL)
+        return error_system(err, "opening /proc/self/mountinfo");
+    while (getline(&line, &capacity, file) > 0) {
+        if (!parse_mount(arena_strdup(arena, line), &mount))
+            continue;
+        if (count == room) {
+            room = room == 0 ? 64 : 2 * room;
+            mounts = arena_grow(arena, mounts, count, room, sizeof *mounts);
+        }
+        mounts[count++] = mount;
+    }
+    *ret_mounts = mounts;
+    *ret_count = count;
+    return STATUS_OK;
+}
+
+enum status disk_find_mount(struct arena *arena, const char *path, struct disk_mount *ret_mount,
+                            struct error *err)
+{
+    const struct disk_mount *best = NULL;
+    struct disk_mount *mounts = NULL;
+    char resolved[PATH_MAX];
+    size_t count = 0;
+    enum status status = disk_read_mounts(arena, &mounts, &count, err);
+
+    if (status != STATUS_OK)
+        return status;
+    /* what a dead file system does not answer is taken as it is called */
+    if (realpath(path, resolved) == NULL)
+        snprintf(resolved, sizeof resolved, "%s", path);
+    for (size_t i = 0; i < count; i++)
+        /* of several on one point the last one is on top */
+        if (path_is_within(resolved, mounts[i].point) &&
+            (best == NULL || strlen(mounts[i].point) >= strlen(best->point)))
+            best = &mounts[i];
+    if (best == NULL)
+        return error_set(err, STATUS_NOT_FOUND, "no mount holds %s", path);
+    *ret_mount = *best;
+    return STATUS_OK;
+}
+
+enum status disk_read_path(const json_t *record, const char **ret_path, struct error *err)
+{
+    *ret_path = json_text(record, "path", "");
+    return (*ret_path)[0] == '/' ? STATUS_OK
+                                 : error_set(err, STATUS_INVALID, "record: no path of a volume");
+}
+
+enum status disk_check_type(const struct fault_volume *volume, const char *const *types,
+                            const char *what_cannot_be_done, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct disk_mount mount;
+    enum status status = disk_find_mount(arena, volume->path, &mount, err);
+
+    if (status != STATUS_OK)
+        return status;
+    for (size_t i = 0; types[i] != NULL; i++)
+        if (strcmp(mount.type, types[i]) == 0)
+            return STATUS_OK;
+    error_set(err, STATUS_UNSUPPORTED, "volume %s, %s, is a file system %s, which cannot be %s",
+              volume->name, volume->path, mount.type, what_cannot_be_done);
+    error_hint(err, "Use XFS or ext4.");
+    return STATUS_UNSUPPORTED;
+}
+
+enum status disk_find_dependent(struct arena *arena, const struct disk_mount *mount,
+                                const char **ret_point, struct error *err)
+{
+    struct disk_mount *mounts = NULL;
+    size_t count = 0;
+    enum status status = disk_read_mounts(arena, &mounts, &count, err);
+
+    *ret_point = NULL;
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(mounts[i].point, mount->point) != 0 &&
+            (path_is_within(mounts[i].point, mount->point) ||
+             strcmp(mounts[i].device, mount->device) == 0))
+            *ret_point = mounts[i].point;
+    return status;
+}
+
+enum status disk_touches(const struct fault_context *context, const json_t *params, json_t *paths,
+                         struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct fault_volume *volume = NULL;
+    struct disk_mount mount = {0};
+
+    if (disk_choose(context, params, true, &volume, NULL) != STATUS_OK)
+        return STATUS_OK; /* supported() says so */
+    enum status status = disk_find_mount(arena, volume->path, &mount, err);
+    if (status == STATUS_OK)
+        json_array_append_new(paths, json_string(mount.point));
+    return status;
+}

@@ -1,0 +1,128 @@
+/* SPDX-License-Identifier: MIT */
+#include "faults/disk/disk_device.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/loop.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+
+enum { NAME_MAX_BYTES = 512, PARTITIONS_MAX = 256 };
+
+/* What sysfs knows of a disk that stays: of an NVMe, of SCSI and SATA, of LVM and RAID, of virtio.
+ */
+static const char *const marks[] = {"wwid", "device/wwid", "dm/uuid", "md/uuid", "serial"};
+static const char loop_mark[] = "loop";
+
+/* One line, without blanks around it. */
+static bool read_mark(const char *folder, const char *name, char text[NAME_MAX_BYTES])
+{
+    char path[PATH_MAX];
+
+    if (snprintf(path, sizeof path, "%s/%s", folder, name) >= (int) sizeof path)
+        return false;
+    OWNED_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
+    ssize_t length = fd < 0 ? -1 : read(fd, text, NAME_MAX_BYTES - 1);
+    if (length <= 0)
+        return false;
+    text[length] = '\0';
+    text[strcspn(text, "\n")] = '\0';
+    size_t blanks = strspn(text, " ");
+    memmove(text, text + blanks, strlen(text + blanks) + 1);
+    for (size_t end = strlen(text); end > 0 && text[end - 1] == ' ';)
+        text[--end] = '\0';
+    return text[0] != '\0';
+}
+
+/* A loop device is its image: a file, by the place where it lies and its path when it was opened.
+ */
+static bool read_image(const char *name, char text[NAME_MAX_BYTES])
+{
+    char path[PATH_MAX];
+    struct loop_info64 info;
+
+    snprintf(path, sizeof path, "/dev/%s", name);
+    OWNED_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0 || ioctl(fd, LOOP_GET_STATUS64, &info) != 0)
+        return false;
+    snprintf(text, NAME_MAX_BYTES, "%llu %llu %.*s", (unsigned long long) info.lo_device,
+             (unsigned long long) info.lo_inode, LO_NAME_SIZE, (const char *) info.lo_file_name);
+    return true;
+}
+
+static bool read_any(const char *folder, const char *by, char text[NAME_MAX_BYTES])
+{
+    const char *name = strrchr(folder, '/') + 1;
+
+    return strcmp(by, loop_mark) == 0 ? strncmp(name, "loop", 4) == 0 && read_image(name, text)
+                                      : read_mark(folder, by, text);
+}
+
+/* The folder of a device below "devices"; a partition's lies in that of its disk. */
+static bool resolve(const char *sysfs, const char *device, char folder[PATH_MAX])
+{
+    char link[PATH_MAX];
+
+    return snprintf(link, sizeof link, "%s/dev/block/%s", sysfs, device) < (int) sizeof link &&
+           realpath(link, folder) != NULL;
+}
+
+bool disk_device_exists(const char *sysfs, const char *device)
+{
+    char folder[PATH_MAX];
+
+    return resolve(sysfs, device, folder);
+}
+
+json_t *disk_device_mark(const char *sysfs, const char *device)
+{
+    char folder[PATH_MAX], text[NAME_MAX_BYTES];
+    size_t i = 0, count = sizeof marks / sizeof marks[0];
+
+    if (!resolve(sysfs, device, folder))
+        return NULL;
+    int partition = read_mark(folder, "partition", text) ? (int) strtol(text, NULL, 10) : 0;
+    if (partition > 0)
+        *strrchr(folder, '/') = '\0';
+    while (i < count && !read_any(folder, marks[i], text))
+        i++;
+    if (i == count && !read_any(folder, loop_mark, text))
+        return NULL;
+    return json_pack("{s:s, s:s, s:i}", "by", i < count ? marks[i] : loop_mark, "is", text,
+                     "partition", partition);
+}
+
+/* "sda2", "nvme0n1p2": a "p" stands after a disk whose own name ends with a number. */
+static const char *device_path(struct arena *arena, const char *disk, int partition)
+{
+    bool number = strchr("0123456789", disk[strlen(disk) - 1]) != NULL;
+
+    return partition == 0 ? arena_printf(arena, "/dev/%s", disk)
+                          : arena_printf(arena, "/dev/%s%s%d", disk, number ? "p" : "", partition);
+}
+
+const char *disk_device_find(struct arena *arena, const char *sysfs, const json_t *mark)
+{
+    const char *blocks = arena_printf(arena, "%s/block", sysfs);
+    const char *by = json_text(mark, "by", ""), *is = json_text(mark, "is", "");
+    OWNED_DIR DIR *folder = opendir(blocks);
+    const struct dirent *entry;
+    char text[NAME_MAX_BYTES];
+
+    while (folder != NULL && (entry = readdir(folder)) != NULL) {
+        if (entry->d_name[0] == '.' ||
+            !read_any(arena_printf(arena, "%s/%s", blocks, entry->d_name), by, text) ||
+            strcmp(text, is) != 0)
+            continue;
+        const char *path =
+            device_path(arena, entry->d_name, (int) json_number(mark, "partition", 0));
+        if (access(path, F_OK) == 0)
+            return path;
+    }
+    return NULL;
+}

@@ -1,0 +1,478 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * disk.fill: a volume has no room left, or only a margin.
+ *
+ * A file of ours takes it, in a folder of our own at the top of the volume; for inodes, many empty
+ * files do. The folder is named by the fault's uid, so undo removes exactly what is in it. Its name
+ * begins with what PostgreSQL gives its temporary files: where the volume is the data folder
+ * itself, neither a base backup nor pg_rewind carries it to another node.
+ *
+ * What counts is the room that PostgreSQL has: without the blocks that are kept for root, and
+ * after the file system has given up what it held in advance for files that grow. So it is asked
+ * again after every step, until it says that the margin is reached or nothing more fits.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <linux/capability.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+
+#include "faults/common/needs.h"
+#include "faults/disk/disk.h"
+#include "lib/base/clock.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+
+#define MIB (INT64_C(1024) * 1024)
+
+enum {
+    FILL_MS = 30000, /* what is not filled by then is seen to be partial */
+    BLOCK = 4096,
+    CHUNK = 1024 * 1024, /* where space can only be taken by writing */
+    SLACK_BYTES = 1024 * 1024,
+    SLACK_INODES = 64, /* XFS makes them by the chunk */
+    INODES_STEP = 1000,
+    INODES_MS = 40000, /* removing them takes as long, and one attempt to undo a minute at most */
+    INODES_MAX = 10000000, /* no machine makes more in that time */
+    PACE_MS = 500          /* then it is known how fast this one is */
+};
+
+static const char folder_prefix[] = "pgsql_tmp.ordeal-";
+static const char file_name[] = "blocks";
+
+static const struct param params[] = {
+    DISK_PARAM_VOLUME,
+    {.name = "of",
+     .type = PARAM_CHOICE,
+     .choices = "blocks|inodes",
+     .fallback = "blocks",
+     .help = "what runs out: room for data, or for new files"},
+    {.name = "leave",
+     .type = PARAM_SIZE,
+     .fallback = "0B",
+     .help = "room that PostgreSQL still has; 0: none"},
+    {.name = "leave-inodes",
+     .type = PARAM_INTEGER,
+     .fallback = "0",
+     .minimum = 0,
+     .maximum = INT64_MAX,
+     .help = "files that can still be made; 0: none"},
+    {.name = "root",
+     .type = PARAM_BOOLEAN,
+     .fallback = "no",
+     .help = "the volume may lie on the node's root file system"},
+    {0},
+};
+
+/* A record, read. */
+struct fill {
+    const char *volume, *path, *folder;
+    const char *point; /* where the file system is mounted on which the path lies */
+    bool inodes;
+    int64_t leave; /* bytes or inodes */
+};
+
+static enum status read_record(const json_t *record, struct fill *fill, struct error *err)
+{
+    *fill = (struct fill){.volume = json_text(record, "volume", ""),
+                          .path = json_text(record, "path", ""),
+                          .folder = json_text(record, "folder", ""),
+                          .point = json_text(record, "point", ""),
+                          .inodes = strcmp(json_text(record, "of", ""), "inodes") == 0,
+                          .leave = json_number(record, "leave", 0)};
+    const char *name = strrchr(fill->folder, '/');
+
+    /* undo empties this folder: never any other */
+    if (fill->path[0] != '/' || name == NULL ||
+        strncmp(name + 1, folder_prefix, sizeof folder_prefix - 1) != 0)
+        return error_set(err, STATUS_INVALID, "record: no folder of a fill: \"%s\"", fill->folder);
+    return STATUS_OK;
+}
+
+/* ---- room ---- */
+
+struct room {
+    int64_t free, total; /* bytes or inodes, for everybody but root */
+};
+
+static enum status look(const struct fill *fill, struct room *room, struct error *err)
+{
+    struct statvfs info;
+
+    if (statvfs(fill->path, &info) != 0)
+        return error_system(err, "asking volume %s, %s, for its room", fill->volume, fill->path);
+    room->free =
+        fill->inodes ? (int64_t) info.f_favail : (int64_t) info.f_bavail * (int64_t) info.f_frsize;
+    room->total =
+        fill->inodes ? (int64_t) info.f_files : (int64_t) info.f_blocks * (int64_t) info.f_frsize;
+    return STATUS_OK;
+}
+
+static bool is_full(int problem)
+{
+    return problem == ENOSPC || problem == EDQUOT;
+}
+
+/* ---- supported and prepare ---- */
+
+static struct fill wanted(const json_t *values, const struct fault_volume *volume)
+{
+    bool inodes = strcmp(json_text(values, "of", ""), "inodes") == 0;
+
+    return (struct fill){.volume = volume->name,
+                         .path = volume->path,
+                         .inodes = inodes,
+                         .leave = json_number(values, inodes ? "leave-inodes" : "leave", 0)};
+}
+
+static enum status check_room(const struct fill *fill, const struct room *room, struct error *err)
+{
+    const char *unit = fill->inodes ? "inodes" : "bytes";
+
+    if (room->total == 0)
+        return error_set(err, STATUS_UNSUPPORTED, "volume %s does not count its %s", fill->volume,
+                         unit);
+    if (room->free <= fill->leave)
+        return error_set(err, STATUS_REFUSED,
+                         "volume %s has %" PRId64 " %s left, no more than the %" PRId64
+                         " that are to be left",
+                         fill->volume, room->free, unit, fill->leave);
+    if (!fill->inodes || room->free - fill->leave <= INODES_MAX)
+        return STATUS_OK;
+    error_set(err, STATUS_UNSUPPORTED,
+              "volume %s has room for %" PRId64 " more files; no more than %d can be made in %d s",
+              fill->volume, room->free, INODES_MAX, INODES_MS / 1000);
+    error_hint(err, "Use a volume made with fewer inodes, or leave-inodes.");
+    return STATUS_UNSUPPORTED;
+}
+
+static enum status choose(const struct fault_context *context, const json_t *values,
+                          struct fill *fill, struct error *err)
+{
+    const struct fault_volume *volume = NULL;
+    struct room room = {0};
+    enum status status =
+        disk_choose(context, values, json_flag(values, "root", false), &volume, err);
+
+    if (status != STATUS_OK)
+        return status;
+    *fill = wanted(values, volume);
+    status = look(fill, &room, err);
+    return status == STATUS_OK ? check_room(fill, &room, err) : status;
+}
+
+static enum status supported(const struct fault_context *context, const json_t *values,
+                             struct error *err)
+{
+    struct fill fill;
+    enum status status = needs_capability(CAP_DAC_OVERRIDE, "CAP_DAC_OVERRIDE", err);
+
+    return status == STATUS_OK ? choose(context, values, &fill, err) : status;
+}
+
+static enum status prepare(const struct fault_context *context, const json_t *values,
+                           json_t **ret_record, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct disk_mount mount;
+    struct fill fill;
+    enum status status = choose(context, values, &fill, err);
+
+    if (status == STATUS_OK)
+        status = disk_find_mount(arena, fill.path, &mount, err);
+    if (status != STATUS_OK)
+        return status;
+    *ret_record = json_pack("{s:s, s:s, s:s, s:o, s:s, s:I}", "volume", fill.volume, "path",
+                            fill.path, "point", mount.point, "folder",
+                            json_sprintf("%s/%s%s", fill.path, folder_prefix, context->uid), "of",
+                            fill.inodes ? "inodes" : "blocks", "leave", (json_int_t) fill.leave);
+    return STATUS_OK;
+}
+
+/* ---- taking blocks ---- */
+
+/* At the end of the file; where nothing can be reserved (not every file system can) by writing. */
+static int take(int fd, int64_t size, int64_t bytes)
+{
+    static const char ones[CHUNK] = {1};
+
+    if (fallocate(fd, 0, size, bytes) == 0)
+        return 0;
+    if (errno != EOPNOTSUPP && errno != ENOSYS && !(is_full(errno) && bytes <= BLOCK))
+        return errno;
+    for (int64_t done = 0; done < bytes;) {
+        int64_t left = bytes - done;
+        ssize_t count = pwrite(fd, ones, (size_t) (left < CHUNK ? left : CHUNK), size + done);
+        if (count <= 0)
+            return errno;
+        done += count;
+    }
+    return 0;
+}
+
+/* One more piece, smaller ones when it does not fit; false when not even a block does. */
+static enum status take_piece(int fd, int64_t bytes, bool *ret_fits, struct error *err)
+{
+    struct stat info;
+
+    if (fstat(fd, &info) != 0)
+        return error_system(err, "looking at the file that fills");
+    for (; bytes >= BLOCK; bytes /= 2) {
+        int problem = take(fd, info.st_size, bytes - bytes % BLOCK);
+        *ret_fits = problem == 0;
+        if (problem == 0)
+            return STATUS_OK;
+        errno = problem;
+        if (!is_full(problem))
+            return error_system(err, "filling with %" PRId64 " bytes", bytes);
+    }
+    return STATUS_OK;
+}
+
+static int64_t piece(const struct fill *fill, const struct room *room)
+{
+    int64_t bytes = room->free - fill->leave;
+
+    return bytes < BLOCK ? BLOCK : bytes;
+}
+
+static enum status take_blocks(const struct fill *fill, int folder, int64_t deadline_ns,
+                               struct error *err)
+{
+    OWNED_FD int fd = openat(folder, file_name, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    bool fits = true;
+    struct room room = {0};
+
+    if (fd < 0)
+        return error_system(err, "creating %s/%s", fill->folder, file_name);
+    enum status status = look(fill, &room, err);
+    if (status == STATUS_OK)
+        status = take_piece(fd, piece(fill, &room) / 2, &fits, err);
+    KILL_POINT("inside-inject");
+    while (status == STATUS_OK && fits && !deadline_passed(deadline_ns)) {
+        status = look(fill, &room, err);
+        if (status != STATUS_OK || room.free <= fill->leave)
+            break;
+        status = take_piece(fd, piece(fill, &room), &fits, err);
+    }
+    return status;
+}
+
+/* ---- taking inodes ---- */
+
+static enum status make_files(int folder, int64_t *number, int64_t count, bool *ret_fits,
+                              struct error *err)
+{
+    char name[32];
+
+    for (int64_t end = *number + count; *number < end; (*number)++) {
+        snprintf(name, sizeof name, "%" PRId64, *number);
+        if (mknodat(folder, name, S_IFREG | 0600, 0) == 0 || errno == EEXIST)
+            continue;
+        *ret_fits = false;
+        return is_full(errno) ? STATUS_OK : error_system(err, "creating the empty file %s", name);
+    }
+    return STATUS_OK;
+}
+
+/* Not after all the time that there is: somebody else will want those files removed then. */
+static enum status check_pace(const struct fill *fill, const struct room *room, int64_t made,
+                              int64_t elapsed_ms, int64_t left_ms, struct error *err)
+{
+    int64_t wanted = room->free - fill->leave, within = made * left_ms / elapsed_ms;
+
+    if (wanted <= within)
+        return STATUS_OK;
+    error_set(err, STATUS_REFUSED,
+              "volume %s has room for %" PRId64 " more files than are to be left: %" PRId64
+              " s at %" PRId64 " a second, and there are %" PRId64 " s",
+              fill->volume, wanted, wanted * elapsed_ms / made / 1000, made * 1000 / elapsed_ms,
+              left_ms / 1000);
+    error_hint(err, "Use a volume made with fewer inodes, or leave-inodes: %" PRId64 ".",
+               room->free - within / 2);
+    return STATUS_REFUSED;
+}
+
+static enum status take_inodes(const struct fill *fill, int folder, int64_t deadline_ns,
+                               struct error *err)
+{
+    int64_t begun_ns = clock_boot_ns(), pace_ns = deadline_in_ms(PACE_MS);
+    enum status status = STATUS_OK;
+    int64_t number = 0;
+    bool fits = true;
+    struct room room = {0};
+
+    while (status == STATUS_OK && fits && !deadline_passed(deadline_ns)) {
+        status = look(fill, &room, err);
+        if (status != STATUS_OK || room.free <= fill->leave)
+            break;
+        if (number > 0 && deadline_passed(pace_ns)) {
+            status = check_pace(fill, &room, number, (clock_boot_ns() - begun_ns) / NS_PER_MS,
+                                deadline_left_ms(deadline_ns), err);
+            pace_ns = INT64_MAX;
+        }
+        if (status != STATUS_OK)
+            break;
+        int64_t count = room.free - fill->leave;
+        status = make_files(folder, &number, count < INODES_STEP ? count : INODES_STEP, &fits, err);
+        if (number <= INODES_STEP)
+            KILL_POINT("inside-inject");
+    }
+    return status;
+}
+
+/* ---- inject and undo ---- */
+
+static enum status inject(const struct fault_context *context, const json_t *record,
+                          struct error *err)
+{
+    struct fill fill;
+    enum status status = read_record(record, &fill, err);
+
+    if (status != STATUS_OK)
+        return status;
+    if (mkdir(fill.folder, 0700) != 0)
+        return error_system(err, "creating %s", fill.folder);
+    OWNED_FD int folder = open(fill.folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (folder < 0)
+        return error_system(err, "opening %s", fill.folder);
+    int64_t deadline_ns = deadline_in_ms(fill.inodes ? INODES_MS : FILL_MS);
+    if (context->deadline_ns < deadline_ns)
+        deadline_ns = context->deadline_ns;
+    return fill.inodes ? take_inodes(&fill, folder, deadline_ns, err)
+                       : take_blocks(&fill, folder, deadline_ns, err);
+}
+
+static enum status empty_folder(const struct fill *fill, int fd, struct error *err)
+{
+    OWNED_DIR DIR *folder = fdopendir(fd);
+    const struct dirent *entry;
+
+    if (folder == NULL) {
+        close(fd);
+        return error_system(err, "reading %s", fill->folder);
+    }
+    for (errno = 0; (entry = readdir(folder)) != NULL; errno = 0)
+        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
+            unlinkat(dirfd(folder), entry->d_name, 0) != 0 && errno != ENOENT)
+            return error_system(err, "removing %s/%s", fill->folder, entry->d_name);
+    return errno == 0 ? STATUS_OK : error_system(err, "reading %s", fill->folder);
+}
+
+/* After a restart of the node a volume may be mounted late: then nothing is seen of what fills it.
+ */
+static enum status check_mounted(const struct fill *fill, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct disk_mount mount;
+
+    if (fill->point[0] == '\0') /* of a version that did not record it */
+        return STATUS_OK;
+    enum status status = disk_find_mount(arena, fill->path, &mount, err);
+    if (status != STATUS_OK || strcmp(mount.point, fill->point) == 0)
+        return status;
+    error_set(err, STATUS_FAILED, "volume %s is not mounted on %s", fill->volume, fill->point);
+    error_hint(err, "Mount it: what fills it is removed then.");
+    return STATUS_FAILED;
+}
+
+static enum status remove_folder(const struct fill *fill, struct error *err)
+{
+    int fd = open(fill->folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+
+    if (fd < 0)
+        return errno == ENOENT ? check_mounted(fill, err)
+                               : error_system(err, "opening %s", fill->folder);
+    enum status status = empty_folder(fill, fd, err);
+    KILL_POINT("inside-undo");
+    if (status == STATUS_OK && rmdir(fill->folder) != 0 && errno != ENOENT)
+        status = error_system(err, "removing %s", fill->folder);
+    return status;
+}
+
+/* The record is closed after this: a power cut must not bring back what nobody would remove then.
+ */
+static enum status undo(const struct fault_context *context, const json_t *record,
+                        struct error *err)
+{
+    struct fill fill;
+    enum status status = read_record(record, &fill, err);
+
+    (void) context;
+    if (status == STATUS_OK)
+        status = remove_folder(&fill, err);
+    if (status != STATUS_OK)
+        return status;
+    OWNED_FD int fd = open(fill.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0 && errno == ENOENT)
+        return STATUS_OK;
+    return fd >= 0 && fsync(fd) == 0 ? STATUS_OK : error_system(err, "syncing %s", fill.path);
+}
+
+/* ---- observe ---- */
+
+static void describe(const struct fill *fill, const struct room *room, bool ours,
+                     struct observation *observation)
+{
+    int64_t slack = fill->inodes ? SLACK_INODES : SLACK_BYTES;
+    enum effect effect = !ours                               ? EFFECT_ABSENT
+                         : room->free <= fill->leave + slack ? EFFECT_ACTIVE
+                                                             : EFFECT_PARTIAL;
+    json_t *numbers = json_pack("{s:I, s:I, s:I}", "free", (json_int_t) room->free, "total",
+                                (json_int_t) room->total, "leave", (json_int_t) fill->leave);
+
+    if (fill->inodes)
+        observation_set(observation, effect, numbers,
+                        "volume %s has room for %" PRId64 " of %" PRId64 " files%s", fill->volume,
+                        room->free, room->total, ours ? "" : ", and nothing of ours");
+    else
+        observation_set(observation, effect, numbers,
+                        "volume %s has %.1f of %.0f MiB free for PostgreSQL%s", fill->volume,
+                        (double) room->free / MIB, (double) room->total / MIB,
+                        ours ? "" : ", and nothing of ours");
+}
+
+static enum status observe(const struct fault_context *context, const json_t *record,
+                           struct observation *ret_observation, struct error *err)
+{
+    struct room room = {0};
+    struct fill fill;
+    struct stat info;
+    enum status status = read_record(record, &fill, err);
+
+    (void) context;
+    if (status == STATUS_OK)
+        status = look(&fill, &room, err);
+    if (status != STATUS_OK)
+        return status;
+    bool ours = lstat(fill.folder, &info) == 0;
+    if (!ours && errno != ENOENT)
+        return error_system(err, "looking for %s", fill.folder);
+    if (!ours && check_mounted(&fill, err) != STATUS_OK)
+        return STATUS_FAILED;
+    describe(&fill, &room, ours, ret_observation);
+    return STATUS_OK;
+}
+
+const struct fault fault_disk_fill = {
+    .abi = FAULT_ABI,
+    .name = "disk.fill",
+    .summary = "a volume has no room left, or only a margin",
+    .executor = EXECUTE_NODE,
+    .holds = true,
+    .reversible = true,
+    .loses = "nothing by itself; PostgreSQL ends when it cannot write WAL, and comes back by crash "
+             "recovery or a failover",
+    .excludes = "disk",
+    .params = params,
+    .supported = supported,
+    .touches = disk_touches,
+    .prepare = prepare,
+    .inject = inject,
+    .observe = observe,
+    .undo = undo,
+};

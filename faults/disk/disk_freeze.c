@@ -1,0 +1,155 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * disk.freeze: a volume hangs. Whoever writes to it waits in the kernel and goes on later; reading
+ * is answered.
+ *
+ * Nobody who waits there can be killed before the volume is thawed, so nothing of ours may write to
+ * it meanwhile: inject and undo only open its folder for reading, and the look (disk_health.h) is
+ * taken by a child that may hang.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/capability.h>
+#include <linux/fs.h>
+#include <string.h>
+#include <sys/ioctl.h>
+
+#include "faults/common/needs.h"
+#include "faults/disk/disk.h"
+#include "faults/disk/disk_health.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+
+static const struct param params[] = {
+    DISK_PARAM_VOLUME,
+    {0},
+};
+
+/* ---- supported and prepare ---- */
+
+static const char *const types[] = {"xfs", "ext4", "ext3", "btrfs", "f2fs", NULL};
+
+static enum status supported(const struct fault_context *context, const json_t *values,
+                             struct error *err)
+{
+    const struct fault_volume *volume = NULL;
+    enum status status = disk_choose(context, values, false, &volume, err);
+
+    if (status == STATUS_OK)
+        status = needs_capability(CAP_SYS_ADMIN, "CAP_SYS_ADMIN", err);
+    return status == STATUS_OK ? disk_check_type(volume, types, "frozen", err) : status;
+}
+
+/* The volume of the parameters is the mount that holds it: a freeze takes all of that. */
+static enum status prepare(const struct fault_context *context, const json_t *values,
+                           json_t **ret_record, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct fault_volume *volume = NULL;
+    struct disk_state state;
+    struct disk_mount mount;
+    enum status status = disk_choose(context, values, false, &volume, err);
+
+    if (status == STATUS_OK)
+        status = disk_find_mount(arena, volume->path, &mount, err);
+    if (status == STATUS_OK)
+        status = disk_look(mount.point, &state, err);
+    if (status != STATUS_OK)
+        return status;
+    /* what a backup has frozen would be thawed by our undo */
+    if (state.health != DISK_ANSWERS)
+        return error_set(err, STATUS_REFUSED, "volume %s, %s, %s already", volume->name,
+                         mount.point, disk_health_text(state.health));
+    *ret_record = json_pack("{s:s, s:s}", "volume", volume->name, "path", mount.point);
+    return STATUS_OK;
+}
+
+/* ---- inject and undo ---- */
+
+/* It returns when whoever was writing is through, and what was dirty is on the disk. */
+static enum status inject(const struct fault_context *context, const json_t *record,
+                          struct error *err)
+{
+    const char *path = NULL;
+    enum status status = disk_read_path(record, &path, err);
+
+    (void) context;
+    if (status != STATUS_OK)
+        return status;
+    OWNED_FD int fd = -1;
+    status = disk_open(path, &fd, err);
+    if (status == STATUS_OK && ioctl(fd, FIFREEZE, 0) != 0)
+        status = error_system(err, "freezing %s", path);
+    KILL_POINT("inside-inject");
+    return status;
+}
+
+/* EINVAL: it is not frozen. A volume that is not there any more took its freeze along. */
+static enum status undo(const struct fault_context *context, const json_t *record,
+                        struct error *err)
+{
+    const char *path = NULL;
+    enum status status = disk_read_path(record, &path, err);
+
+    (void) context;
+    if (status != STATUS_OK)
+        return status;
+    OWNED_FD int fd = -1;
+    status = disk_open(path, &fd, err);
+    if (status == STATUS_OK && ioctl(fd, FITHAW, 0) != 0 && errno != EINVAL)
+        status = error_system(err, "thawing %s", path);
+    KILL_POINT("inside-undo");
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+/* ---- observe ---- */
+
+static enum status observe(const struct fault_context *context, const json_t *record,
+                           struct observation *ret_observation, struct error *err)
+{
+    const char *path = NULL, *volume = json_text(record, "volume", "");
+    struct disk_state state;
+    enum status status = disk_read_path(record, &path, err);
+
+    (void) context;
+    if (status == STATUS_OK)
+        status = disk_look(path, &state, err);
+    if (status != STATUS_OK)
+        return status;
+    json_t *numbers = json_pack("{s:I}", "hung_ms", (json_int_t) state.hung_ms);
+    if (state.health == DISK_HANGS)
+        observation_set(ret_observation, EFFECT_ACTIVE, numbers,
+                        "a write to volume %s hangs in the kernel, %lld ms so far", volume,
+                        (long long) state.hung_ms);
+    else
+        observation_set(ret_observation, EFFECT_ABSENT, numbers, "volume %s, %s, %s", volume, path,
+                        disk_health_text(state.health));
+    return STATUS_OK;
+}
+
+static enum fault_failure failure(const json_t *values)
+{
+    (void) values;
+    return FAILURE_HANG;
+}
+
+const struct fault fault_disk_freeze = {
+    .abi = FAULT_ABI,
+    .name = "disk.freeze",
+    .summary = "a volume hangs: writes wait in the kernel, reading is answered",
+    .executor = EXECUTE_NODE,
+    .holds = true,
+    .reversible = true,
+    .loses = "nothing by itself; writes go on when it ends, also those of a primary that was "
+             "replaced meanwhile",
+    .excludes = "disk",
+    .params = params,
+    .supported = supported,
+    .touches = disk_touches,
+    .prepare = prepare,
+    .inject = inject,
+    .observe = observe,
+    .undo = undo,
+    .failure = failure,
+};

@@ -1,0 +1,129 @@
+/* SPDX-License-Identifier: MIT */
+#include "faults/disk/disk_health.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "faults/disk/disk.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/os/process.h"
+
+enum {
+    HANGS_MS = 200, /* in state D for so long without a break: no slow disk, a hung one */
+    PROBE_MS = 5000,
+    LOOK_MS = 10
+};
+
+const char *disk_health_text(enum disk_health health)
+{
+    static const char *const texts[] = {[DISK_ANSWERS] = "answers",
+                                        [DISK_HANGS] = "takes no writes",
+                                        [DISK_FAILS] = "fails every access: Input/output error",
+                                        [DISK_NOT_MOUNTED] = "is not mounted"};
+
+    return texts[health];
+}
+
+/* ---- a write ---- */
+
+/* The exit code is the errno. */
+static int write_nothing(void *argument)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *nobody =
+        arena_printf(arena, "%s/ordeal-probe-%d", (const char *) argument, (int) getpid());
+
+    return unlink(nobody) == 0 || errno == ENOENT ? 0 : errno;
+}
+
+/* Until it has ended or hung for long enough; the time that it hung, 0: it ended. */
+static enum status watch(const struct process *child, int64_t *ret_hung_ms, struct error *err)
+{
+    int64_t deadline_ns = deadline_in_ms(PROBE_MS), since_ns = 0;
+    struct pollfd ended = {.fd = child->pidfd, .events = POLLIN};
+    struct process_id id;
+
+    *ret_hung_ms = 0;
+    if (process_identify(child->pid, &id, NULL) != STATUS_OK)
+        return STATUS_OK; /* it has ended */
+    while (poll(&ended, 1, LOOK_MS) <= 0) {
+        int64_t now_ns = clock_boot_ns();
+        if (process_state(id) != 'D')
+            since_ns = 0;
+        else if (since_ns == 0)
+            since_ns = now_ns;
+        else if (now_ns - since_ns >= HANGS_MS * NS_PER_MS) {
+            *ret_hung_ms = (now_ns - since_ns) / NS_PER_MS;
+            return STATUS_OK;
+        }
+        if (deadline_passed(deadline_ns))
+            return error_set(err, STATUS_TIMEOUT, "a write neither ends nor hangs for %d ms",
+                             PROBE_MS);
+    }
+    return STATUS_OK;
+}
+
+/* `ret_problem`: its errno, 0: it went through. A child that hangs is killed and not waited for. */
+static enum status try_write(const char *point, int64_t *ret_hung_ms, int *ret_problem,
+                             struct error *err)
+{
+    struct process child;
+    int outcome = 0;
+    enum status status = process_fork(write_nothing, (void *) (uintptr_t) point, &child, err);
+
+    if (status != STATUS_OK)
+        return status;
+    status = watch(&child, ret_hung_ms, err);
+    if (status != STATUS_OK || *ret_hung_ms > 0) {
+        kill(child.pid, SIGKILL);
+        close(child.pidfd);
+        return status;
+    }
+    status = process_reap(&child, deadline_in_ms(PROBE_MS), &outcome, err);
+    *ret_problem = WEXITSTATUS(outcome);
+    return status;
+}
+
+/* ---- all of it ---- */
+
+/* A dead XFS refuses to open its folder, a dead ext4 to sync it. */
+static bool fails(const char *point)
+{
+    OWNED_FD int fd = open(point, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    return (fd < 0 || fsync(fd) != 0) && errno == EIO;
+}
+
+enum status disk_look(const char *point, struct disk_state *ret_state, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct disk_mount mount;
+    int64_t hung_ms = 0;
+    int problem = 0;
+    enum status status = disk_find_mount(arena, point, &mount, err);
+
+    if (status == STATUS_OK && strcmp(mount.point, point) != 0) {
+        *ret_state = (struct disk_state){.health = DISK_NOT_MOUNTED};
+        return STATUS_OK;
+    }
+    if (status == STATUS_OK)
+        status = try_write(point, &hung_ms, &problem, err);
+    if (status != STATUS_OK)
+        return error_context(err, "looking at %s", point);
+    if (problem != 0 && problem != EIO) {
+        errno = problem;
+        return error_system(err, "writing to %s", point);
+    }
+    ret_state->hung_ms = hung_ms;
+    ret_state->health = hung_ms > 0                      ? DISK_HANGS
+                        : problem == EIO || fails(point) ? DISK_FAILS
+                                                         : DISK_ANSWERS;
+    return STATUS_OK;
+}

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * How fast a control group may use disks: limits of its reads and writes in a second, for
+ * group_settings_apply() and group_settings_restore().
+ *
+ * The kernel counts what it does for a process that waits: reads, and writes that are synced. What
+ * was only written to the page cache is, on version 1, written back for nobody's account.
+ */
+#ifndef ORDEAL_FAULTS_DISK_LIMITS_H
+#define ORDEAL_FAULTS_DISK_LIMITS_H
+
+#include <jansson.h>
+#include <stdint.h>
+
+#include "faults/common/group_settings.h"
+#include "lib/base/error.h"
+
+enum disk_limit {
+    DISK_READS, /* operations */
+    DISK_WRITES,
+    DISK_READ_BYTES,
+    DISK_WRITE_BYTES,
+    DISK_LIMITS
+};
+
+/*
+ * Add the disk of a device, "259:1", to the keys of `disks`: partitions have no queue of their own.
+ * Nothing is added when the kernel knows no such disk. `sysfs` is "/sys", or a test's.
+ */
+void disk_limits_add_disk(const char *sysfs, const char *device, json_t *disks);
+/*
+ * Changes nothing. `group` is that of the controller "blkio"; `per_second` 0: as many as before. A
+ * limit that is tighter already stays.
+ */
+MUST_CHECK enum status disk_limits_record(const char *group, const json_t *disks,
+                                          const int64_t per_second[DISK_LIMITS], json_t **ret_json,
+                                          struct error *err);
+/*
+ * How much a limit was felt: what a disk did for the group since the record, and what it might have
+ * done. Of several disks that which did most. A group that waits for it all the time comes to as
+ * much as it may have; one for which it is not the right disk, to nothing.
+ */
+struct disk_use {
+    int64_t done, allowed, elapsed_ms;
+};
+MUST_CHECK enum status disk_limits_use(const json_t *json, enum disk_limit limit,
+                                       struct disk_use *ret_use, struct error *err);
+/* Adds its settings to what was seen of others. `json` NULL: there are none. */
+MUST_CHECK enum status disk_limits_look(const json_t *json, struct group_settings_seen *seen,
+                                        struct error *err);
+
+#endif

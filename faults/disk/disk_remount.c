@@ -1,0 +1,476 @@
+/* SPDX-License-Identifier: MIT */
+#include "faults/disk/disk_remount.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/loop.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+#include "faults/common/daemons.h"
+#include "faults/disk/disk_device.h"
+#include "lib/base/clock.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/owned.h"
+#include "lib/base/path.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg_processes.h"
+
+enum { RELEASE_MS = 5000, LOOK_MS = 20, HOLDERS_MAX = 5, TEXT_MAX = 512 };
+
+/* ---- the look ---- */
+
+static const char *sysfs_of(const json_t *record)
+{
+    return json_text(record, "sysfs", "/sys");
+}
+
+/*
+ * A disk that was taken away does not end its file system by itself: until that has something to
+ * write, which an idle one may not have for minutes, it answers from memory. So the device is asked
+ * for first.
+ */
+static enum status look(const json_t *record, const char *point, struct disk_state *ret_state,
+                        struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct disk_mount mount;
+    enum status status = disk_find_mount(arena, point, &mount, err);
+
+    if (status != STATUS_OK || strcmp(mount.point, point) != 0 ||
+        disk_device_exists(sysfs_of(record), mount.device))
+        return status == STATUS_OK ? disk_look(point, ret_state, err) : status;
+    *ret_state = (struct disk_state){.health = DISK_FAILS};
+    return STATUS_OK;
+}
+
+enum status disk_remount_observe(const json_t *record, struct observation *ret_observation,
+                                 struct error *err)
+{
+    static const enum effect effects[] = {[DISK_ANSWERS] = EFFECT_ABSENT,
+                                          [DISK_HANGS] = EFFECT_PARTIAL,
+                                          [DISK_FAILS] = EFFECT_ACTIVE,
+                                          [DISK_NOT_MOUNTED] = EFFECT_PARTIAL};
+    const char *point = NULL;
+    struct disk_state state;
+    enum status status = disk_read_path(record, &point, err);
+
+    if (status == STATUS_OK)
+        status = look(record, point, &state, err);
+    if (status == STATUS_OK)
+        observation_set(ret_observation, effects[state.health], NULL, "volume %s, %s, %s",
+                        json_text(record, "volume", ""), point, disk_health_text(state.health));
+    return status;
+}
+
+/* ---- the device below ---- */
+
+/* The name of before, as long as it is that disk's: it may be a nicer one than the kernel's. */
+static bool is_called_as_before(const json_t *record)
+{
+    struct stat info;
+    char device[32];
+
+    if (stat(json_text(record, "source", ""), &info) != 0 || !S_ISBLK(info.st_mode))
+        return false;
+    snprintf(device, sizeof device, "%u:%u", major(info.st_rdev), minor(info.st_rdev));
+    OWNED_JSON json_t *mark = disk_device_mark(sysfs_of(record), device);
+    return json_equal(mark, json_object_get(record, "disk"));
+}
+
+const char *disk_remount_source(struct arena *arena, const json_t *record)
+{
+    const json_t *mark = json_object_get(record, "disk");
+    const char *source = json_text(record, "source", "");
+    bool same_boot = false;
+
+    if (mark != NULL)
+        return is_called_as_before(record) ? source
+                                           : disk_device_find(arena, sysfs_of(record), mark);
+    /* its name alone is known then, and ends with the boot */
+    return clock_is_this_boot(json_text(record, "boot_id", ""), &same_boot, NULL) == STATUS_OK &&
+                   same_boot
+               ? source
+               : NULL;
+}
+
+/*
+ * One that clears itself when it is unmounted would be gone for good if we died before the mount:
+ * it learns that again when the volume is back. Anything else than a loop device is left alone.
+ */
+static bool clears_itself(const char *source)
+{
+    OWNED_FD int fd = open(source, O_RDONLY | O_CLOEXEC);
+    struct loop_info64 info;
+
+    return fd >= 0 && ioctl(fd, LOOP_GET_STATUS64, &info) == 0 &&
+           (info.lo_flags & LO_FLAGS_AUTOCLEAR) != 0;
+}
+
+static enum status let_clear_itself(const char *source, bool clears, struct error *err)
+{
+    OWNED_FD int fd = open(source, O_RDONLY | O_CLOEXEC);
+    struct loop_info64 info;
+
+    if (fd < 0 || ioctl(fd, LOOP_GET_STATUS64, &info) != 0)
+        return error_system(err, "looking at loop device %s", source);
+    if (((info.lo_flags & LO_FLAGS_AUTOCLEAR) != 0) == clears)
+        return STATUS_OK;
+    info.lo_flags ^= LO_FLAGS_AUTOCLEAR;
+    if (ioctl(fd, LOOP_SET_STATUS64, &info) != 0)
+        return error_system(err, "changing loop device %s", source);
+    return STATUS_OK;
+}
+
+/* ---- who holds it ---- */
+
+static bool leads_below(const char *link, const char *point)
+{
+    char target[PATH_MAX];
+    ssize_t length = readlink(link, target, sizeof target - 1);
+
+    if (length < 0)
+        return false;
+    target[length] = '\0';
+    return path_is_within(target, point);
+}
+
+/* By names, which the kernel knows without the dead file system. */
+static bool holds(pid_t pid, const char *point)
+{
+    static const char *const links[] = {"cwd", "root", "exe"};
+    char path[PATH_MAX];
+    const struct dirent *entry;
+
+    for (size_t i = 0; i < sizeof links / sizeof links[0]; i++) {
+        snprintf(path, sizeof path, "/proc/%d/%s", (int) pid, links[i]);
+        if (leads_below(path, point))
+            return true;
+    }
+    snprintf(path, sizeof path, "/proc/%d/fd", (int) pid);
+    OWNED_DIR DIR *files = opendir(path);
+    while (files != NULL && (entry = readdir(files)) != NULL) {
+        snprintf(path, sizeof path, "/proc/%d/fd/%s", (int) pid, entry->d_name);
+        if (leads_below(path, point))
+            return true;
+    }
+    return false;
+}
+
+static void name_holders(const char *point, struct buffer *text)
+{
+    OWNED_DIR DIR *processes = opendir("/proc");
+    const struct dirent *entry;
+    size_t count = 0;
+
+    while (processes != NULL && (entry = readdir(processes)) != NULL) {
+        pid_t pid = (pid_t) strtol(entry->d_name, NULL, 10);
+        if (!isdigit((unsigned char) entry->d_name[0]) || !holds(pid, point))
+            continue;
+        if (count++ < HOLDERS_MAX)
+            buffer_printf(text, "%s%d", text->length == 0 ? "" : ", ", (int) pid);
+    }
+    if (text->length == 0)
+        buffer_puts(text, "none that is seen here");
+}
+
+/* ---- the record ---- */
+
+static enum status refuse_mount(const struct fault_volume *volume, const char *why,
+                                const char *other, struct error *err)
+{
+    error_set(err, STATUS_UNSUPPORTED, "volume %s, %s, could not be mounted again: %s%s",
+              volume->name, volume->path, why, other);
+    error_hint(err, "List the mount point of a whole file system as the volume.");
+    return STATUS_UNSUPPORTED;
+}
+
+/* A daemon that outlives the fault would keep the dead volume busy, and the undo would fail. */
+static enum status check_daemon(const struct fault_volume *volume, const char *point,
+                                const char *name, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct daemon_processes found = {0};
+
+    if (name == NULL || daemon_find(arena, name, &found, NULL) != STATUS_OK)
+        return STATUS_OK;
+    for (size_t i = 0; i < found.count; i++) {
+        if (!holds(found.items[i].pid, point))
+            continue;
+        error_set(err, STATUS_UNSUPPORTED,
+                  "volume %s, %s, could not be mounted again: %s (pid %d) has its working "
+                  "directory or an open file on it",
+                  volume->name, volume->path, name, (int) found.items[i].pid);
+        error_hint(
+            err,
+            "Move the working directory, log and data of %s off this volume, or use disk.freeze.",
+            name);
+        return STATUS_UNSUPPORTED;
+    }
+    return STATUS_OK;
+}
+
+static enum status check_daemons(const struct fault_context *context,
+                                 const struct fault_volume *volume, const char *point,
+                                 struct error *err)
+{
+    const char *const names[] = {context->ha.process, "etcd", "haproxy", "pgbouncer"};
+    enum status status = STATUS_OK;
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0] && status == STATUS_OK; i++)
+        status = check_daemon(volume, point, names[i], err);
+    return status;
+}
+
+enum status disk_remount_record(const struct fault_context *context,
+                                const struct fault_volume *volume, json_t **ret_record,
+                                struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *dependent = NULL;
+    struct disk_mount mount;
+    char boot_id[BOOT_ID_SIZE];
+    enum status status = clock_boot_id(boot_id, err);
+
+    if (status == STATUS_OK)
+        status = disk_find_mount(arena, volume->path, &mount, err);
+    if (status == STATUS_OK)
+        status = disk_find_dependent(arena, &mount, &dependent, err);
+    if (status == STATUS_OK)
+        status = check_daemons(context, volume, mount.point, err);
+    if (status != STATUS_OK)
+        return status;
+    if (strcmp(mount.root, "/") != 0)
+        return refuse_mount(volume, "it shows only a part of its file system, ", mount.root, err);
+    if (dependent != NULL)
+        return refuse_mount(volume, "the mount on it or of the same device stays, ", dependent,
+                            err);
+    const char *sysfs = context->sysfs != NULL ? context->sysfs : "/sys";
+    *ret_record =
+        json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:b, s:s?, s:s, s:o*}", "boot_id", boot_id,
+                  "volume", volume->name, "path", mount.point, "source", mount.source, "type",
+                  mount.type, "options", mount.options, "super", mount.super, "clears_itself",
+                  clears_itself(mount.source), "data_directory", context->data_directory, "sysfs",
+                  sysfs, "disk", disk_device_mark(sysfs, mount.device));
+    return STATUS_OK;
+}
+
+enum status disk_remount_check_mark(const json_t *record, struct error *err)
+{
+    if (json_object_get(record, "disk") != NULL)
+        return STATUS_OK;
+    error_set(err, STATUS_UNSUPPORTED,
+              "the disk of volume %s, %s, has no serial number or the like: nobody would find it "
+              "under another name",
+              json_text(record, "volume", ""), json_text(record, "source", ""));
+    error_hint(err, "Give a virtual disk a serial number, or use disk.shutdown.");
+    return STATUS_UNSUPPORTED;
+}
+
+/* ---- the server ---- */
+
+static bool lives_on(const struct pg_processes *server, const char *point)
+{
+    for (size_t i = 0; i < server->count; i++)
+        if (holds(server->items[i].id.pid, point))
+            return true;
+    return false;
+}
+
+/* The postmaster comes first in the list, so that it starts no new child. */
+static enum status end_all(const struct pg_processes *server, int64_t deadline_ns,
+                           struct error *err)
+{
+    enum status status = STATUS_OK;
+
+    for (size_t i = 0; i < server->count; i++) {
+        status = process_signal(server->items[i].id, SIGKILL, err);
+        if (status != STATUS_OK && status != STATUS_NOT_FOUND)
+            return status;
+    }
+    for (size_t i = 0; i < server->count; i++) {
+        status = process_wait_gone(server->items[i].id, deadline_ns, err);
+        if (status != STATUS_OK)
+            return status;
+    }
+    return STATUS_OK;
+}
+
+/*
+ * On a dead volume the data folder may not even be found. Then no server is known to live there,
+ * and one that does keeps the volume busy and is named.
+ */
+static enum status end_server(const char *data_directory, const char *point, int64_t deadline_ns,
+                              struct error *err)
+{
+    for (;;) {
+        OWNED_ARENA struct arena *arena = arena_new();
+        struct pg_processes server = {0};
+
+        if (pg_processes_list(arena, data_directory, &server, NULL) != STATUS_OK ||
+            !lives_on(&server, point))
+            return STATUS_OK;
+        enum status status = end_all(&server, deadline_ns, err);
+        if (status != STATUS_OK)
+            return error_context(err, "ending PostgreSQL, which lives on %s", point);
+    }
+}
+
+/* ---- unmount and mount ---- */
+
+static enum status unmount(const char *point, int64_t deadline_ns, struct error *err)
+{
+    OWNED_BUFFER struct buffer holders = BUFFER(TEXT_MAX);
+    int64_t release_ns = deadline_in_ms(RELEASE_MS);
+
+    while (umount2(point, UMOUNT_NOFOLLOW) != 0) {
+        if (errno != EBUSY)
+            return error_system(err, "unmounting %s", point);
+        if (deadline_passed(release_ns) || deadline_passed(deadline_ns)) {
+            name_holders(point, &holders);
+            error_set(err, STATUS_CONFLICT, "%s cannot be unmounted; held by processes: %s", point,
+                      buffer_text(&holders));
+            error_hint(err, "End them; the volume is mounted again then.");
+            return STATUS_CONFLICT;
+        }
+        poll(NULL, 0, LOOK_MS);
+    }
+    return STATUS_OK;
+}
+
+static const struct {
+    const char *word;
+    unsigned long flag; /* 0: says nothing that mount(2) must be told */
+} words[] = {{"rw", 0},
+             {"ro", MS_RDONLY},
+             {"nosuid", MS_NOSUID},
+             {"nodev", MS_NODEV},
+             {"noexec", MS_NOEXEC},
+             {"noatime", MS_NOATIME},
+             {"nodiratime", MS_NODIRATIME},
+             {"relatime", MS_RELATIME},
+             {"sync", MS_SYNCHRONOUS},
+             {"dirsync", MS_DIRSYNC},
+             {"lazytime", MS_LAZYTIME},
+             {"seclabel", 0}};
+
+/* What has a flag becomes one, the rest is the file system's own. */
+static unsigned long sort_options(struct arena *arena, const char *options, struct buffer *own)
+{
+    char *rest = arena_strdup(arena, options);
+    unsigned long flags = 0;
+
+    for (char *word; (word = strsep(&rest, ",")) != NULL;) {
+        size_t i = 0, count = sizeof words / sizeof words[0];
+        while (i < count && strcmp(words[i].word, word) != 0)
+            i++;
+        if (i < count)
+            flags |= words[i].flag;
+        else
+            buffer_printf(own, "%s%s", own->length == 0 ? "" : ",", word);
+    }
+    return flags;
+}
+
+static enum status mount_as_before(const json_t *record, const char *source, const char *point,
+                                   struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_BUFFER struct buffer own = BUFFER(PATH_MAX);
+    unsigned long flags = sort_options(arena, json_text(record, "options", ""), &own) |
+                          sort_options(arena, json_text(record, "super", ""), &own);
+
+    if ((flags & (MS_NOATIME | MS_RELATIME)) == 0)
+        flags |= MS_STRICTATIME;
+    if (mount(source, point, json_text(record, "type", ""), flags, buffer_text(&own)) != 0)
+        return error_system(err, "mounting %s on %s", source, point);
+    return STATUS_OK;
+}
+
+static enum status expect_answer(const char *point, struct error *err)
+{
+    struct disk_state state;
+    enum status status = disk_look(point, &state, err);
+
+    if (status != STATUS_OK || state.health != DISK_FAILS)
+        return status;
+    error_set(err, STATUS_CONFLICT, "%s is mounted again and still dead", point);
+    error_hint(err, "Another mount namespace (a container, a service) holds it: end that.");
+    return STATUS_CONFLICT;
+}
+
+/* Nobody holds it any more, and its device stays. */
+static enum status release(const json_t *record, const char *point, int64_t deadline_ns,
+                           struct error *err)
+{
+    const char *data_directory = json_text(record, "data_directory", NULL);
+    enum status status = STATUS_OK;
+
+    if (data_directory != NULL)
+        status = end_server(data_directory, point, deadline_ns, err);
+    if (status == STATUS_OK && json_flag(record, "clears_itself", false))
+        status = let_clear_itself(json_text(record, "source", ""), false, err);
+    return status == STATUS_OK ? unmount(point, deadline_ns, err) : status;
+}
+
+enum status disk_release(const json_t *record, int64_t deadline_ns, struct error *err)
+{
+    const char *point = NULL;
+    struct disk_state state;
+    bool same_boot = false;
+    enum status status = disk_read_path(record, &point, err);
+
+    if (status == STATUS_OK)
+        status = clock_is_this_boot(json_text(record, "boot_id", ""), &same_boot, err);
+    if (status != STATUS_OK || !same_boot) /* what fails since another boot is not our doing */
+        return status;
+    status = look(record, point, &state, err);
+    return status == STATUS_OK && state.health == DISK_FAILS
+               ? release(record, point, deadline_ns, err)
+               : status;
+}
+
+static enum status mount_from(const json_t *record, const char *source, const char *point,
+                              struct error *err)
+{
+    if (source == NULL) {
+        error_set(err, STATUS_NOT_FOUND, "the disk of volume %s, %s, is not there",
+                  json_text(record, "volume", ""), point);
+        error_hint(err, "Mount the volume: the fault is over then.");
+        return STATUS_NOT_FOUND;
+    }
+    enum status status = mount_as_before(record, source, point, err);
+    return status == STATUS_OK ? expect_answer(point, err) : status;
+}
+
+enum status disk_mount_again(const json_t *record, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *source = disk_remount_source(arena, record), *point = NULL;
+    struct disk_state state;
+    enum status status = disk_read_path(record, &point, err);
+
+    if (status == STATUS_OK)
+        status = look(record, point, &state, err);
+    if (status == STATUS_OK && state.health == DISK_NOT_MOUNTED)
+        status = mount_from(record, source, point, err);
+    if (status == STATUS_OK && source != NULL && json_flag(record, "clears_itself", false))
+        status = let_clear_itself(source, true, err);
+    return status;
+}
+
+enum status disk_remount(const json_t *record, int64_t deadline_ns, struct error *err)
+{
+    enum status status = disk_release(record, deadline_ns, err);
+
+    KILL_POINT("inside-undo");
+    return status == STATUS_OK ? disk_mount_again(record, err) : status;
+}

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * A volume whose disk went away, and its way back: nobody holds it any more, unmounted, mounted
+ * again as it was. Mounting replays the log of the file system.
+ *
+ * The kernel keeps a dead file system for as long as anybody has a file of it open, and gives the
+ * same dead one to whoever mounts the device. So the server that lives on it is ended first; it can
+ * neither read nor write. Nobody else is: a shell or a backup that holds the volume is named.
+ */
+#ifndef ORDEAL_FAULTS_DISK_REMOUNT_H
+#define ORDEAL_FAULTS_DISK_REMOUNT_H
+
+#include "faults/disk/disk.h"
+#include "faults/disk/disk_health.h"
+
+/*
+ * The part of a record that mounts the volume again: {"boot_id", "volume", "path", "source",
+ * "type", "options", "super", "clears_itself", "data_directory", "sysfs"}, and "disk", the mark of
+ * disk_device.h, when it has one. STATUS_UNSUPPORTED when it could not be brought back: other
+ * mounts depend on it, a daemon such as Patroni holds it, or it is a part of a file system only.
+ */
+MUST_CHECK enum status disk_remount_record(const struct fault_context *context,
+                                           const struct fault_volume *volume, json_t **ret_record,
+                                           struct error *err);
+/* STATUS_UNSUPPORTED when nothing stays of its disk by which another boot could find it. */
+MUST_CHECK enum status disk_remount_check_mark(const json_t *record, struct error *err);
+/* Of such a record: active while every access fails. */
+MUST_CHECK enum status disk_remount_observe(const json_t *record,
+                                            struct observation *ret_observation, struct error *err);
+/* Its device as it is called now; NULL: it is not there. */
+const char *disk_remount_source(struct arena *arena, const json_t *record);
+/* Unmounted, when it fails in the boot of the record; the first half of disk_remount(). */
+MUST_CHECK enum status disk_release(const json_t *record, int64_t deadline_ns, struct error *err);
+/*
+ * The second half: mounted as it was, when it is not mounted; fine when it answers. In another
+ * boot, too, which may have come while there was nothing to mount.
+ */
+MUST_CHECK enum status disk_mount_again(const json_t *record, struct error *err);
+/* Both. Fine when it answers. Needs only the record. */
+MUST_CHECK enum status disk_remount(const json_t *record, int64_t deadline_ns, struct error *err);
+
+#endif

@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * disk.shutdown: a volume fails every access at once, as a disk that dropped off the bus does.
+ *
+ * The kernel ends the file system without writing its log first: what was not synced is gone. There
+ * is no way back but to mount it again, which undo does, after it has ended a PostgreSQL that still
+ * runs on the dead volume.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/capability.h>
+#include <string.h>
+
+#include "faults/common/needs.h"
+#include "faults/disk/disk_remount.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+
+static const struct param params[] = {
+    DISK_PARAM_VOLUME,
+    {0},
+};
+
+static const char *const types[] = {"xfs", "ext4", NULL};
+
+static enum status prepare(const struct fault_context *context, const json_t *values,
+                           json_t **ret_record, struct error *err)
+{
+    const struct fault_volume *volume = NULL;
+    enum status status = disk_choose(context, values, false, &volume, err);
+
+    if (status == STATUS_OK)
+        status = disk_check_type(volume, types, "shut down", err);
+    return status == STATUS_OK ? disk_remount_record(context, volume, ret_record, err) : status;
+}
+
+static enum status supported(const struct fault_context *context, const json_t *values,
+                             struct error *err)
+{
+    OWNED_JSON json_t *record = NULL;
+    enum status status = needs_capability(CAP_SYS_ADMIN, "CAP_SYS_ADMIN", err);
+
+    return status == STATUS_OK ? prepare(context, values, &record, err) : status;
+}
+
+static enum status inject(const struct fault_context *context, const json_t *record,
+                          struct error *err)
+{
+    const char *path = NULL;
+    uint32_t flags = DISK_NO_LOG_FLUSH;
+    OWNED_FD int fd = -1;
+    enum status status = disk_read_path(record, &path, err);
+
+    (void) context;
+    if (status == STATUS_OK)
+        status = disk_open(path, &fd, err);
+    if (status == STATUS_OK && ioctl(fd, DISK_GOING_DOWN, &flags) != 0)
+        status = error_system(err, "shutting the file system of %s down", path);
+    KILL_POINT("inside-inject");
+    return status;
+}
+
+static enum status undo(const struct fault_context *context, const json_t *record,
+                        struct error *err)
+{
+    return disk_remount(record, context->deadline_ns, err);
+}
+
+static enum status observe(const struct fault_context *context, const json_t *record,
+                           struct observation *ret_observation, struct error *err)
+{
+    (void) context;
+    return disk_remount_observe(record, ret_observation, err);
+}
+
+const struct fault fault_disk_shutdown = {
+    .abi = FAULT_ABI,
+    .name = "disk.shutdown",
+    .summary = "a volume fails every access at once, like a disk that dropped off the bus",
+    .executor = EXECUTE_NODE,
+    .holds = true,
+    .reversible = false,
+    .restores = "mounted again with log replay, then restart and rejoin through the HA layer",
+    .loses = "what was not synced to that volume, and all sessions of a server that lives on it",
+    .excludes = "disk",
+    .params = params,
+    .supported = supported,
+    .touches = disk_touches,
+    .prepare = prepare,
+    .inject = inject,
+    .observe = observe,
+    .undo = undo,
+};

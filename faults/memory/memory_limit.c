@@ -1,0 +1,407 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * memory.limit: the limits of PostgreSQL's own control group become tighter.
+ *
+ * A limit that PostgreSQL does not reach has no effect, and is not called one: it had to give up
+ * memory, or was refused some since.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "faults/common/group_settings.h"
+#include "faults/common/needs.h"
+#include "faults/disk/disk_limits.h"
+#include "faults/fault.h"
+#include "faults/memory/swap_reads.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/base/units.h"
+#include "lib/data/json.h"
+#include "lib/os/cgroup.h"
+#include "lib/os/cgroup_values.h"
+
+#define MIB (INT64_C(1024) * 1024)
+enum { SHRINK_MS = 5000, WRITEBACK_MS = 5, SETTLE_MS = 500, LOOK_MS = 20 };
+
+static const struct param params[] = {
+    {.name = "memory",
+     .type = PARAM_SIZE,
+     .required = true,
+     .minimum = 4 * MIB,
+     .maximum = INT64_MAX,
+     .help = "what the server and the files that it reads and writes may have in memory"},
+    {.name = "swap",
+     .type = PARAM_SIZE,
+     .maximum = INT64_MAX,
+     .help = "what it may have in swap on top of that; when not given, what it loses in memory it "
+             "may have in swap"},
+    {.name = "high",
+     .type = PARAM_SIZE,
+     .minimum = 4 * MIB,
+     .maximum = INT64_MAX,
+     .help = "cgroup version 2: from here on whoever asks for memory is slowed down"},
+    {.name = "swap-reads",
+     .type = PARAM_RATE,
+     .minimum = 1,
+     .maximum = 1000000,
+     .help = "reads that each disk with swap does for it, as a slow disk would; when not given, as "
+             "many as it can"},
+    {0},
+};
+
+static enum status validate(const json_t *values, struct error *err)
+{
+    int64_t high = json_number(values, "high", 0);
+
+    if (high > json_number(values, "memory", 0))
+        return error_set(err, STATUS_INVALID, "high is more than memory, and would never be felt");
+    return STATUS_OK;
+}
+
+/*
+ * NULL when they are not limited. On version 1 the server may be in another group of that
+ * controller.
+ */
+static enum status record_reads(const struct fault_context *context, const json_t *values,
+                                json_t **ret_json, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const json_t *per_second = json_object_get(values, "swap-reads");
+    const char *group = NULL;
+
+    if (per_second == NULL)
+        return STATUS_OK;
+    enum status status = needs_own_group(arena, context, "blkio", &group, err);
+    return status == STATUS_OK
+               ? swap_reads_record(group, context->sysfs, (int64_t) json_number_value(per_second),
+                                   ret_json, err)
+               : status;
+}
+
+static enum status supported(const struct fault_context *context, const json_t *values,
+                             struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_JSON json_t *reads = NULL;
+    const char *group = NULL;
+    enum status status = needs_own_group(arena, context, "memory", &group, err);
+
+    if (status == STATUS_OK)
+        status = record_reads(context, values, &reads, err);
+    if (status != STATUS_OK || cgroup_version() == CGROUP_V2 ||
+        json_object_get(values, "high") == NULL)
+        return status;
+    error_set(err, STATUS_UNSUPPORTED, "control groups of version 1 have no \"high\"");
+    error_hint(err, "Leave it out, or boot with systemd.unified_cgroup_hierarchy=1.");
+    return STATUS_UNSUPPORTED;
+}
+
+/* --- prepare --------------------------------------------------------------------------------- */
+
+enum { SETTINGS_MAX = 3 };
+
+struct plan {
+    struct arena *arena;
+    const char *group;
+    struct cgroup_memory before;
+    int64_t memory, swap, high; /* whole pages; -1: not given */
+    struct group_setting settings[SETTINGS_MAX];
+    size_t count;
+};
+
+static void add(struct plan *plan, const char *file, int64_t bytes)
+{
+    plan->settings[plan->count++] =
+        (struct group_setting){.file = file, .value = arena_printf(plan->arena, "%" PRId64, bytes)};
+}
+
+/* A limit in bytes as it is now; INT64_MAX: none. */
+static enum status limit_now(const struct plan *plan, const char *file, int64_t *ret_bytes,
+                             struct error *err)
+{
+    const char *text = "";
+    enum status status = cgroup_get(plan->arena, "memory", plan->group, file, &text, err);
+
+    if (status != STATUS_OK)
+        return status;
+    if (strcmp(text, "max") == 0)
+        *ret_bytes = INT64_MAX;
+    else
+        *ret_bytes = strtoll(text, NULL, 10);
+    return STATUS_OK;
+}
+
+/* Version 1 wants memory <= memory and swap together at every moment: the smaller one first. */
+static enum status plan_v1(struct plan *plan, struct error *err)
+{
+    static const char both[] = "memory.memsw.limit_in_bytes";
+    int64_t now = 0;
+
+    add(plan, "memory.limit_in_bytes", plan->memory);
+    if (plan->swap < 0)
+        return STATUS_OK;
+    enum status status = limit_now(plan, both, &now, err);
+    if (status == STATUS_NOT_FOUND) {
+        error_set(err, STATUS_UNSUPPORTED, "this kernel does not limit swap");
+        error_hint(err, "Boot with swapaccount=1, or leave swap out.");
+        return STATUS_UNSUPPORTED;
+    }
+    if (status == STATUS_OK && plan->memory + plan->swap > now)
+        return error_set(err, STATUS_REFUSED,
+                         "memory and swap together are more than PostgreSQL may have now");
+    if (status == STATUS_OK)
+        add(plan, both, plan->memory + plan->swap);
+    return status;
+}
+
+/* Version 2 limits swap by itself: it gets what memory loses before memory loses it. */
+static enum status plan_v2(struct plan *plan, struct error *err)
+{
+    static const char file[] = "memory.swap.max";
+    int64_t now = INT64_MAX;
+    enum status status = limit_now(plan, file, &now, err);
+
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND)
+        return status;
+    bool limited = status == STATUS_OK && now != INT64_MAX && plan->before.limit_bytes != INT64_MAX;
+    if (status == STATUS_OK && plan->swap >= 0)
+        add(plan, file, plan->swap);
+    else if (limited)
+        add(plan, file, now + plan->before.limit_bytes - plan->memory);
+    if (plan->high >= 0)
+        add(plan, "memory.high", plan->high);
+    add(plan, "memory.max", plan->memory);
+    return STATUS_OK;
+}
+
+/* As the kernel keeps it. */
+static int64_t whole_pages(const json_t *values, const char *name)
+{
+    int64_t bytes = json_number(values, name, -1), page = sysconf(_SC_PAGESIZE);
+
+    return bytes < 0 ? -1 : bytes / page * page;
+}
+
+static enum status make_plan(struct plan *plan, struct error *err)
+{
+    char wanted[32], now[32];
+    enum status status = cgroup_memory(plan->group, &plan->before, err);
+
+    if (status != STATUS_OK)
+        return status;
+    if (plan->memory >= plan->before.limit_bytes)
+        return error_set(err, STATUS_REFUSED, "memory: %s is no tighter than the limit of now, %s",
+                         units_size_text(plan->memory, wanted, sizeof wanted),
+                         units_size_text(plan->before.limit_bytes, now, sizeof now));
+    return cgroup_version() == CGROUP_V1 ? plan_v1(plan, err) : plan_v2(plan, err);
+}
+
+static enum status prepare(const struct fault_context *context, const json_t *values,
+                           json_t **ret_record, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct plan plan = {.arena = arena,
+                        .memory = whole_pages(values, "memory"),
+                        .swap = whole_pages(values, "swap"),
+                        .high = whole_pages(values, "high")};
+    OWNED_JSON json_t *reads = NULL;
+    json_t *limits = NULL;
+    enum status status = needs_own_group(arena, context, "memory", &plan.group, err);
+
+    if (status == STATUS_OK)
+        status = make_plan(&plan, err);
+    if (status == STATUS_OK)
+        status = record_reads(context, values, &reads, err);
+    if (status == STATUS_OK)
+        status =
+            group_settings_record("memory", plan.group, plan.settings, plan.count, &limits, err);
+    if (status == STATUS_OK)
+        *ret_record = json_pack("{s:o, s:O*, s:I, s:I, s:I, s:I, s:I, s:I}", "limits", limits,
+                                "reads", reads, "memory", plan.memory, "high", plan.high,
+                                "usage_before", plan.before.usage_bytes, "at_limit_before",
+                                plan.before.at_limit, "at_high_before", plan.before.at_high,
+                                "oom_kills_before", plan.before.oom_kills);
+    return status;
+}
+
+/* --- inject and undo ------------------------------------------------------------------------- */
+
+/*
+ * Version 1 refuses a limit as soon as one pass over the memory frees nothing, which is so while
+ * all that could go is on its way to swap already.
+ */
+static enum status shrink(const json_t *limits, int64_t deadline_ns, struct error *err)
+{
+    int64_t until_ns = deadline_in_ms(SHRINK_MS);
+    enum status status = group_settings_apply(limits, err);
+
+    while (status != STATUS_OK && err->errnum == EBUSY && !deadline_passed(until_ns) &&
+           !deadline_passed(deadline_ns)) {
+        poll(NULL, 0, WRITEBACK_MS);
+        status = group_settings_apply(limits, err);
+    }
+    return status;
+}
+
+static enum status inject(const struct fault_context *context, const json_t *record,
+                          struct error *err)
+{
+    const json_t *reads = json_object_get(record, "reads");
+    struct error cause = {0};
+    enum status status = reads == NULL ? STATUS_OK : group_settings_apply(reads, &cause);
+
+    if (status == STATUS_OK)
+        status = shrink(json_object_get(record, "limits"), context->deadline_ns, &cause);
+    if (status != STATUS_OK && cause.errnum == EBUSY) {
+        error_set(err, STATUS_FAILED, "PostgreSQL does not shrink that far: %s", cause.message);
+        error_hint(err, "Choose more memory, or give the node swap.");
+        return STATUS_FAILED;
+    }
+    if (status != STATUS_OK && err != NULL)
+        *err = cause;
+    return status;
+}
+
+static enum status undo(const struct fault_context *context, const json_t *record,
+                        struct error *err)
+{
+    const json_t *reads = json_object_get(record, "reads");
+    enum status status = group_settings_restore(json_object_get(record, "limits"), err);
+
+    (void) context;
+    return status != STATUS_OK || reads == NULL ? status : group_settings_restore(reads, err);
+}
+
+/* --- observe --------------------------------------------------------------------------------- */
+
+/* For at least half of the time the server had to wait for that disk. */
+static bool waits(const struct disk_use *use)
+{
+    return use->done > 0 && 2 * use->done >= use->allowed;
+}
+
+/* The first look comes right after the limits, when a single read says nothing. */
+static enum status look_at_reads(const struct fault_context *context, const json_t *record,
+                                 struct disk_use *ret_use, struct error *err)
+{
+    const json_t *reads = json_object_get(record, "reads");
+
+    for (;;) {
+        enum status status =
+            reads == NULL ? STATUS_OK : disk_limits_use(reads, DISK_READS, ret_use, err);
+        if (status != STATUS_OK || reads == NULL || context->undone ||
+            ret_use->elapsed_ms >= SETTLE_MS || deadline_passed(context->deadline_ns))
+            return status;
+        poll(NULL, 0, LOOK_MS);
+    }
+}
+
+/* Whoever is fenced reads no more: what was seen before that counts. */
+static bool has_ended(const char *group)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    pid_t *pids = NULL;
+    size_t count = 0;
+
+    return cgroup_members_in(arena, "memory", group, &pids, &count, NULL) == STATUS_OK &&
+           count == 0;
+}
+
+static void describe_reads(const json_t *record, const struct disk_use *use,
+                           struct observation *observation)
+{
+    size_t length = strlen(observation->text);
+
+    if (json_object_get(record, "reads") == NULL)
+        return;
+    json_object_set_new(observation->numbers, "reads", json_integer(use->done));
+    json_object_set_new(observation->numbers, "reads_allowed", json_integer(use->allowed));
+    snprintf(observation->text + length, sizeof observation->text - length,
+             "; the disk of its swap did %" PRId64 " of %" PRId64 " reads", use->done,
+             use->allowed);
+    if (waits(use))
+        return;
+    if (observation->effect == EFFECT_ACTIVE)
+        observation->effect = EFFECT_PARTIAL;
+    if (!has_ended(json_text(json_object_get(record, "limits"), "group", "")))
+        return;
+    observation->effect = EFFECT_ABSENT;
+    json_object_set_new(observation->numbers, "over", json_true());
+}
+
+static void describe(const json_t *record, const struct cgroup_memory *now, bool whole,
+                     struct observation *observation)
+{
+    int64_t limit = json_number(record, "memory", 0), high = json_number(record, "high", -1);
+    int64_t usage_before = json_number(record, "usage_before", 0);
+    int64_t refused = now->at_limit - json_number(record, "at_limit_before", 0);
+    int64_t kills = now->oom_kills - json_number(record, "oom_kills_before", 0);
+    int64_t slowed = high < 0 ? 0 : now->at_high - json_number(record, "at_high_before", 0);
+    bool felt = usage_before > (high < 0 ? limit : high) || refused > 0 || slowed > 0;
+    char slowed_text[48] = "";
+    json_t *numbers =
+        json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:I}", "limit_bytes", limit, "usage_before_bytes",
+                  usage_before, "usage_bytes", now->usage_bytes, "swap_bytes", now->swap_bytes,
+                  "refused", refused, "slowed_down", slowed, "oom_kills", kills);
+
+    if (high >= 0)
+        snprintf(slowed_text, sizeof slowed_text, ", slowed down %" PRId64 " times", slowed);
+    observation_set(observation, whole && felt ? EFFECT_ACTIVE : EFFECT_PARTIAL, numbers,
+                    "PostgreSQL has %" PRId64 " of %" PRId64 " MiB in memory, before %" PRId64
+                    ", and %" PRId64 " in swap; refused %" PRId64 " times%s, %" PRId64
+                    " killed for memory%s",
+                    now->usage_bytes / MIB, limit / MIB, usage_before / MIB,
+                    now->swap_bytes > 0 ? now->swap_bytes / MIB : 0, refused, slowed_text, kills,
+                    felt ? "" : ": it did not need more");
+}
+
+static enum status observe(const struct fault_context *context, const json_t *record,
+                           struct observation *ret_observation, struct error *err)
+{
+    const json_t *limits = json_object_get(record, "limits");
+    struct group_settings_seen seen = {0};
+    struct disk_use use = {0};
+    struct cgroup_memory now = {0};
+    enum status status = group_settings_look(limits, &seen, err);
+
+    if (status == STATUS_OK && !seen.gone)
+        status = disk_limits_look(json_object_get(record, "reads"), &seen, err);
+    if (status == STATUS_OK && seen.in_force > 0)
+        status = look_at_reads(context, record, &use, err);
+    if (status == STATUS_OK && seen.in_force > 0)
+        status = cgroup_memory(json_text(limits, "group", ""), &now, err);
+    if (status != STATUS_OK)
+        return status;
+    if (seen.in_force > 0) {
+        describe(record, &now, seen.in_force == seen.count, ret_observation);
+        if (!context->undone)
+            describe_reads(record, &use, ret_observation);
+    } else
+        observation_set(ret_observation, EFFECT_ABSENT, json_pack("{s:b}", "over", seen.gone),
+                        seen.gone ? "PostgreSQL's control group is gone"
+                                  : "PostgreSQL has the limits that it had before");
+    return STATUS_OK;
+}
+
+const struct fault fault_memory_limit = {
+    .abi = FAULT_ABI,
+    .name = "memory.limit",
+    .summary = "PostgreSQL may have less memory: the limits of its control group become tighter",
+    .executor = EXECUTE_NODE,
+    .holds = true,
+    .reversible = true,
+    .loses = "nothing by itself; when PostgreSQL needs more than it gets, the kernel kills one of "
+             "its processes, and all sessions end",
+    .excludes = "memory",
+    .params = params,
+    .validate = validate,
+    .supported = supported,
+    .prepare = prepare,
+    .inject = inject,
+    .observe = observe,
+    .undo = undo,
+};

@@ -1,0 +1,533 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * memory.oom: a control group runs out of memory, and the kernel kills the chosen process.
+ *
+ * For the moment of the fault the group's limit is just above what it uses, and it may not swap
+ * more, so that a host of any size comes to its end at once. The chosen process has the highest
+ * score, and a hog of ours takes what is left; should the kernel need more than one, the hog is the
+ * next. All that was changed is put back as soon as the kernel has counted a kill.
+ */
+#include <ctype.h>
+#include <dirent.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "faults/common/burden.h"
+#include "faults/common/group_settings.h"
+#include "faults/common/needs.h"
+#include "faults/common/process_set.h"
+#include "faults/memory/oom_hog.h"
+#include "faults/memory/oom_log.h"
+#include "faults/memory/oom_scores.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/cgroup.h"
+#include "lib/os/cgroup_values.h"
+
+#define MIB (INT64_C(1024) * 1024)
+#define ROOM_BYTES (16 * MIB) /* above what the group uses: PostgreSQL works on until the end */
+#define NAMED "named"
+
+enum { PACE_MS = 1, REACTION_MS = 1000, COMM_SIZE = 32 };
+
+static const struct param params[] = {
+    {.name = "process",
+     .type = PARAM_CHOICE,
+     .required = true,
+     .choices = "postmaster|backend|checkpointer|walwriter|walsender|walreceiver|startup|archiver|"
+                "archive-command|named",
+     .help = "whom the kernel kills: the oldest of that kind; archive-command: what the archiver "
+             "has called just now; named: one outside of PostgreSQL"},
+    {.name = "name",
+     .type = PARAM_STRING,
+     .help = "with named: its name as ps -o comm shows it, for instance that of an HA agent"},
+    {0},
+};
+
+static bool is_named(const json_t *values)
+{
+    return strcmp(json_text(values, "process", ""), NAMED) == 0;
+}
+
+static enum status validate(const json_t *values, struct error *err)
+{
+    if (is_named(values) == (json_text(values, "name", NULL) != NULL))
+        return STATUS_OK;
+    return error_set(err, STATUS_INVALID,
+                     is_named(values) ? "process: named needs a name"
+                                      : "name: only together with process: named");
+}
+
+/* --- the chosen process ---------------------------------------------------------------------- */
+
+/* Its name, without the line end; "" when it is gone. */
+static void read_comm(pid_t pid, char name[COMM_SIZE])
+{
+    char path[48];
+
+    snprintf(path, sizeof path, "/proc/%d/comm", (int) pid);
+    OWNED_FILE FILE *file = fopen(path, "re");
+    if (file == NULL || fgets(name, COMM_SIZE, file) == NULL)
+        name[0] = '\0';
+    name[strcspn(name, "\n")] = '\0';
+}
+
+/* The oldest of that name: a service's main process comes before its workers. */
+static enum status find_named(const char *wanted, struct process_id *ret_id, struct error *err)
+{
+    OWNED_DIR DIR *folder = opendir("/proc");
+    struct process_id oldest = {0}, id;
+    char name[COMM_SIZE];
+
+    for (struct dirent *entry = folder == NULL ? NULL : readdir(folder); entry != NULL;
+         entry = readdir(folder)) {
+        pid_t pid = (pid_t) strtol(entry->d_name, NULL, 10);
+        if (!isdigit((unsigned char) entry->d_name[0]))
+            continue;
+        read_comm(pid, name);
+        if (strcmp(name, wanted) == 0 && process_identify(pid, &id, NULL) == STATUS_OK &&
+            (oldest.pid == 0 || id.start_ticks < oldest.start_ticks))
+            oldest = id;
+    }
+    if (oldest.pid == 0) {
+        error_set(err, STATUS_NOT_FOUND, "no process is called \"%s\"", wanted);
+        error_hint(err, "Its name is what ps -o comm shows, 15 characters at most.");
+        return STATUS_NOT_FOUND;
+    }
+    *ret_id = oldest;
+    return STATUS_OK;
+}
+
+static enum status find_chosen(struct arena *arena, const struct fault_context *context,
+                               const json_t *values, struct process_id *ret_id, struct error *err)
+{
+    struct process_choice choice = {
+        .process = json_text(values, "process", ""), .count = 1, .spared = context->own_session};
+    struct pg_processes chosen = {0};
+    enum status status = STATUS_OK;
+
+    if (is_named(values))
+        status = find_named(json_text(values, "name", ""), ret_id, err);
+    else
+        status = process_choose(arena, context->data_directory, &choice, &chosen, err);
+    if (status == STATUS_OK && chosen.count > 0)
+        *ret_id = chosen.items[0].id;
+    return status == STATUS_OK ? process_signal(*ret_id, 0, err) : status; /* may it be killed? */
+}
+
+/* --- supported ------------------------------------------------------------------------------- */
+
+/* A setting that keeps the kernel from killing just one process. */
+static enum status kills_one(struct arena *arena, const char *group, struct error *err)
+{
+    bool first = cgroup_version() == CGROUP_V1;
+    const char *text = "";
+    enum status status = cgroup_get(arena, "memory", group,
+                                    first ? "memory.oom_control" : "memory.oom.group", &text, err);
+
+    if (status == STATUS_NOT_FOUND)
+        return STATUS_OK;
+    if (status != STATUS_OK ||
+        (first ? strstr(text, "oom_kill_disable 1") == NULL : text[0] == '0'))
+        return status;
+    error_set(err, STATUS_UNSUPPORTED, "control group %s %s", group,
+              first ? "has no OOM killer: its processes would hang"
+                    : "is killed as a whole when it has no memory left");
+    error_hint(err, "%s",
+               first ? "Write 0 to its memory.oom_control."
+                     : "Set OOMPolicy=continue in its systemd unit, or 0 in memory.oom.group.");
+    return STATUS_UNSUPPORTED;
+}
+
+/* Else each child that is born in that moment is as good a victim as the postmaster. */
+static enum status children_have_own_scores(struct arena *arena, pid_t postmaster,
+                                            struct error *err)
+{
+    static const char wanted[] = "PG_OOM_ADJUST_FILE=";
+    const char *path = arena_printf(arena, "/proc/%d/environ", (int) postmaster);
+    OWNED_FILE FILE *file = fopen(path, "re");
+    char *variable = NULL;
+    size_t size = 0;
+    bool found = false;
+
+    while (file != NULL && !found && getdelim(&variable, &size, '\0', file) > 0)
+        found = strncmp(variable, wanted, sizeof wanted - 1) == 0;
+    free(variable);
+    if (found)
+        return STATUS_OK;
+    error_set(err, STATUS_UNSUPPORTED, "children of this postmaster inherit its OOM score");
+    error_hint(err, "Start PostgreSQL with PG_OOM_ADJUST_FILE=/proc/self/oom_score_adj and "
+                    "PG_OOM_ADJUST_VALUE=0 in its environment.");
+    return STATUS_UNSUPPORTED;
+}
+
+/* A node without such a process cannot do it: an optional step goes on without. */
+static enum status there_is_one(struct arena *arena, const struct fault_context *context,
+                                const json_t *values, struct process_id *ret_id, struct error *err)
+{
+    enum status status = find_chosen(arena, context, values, ret_id, err);
+
+    if (status != STATUS_NOT_FOUND)
+        return status;
+    if (err != NULL)
+        err->code = STATUS_UNSUPPORTED;
+    return STATUS_UNSUPPORTED;
+}
+
+static enum status supported(const struct fault_context *context, const json_t *values,
+                             struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct process_id chosen = {0};
+    const char *group = NULL;
+    int64_t position = 0;
+    enum status status = needs_database(context, err);
+
+    if (status == STATUS_OK)
+        status = needs_pidfd(err);
+    if (status == STATUS_OK)
+        status = oom_log_position(&position, err);
+    if (status == STATUS_OK)
+        status = there_is_one(arena, context, values, &chosen, err);
+    if (status == STATUS_OK)
+        status = needs_group_of(arena, chosen.pid,
+                                is_named(values) ? json_text(values, "name", "") : "PostgreSQL",
+                                "memory", &group, err);
+    if (status == STATUS_OK)
+        status = kills_one(arena, group, err);
+    if (status == STATUS_OK && strcmp(json_text(values, "process", ""), "postmaster") == 0)
+        status = children_have_own_scores(arena, chosen.pid, err);
+    return status;
+}
+
+/* --- prepare --------------------------------------------------------------------------------- */
+
+/* Just above what it uses, whole pages; and no more in swap than now. */
+static enum status record_limits(struct arena *arena, const char *group, json_t *record,
+                                 struct error *err)
+{
+    json_t *limits = NULL;
+    struct cgroup_memory now = {0};
+    enum status status = cgroup_memory(group, &now, err);
+
+    if (status != STATUS_OK)
+        return status;
+    int64_t page = sysconf(_SC_PAGESIZE);
+    int64_t wanted = (now.usage_bytes + ROOM_BYTES) / page * page;
+    int64_t memory = wanted < now.limit_bytes ? wanted : now.limit_bytes;
+    int64_t swap = now.swap_bytes > 0 ? now.swap_bytes / page * page : 0;
+    bool first = cgroup_version() == CGROUP_V1;
+    const char *both = arena_printf(arena, "%" PRId64, memory + swap);
+    const char *alone = arena_printf(arena, "%" PRId64, memory);
+    struct group_setting settings[] = {
+        {.file = first ? "memory.limit_in_bytes" : "memory.swap.max",
+         .value = first ? alone : arena_printf(arena, "%" PRId64, swap)},
+        {.file = first ? "memory.memsw.limit_in_bytes" : "memory.max",
+         .value = first ? both : alone},
+    };
+    status = group_settings_record("memory", group, settings, 2, &limits, err);
+    json_object_set_new(record, "limits", limits);
+    json_object_set_new(record, "total_bytes", json_integer(memory + swap));
+    json_object_set_new(record, "oom_kills", json_integer(now.oom_kills));
+    if (status == STATUS_NOT_FOUND) {
+        error_set(err, STATUS_UNSUPPORTED, "this kernel does not limit the swap of a group");
+        error_hint(err, "Boot with swapaccount=1.");
+        return STATUS_UNSUPPORTED;
+    }
+    return status;
+}
+
+/* Who tells what the server does about it: all but its sessions, of which there may be thousands.
+ */
+static json_t *without_sessions(struct pg_processes *all)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < all->count; i++)
+        if (all->items[i].class != PG_BACKEND)
+            all->items[kept++] = all->items[i];
+    all->count = kept;
+    return process_set_to_json(all);
+}
+
+static json_t *id_json(struct process_id id)
+{
+    return json_pack("{s:i, s:I}", "pid", (int) id.pid, "start_ticks", (json_int_t) id.start_ticks);
+}
+
+static enum status prepare(const struct fault_context *context, const json_t *values,
+                           json_t **ret_record, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_JSON json_t *record = NULL;
+    struct pg_processes all = {0};
+    struct process_id chosen = {0};
+    const char *group = NULL;
+    json_t *scores = NULL, *burden = NULL;
+    int64_t position = 0;
+    enum status status = find_chosen(arena, context, values, &chosen, err);
+
+    if (status == STATUS_OK)
+        status = pg_processes_list(arena, context->data_directory, &all, err);
+    if (status != STATUS_OK)
+        return status;
+    record = process_record(context, json_text(values, "process", ""), without_sessions(&all));
+    json_object_set_new(record, "name", json_string(json_text(values, "name", "")));
+    json_object_set_new(record, "chosen", id_json(chosen));
+    status = oom_log_position(&position, err);
+    json_object_set_new(record, "log_position", json_integer(position));
+    if (status == STATUS_OK)
+        status = needs_group_of(arena, chosen.pid, "it", "memory", &group, err);
+    if (status == STATUS_OK)
+        status = record_limits(arena, group, record, err);
+    if (status == STATUS_OK)
+        status = oom_scores_record(group, chosen, &scores, err);
+    json_object_set_new(record, "scores", scores);
+    if (status == STATUS_OK)
+        status = burden_record_among(context, chosen.pid, &burden, err);
+    json_object_set_new(record, "burden", burden);
+    if (status == STATUS_OK)
+        *ret_record = json_incref(record);
+    return status;
+}
+
+static struct process_id chosen_of(const json_t *record)
+{
+    const json_t *chosen = json_object_get(record, "chosen");
+
+    return (struct process_id){.pid = (pid_t) json_number(chosen, "pid", 0),
+                               .start_ticks = (uint64_t) json_number(chosen, "start_ticks", 0)};
+}
+
+/* "walwriter", or the name of a named one. */
+static const char *what_is_chosen(const json_t *record)
+{
+    return json_text(record, is_named(record) ? "name" : "process", "");
+}
+
+/* --- inject and undo ------------------------------------------------------------------------- */
+
+static const char *group_of(const json_t *record)
+{
+    return json_text(json_object_get(record, "limits"), "group", "");
+}
+
+/* Limits first: whoever waits for memory gets it at once, and nobody more has to die. */
+static enum status undo(const struct fault_context *context, const json_t *record,
+                        struct error *err)
+{
+    enum status status = group_settings_restore(json_object_get(record, "limits"), err);
+
+    if (status == STATUS_OK)
+        status = burden_end(json_object_get(record, "burden"), context->deadline_ns, err);
+    return status == STATUS_OK ? oom_scores_restore(json_object_get(record, "scores"), err)
+                               : status;
+}
+
+/* A group that is gone has no more of them. */
+static bool was_somebody_killed(const json_t *record)
+{
+    struct cgroup_memory now = {0};
+
+    return cgroup_memory(group_of(record), &now, NULL) == STATUS_OK &&
+           now.oom_kills > json_number(record, "oom_kills", 0);
+}
+
+/* Until then, or until the hog has ended by itself. */
+static enum status await_kill(const json_t *record, int64_t deadline_ns, struct error *err)
+{
+    const json_t *burden = json_object_get(record, "burden");
+
+    while (!was_somebody_killed(record)) {
+        OWNED_ARENA struct arena *arena = arena_new();
+        int64_t board[BURDEN_NUMBERS] = {0};
+        pid_t *pids = NULL;
+        size_t count = 0;
+        enum status status = burden_members(arena, burden, &pids, &count, err);
+
+        if (status != STATUS_OK || count == 0)
+            return status;
+        if (deadline_passed(deadline_ns)) {
+            if (burden_look(burden, board, NULL) != STATUS_OK)
+                board[OOM_HOG_HELD_BYTES] = 0;
+            return error_set(err, STATUS_TIMEOUT,
+                             "the group still has memory after %" PRId64 " MiB more were taken",
+                             board[OOM_HOG_HELD_BYTES] / MIB);
+        }
+        poll(NULL, 0, PACE_MS);
+    }
+    return STATUS_OK;
+}
+
+struct reaction {
+    bool postmaster_gone;
+    bool recovering; /* the postmaster has begun anew, with a new startup process or checkpointer */
+};
+
+static enum status look_at_server(const json_t *record, struct reaction *ret_reaction,
+                                  struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct pg_processes before = {0}, now = {0};
+    struct reaction reaction = {0};
+    enum status status =
+        process_set_from_json(arena, json_object_get(record, "processes"), &before, err);
+
+    if (status == STATUS_OK)
+        status = pg_processes_list(arena, json_text(record, "data_directory", ""), &now, err);
+    if (status != STATUS_OK)
+        return status;
+    reaction.postmaster_gone = before.count > 0 && !process_alive(before.items[0].id);
+    for (size_t i = 0; i < now.count; i++)
+        if ((now.items[i].class == PG_STARTUP || now.items[i].class == PG_CHECKPOINTER) &&
+            !process_set_has(&before, now.items[i].id))
+            reaction.recovering = true;
+    *ret_reaction = reaction;
+    return STATUS_OK;
+}
+
+/* What PostgreSQL does about it begins within milliseconds, or not at all. */
+static enum status await_reaction(const json_t *record, struct error *err)
+{
+    int64_t deadline_ns = deadline_in_ms(REACTION_MS);
+    struct reaction reaction = {0};
+    enum status status = look_at_server(record, &reaction, err);
+
+    while (status == STATUS_OK && !reaction.postmaster_gone && !reaction.recovering &&
+           !deadline_passed(deadline_ns)) {
+        poll(NULL, 0, PACE_MS);
+        status = look_at_server(record, &reaction, err);
+    }
+    return status;
+}
+
+static enum status inject(const struct fault_context *context, const json_t *record,
+                          struct error *err)
+{
+    const json_t *burden = json_object_get(record, "burden");
+    struct oom_hog hog = {.group = group_of(record),
+                          .total_bytes = json_number(record, "total_bytes", 0)};
+    enum status status = oom_scores_apply(json_object_get(record, "scores"), err);
+
+    if (status == STATUS_OK)
+        status = group_settings_apply(json_object_get(record, "limits"), err);
+    if (status == STATUS_OK)
+        status = burden_start(burden, OOM_HOG_TITLE, oom_hog_run, &hog, context->deadline_ns, err);
+    if (status == STATUS_OK)
+        status = await_kill(record, context->deadline_ns, err);
+    if (status == STATUS_OK)
+        status = undo(context, record, err);
+    return status == STATUS_OK ? await_reaction(record, err) : status;
+}
+
+/* --- observe --------------------------------------------------------------------------------- */
+
+static const char *reaction_text(const struct reaction *reaction)
+{
+    return reaction->postmaster_gone ? "the postmaster is gone"
+           : reaction->recovering    ? "PostgreSQL ended all sessions and recovers"
+                                     : "PostgreSQL runs on";
+}
+
+/* The first was the chosen one, and any other the hog. */
+static bool is_as_chosen(const struct oom_kill *kills, size_t count,
+                         const struct oom_kill **ret_wrong)
+{
+    for (size_t i = 0; i < count; i++)
+        if (i == 0 ? kills[i].score != OOM_SCORE_CHOSEN
+                   : strcmp(kills[i].task, OOM_HOG_TASK) != 0) {
+            *ret_wrong = &kills[i];
+            return false;
+        }
+    return true;
+}
+
+static void describe(const json_t *record, const struct oom_kill *kills, size_t count,
+                     const struct reaction *reaction, struct observation *observation)
+{
+    const char *chosen = what_is_chosen(record);
+    const struct oom_kill *wrong = NULL;
+    json_t *numbers = json_pack("{s:I, s:b, s:b}", "oom_kills", (json_int_t) count,
+                                "postmaster_gone", reaction->postmaster_gone, "sessions_ended",
+                                reaction->postmaster_gone || reaction->recovering);
+
+    if (count == 0)
+        observation_set(observation, EFFECT_ABSENT, numbers, "the kernel killed nobody for memory");
+    else if (is_as_chosen(kills, count, &wrong) && !process_alive(chosen_of(record)))
+        observation_set(observation, EFFECT_ACTIVE, numbers,
+                        "the kernel killed %s for memory%s; %s", chosen,
+                        count > 1 ? ", then the hog" : "", reaction_text(reaction));
+    else if (wrong != NULL)
+        observation_set(observation, EFFECT_PARTIAL, numbers,
+                        "the kernel killed %s (process %d of the host, score %d) for memory, and "
+                        "not only %s; %s",
+                        wrong->task, (int) wrong->host_pid, wrong->score, chosen,
+                        reaction_text(reaction));
+    else
+        observation_set(observation, EFFECT_PARTIAL, numbers,
+                        "the kernel killed %s for memory, and it still runs", chosen);
+}
+
+static enum status observe(const struct fault_context *context, const json_t *record,
+                           struct observation *ret_observation, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct oom_query query = {.group = json_text(json_object_get(record, "limits"), "group", NULL),
+                              .position = json_number(record, "log_position", 0),
+                              .kills_before = json_number(record, "oom_kills", 0)};
+    struct oom_kill *kills = NULL;
+    struct reaction reaction = {0};
+    size_t count = 0;
+    enum status status = look_at_server(record, &reaction, err);
+
+    (void) context;
+    if (status == STATUS_OK && query.group == NULL)
+        return error_set(err, STATUS_INVALID, "record: no group");
+    if (status == STATUS_OK)
+        status = oom_log_read(arena, &query, &kills, &count, err);
+    if (status == STATUS_OK)
+        describe(record, kills, count, &reaction, ret_observation);
+    return status;
+}
+
+static enum status witness(const struct fault_context *context, const json_t *record,
+                           struct observation *ret_observation, struct error *err)
+{
+    return process_witness_death(context, record, what_is_chosen(record), ret_observation, err);
+}
+
+static enum fault_failure failure(const json_t *values)
+{
+    if (process_word_is_manager(json_text(values, "name", "")))
+        return FAILURE_MANAGER_EXIT;
+    return process_word_has_postmaster(json_text(values, "process", "")) ? FAILURE_POSTGRES
+                                                                         : FAILURE_OTHER;
+}
+
+const struct fault fault_memory_oom = {
+    .abi = FAULT_ABI,
+    .name = "memory.oom",
+    .summary = "PostgreSQL's control group runs out of memory, and the kernel kills the process "
+               "that was chosen",
+    .executor = EXECUTE_NODE,
+    .holds = false,
+    .reversible = false,
+    .restores = "restart, by PostgreSQL itself after the death of a child, else by the HA manager",
+    .loses = "sessions and transactions in flight; with synchronous_commit = off also the last "
+             "acknowledged commits",
+    .excludes = "memory",
+    .params = params,
+    .validate = validate,
+    .supported = supported,
+    .prepare = prepare,
+    .inject = inject,
+    .observe = observe,
+    .undo = undo,
+    .witness = witness,
+    .failure = failure,
+};

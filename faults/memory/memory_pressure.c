@@ -1,0 +1,648 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * memory.pressure: a process takes, locks or touches memory, so that a measure of the kernel stays
+ * at a set point, or until the OOM killer has struck.
+ *
+ * The process (pressure_process.h) runs in a group below that of the server, whose limit counts it.
+ * What it does is decided every 10 ms from what the kernel has counted (pressure_control.h).
+ * observe() reads the same counter and believes nothing that the process says.
+ */
+#include <inttypes.h>
+#include <math.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "faults/common/burden.h"
+#include "faults/common/needs.h"
+#include "faults/fault.h"
+#include "faults/memory/oom_log.h"
+#include "faults/memory/pressure_process.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/base/units.h"
+#include "lib/data/json.h"
+#include "lib/os/cgroup.h"
+#include "lib/pg/pg_processes.h"
+
+enum {
+    BASE_MS = 2000,    /* the load's own pressure is measured so long before the fault */
+    WINDOW_MS = 10000, /* over so long it is measured while it holds */
+    NOTE_MS = 500,     /* notes are a second apart: so much more or less */
+    GLIMPSE_MS = 5000, /* what was measured for less is not known to be held */
+    LEVEL_MS = 1000    /* after the ramp, where memory in use is what counts */
+};
+
+static const struct param params[] = {
+    {.name = "swap-in",
+     .type = PARAM_THROUGHPUT,
+     .help = "memory of PostgreSQL's group that comes back from swap"},
+    {.name = "usage",
+     .type = PARAM_STRING,
+     .help = "memory in use in PostgreSQL's group, without page cache: a percentage of its limit, "
+             "or a size"},
+    {.name = "psi-some",
+     .type = PARAM_PERCENTAGE,
+     .minimum = 1,
+     .maximum = 90,
+     .help = "of the time some task in PostgreSQL's group waits for memory"},
+    {.name = "psi-full",
+     .type = PARAM_PERCENTAGE,
+     .minimum = 1,
+     .maximum = 90,
+     .help = "of the time all tasks in PostgreSQL's group wait for memory"},
+    {.name = "available",
+     .type = PARAM_SIZE,
+     .help = "of the whole host: MemAvailable falls to this"},
+    {.name = "host-swap-in",
+     .type = PARAM_THROUGHPUT,
+     .help = "of the whole host: memory that comes back from swap"},
+    {.name = "until",
+     .type = PARAM_CHOICE,
+     .choices = "oom",
+     .help = "no set point: memory is taken until the OOM killer strikes in PostgreSQL's group"},
+    {.name = "ramp",
+     .type = PARAM_DURATION,
+     .fallback = "10s",
+     .help = "from what the load does itself to the set point"},
+    {0},
+};
+
+/* What each of them is to the kernel and to the control law. */
+struct set_point {
+    const char *name;
+    enum pressure_measure measure;
+    enum pressure_law law;
+    double
+        tolerance; /* reached from so much below: of the set point, of a LEVEL of the way to it */
+};
+
+static const struct set_point set_points[] = {
+    {"swap-in", MEASURE_SWAP_IN, PRESSURE_FLOW, 0.2},
+    {"usage", MEASURE_USAGE, PRESSURE_LEVEL, 0.05},
+    {"psi-some", MEASURE_PSI_SOME, PRESSURE_STALL, 0.2},
+    {"psi-full", MEASURE_PSI_FULL, PRESSURE_STALL, 0.2},
+    {"available", MEASURE_AVAILABLE, PRESSURE_LEVEL, 0.05},
+    {"host-swap-in", MEASURE_HOST_SWAP_IN, PRESSURE_FLOW, 0.2},
+    {"until", MEASURE_OOM_KILLS, PRESSURE_LEVEL, 0},
+};
+enum { SET_POINTS = sizeof set_points / sizeof set_points[0] };
+
+static const struct set_point *find_set_point(const char *name)
+{
+    for (size_t i = 0; i < SET_POINTS; i++)
+        if (strcmp(set_points[i].name, name) == 0)
+            return &set_points[i];
+    return NULL;
+}
+
+/* Of parameters that are valid: one of them is there. */
+static const struct set_point *given_set_point(const json_t *values)
+{
+    size_t i = 0;
+
+    while (i < SET_POINTS - 1 && json_object_get(values, set_points[i].name) == NULL)
+        i++;
+    return &set_points[i];
+}
+
+/* --- parameters ------------------------------------------------------------------------------ */
+
+/* "80%" of the limit, or "512MiB". */
+static enum status read_usage(const char *text, int64_t limit_bytes, double *ret_bytes,
+                              struct error *err)
+{
+    double percent = 0;
+    int64_t bytes = 0;
+
+    if (units_percentage(text, &percent, NULL) == STATUS_OK && percent > 0 && percent <= 100) {
+        *ret_bytes = percent / 100 * (double) limit_bytes;
+        return STATUS_OK;
+    }
+    if (units_size(text, &bytes, NULL) == STATUS_OK && bytes > 0) {
+        *ret_bytes = (double) bytes;
+        return STATUS_OK;
+    }
+    return error_set(err, STATUS_INVALID,
+                     "parameter usage: \"%s\" is neither a percentage up to 100%% nor a size",
+                     text);
+}
+
+static enum status validate(const json_t *values, struct error *err)
+{
+    const char *usage = json_text(values, "usage", NULL);
+    size_t count = 0;
+    double ignored;
+
+    for (size_t i = 0; i < SET_POINTS; i++)
+        count += json_object_get(values, set_points[i].name) != NULL;
+    if (count == 1)
+        return usage == NULL ? STATUS_OK : read_usage(usage, INT64_MAX, &ignored, err);
+    return error_set(err, STATUS_INVALID,
+                     "%zu set points are given: exactly one of swap-in, usage, psi-some, psi-full, "
+                     "available, host-swap-in and until is needed",
+                     count);
+}
+
+static int64_t settles_ms(const json_t *values)
+{
+    bool level = given_set_point(values)->law == PRESSURE_LEVEL;
+
+    return json_number(values, "ramp", 0) + (level ? LEVEL_MS : WINDOW_MS + NOTE_MS);
+}
+
+/* --- supported ------------------------------------------------------------------------------- */
+
+/*
+ * Where the kernel counts the server. Its pressure is in another hierarchy on version 1, which need
+ * not be there.
+ */
+static enum status find_group(struct arena *arena, const struct fault_context *context,
+                              struct pressure_group *ret_group, struct error *err)
+{
+    enum status status = needs_own_group(arena, context, "memory", &ret_group->memory, err);
+
+    ret_group->pressure = "";
+    if (status == STATUS_OK &&
+        cgroup_of_in(arena, "unified", pg_postmaster(context->data_directory), &ret_group->pressure,
+                     NULL) != STATUS_OK)
+        ret_group->pressure = "";
+    return status;
+}
+
+static enum status needs_limit(const struct fault_context *context,
+                               const struct pressure_limits *limits, struct error *err)
+{
+    if (limits->memory_bytes != INT64_MAX)
+        return STATUS_OK;
+    error_set(err, STATUS_UNSUPPORTED,
+              "PostgreSQL's control group on %s has no memory limit: only the whole host could be "
+              "pressed",
+              context->node);
+    error_hint(err, "Set a limit (systemd: MemoryMax=, lab: memory:), or use available.");
+    return STATUS_UNSUPPORTED;
+}
+
+/* Else the kernel chooses among all who share the limit. */
+static enum status needs_own_limit(const struct fault_context *context,
+                                   const struct pressure_limits *limits, struct error *err)
+{
+    if (limits->own_bytes <= limits->memory_bytes)
+        return STATUS_OK;
+    error_set(err, STATUS_UNSUPPORTED,
+              "the memory limit of PostgreSQL on %s is that of a group above its own: the OOM "
+              "killer could take others in it",
+              context->node);
+    error_hint(err, "Set a tighter one for PostgreSQL alone (systemd: MemoryMax= of its unit).");
+    return STATUS_UNSUPPORTED;
+}
+
+static enum status needs_swap(const struct fault_context *context, const struct set_point *point,
+                              const struct pressure_limits *limits, struct error *err)
+{
+    if (point->law != PRESSURE_FLOW || limits->swap_bytes > 0)
+        return STATUS_OK;
+    error_set(err, STATUS_UNSUPPORTED, "there is no free swap for PostgreSQL's control group on %s",
+              context->node);
+    error_hint(err, "Turn swap on (swapon), and let the group use it (systemd: MemorySwapMax=, "
+                    "lab: swap:).");
+    return STATUS_UNSUPPORTED;
+}
+
+/* All that must be there; fills what prepare() goes on with. The host itself needs nothing. */
+static enum status examine(struct arena *arena, const struct fault_context *context,
+                           const struct set_point *point, struct pressure_group *ret_group,
+                           struct pressure_limits *ret_limits, struct error *err)
+{
+    OWNED_GAUGE struct pressure_gauge gauge = {.files = {-1, -1}};
+
+    *ret_group = (struct pressure_group){.memory = "", .pressure = ""};
+    *ret_limits = (struct pressure_limits){INT64_MAX, INT64_MAX, INT64_MAX};
+    if (point->measure == MEASURE_AVAILABLE)
+        return STATUS_OK;
+    enum status status = find_group(arena, context, ret_group, err);
+    if (status == STATUS_OK)
+        status = pressure_limits_read(ret_group, ret_limits, err);
+    if (status == STATUS_OK)
+        status = needs_limit(context, ret_limits, err);
+    if (status == STATUS_OK && point->measure == MEASURE_OOM_KILLS)
+        status = needs_own_limit(context, ret_limits, err);
+    if (status == STATUS_OK)
+        status = needs_swap(context, point, ret_limits, err);
+    if (status == STATUS_OK)
+        status = pressure_gauge_open(&gauge, point->measure, ret_group, err);
+    return status;
+}
+
+static enum status supported(const struct fault_context *context, const json_t *values,
+                             struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct pressure_group group = {0};
+    struct pressure_limits limits = {0};
+
+    return examine(arena, context, given_set_point(values), &group, &limits, err);
+}
+
+/* --- measuring ------------------------------------------------------------------------------- */
+
+/* What the load does by itself: a level as it is now, or how fast a counter rises. */
+static enum status measure_base(const struct set_point *point, const struct pressure_group *group,
+                                double *ret_value, struct error *err)
+{
+    int64_t begun_ns = clock_boot_ns(), until_ns = begun_ns + BASE_MS * NS_PER_MS;
+    double first = 0, last = 0;
+    enum status status = pressure_gauge_once(point->measure, group, &first, err);
+
+    *ret_value = first;
+    if (status != STATUS_OK || point->law == PRESSURE_LEVEL)
+        return status;
+    while (!deadline_passed(until_ns))
+        poll(NULL, 0, deadline_left_ms(until_ns)); /* the time over which is measured */
+    int64_t ended_ns = clock_boot_ns();
+    status = pressure_gauge_once(point->measure, group, &last, err);
+    *ret_value = (last - first) * (double) NS_PER_SECOND / (double) (ended_ns - begun_ns);
+    return status;
+}
+
+/* "19.8 MiB/s", "10.2 %", "612 MiB" */
+static const char *words(const struct set_point *point, double value, char text[32])
+{
+    if (point->law == PRESSURE_STALL)
+        snprintf(text, 32, "%.1f %%", 100 * value);
+    else
+        snprintf(text, 32, "%.1f MiB%s", fabs(value) / 0x1p20,
+                 point->law == PRESSURE_FLOW ? "/s" : "");
+    return text;
+}
+
+/* --- the record ------------------------------------------------------------------------------ */
+
+struct pressure {
+    const json_t *burden;
+    const struct set_point *point;
+    struct pressure_plan plan;
+};
+
+static enum status read_record(const json_t *record, struct pressure *ret_pressure,
+                               struct error *err)
+{
+    struct pressure pressure = {0};
+    const char *name = "";
+    json_int_t ramp_ms = 0, limit = 0, room = 0, most = 0, log_place = 0;
+    enum status status = json_read(
+        record, "record", err, "{s:o, s:s, s:s, s:s, s:F, s:F, s:I, s:I, s:I, s:I, s:I}", "burden",
+        &pressure.burden, "set_point", &name, "memory", &pressure.plan.group.memory, "pressure",
+        &pressure.plan.group.pressure, "target", &pressure.plan.goal.target, "base",
+        &pressure.plan.goal.base, "ramp_ms", &ramp_ms, "limit_bytes", &limit, "room_bytes", &room,
+        "most_bytes", &most, "log_place", &log_place);
+
+    if (status != STATUS_OK)
+        return status;
+    pressure.point = find_set_point(name);
+    if (pressure.point == NULL) {
+        error_set(err, STATUS_INVALID, "record: no set point \"%s\"", name);
+        return STATUS_INVALID;
+    }
+    pressure.plan.measure = pressure.point->measure;
+    pressure.plan.goal.law = pressure.point->law;
+    pressure.plan.goal.ramp_ns = ramp_ms * NS_PER_MS;
+    pressure.plan.goal.limit_bytes = limit;
+    pressure.plan.goal.room_bytes = room;
+    pressure.plan.goal.most_bytes = most;
+    pressure.plan.group.fault = burden_group_in_server(pressure.burden);
+    pressure.plan.log_place = log_place;
+    *ret_pressure = pressure;
+    return STATUS_OK;
+}
+
+static enum status read_target(const struct set_point *point, const json_t *values,
+                               const struct pressure_limits *limits, double *ret_target,
+                               struct error *err)
+{
+    const json_t *value = json_object_get(values, point->name);
+
+    if (point->measure == MEASURE_USAGE)
+        return read_usage(json_string_value(value), limits->memory_bytes, ret_target, err);
+    *ret_target = point->law == PRESSURE_STALL          ? json_number_value(value) / 100
+                  : point->measure == MEASURE_AVAILABLE ? -json_number_value(value)
+                                                        : json_number_value(value);
+    return STATUS_OK;
+}
+
+/* A fault that has nothing to add could neither hold its set point nor be seen. */
+static enum status check_base(const struct fault_context *context, const struct set_point *point,
+                              double target, double base, struct error *err)
+{
+    char wanted[32], own[32];
+
+    if (point->measure == MEASURE_OOM_KILLS || base < target)
+        return STATUS_OK;
+    error_set(err, STATUS_REFUSED, "%s is at %s on %s without any fault, and the set point is %s",
+              point->name, words(point, base, own), context->node, words(point, target, wanted));
+    error_hint(err, "Choose a set point beyond it, or less load.");
+    return STATUS_REFUSED;
+}
+
+/* How much memory can be taken before anybody is squeezed, and how much at all. */
+static enum status find_room(const struct set_point *point, const struct pressure_group *group,
+                             const struct pressure_limits *limits, struct pressure_goal *goal,
+                             struct error *err)
+{
+    bool host = point->measure == MEASURE_AVAILABLE;
+    double used = 0;
+    enum status status =
+        pressure_gauge_once(host ? MEASURE_AVAILABLE : MEASURE_USAGE, group, &used, err);
+
+    if (status != STATUS_OK)
+        return status;
+    goal->limit_bytes = host ? INT64_MAX : limits->memory_bytes;
+    goal->room_bytes = (host ? 0 : limits->memory_bytes) - (int64_t) used;
+    if (point->measure == MEASURE_OOM_KILLS)
+        goal->most_bytes = goal->room_bytes + limits->swap_bytes;
+    else if (point->law == PRESSURE_FLOW) /* the rest is for those who are squeezed */
+        goal->most_bytes = goal->room_bytes + limits->swap_bytes / 2;
+    else
+        goal->most_bytes = host ? goal->room_bytes : limits->memory_bytes;
+    return STATUS_OK;
+}
+
+/* Whoever shares memory with PostgreSQL is not to die for it: its own limit is to come first. */
+static enum status check_neighbours(const struct fault_context *context,
+                                    const struct set_point *point,
+                                    const struct pressure_group *group,
+                                    const struct pressure_goal *goal, struct error *err)
+{
+    char room[32], above[32];
+    int64_t above_bytes = INT64_MAX;
+    enum status status = point->measure == MEASURE_OOM_KILLS
+                             ? pressure_room_above(group, &above_bytes, err)
+                             : STATUS_OK;
+
+    if (status != STATUS_OK || goal->room_bytes < above_bytes)
+        return status;
+    error_set(err, STATUS_REFUSED,
+              "PostgreSQL may use %s more, and %s or a group above its own has only %s left: the "
+              "OOM killer could take others",
+              words(point, (double) goal->room_bytes, room), context->node,
+              words(point, (double) above_bytes, above));
+    error_hint(err, "Set a tighter limit for PostgreSQL alone (systemd: MemoryMax= of its unit).");
+    return STATUS_REFUSED;
+}
+
+static enum status find_goal(const struct fault_context *context, const struct set_point *point,
+                             const json_t *values, const struct pressure_group *group,
+                             const struct pressure_limits *limits, struct pressure_goal *goal,
+                             struct error *err)
+{
+    enum status status = read_target(point, values, limits, &goal->target, err);
+
+    if (status == STATUS_OK)
+        status = measure_base(point, group, &goal->base, err);
+    if (status == STATUS_OK)
+        status = check_base(context, point, goal->target, goal->base, err);
+    if (status == STATUS_OK)
+        status = find_room(point, group, limits, goal, err);
+    return status == STATUS_OK ? check_neighbours(context, point, group, goal, err) : status;
+}
+
+static enum status prepare(const struct fault_context *context, const json_t *values,
+                           json_t **ret_record, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct set_point *point = given_set_point(values);
+    OWNED_JSON json_t *burden = NULL;
+    struct pressure_group group = {0};
+    struct pressure_limits limits = {0};
+    struct pressure_goal goal = {0};
+    int64_t log_place = 0;
+    enum status status = examine(arena, context, point, &group, &limits, err);
+
+    if (status == STATUS_OK)
+        status = burden_record(context,
+                               point->measure == MEASURE_AVAILABLE ? BURDEN_NODE : BURDEN_SERVER,
+                               &burden, err);
+    if (status == STATUS_OK)
+        status = find_goal(context, point, values, &group, &limits, &goal, err);
+    if (status == STATUS_OK && point->measure == MEASURE_OOM_KILLS)
+        status = oom_log_position(&log_place, err);
+    if (status != STATUS_OK)
+        return status;
+    *ret_record = json_pack(
+        "{s:O, s:s, s:s, s:s, s:f, s:f, s:I, s:I, s:I, s:I, s:I}", "burden", burden, "set_point",
+        point->name, "memory", group.memory, "pressure", group.pressure, "target", goal.target,
+        "base", goal.base, "ramp_ms", (json_int_t) json_number(values, "ramp", 0), "limit_bytes",
+        (json_int_t) goal.limit_bytes, "room_bytes", (json_int_t) goal.room_bytes, "most_bytes",
+        (json_int_t) goal.most_bytes, "log_place", (json_int_t) log_place);
+    return STATUS_OK;
+}
+
+/* --- inject and undo ------------------------------------------------------------------------- */
+
+static int press(void *argument, struct burden_board *board)
+{
+    const struct pressure_plan *plan = argument;
+
+    return pressure_press(plan, board->numbers);
+}
+
+static enum status inject(const struct fault_context *context, const json_t *record,
+                          struct error *err)
+{
+    struct pressure pressure = {0};
+    enum status status = read_record(record, &pressure, err);
+
+    return status == STATUS_OK ? burden_start(pressure.burden, "memory.pressure", press,
+                                              &pressure.plan, context->deadline_ns, err)
+                               : status;
+}
+
+static enum status undo(const struct fault_context *context, const json_t *record,
+                        struct error *err)
+{
+    struct pressure pressure = {0};
+    enum status status = read_record(record, &pressure, err);
+
+    return status == STATUS_OK ? burden_end(pressure.burden, context->deadline_ns, err) : status;
+}
+
+/* --- observe --------------------------------------------------------------------------------- */
+
+/* How fast a counter rises, by our own look at it and the oldest note that is young enough. */
+static enum status measure_since(const struct pressure *pressure, const int64_t *numbers,
+                                 double *ret_value, int64_t *ret_window_ms, struct error *err)
+{
+    struct pressure_reading note = {0};
+    int64_t now_ns = clock_boot_ns();
+    enum status status =
+        pressure_gauge_once(pressure->point->measure, &pressure->plan.group, ret_value, err);
+
+    *ret_window_ms = 0;
+    if (status != STATUS_OK || pressure->point->law == PRESSURE_LEVEL)
+        return status;
+    if (!pressure_recall(numbers, now_ns, (WINDOW_MS + NOTE_MS) * NS_PER_MS, &note)) {
+        *ret_value = 0;
+        return STATUS_OK;
+    }
+    *ret_value =
+        (*ret_value - note.count) * (double) NS_PER_SECOND / (double) (now_ns - note.at_ns);
+    *ret_window_ms = (now_ns - note.at_ns) / NS_PER_MS;
+    return STATUS_OK;
+}
+
+static enum effect judge(const struct pressure *pressure, double value, int64_t window_ms)
+{
+    const struct pressure_goal *goal = &pressure->plan.goal;
+    bool long_enough = goal->law == PRESSURE_LEVEL || window_ms >= GLIMPSE_MS;
+
+    return long_enough && pressure_holds(goal, pressure->point->tolerance, value) ? EFFECT_ACTIVE
+                                                                                  : EFFECT_PARTIAL;
+}
+
+static enum status observe_set_point(const struct pressure *pressure, const int64_t *numbers,
+                                     struct observation *ret_observation, struct error *err)
+{
+    const struct pressure_goal *goal = &pressure->plan.goal;
+    char seen[32], wanted[32], over[32] = "";
+    int64_t held_bytes = numbers[PRESSURE_HELD_BYTES], window_ms = 0;
+    double value = 0;
+    enum status status = measure_since(pressure, numbers, &value, &window_ms, err);
+
+    if (status != STATUS_OK)
+        return status;
+    if (goal->law != PRESSURE_LEVEL)
+        snprintf(over, sizeof over, " over %.1f s", (double) window_ms / 1000);
+    observation_set(ret_observation, judge(pressure, value, window_ms),
+                    json_pack("{s:f, s:f, s:f, s:I}", "value", fabs(value), "set_point",
+                              fabs(goal->target), "base", fabs(goal->base), "held_bytes",
+                              (json_int_t) held_bytes),
+                    "%s %s%s, set point %s; the fault holds %.0f MiB", pressure->point->name,
+                    words(pressure->point, value, seen), over,
+                    words(pressure->point, goal->target, wanted), (double) held_bytes / 0x1p20);
+    return STATUS_OK;
+}
+
+/* By the kernel's log: "postgres (pid 4711 of the host)"; those of other services apart. */
+static enum status name_killed(const struct pressure *pressure, struct buffer *names,
+                               struct buffer *others, int *ret_own, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct oom_query query = {.group = pressure->plan.group.memory,
+                              .position = pressure->plan.log_place,
+                              .kills_before = (int64_t) pressure->plan.goal.base,
+                              .sharers = true};
+    struct oom_kill *kills = NULL;
+    size_t count = 0;
+    enum status status = oom_log_read(arena, &query, &kills, &count, err);
+
+    for (size_t i = 0; i < count; i++) {
+        struct buffer *list = kills[i].outside ? others : names;
+        *ret_own += !kills[i].outside;
+        buffer_printf(list, "%s%s (pid %d of the host)", list->length > 0 ? ", " : "",
+                      kills[i].task, (int) kills[i].host_pid);
+    }
+    return status;
+}
+
+/* What PostgreSQL made of it: sessions are reset as long as there is a postmaster. */
+static const char *server_after(const struct fault_context *context)
+{
+    if (context->data_directory == NULL)
+        return "";
+    return pg_postmaster(context->data_directory) != 0 ? "; the postmaster lives"
+                                                       : "; PostgreSQL is down";
+}
+
+/* The log may leave out some that the group's counter has; a group that is gone has no counter. */
+static enum status observe_kills(const struct fault_context *context,
+                                 const struct pressure *pressure, int64_t held_bytes,
+                                 struct observation *ret_observation, struct error *err)
+{
+    OWNED_BUFFER struct buffer names = BUFFER(200), others = BUFFER(200);
+    double kills = 0;
+    int struck = 0;
+    enum status status = name_killed(pressure, &names, &others, &struck, err);
+
+    if (status != STATUS_OK)
+        return status;
+    if (pressure_gauge_once(MEASURE_OOM_KILLS, &pressure->plan.group, &kills, NULL) == STATUS_OK &&
+        kills - pressure->plan.goal.base > struck)
+        struck = (int) (kills - pressure->plan.goal.base);
+    json_t *numbers =
+        json_pack("{s:i, s:I}", "kills", struck, "held_bytes", (json_int_t) held_bytes);
+    if (struck > 0)
+        observation_set(ret_observation, EFFECT_ACTIVE, numbers, "the OOM killer took %s%s%s%s",
+                        names.length > 0 ? buffer_text(&names) : "a process that no log names",
+                        server_after(context), others.length > 0 ? "; of other services " : "",
+                        buffer_text(&others));
+    else if (others.length > 0)
+        observation_set(ret_observation, EFFECT_PARTIAL, numbers,
+                        "the OOM killer took nobody of PostgreSQL, and of other services %s",
+                        buffer_text(&others));
+    else
+        observation_set(ret_observation, EFFECT_PARTIAL, numbers,
+                        "nobody was killed yet; the fault holds %.0f MiB",
+                        (double) held_bytes / 0x1p20);
+    return STATUS_OK;
+}
+
+/*
+ * No process of the fault lives. systemd stops a service of which one was killed for memory, and
+ * the fault with it: then it did what it was to do.
+ */
+static enum status observe_end(const struct fault_context *context, const struct pressure *pressure,
+                               struct observation *ret_observation, struct error *err)
+{
+    bool over = burden_ended_with_server(pressure->burden);
+
+    if (over && !context->undone && pressure->point->measure == MEASURE_OOM_KILLS) {
+        enum status status = observe_kills(context, pressure, 0, ret_observation, err);
+        if (status != STATUS_OK || ret_observation->effect == EFFECT_ACTIVE)
+            return status;
+        json_decref(ret_observation->numbers);
+    }
+    observation_set(ret_observation, EFFECT_ABSENT, json_pack("{s:b}", "over", over),
+                    "%sno process of the fault lives", over ? "PostgreSQL has ended, and " : "");
+    return STATUS_OK;
+}
+
+static enum status observe(const struct fault_context *context, const json_t *record,
+                           struct observation *ret_observation, struct error *err)
+{
+    int64_t numbers[BURDEN_NUMBERS] = {0};
+    struct pressure pressure = {0};
+    enum status status = read_record(record, &pressure, err);
+
+    if (status != STATUS_OK)
+        return status;
+    status = burden_look(pressure.burden, numbers, err);
+    if (status == STATUS_NOT_FOUND)
+        return observe_end(context, &pressure, ret_observation, err);
+    if (status != STATUS_OK)
+        return status;
+    if (pressure.point->measure == MEASURE_OOM_KILLS)
+        return observe_kills(context, &pressure, numbers[PRESSURE_HELD_BYTES], ret_observation,
+                             err);
+    return observe_set_point(&pressure, numbers, ret_observation, err);
+}
+
+const struct fault fault_memory_pressure = {
+    .abi = FAULT_ABI,
+    .name = "memory.pressure",
+    .summary = "memory is short for PostgreSQL, by a measure of the kernel that is held at a set "
+               "point",
+    .executor = EXECUTE_NODE,
+    .holds = true,
+    .reversible = true,
+    .loses = "nothing by itself; beyond the limit the OOM killer ends a process, and PostgreSQL "
+             "restarts",
+    .excludes = "memory",
+    .params = params,
+    .validate = validate,
+    .supported = supported,
+    .prepare = prepare,
+    .inject = inject,
+    .observe = observe,
+    .undo = undo,
+    .settles_ms = settles_ms,
+};

@@ -1,0 +1,187 @@
+/* SPDX-License-Identifier: MIT */
+#include "faults/memory/oom_log.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/base/owned.h"
+#include "lib/os/cgroup_values.h"
+
+enum { RECORD_SIZE = 8192, FIRST_ROOM = 8 };
+
+static enum status open_log(int *ret_fd, struct error *err)
+{
+    OWNED_FD int fd = open("/dev/kmsg", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+
+    if (fd >= 0 && lseek(fd, 0, SEEK_SET) == 0) {
+        *ret_fd = take_fd(&fd);
+        return STATUS_OK;
+    }
+    error_set(err, STATUS_UNSUPPORTED, "the kernel's log /dev/kmsg cannot be read: %s",
+              strerror(errno));
+    error_hint(err, "It tells whom the OOM killer took. Run the agent as root with CAP_SYSLOG, and "
+                    "give a container /dev/kmsg.");
+    return STATUS_UNSUPPORTED;
+}
+
+/* "6,1234,5678901,-;text": priority, number, time. False at the end of what there is. */
+static bool next_record(int fd, char text[RECORD_SIZE], int64_t *ret_number)
+{
+    for (;;) {
+        ssize_t length = read(fd, text, RECORD_SIZE - 1);
+
+        if (length < 0 && (errno == EPIPE || errno == EINTR)) /* EPIPE: older ones were lost */
+            continue;
+        if (length <= 0)
+            return false;
+        text[length] = '\0';
+        if (sscanf(text, "%*d,%" SCNd64, ret_number) == 1)
+            return true;
+    }
+}
+
+enum status oom_log_position(int64_t *ret_position, struct error *err)
+{
+    OWNED_FD int fd = -1;
+    char text[RECORD_SIZE];
+    int64_t number = -1;
+    enum status status = open_log(&fd, err);
+
+    if (status != STATUS_OK)
+        return status;
+    while (next_record(fd, text, &number))
+        continue;
+    *ret_position = number + 1;
+    return STATUS_OK;
+}
+
+/* ",task_memcg=/a/b,task=...": is it that group or one below it? */
+static bool is_inside(const char *text, const char *group)
+{
+    static const char key[] = ",task_memcg=/";
+    const char *path = strstr(text, key);
+    size_t length = strlen(group);
+
+    if (path == NULL)
+        return false;
+    path += sizeof key - 1;
+    return strncmp(path, group, length) == 0 && (path[length] == ',' || path[length] == '/');
+}
+
+/*
+ * ",oom_memcg=/a,task_memcg=...": the group whose limit was reached; of the whole host there is
+ * none. Is that group above ours?
+ */
+static bool is_shared(const char *text, const char *group)
+{
+    static const char key[] = ",oom_memcg=/";
+    const char *path = strstr(text, key);
+
+    if (path == NULL)
+        return strstr(text, ",global_oom,") != NULL;
+    path += sizeof key - 1;
+    size_t length = strcspn(path, ",");
+    return strncmp(path, group, length) == 0 && group[length] == '/';
+}
+
+/* "... Killed process 123 (name) total-vm:1kB, ... oom_score_adj:1000" */
+static bool read_kill(const char *text, struct oom_kill *kill)
+{
+    const char *killed = strstr(text, "Killed process ");
+    const char *score = killed == NULL ? NULL : strstr(killed, "oom_score_adj:");
+    int pid = 0;
+
+    *kill = (struct oom_kill){0};
+    if (score == NULL || sscanf(killed, "Killed process %d (%31[^)])", &pid, kill->task) != 2 ||
+        sscanf(score, "oom_score_adj:%d", &kill->score) != 1)
+        return false;
+    kill->host_pid = pid;
+    return true;
+}
+
+/*
+ * The kernel writes two lines a kill: first where it was ("oom-kill:...,pid=123"), then whom and
+ * with what score. It may leave the first one out.
+ */
+enum place { ELSEWHERE, INSIDE, SHARER, UNKNOWN };
+
+struct reading {
+    const struct oom_query *query;
+    int placed_pid; /* whom the last first line was about */
+    enum place placed;
+};
+
+static enum place find_place(const struct oom_query *query, const char *text)
+{
+    if (is_inside(text, query->group))
+        return INSIDE;
+    return query->sharers && is_shared(text, query->group) ? SHARER : ELSEWHERE;
+}
+
+/* True when the line tells of a kill that may be the group's. */
+static bool take_line(struct reading *reading, const char *text, struct oom_kill *ret_kill,
+                      enum place *ret_place)
+{
+    const char *pid = strstr(text, ",pid=");
+
+    if (strstr(text, ";oom-kill:") != NULL && pid != NULL &&
+        sscanf(pid, ",pid=%d", &reading->placed_pid) == 1) {
+        reading->placed = find_place(reading->query, text);
+        return false;
+    }
+    if (!read_kill(text, ret_kill))
+        return false;
+    *ret_place = ret_kill->host_pid == reading->placed_pid ? reading->placed : UNKNOWN;
+    ret_kill->outside = *ret_place == SHARER;
+    return *ret_place != ELSEWHERE;
+}
+
+/* Those of unknown place that the group's counter knows of, beside those that the log places. */
+static int64_t count_unplaced(const struct oom_query *query, const enum place *places, size_t count)
+{
+    struct cgroup_memory now = {0};
+
+    if (cgroup_memory(query->group, &now, NULL) != STATUS_OK)
+        return 0;
+    int64_t left = now.oom_kills - query->kills_before;
+    for (size_t i = 0; i < count; i++)
+        left -= places[i] == INSIDE;
+    return left;
+}
+
+enum status oom_log_read(struct arena *arena, const struct oom_query *query,
+                         struct oom_kill **ret_kills, size_t *ret_count, struct error *err)
+{
+    OWNED_FD int fd = -1;
+    struct reading reading = {.query = query};
+    char text[RECORD_SIZE];
+    struct oom_kill *kills = NULL, kill;
+    enum place *places = NULL, place;
+    size_t count = 0, room = 0, kept = 0;
+    int64_t number = 0;
+    enum status status = open_log(&fd, err);
+
+    if (status != STATUS_OK)
+        return status;
+    while (next_record(fd, text, &number)) {
+        if (number < query->position || !take_line(&reading, text, &kill, &place))
+            continue;
+        if (count == room) {
+            room = room == 0 ? FIRST_ROOM : 2 * room;
+            kills = arena_grow(arena, kills, count, room, sizeof *kills);
+            places = arena_grow(arena, places, count, room, sizeof *places);
+        }
+        kills[count] = kill;
+        places[count++] = place;
+    }
+    int64_t unplaced = count_unplaced(query, places, count);
+    for (size_t i = 0; i < count; i++)
+        if (places[i] != UNKNOWN || unplaced-- > 0)
+            kills[kept++] = kills[i];
+    *ret_kills = kills;
+    *ret_count = kept;
+    return STATUS_OK;
+}

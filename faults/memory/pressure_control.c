@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: MIT */
+#include "faults/memory/pressure_control.h"
+
+#include <stdbool.h>
+
+#define SECOND 1e9
+#define SHARE_LEFT 0.015 /* of the limit, to those who are squeezed */
+
+static double clamp(double value, double least, double most)
+{
+    return value < least ? least : value > most ? most : value;
+}
+
+double pressure_control_setpoint(const struct pressure_control *control, int64_t at_ns)
+{
+    const struct pressure_goal *goal = &control->goal;
+    int64_t age_ns = at_ns - control->first.at_ns;
+
+    if (age_ns >= goal->ramp_ns)
+        return goal->target;
+    return goal->base + (goal->target - goal->base) * (double) age_ns / (double) goal->ramp_ns;
+}
+
+void pressure_control_start(struct pressure_control *control, const struct pressure_goal *goal,
+                            const struct pressure_reading *first)
+{
+    *control =
+        (struct pressure_control){.goal = *goal, .first = *first, .last = *first, .mark = *first};
+}
+
+/* The memory in use follows the size at once: what is missing is taken. */
+static void step_level(struct pressure_control *control, const struct pressure_reading *now)
+{
+    control->size += pressure_control_setpoint(control, now->at_ns) - now->count;
+}
+
+/*
+ * What should have come back from swap by now and has not is touched. When much is touched and
+ * little of it comes back, the memory still fits into the group: it grows.
+ */
+static int64_t step_flow(struct pressure_control *control, const struct pressure_reading *now,
+                         double elapsed)
+{
+    const struct pressure_goal *goal = &control->goal;
+    double age = (double) (now->at_ns - control->first.at_ns);
+    double fill = (double) goal->ramp_ns / 2;
+    double missing;
+
+    control->wanted += pressure_control_setpoint(control, now->at_ns) * elapsed;
+    missing = control->wanted - (now->count - control->first.count);
+    missing = clamp(missing, -goal->target, goal->target); /* a second's worth: no later storm */
+    control->wanted = missing + now->count - control->first.count;
+    if (age < fill) {
+        control->size = (double) goal->room_bytes * age / fill;
+    } else if (control->size < (double) goal->room_bytes) {
+        control->size = (double) goal->room_bytes;
+    } else if (now->at_ns - control->mark.at_ns > SECOND / 2) {
+        double touched = (double) (now->touched_bytes - control->mark.touched_bytes);
+        if (touched > 2 * (now->count - control->mark.count) + goal->target / 16)
+            control->size += (double) goal->room_bytes / 16;
+        control->mark = *now;
+    }
+    return missing > 0 ? (int64_t) missing : 0;
+}
+
+/* Of the limit, a second, for each share of the time that is missing; found by trying. */
+#define KP 0.5
+#define KI 0.1
+#define TAU 0.3
+#define MOST_PACE 0.1 /* upwards: what it does shows a second later */
+#define SEEN_TAU 2.0  /* seconds over which it is known how much is waited, ... */
+#define SIZE_TAU 3.0  /* ... and with how much memory */
+
+static void smooth(double *value, double now, double elapsed, double tau)
+{
+    *value += (now - *value) * clamp(elapsed / tau, 0, 1);
+}
+
+/*
+ * Who is squeezed too much waits less: what comes back was gone for so long that the kernel calls
+ * it new, and no waiting for memory. More memory would make it worse, so it begins anew, well
+ * before the size with which most was waited.
+ */
+static void leave_the_far_side(struct pressure_control *control, double wanted)
+{
+    struct pressure_peak *peak = &control->peak;
+
+    if (control->seen > peak->share)
+        *peak = (struct pressure_peak){control->seen, control->mean_size};
+    bool less = control->seen < 0.65 * peak->share && control->seen < 0.65 * wanted;
+    if (!less || peak->share < wanted / 4 || control->size < 1.2 * peak->size)
+        return;
+    control->size = control->mean_size = peak->size / 2;
+    control->seen = 0;
+    *peak = (struct pressure_peak){0};
+}
+
+/* As long as nobody waits, all of the memory is gone through within the ramp. */
+static double search(const struct pressure_control *control, double wanted)
+{
+    double ramp = (double) control->goal.ramp_ns / SECOND;
+
+    return control->seen < wanted / 4 ? 1 / (ramp < 10 ? 10 : ramp) : -1;
+}
+
+static void step_stall(struct pressure_control *control, const struct pressure_reading *now,
+                       double elapsed)
+{
+    const struct pressure_goal *goal = &control->goal;
+    double wanted = pressure_control_setpoint(control, now->at_ns);
+    double share = (now->count - control->last.count) / elapsed, pace, least;
+
+    control->wanted = clamp(control->wanted + (wanted - share) * elapsed, -0.5 * goal->target,
+                            0.5 * goal->target);
+    smooth(&control->rate, wanted - share, elapsed, TAU);
+    smooth(&control->seen, share, elapsed, SEEN_TAU);
+    smooth(&control->mean_size, control->size, elapsed, SIZE_TAU);
+    pace = clamp(KI * control->wanted + KP * control->rate, -1, MOST_PACE);
+    least = search(control, wanted);
+    control->size += (double) goal->most_bytes * elapsed * (pace > least ? pace : least);
+    leave_the_far_side(control, wanted);
+}
+
+/*
+ * Locked memory must leave the others a little that the kernel can take from them, else it finds
+ * nothing and kills. What it swaps out makes room for more.
+ */
+static double safe_size(const struct pressure_control *control, const struct pressure_reading *now)
+{
+    double reserve = SHARE_LEFT * (double) control->goal.limit_bytes;
+    double safe = (double) now->held_bytes + (double) now->free_bytes - reserve;
+
+    return control->goal.limit_bytes == INT64_MAX || control->size < safe ? control->size : safe;
+}
+
+struct pressure_order pressure_control_step(struct pressure_control *control,
+                                            const struct pressure_reading *now)
+{
+    double elapsed = (double) (now->at_ns - control->last.at_ns) / SECOND;
+    int64_t touch = 0;
+
+    if (control->goal.law == PRESSURE_LEVEL)
+        step_level(control, now);
+    else if (control->goal.law == PRESSURE_FLOW)
+        touch = step_flow(control, now, elapsed);
+    else if (elapsed > 0)
+        step_stall(control, now, elapsed);
+    if (control->goal.law != PRESSURE_FLOW)
+        control->size = safe_size(control, now);
+    control->size = clamp(control->size, 0, (double) control->goal.most_bytes);
+    control->last = *now;
+    return (struct pressure_order){.size_bytes = (int64_t) control->size, .touch_bytes = touch};
+}
+
+bool pressure_holds(const struct pressure_goal *goal, double tolerance, double value)
+{
+    bool level = goal->law == PRESSURE_LEVEL;
+    double whole = level ? goal->target - goal->base : goal->target;
+
+    return value >= goal->target - tolerance * whole && (level || value <= 2 * goal->target);
+}

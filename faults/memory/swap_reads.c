@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: MIT */
+#include "faults/memory/swap_reads.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+#include "faults/disk/disk.h"
+#include "faults/disk/disk_limits.h"
+#include "lib/base/owned.h"
+#include "lib/base/path.h"
+
+enum { DEVICE_SIZE = 32 };
+
+/*
+ * A swap file is hidden from a node with mounts of its own above the folder in which it is (a node
+ * of the lab). It lies on one of those that are mounted on its way, and nobody here can say on
+ * which: all of them are limited, and the effect shows whether it was the right one.
+ */
+static enum status add_hidden(const char *sysfs, const char *area, json_t *disks, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct disk_mount *mounts = NULL;
+    size_t count = 0;
+    enum status status = disk_read_mounts(arena, &mounts, &count, err);
+
+    for (size_t i = 0; i < count; i++)
+        if (path_is_within(area, mounts[i].point))
+            disk_limits_add_disk(sysfs, mounts[i].device, disks);
+    return status;
+}
+
+static enum status add_area(const char *sysfs, char *line, json_t *disks, struct error *err)
+{
+    char device[DEVICE_SIZE];
+    struct stat info;
+
+    line[strcspn(line, " \t")] = '\0';
+    const char *area = disk_unescape(line);
+    if (stat(area, &info) != 0)
+        return add_hidden(sysfs, area, disks, err);
+    dev_t number = S_ISBLK(info.st_mode) ? info.st_rdev : info.st_dev;
+    snprintf(device, sizeof device, "%u:%u", major(number), minor(number));
+    disk_limits_add_disk(sysfs, device, disks);
+    return STATUS_OK;
+}
+
+/* Each disk once, however many areas it has. */
+static enum status find_disks(const char *sysfs, json_t *disks, struct error *err)
+{
+    OWNED_FILE FILE *areas = fopen("/proc/swaps", "re");
+    OWNED_MEMORY char *line = NULL;
+    size_t size = 0, count = 0;
+    enum status status = STATUS_OK;
+
+    while (status == STATUS_OK && areas != NULL && getline(&line, &size, areas) > 0)
+        if (count++ > 0) /* after the heading */
+            status = add_area(sysfs, line, disks, err);
+    if (status != STATUS_OK || json_object_size(disks) > 0)
+        return status;
+    error_set(err, STATUS_UNSUPPORTED,
+              count > 1 ? "swap lies on no disk whose reads can be limited" : "there is no swap");
+    error_hint(err, "Give the node a swap partition, or a file on ext4 or XFS, or leave swap-reads "
+                    "out.");
+    return STATUS_UNSUPPORTED;
+}
+
+enum status swap_reads_record(const char *group, const char *sysfs, int64_t per_second,
+                              json_t **ret_json, struct error *err)
+{
+    OWNED_JSON json_t *disks = json_object();
+    enum status status = find_disks(sysfs != NULL ? sysfs : "/sys", disks, err);
+
+    return status == STATUS_OK
+               ? disk_limits_record(group, disks, (const int64_t[DISK_LIMITS]){per_second},
+                                    ret_json, err)
+               : status;
+}

@@ -1,0 +1,179 @@
+/* SPDX-License-Identifier: MIT */
+#include "faults/network/dcs_link.h"
+
+#include <string.h>
+#include <sys/stat.h>
+
+#include "faults/common/daemons.h"
+#include "faults/common/tcp_table.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+
+/* --- the record ------------------------------------------------------------------------------ */
+
+static bool is_held(const struct tcp_socket *socket, const struct daemon_processes *daemon)
+{
+    for (size_t i = 0; i < daemon->count; i++)
+        if (tcp_socket_is_held_by(socket, daemon->items[i].pid))
+            return true;
+    return false;
+}
+
+/* The agent probes as its own user, and a manager runs as the owner of the data directory. */
+static bool is_user_of_clients(const struct fault_context *context, uid_t uid)
+{
+    struct stat info;
+
+    return uid == geteuid() || (context->data_directory != NULL &&
+                                (stat(context->data_directory, &info) != 0 || info.st_uid == uid));
+}
+
+static void record_member(const struct fault_context *context, const struct tcp_table *sockets,
+                          const struct daemon_processes *etcd, json_t *link)
+{
+    int port = context->ha.dcs_port;
+
+    for (size_t i = 0; i < sockets->count; i++) {
+        const struct tcp_socket *socket = &sockets->items[i];
+        if ((socket->listening ? socket->local_port : socket->remote_port) != port ||
+            !is_held(socket, etcd))
+            continue;
+        if (!socket->listening && tcp_socket_is_local(socket))
+            json_array_append_new(json_object_get(link, "own_ports"),
+                                  json_integer(socket->local_port));
+        if (socket->listening && !is_user_of_clients(context, socket->uid))
+            json_object_set_new(link, "own_uid", json_integer(socket->uid));
+    }
+}
+
+enum status dcs_link_record(const struct fault_context *context, json_t *record, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct daemon_processes etcd = {0};
+    struct tcp_table sockets = {0};
+    enum status status = tcp_table_read(arena, &sockets, err);
+
+    if (status != STATUS_OK)
+        return status;
+    json_t *link = json_pack("{s:[], s:[]}", "own_ports", "known");
+    for (size_t i = 0; i < context->peer_count; i++)
+        json_array_append_new(json_object_get(link, "known"),
+                              json_string(context->peers[i].address));
+    if (daemon_find(arena, "etcd", &etcd, NULL) == STATUS_OK)
+        record_member(context, &sockets, &etcd, link);
+    json_object_set_new(record, "dcs_link", link);
+    return STATUS_OK;
+}
+
+/* --- the rules ------------------------------------------------------------------------------- */
+
+size_t dcs_link_object_rules(const json_t *link)
+{
+    return json_number(link, "own_uid", -1) >= 0 ? 1 : 0;
+}
+
+void dcs_link_write_objects(const json_t *link, int port, int priority, struct buffer *script)
+{
+    const json_t *ports = json_object_get(link, "own_ports");
+    size_t count = json_array_size(ports);
+    bool learns = dcs_link_object_rules(link) > 0;
+
+    buffer_printf(script, "set own {\ntype inet_service\n%s", learns ? "flags dynamic\n" : "");
+    for (size_t i = 0; i < count; i++)
+        buffer_printf(script, "%s%d%s", i == 0 ? "elements = { " : "",
+                      (int) json_integer_value(json_array_get(ports, i)),
+                      i + 1 < count ? ", " : " }\n");
+    buffer_puts(script, "}\n");
+    if (learns)
+        buffer_printf(script,
+                      "chain learn {\ntype filter hook output priority %d; policy accept;\n"
+                      "oif \"lo\" tcp dport %d meta skuid %lld add @own { tcp sport }\n}\n",
+                      priority, port, (long long) json_number(link, "own_uid", -1));
+}
+
+void dcs_link_write_exemption(int port, bool input, struct buffer *script)
+{
+    if (input)
+        buffer_printf(script, "iif \"lo\" tcp sport %d tcp dport @own accept\n", port);
+    else
+        buffer_printf(script, "oif \"lo\" tcp dport %d tcp sport @own accept\n", port);
+}
+
+/* --- established connections ----------------------------------------------------------------- */
+
+struct connections {
+    size_t cut, spared, unknown; /* spared: to a node that is not among the peers */
+    char unknown_host[INET6_ADDRSTRLEN];
+};
+
+/* A list of addresses, or of objects that have one. */
+static bool leads_to_any(const struct tcp_socket *socket, const json_t *hosts)
+{
+    for (size_t i = 0; i < json_array_size(hosts); i++) {
+        const json_t *host = json_array_get(hosts, i);
+        if (tcp_socket_leads_to(socket, json_is_string(host) ? json_string_value(host)
+                                                             : json_text(host, "address", "")))
+            return true;
+    }
+    return false;
+}
+
+static bool is_exempt(const struct tcp_socket *socket, const json_t *link)
+{
+    const json_t *ports = json_object_get(link, "own_ports");
+
+    for (size_t i = 0; i < json_array_size(ports); i++)
+        if (json_integer_value(json_array_get(ports, i)) == socket->local_port)
+            return true;
+    return json_number(link, "own_uid", -1) == socket->uid;
+}
+
+static struct connections count_connections(const json_t *record, const struct tcp_table *sockets)
+{
+    const json_t *link = json_object_get(record, "dcs_link");
+    struct connections connections = {0};
+
+    for (size_t i = 0; i < sockets->count; i++) {
+        const struct tcp_socket *socket = &sockets->items[i];
+        if (socket->listening || socket->remote_port != json_number(record, "port", 0))
+            continue;
+        if (tcp_socket_is_local(socket)) {
+            connections.cut += !is_exempt(socket, link);
+        } else if (leads_to_any(socket, json_object_get(record, "peers"))) {
+            connections.cut++;
+        } else if (leads_to_any(socket, json_object_get(link, "known"))) {
+            connections.spared++;
+        } else {
+            connections.unknown++;
+            tcp_socket_remote_text(socket, connections.unknown_host);
+        }
+    }
+    return connections;
+}
+
+enum status dcs_link_observe(const json_t *record, struct observation *observation,
+                             struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    json_t *numbers = observation->numbers;
+    struct tcp_table sockets = {0};
+    enum status status = tcp_table_read(arena, &sockets, err);
+
+    if (status != STATUS_OK)
+        return status;
+    struct connections seen = count_connections(record, &sockets);
+    bool leaks = seen.unknown > 0 && observation->effect == EFFECT_ACTIVE;
+    json_object_set_new(numbers, "established_cut", json_integer((json_int_t) seen.cut));
+    json_object_set_new(numbers, "established_open",
+                        json_integer((json_int_t) seen.spared + (json_int_t) seen.unknown));
+    observation_set(
+        observation, leaks ? EFFECT_PARTIAL : observation->effect, numbers,
+        "only DCS client connections (port %d) are cut, to %d of %d hosts including this one; "
+        "established: %zu cut, %zu not cut%s; %d of %d rules in place",
+        (int) json_number(record, "port", 0), (int) json_number(numbers, "cut", 0),
+        (int) json_number(numbers, "peers", 0), seen.cut, seen.spared + seen.unknown,
+        seen.unknown > 0 ? arena_printf(arena, " (%s is not in the topology)", seen.unknown_host)
+                         : "",
+        (int) json_number(numbers, "rules", 0), (int) json_number(numbers, "rules_expected", 0));
+    return STATUS_OK;
+}

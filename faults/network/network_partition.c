@@ -1,0 +1,128 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * network.partition: packets between this node and some of its peers get lost, or are rejected. How
+ * is in partition.h.
+ */
+#include "faults/network/partition.h"
+
+#include <string.h>
+
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+
+static const struct param params[] = {
+    {.name = "peers",
+     .type = PARAM_NODES,
+     .required = true,
+     .may_be_empty = true,
+     .help = "the nodes that this one is cut off from"},
+    {.name = "direction",
+     .type = PARAM_CHOICE,
+     .choices = "in|out|both",
+     .fallback = "both",
+     .help = "packets from the peers, to the peers, or both"},
+    {.name = "action",
+     .type = PARAM_CHOICE,
+     .choices = "drop|reject",
+     .fallback = "drop",
+     .help = "drop: silence; reject: TCP resets, else ICMP errors"},
+    {.name = "port",
+     .type = PARAM_INTEGER,
+     .minimum = 1,
+     .maximum = 65535,
+     .help = "only TCP to and from this port, on either side"},
+    {.name = "dcs-hosts",
+     .type = PARAM_BOOLEAN,
+     .fallback = "no",
+     .help = "also cut the DCS hosts that have no agent; set by peers: dcs and peers: others"},
+    {.name = "only",
+     .type = PARAM_CHOICE,
+     .choices = "all|dcs",
+     .fallback = "all",
+     .help = "dcs: cut only this node's client connections to the DCS, local ones included"},
+    {0},
+};
+
+static bool is_dcs_only(const json_t *values)
+{
+    return strcmp(json_text(values, "only", "all"), "dcs") == 0;
+}
+
+static enum status validate(const json_t *values, struct error *err)
+{
+    if (is_dcs_only(values) && json_object_get(values, "port") != NULL) {
+        error_set(err, STATUS_INVALID, "port cannot be combined with only: dcs");
+        error_hint(err, "The DCS port is taken from the topology.");
+        return STATUS_INVALID;
+    }
+    if (json_array_size(json_object_get(values, "peers")) == 0 &&
+        !json_flag(values, "dcs-hosts", false))
+        return error_set(err, STATUS_INVALID,
+                         "parameter peers names no node, and dcs-hosts is not set");
+    return STATUS_OK;
+}
+
+static enum status make_record(const struct fault_context *context, const json_t *values,
+                               json_t **ret_record, struct error *err)
+{
+    const struct partition_order order = {
+        .names = json_object_get(values, "peers"),
+        .direction = json_text(values, "direction", "both"),
+        .action = json_text(values, "action", "drop"),
+        .port = (int) json_number(values, "port", 0),
+        .dcs_hosts = json_flag(values, "dcs-hosts", false),
+        .dcs_only = is_dcs_only(values),
+    };
+
+    return partition_record(context, &order, ret_record, err);
+}
+
+static enum status supported(const struct fault_context *context, const json_t *values,
+                             struct error *err)
+{
+    OWNED_JSON json_t *record = NULL;
+    enum status status = partition_needs(err);
+
+    if (status == STATUS_OK)
+        status = make_record(context, values, &record, err);
+    return status == STATUS_OK ? partition_check(context, record, err) : status;
+}
+
+static enum status prepare(const struct fault_context *context, const json_t *values,
+                           json_t **ret_record, struct error *err)
+{
+    OWNED_JSON json_t *record = NULL;
+    enum status status = make_record(context, values, &record, err);
+
+    if (status == STATUS_OK)
+        status = partition_look_who_serves(record, err);
+    if (status == STATUS_OK)
+        *ret_record = json_incref(record);
+    return status;
+}
+
+static enum fault_failure failure(const json_t *values)
+{
+    return is_dcs_only(values) ? FAILURE_DCS_LINK : FAILURE_OTHER;
+}
+
+const struct fault fault_network_partition = {
+    .abi = FAULT_ABI,
+    .name = "network.partition",
+    .summary = "packets between a node and its peers are dropped or rejected",
+    .executor = EXECUTE_NODE,
+    .holds = true,
+    .reversible = true,
+    .loses = "nothing by itself; a primary that is cut off may go on acknowledging what its "
+             "synchronous setting does not wait for",
+    .excludes = "network",
+    .params = params,
+    .validate = validate,
+    .supported = supported,
+    .prepare = prepare,
+    .inject = partition_inject,
+    .observe = partition_observe,
+    .undo = partition_undo,
+    .witness = partition_witness,
+    .failure = failure,
+};

@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * node.isolate: the node lives and sees nobody, and nobody sees it. Only the loopback and the
+ * control connection are left. The rules are those of network.partition (partition.h) for all
+ * peers, and one more for who is no node of the topology: its archive, its name server, its
+ * operators.
+ */
+#include "faults/network/partition.h"
+
+#include "lib/base/owned.h"
+
+static const struct param params[] = {{0}};
+
+static enum status make_record(const struct fault_context *context, json_t **ret_record,
+                               struct error *err)
+{
+    const struct partition_order everybody = {
+        .everybody = true, .direction = "both", .action = "drop"};
+
+    return partition_record(context, &everybody, ret_record, err);
+}
+
+static enum status supported(const struct fault_context *context, const json_t *values,
+                             struct error *err)
+{
+    OWNED_JSON json_t *record = NULL;
+    enum status status = partition_needs(err);
+
+    (void) values;
+    if (status == STATUS_OK)
+        status = make_record(context, &record, err);
+    return status == STATUS_OK ? partition_check(context, record, err) : status;
+}
+
+static enum status prepare(const struct fault_context *context, const json_t *values,
+                           json_t **ret_record, struct error *err)
+{
+    (void) values;
+    return make_record(context, ret_record, err);
+}
+
+static enum fault_failure failure(const json_t *values)
+{
+    (void) values;
+    return FAILURE_NODE;
+}
+
+const struct fault fault_node_isolate = {
+    .abi = FAULT_ABI,
+    .name = "node.isolate",
+    .summary = "a node lives, sees nobody, and is seen by nobody",
+    .executor = EXECUTE_NODE,
+    .holds = true,
+    .reversible = true,
+    .loses = "nothing by itself; a primary that is isolated may go on acknowledging to sessions on "
+             "the node itself what its synchronous setting does not wait for",
+    .excludes = "network",
+    .params = params,
+    .supported = supported,
+    .prepare = prepare,
+    .inject = partition_inject,
+    .observe = partition_observe,
+    .undo = partition_undo,
+    .witness = partition_witness,
+    .failure = failure,
+};

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * node.crash: everything on a node ends at once, and nobody is told. The power driver's word "off":
+ * what was written is on the disks afterwards, flushed or not.
+ */
+#include "faults/node/power_off.h"
+
+static enum status prepare(const struct fault_context *context, const json_t *values,
+                           json_t **ret_record, struct error *err)
+{
+    return power_off_prepare(context, values, "off", ret_record, err);
+}
+
+static enum fault_failure failure(const json_t *values)
+{
+    (void) values;
+    return FAILURE_NODE;
+}
+
+const struct fault fault_node_crash = {
+    .abi = FAULT_ABI,
+    .name = "node.crash",
+    .summary = "everything on a node ends at once, through the topology's power driver",
+    .executor = EXECUTE_POWER,
+    .holds = true,
+    .reversible = false,
+    .restores = "power on, then rejoin through the HA layer",
+    .loses = "all sessions of the node and their transactions in flight",
+    .excludes = "power",
+    .params = power_off_params,
+    .supported = power_off_supported,
+    .prepare = prepare,
+    .inject = power_off_inject,
+    .observe = power_off_observe,
+    .undo = power_off_undo,
+    .witness = power_off_witness,
+    .failure = failure,
+};

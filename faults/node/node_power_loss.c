@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * node.power-loss: node.crash, and what was not flushed to the node's disks is lost, too. The power
+ * driver's word "cut". What the kernel had written back by itself stays; how near the rest comes to
+ * a real loss of power (a volatile cache, torn sectors) depends on the driver.
+ */
+#include "faults/common/needs.h"
+#include "faults/node/power_off.h"
+
+static enum status prepare(const struct fault_context *context, const json_t *values,
+                           json_t **ret_record, struct error *err)
+{
+    return power_off_prepare(context, values, "cut", ret_record, err);
+}
+
+static enum fault_failure failure(const json_t *values)
+{
+    (void) values;
+    return FAILURE_NODE;
+}
+
+const struct fault fault_node_power_loss = {
+    .abi = FAULT_ABI,
+    .name = "node.power-loss",
+    .summary = "a node loses its power, and with it everything that was not flushed to its disks",
+    .executor = EXECUTE_POWER,
+    .holds = true,
+    .reversible = false,
+    .restores = "power on, then rejoin through the HA layer",
+    .loses = "all sessions of the node, their transactions in flight, and every write that was not "
+             "flushed to a disk",
+    .excludes = "power",
+    .params = power_off_params,
+    .supported = power_cut_supported,
+    .touches = touches_every_disk,
+    .prepare = prepare,
+    .inject = power_off_inject,
+    .observe = power_off_observe,
+    .undo = power_off_undo,
+    .witness = power_off_witness,
+    .failure = failure,
+};

@@ -1,0 +1,182 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * node.reboot: a node restarts by itself, at once, and comes back.
+ *
+ * reboot(2) ends everything without asking anybody, and needs no power driver. In a container or a
+ * node of the lab it restarts that PID namespace and nothing else. By sysrq not even the drivers
+ * are asked, which only a machine can have done to it. The injector ends with the node, so that the
+ * boot after it answers for the effect: it has another boot id.
+ */
+#include <errno.h>
+#include <linux/capability.h>
+#include <poll.h>
+#include <string.h>
+#include <sys/reboot.h>
+#include <sys/wait.h>
+
+#include "faults/common/needs.h"
+#include "faults/fault.h"
+#include "faults/node/sysrq.h"
+#include "lib/base/clock.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/process.h"
+
+enum { ID_SHOWN = 8 };
+
+static const struct param params[] = {
+    {.name = "method",
+     .type = PARAM_CHOICE,
+     .choices = "reboot|sysrq",
+     .fallback = "reboot",
+     .help = "reboot: drivers shut their devices down; sysrq: nothing at all is done any more"},
+    {0},
+};
+
+/* Of parameters and of a record alike. */
+static bool by_sysrq(const json_t *values)
+{
+    return strcmp(json_text(values, "method", ""), "sysrq") == 0;
+}
+
+static enum status read_record(const json_t *record, const char **ret_boot_id, struct error *err)
+{
+    *ret_boot_id = json_text(record, "boot_id", "");
+    return strlen(*ret_boot_id) == BOOT_ID_SIZE - 1
+               ? STATUS_OK
+               : error_set(err, STATUS_INVALID, "record: no boot id");
+}
+
+/* Nodes that serve no database hold what a run needs: load, ledger, power. */
+static enum status supported(const struct fault_context *context, const json_t *values,
+                             struct error *err)
+{
+    OWNED_FD int trigger = -1;
+    enum status status = needs_database(context, err);
+
+    if (status == STATUS_OK && by_sysrq(values))
+        return sysrq_open(context->sysrq, &trigger, err);
+    return status == STATUS_OK ? needs_capability(CAP_SYS_BOOT, "CAP_SYS_BOOT", err) : status;
+}
+
+static enum status prepare(const struct fault_context *context, const json_t *values,
+                           json_t **ret_record, struct error *err)
+{
+    char boot_id[BOOT_ID_SIZE];
+    enum status status = supported(context, values, err);
+
+    if (status == STATUS_OK)
+        status = clock_boot_id(boot_id, err);
+    if (status == STATUS_OK)
+        *ret_record = json_pack("{s:s, s:s, s:s, s:I}", "node", context->node, "method",
+                                by_sysrq(values) ? "sysrq" : "reboot", "boot_id", boot_id,
+                                "begun_ns", (json_int_t) clock_boot_ns());
+    return status;
+}
+
+static int restart(void *argument)
+{
+    (void) argument;
+    return reboot(RB_AUTOBOOT) == 0 ? 0 : errno;
+}
+
+/*
+ * In a PID namespace the process that asks ends before the others do, and its end would be taken
+ * for that of the injection: so it is a child, and we end with the node.
+ */
+static enum status restart_by_call(const struct fault_context *context, struct error *err)
+{
+    struct process child = {.pidfd = -1};
+    int wait_status = 0;
+    enum status status = process_fork(restart, NULL, &child, err);
+
+    if (status == STATUS_OK)
+        status = process_reap(&child, context->deadline_ns, &wait_status, err);
+    if (status != STATUS_OK)
+        return status;
+    errno = WIFEXITED(wait_status) ? WEXITSTATUS(wait_status) : 0;
+    return errno == 0 ? STATUS_OK : error_system(err, "restarting the node");
+}
+
+static enum status restart_by_sysrq(const struct fault_context *context, struct error *err)
+{
+    OWNED_FD int trigger = -1;
+    enum status status = sysrq_open(context->sysrq, &trigger, err);
+
+    return status == STATUS_OK ? sysrq_restart(trigger, err) : status;
+}
+
+static enum status inject(const struct fault_context *context, const json_t *record,
+                          struct error *err)
+{
+    const char *boot_id = "";
+    enum status status = read_record(record, &boot_id, err);
+
+    if (status != STATUS_OK)
+        return status;
+    KILL_POINT("inside-inject");
+    status = by_sysrq(record) ? restart_by_sysrq(context, err) : restart_by_call(context, err);
+    if (status != STATUS_OK)
+        return status;
+    poll(NULL, 0, deadline_left_ms(context->deadline_ns)); /* for our own end */
+    return error_set(err, STATUS_TIMEOUT, "the kernel took the restart and did nothing");
+}
+
+static enum status observe(const struct fault_context *context, const json_t *record,
+                           struct observation *ret_observation, struct error *err)
+{
+    const char *before = "";
+    char now[BOOT_ID_SIZE];
+    enum status status = read_record(record, &before, err);
+
+    if (status == STATUS_OK)
+        status = clock_boot_id(now, err);
+    if (status != STATUS_OK)
+        return status;
+    bool same = strcmp(before, now) == 0;
+    observation_set(ret_observation, same ? EFFECT_ABSENT : EFFECT_ACTIVE,
+                    json_pack("{s:s, s:s}", "boot_before", before, "boot_now", now),
+                    same ? "node %s still runs boot %.*s"
+                         : "node %s has booted again: %.*s is over",
+                    context->node, ID_SHOWN, before);
+    return STATUS_OK;
+}
+
+/* The next boot is the undo, and nobody has to ask for it. */
+static enum status undo(const struct fault_context *context, const json_t *record,
+                        struct error *err)
+{
+    const char *boot_id = "";
+
+    (void) context;
+    KILL_POINT("inside-undo");
+    return read_record(record, &boot_id, err);
+}
+
+static enum fault_failure failure(const json_t *values)
+{
+    (void) values;
+    return FAILURE_NODE;
+}
+
+const struct fault fault_node_reboot = {
+    .abi = FAULT_ABI,
+    .name = "node.reboot",
+    .summary = "a node restarts at once, without a word to what runs on it",
+    .executor = EXECUTE_NODE,
+    .reboots = true,
+    .reversible = false,
+    .restores = "the boot, then start and rejoin through the HA layer",
+    .loses = "all sessions of the node, their transactions in flight, and writes that were not "
+             "flushed to a disk",
+    .excludes = "node",
+    .params = params,
+    .supported = supported,
+    .touches = touches_every_disk,
+    .prepare = prepare,
+    .inject = inject,
+    .observe = observe,
+    .undo = undo,
+    .failure = failure,
+};

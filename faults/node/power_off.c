@@ -1,0 +1,211 @@
+/* SPDX-License-Identifier: MIT */
+#include "faults/node/power_off.h"
+
+#include <string.h>
+
+#include "faults/common/needs.h"
+#include "faults/common/tcp_probe.h"
+#include "lib/base/clock.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+
+enum { PROBE_MS = 300 };
+
+const struct param power_off_params[] = {
+    {.name = "node",
+     .type = PARAM_STRING,
+     .help = "the node that loses its power; filled in from the step's target"},
+    {0},
+};
+
+/* A record, read. */
+struct loss {
+    const char *node, *address, *word;
+    int agent_port, database_port; /* database_port 0: none */
+};
+
+static enum status read_record(const json_t *record, struct loss *loss, struct error *err)
+{
+    *loss = (struct loss){
+        .node = json_text(record, "node", ""),
+        .address = json_text(record, "address", ""),
+        .word = json_text(record, "word", ""),
+        .agent_port = (int) json_number(record, "agent_port", 0),
+        .database_port = (int) json_number(record, "database_port", 0),
+    };
+    if (loss->node[0] == '\0')
+        return error_set(err, STATUS_INVALID, "record: no node");
+    if (tcp_address_family(loss->address) == 0)
+        return error_set(err, STATUS_INVALID, "node %s: not an address in numbers: \"%s\"",
+                         loss->node, loss->address);
+    if (strcmp(loss->word, "off") != 0 && strcmp(loss->word, "cut") != 0)
+        return error_set(err, STATUS_INVALID, "record: word is neither off nor cut: \"%s\"",
+                         loss->word);
+    return STATUS_OK;
+}
+
+static enum status needs_power(const struct fault_context *context, struct error *err)
+{
+    if (context->power != NULL)
+        return STATUS_OK;
+    error_set(err, STATUS_UNSUPPORTED, "node %s has no power driver", context->node);
+    error_hint(err, "Declare power: {off, cut, on} and a node with the role \"power\" in the "
+                    "topology.");
+    return STATUS_UNSUPPORTED;
+}
+
+enum status power_off_supported(const struct fault_context *context, const json_t *values,
+                                struct error *err)
+{
+    const char *node = json_text(values, "node", NULL);
+    enum status status = needs_power(context, err);
+
+    if (status != STATUS_OK || node == NULL)
+        return status;
+    if (strcmp(node, context->node) == 0)
+        return error_set(err, STATUS_REFUSED,
+                         "%s is the power agent itself: nobody would switch it on again", node);
+    return STATUS_OK;
+}
+
+enum status power_cut_supported(const struct fault_context *context, const json_t *values,
+                                struct error *err)
+{
+    enum status status = power_off_supported(context, values, err);
+
+    if (status != STATUS_OK || context->power_cuts)
+        return status;
+    error_set(err, STATUS_UNSUPPORTED, "the power driver cannot cut, only switch off");
+    error_hint(err, "Name a program under power.cut in the topology that ends the node without any "
+                    "write to its disks.");
+    return STATUS_UNSUPPORTED;
+}
+
+/* The better of the answers of both ports. */
+static enum status call_node(const struct loss *loss, enum tcp_outcome *ret_outcome,
+                             struct error *err)
+{
+    struct tcp_probe probes[] = {{.address = loss->address, .port = loss->agent_port},
+                                 {.address = loss->address, .port = loss->database_port}};
+    enum status status = tcp_probe_all(probes, loss->database_port > 0 ? 2 : 1, PROBE_MS, err);
+
+    if (status == STATUS_OK)
+        *ret_outcome =
+            probes[0].outcome > probes[1].outcome ? probes[0].outcome : probes[1].outcome;
+    return status;
+}
+
+static bool is_alive(enum tcp_outcome outcome)
+{
+    return outcome == TCP_CONNECTED || outcome == TCP_REFUSED;
+}
+
+/* A node that is silent already would count as taken away, and the undo would switch it on. */
+static enum status must_be_alive(const struct loss *loss, struct error *err)
+{
+    enum tcp_outcome outcome = TCP_SILENT;
+    enum status status = call_node(loss, &outcome, err);
+
+    if (status == STATUS_OK && !is_alive(outcome))
+        status =
+            error_set(err, STATUS_REFUSED, "node %s does not answer at %s (%s): it is down already",
+                      loss->node, loss->address, tcp_outcome_name(outcome));
+    return status;
+}
+
+enum status power_off_prepare(const struct fault_context *context, const json_t *values,
+                              const char *word, json_t **ret_record, struct error *err)
+{
+    const char *node = json_text(values, "node", NULL);
+    enum status status = power_off_supported(context, values, err);
+    struct loss loss;
+
+    if (status != STATUS_OK)
+        return status;
+    if (node == NULL)
+        return error_set(err, STATUS_INVALID, "node: not given");
+    const char *address = context_address(context, node);
+    if (address == NULL)
+        return error_set(err, STATUS_INVALID, "node: the topology has no node \"%s\"", node);
+    OWNED_JSON json_t *record =
+        json_pack("{s:s, s:s, s:s, s:i, s:i}", "node", node, "address", address, "word", word,
+                  "agent_port", context->control_port, "database_port", context->database_port);
+    status = read_record(record, &loss, err);
+    if (status == STATUS_OK)
+        status = must_be_alive(&loss, err);
+    if (status == STATUS_OK)
+        *ret_record = json_incref(record);
+    return status;
+}
+
+enum status power_off_inject(const struct fault_context *context, const json_t *record,
+                             struct error *err)
+{
+    struct loss loss;
+    enum status status = read_record(record, &loss, err);
+
+    if (status == STATUS_OK)
+        status = needs_power(context, err);
+    if (status == STATUS_OK)
+        status = context->power(context->argument, loss.word, loss.node, context->deadline_ns, err);
+    KILL_POINT("inside-inject");
+    return status;
+}
+
+/*
+ * The driver is always asked, also when the node answers: a slow "off" may still be on its way, and
+ * the driver carries out one word after the other. Then until the node's kernel answers, which is
+ * before its agent does.
+ */
+enum status power_off_undo(const struct fault_context *context, const json_t *record,
+                           struct error *err)
+{
+    enum tcp_outcome outcome = TCP_SILENT;
+    struct loss loss;
+    enum status status = read_record(record, &loss, err);
+
+    if (status == STATUS_OK)
+        status = needs_power(context, err);
+    if (status == STATUS_OK)
+        status = context->power(context->argument, "on", loss.node, context->deadline_ns, err);
+    KILL_POINT("inside-undo");
+    if (status == STATUS_OK)
+        status = call_node(&loss, &outcome, err);
+    while (status == STATUS_OK && !is_alive(outcome)) {
+        if (deadline_passed(context->deadline_ns))
+            return error_set(err, STATUS_TIMEOUT, "node %s is on and does not answer at %s (%s)",
+                             loss.node, loss.address, tcp_outcome_name(outcome));
+        status = call_node(&loss, &outcome, err);
+    }
+    return status;
+}
+
+/* Asked by the power agent and, as witness, by any other node: the same question. */
+enum status power_off_observe(const struct fault_context *context, const json_t *record,
+                              struct observation *ret_observation, struct error *err)
+{
+    enum tcp_outcome outcome = TCP_SILENT;
+    struct loss loss;
+    enum status status = read_record(record, &loss, err);
+
+    if (status == STATUS_OK)
+        status = call_node(&loss, &outcome, err);
+    if (status != STATUS_OK)
+        return status;
+    observation_set(ret_observation, is_alive(outcome) ? EFFECT_ABSENT : EFFECT_ACTIVE,
+                    json_pack("{s:s}", "connect", tcp_outcome_name(outcome)),
+                    "node %s, called from %s at %s: %s", loss.node, context->node, loss.address,
+                    tcp_outcome_name(outcome));
+    return STATUS_OK;
+}
+
+enum status power_off_witness(const struct fault_context *context, const json_t *record,
+                              struct observation *ret_observation, struct error *err)
+{
+    if (strcmp(json_text(record, "node", ""), context->node) != 0)
+        return power_off_observe(context, record, ret_observation, err);
+    observation_set(ret_observation, EFFECT_ABSENT, NULL, "node %s itself was asked and answers",
+                    context->node);
+    return STATUS_OK;
+}

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: MIT */
+#include "faults/node/sysrq.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stddef.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+static const char own_trigger[] = "/proc/sysrq-trigger";
+
+/* The first namespaces of a kernel have these inodes (include/linux/proc_ns.h) on every machine. */
+static const struct {
+    const char *path, *what;
+    ino_t first;
+} namespaces[] = {
+    {"/proc/self/ns/pid", "processes", 0xEFFFFFFC},
+    {"/proc/self/ns/uts", "host name", 0xEFFFFFFE},
+    {"/proc/self/ns/ipc", "shared memory", 0xEFFFFFFF},
+};
+
+static enum status must_be_machine(struct error *err)
+{
+    for (size_t i = 0; i < sizeof namespaces / sizeof namespaces[0]; i++) {
+        struct stat seen;
+
+        if (stat(namespaces[i].path, &seen) != 0)
+            return error_system(err, "looking at %s", namespaces[i].path);
+        if (seen.st_ino == namespaces[i].first)
+            continue;
+        error_set(err, STATUS_UNSUPPORTED,
+                  "sysrq would restart the whole machine, and this node is a part of it: it has a "
+                  "namespace of its own for its %s",
+                  namespaces[i].what);
+        error_hint(err, "Use method: reboot, which restarts this node alone.");
+        return STATUS_UNSUPPORTED;
+    }
+    return STATUS_OK;
+}
+
+enum status sysrq_open(const char *trigger, int *ret_fd, struct error *err)
+{
+    enum status status = trigger == NULL ? must_be_machine(err) : STATUS_OK;
+
+    if (status != STATUS_OK)
+        return status;
+    if (trigger == NULL)
+        trigger = own_trigger;
+    *ret_fd = open(trigger, O_WRONLY | O_CLOEXEC);
+    if (*ret_fd >= 0)
+        return STATUS_OK;
+    error_set(err, STATUS_UNSUPPORTED, "%s cannot be written: %s", trigger,
+              errno == ENOENT ? "this kernel has none" : "this agent may not");
+    error_hint(err, "%s",
+               errno == ENOENT ? "Boot a kernel with CONFIG_MAGIC_SYSRQ, or use method: reboot."
+                               : "Run the agent as root, with /proc writable.");
+    return STATUS_UNSUPPORTED;
+}
+
+enum status sysrq_restart(int fd, struct error *err)
+{
+    return write(fd, "b", 1) == 1 ? STATUS_OK : error_system(err, "asking for a restart by sysrq");
+}

@@ -1,0 +1,280 @@
+/* SPDX-License-Identifier: MIT */
+#include "faults/patroni/patroni_change.h"
+
+#include <inttypes.h>
+
+#include "faults/patroni/patroni_edit.h"
+#include "lib/base/clock.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+
+enum { ACCESS_MS = 2000, MEMBER_MS = 10000, WRITES_MAX = 20 };
+enum { HTTP_OK = 200, HTTP_BAD_REQUEST = 400, HTTP_CONFLICT = 409 };
+
+struct change {
+    const char *claim;
+    const json_t *changes;
+    struct patroni_members members;
+    json_int_t loop_wait; /* seconds that members need to apply it; 0: no wait */
+};
+
+static int64_t earlier(int64_t deadline_ns, int64_t in_ms)
+{
+    int64_t limit_ns = deadline_in_ms(in_ms);
+
+    return limit_ns < deadline_ns ? limit_ns : deadline_ns;
+}
+
+int64_t patroni_config_integer(const json_t *config, const char *key, int64_t standard)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const json_t *value = patroni_value(config, key);
+
+    return value == NULL ? standard : strtoll(patroni_value_text(arena, value), NULL, 10);
+}
+
+/* --- before ---------------------------------------------------------------------------------- */
+
+/* Patroni checks access first, and then rejects an empty PATCH with 400. */
+static enum status check_access(const struct patroni_target *target, int64_t deadline_ns,
+                                struct error *err)
+{
+    OWNED_JSON json_t *nothing = json_object();
+    OWNED_ANSWER struct patroni_answer answer = {0};
+    enum status status =
+        patroni_request(target, "PATCH", "/config", nothing, deadline_ns, &answer, err);
+
+    if (status != STATUS_OK || answer.status == HTTP_BAD_REQUEST)
+        return status;
+    return patroni_unexpected(target, "PATCH /config", &answer, err);
+}
+
+enum status patroni_change_supported(const struct fault_context *context, struct error *err)
+{
+    struct patroni_target target;
+    enum status status = patroni_local(context, &target, err);
+
+    if (status == STATUS_OK)
+        status = check_access(&target, earlier(context->deadline_ns, ACCESS_MS), err);
+    if (status == STATUS_OK || status == STATUS_UNREACHABLE || status == STATUS_TIMEOUT)
+        return STATUS_OK;
+    if (err != NULL)
+        err->code = STATUS_UNSUPPORTED;
+    return STATUS_UNSUPPORTED;
+}
+
+/* The longer of the loop_wait before and with the changes. */
+static int64_t time_to_apply(const json_t *config, const json_t *changes)
+{
+    OWNED_JSON json_t *after = patroni_edit_apply(config, "", changes);
+    int64_t now = patroni_config_integer(config, "loop_wait", PATRONI_LOOP_WAIT);
+    int64_t then = patroni_config_integer(after, "loop_wait", PATRONI_LOOP_WAIT);
+
+    for (size_t i = 0; i < json_array_size(changes); i++)
+        if (json_object_get(json_array_get(changes, i), "key") != NULL)
+            return now > then ? now : then > 1 ? then : 1;
+    return 0;
+}
+
+enum status patroni_change_prepare(const struct fault_context *context, json_t *changes,
+                                   json_t **ret_record, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_JSON json_t *config = NULL, *cluster = NULL;
+    int64_t deadline_ns = earlier(context->deadline_ns, MEMBER_MS);
+    struct patroni_target target;
+    enum status status = patroni_local(context, &target, err);
+
+    if (status == STATUS_OK)
+        status = check_access(&target, deadline_ns, err); /* an undo needs it, too */
+    if (status == STATUS_OK)
+        status = patroni_get_config(&target, deadline_ns, &config, &cluster, err);
+    if (status == STATUS_OK)
+        status = patroni_edit_plan(config, changes, err);
+    if (status != STATUS_OK)
+        return status;
+    int64_t loop_wait = time_to_apply(config, changes);
+    if (loop_wait > PATRONI_LOOP_WAIT_MAX)
+        return error_set(err, STATUS_UNSUPPORTED,
+                         "with a loop_wait of %" PRId64
+                         " s an undo would take too long; at most %d s are supported",
+                         loop_wait, PATRONI_LOOP_WAIT_MAX);
+    *ret_record = json_pack("{s:s, s:O, s:o, s:I}", "claim", patroni_claim_key(arena, context->uid),
+                            "changes", changes, "members", patroni_members_json(context, cluster),
+                            "loop_wait", (json_int_t) loop_wait);
+    return STATUS_OK;
+}
+
+static enum status read_record(struct arena *arena, const json_t *record, struct change *change,
+                               struct error *err)
+{
+    const json_t *members = NULL;
+    enum status status =
+        json_read(record, "record", err, "{s:s, s:o, s:o, s:I}", "claim", &change->claim, "changes",
+                  &change->changes, "members", &members, "loop_wait", &change->loop_wait);
+
+    return status == STATUS_OK ? patroni_members_read(arena, members, &change->members, err)
+                               : status;
+}
+
+/* --- through one member ---------------------------------------------------------------------- */
+
+struct request {
+    const struct change *change;
+    const struct patroni_target *target;
+    int64_t deadline_ns;
+    json_t *config; /* as last seen; owned */
+};
+
+/* Patroni writes with compare-and-swap, and answers with the document that it has written. */
+static enum status send_patch(struct request *request, const json_t *patch, struct error *err)
+{
+    OWNED_ANSWER struct patroni_answer answer = {0};
+    enum status status = patroni_request(request->target, "PATCH", "/config", patch,
+                                         request->deadline_ns, &answer, err);
+
+    if (status != STATUS_OK)
+        return status;
+    if (answer.status != HTTP_OK || !json_is_object(answer.body)) {
+        status = patroni_unexpected(request->target, "PATCH /config", &answer, err);
+        return answer.status == HTTP_CONFLICT ? STATUS_CONFLICT : status;
+    }
+    json_decref(request->config);
+    request->config = json_incref(answer.body);
+    return STATUS_OK;
+}
+
+static enum status read_config(struct request *request, struct error *err)
+{
+    json_decref(request->config);
+    request->config = NULL;
+    return patroni_get_config(request->target, request->deadline_ns, &request->config, NULL, err);
+}
+
+/* Until an answer needs no further edit. `scratch` is a key to remove with it, or NULL. */
+static enum status converge(struct request *request, patroni_edit *edit, const char *scratch,
+                            struct error *err)
+{
+    for (int i = 0; i < WRITES_MAX; i++) {
+        OWNED_JSON json_t *wanted =
+            edit(request->config, request->change->claim, request->change->changes);
+        if (scratch != NULL)
+            json_object_del(wanted, scratch);
+        OWNED_JSON json_t *patch = patroni_edit_patch(request->config, wanted);
+        if (json_object_size(patch) == 0)
+            return STATUS_OK;
+        enum status status = send_patch(request, patch, err);
+        if (status == STATUS_CONFLICT)
+            status = read_config(request, err);
+        if (status != STATUS_OK)
+            return status;
+    }
+    return error_set(err, STATUS_FAILED, "%d writes of Patroni's configuration on %s did not last",
+                     WRITES_MAX, request->target->member->name);
+}
+
+static enum status apply(struct request *request, struct error *err)
+{
+    enum status status = read_config(request, err);
+
+    return status == STATUS_OK ? converge(request, patroni_edit_apply, NULL, err) : status;
+}
+
+/*
+ * A member that is cut off from etcd reads from its cache for a while, and might not show the
+ * claim. Only a write proves that the document is current; it also defeats a PATCH of the
+ * injection that is still on its way.
+ */
+static enum status revert(struct request *request, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *scratch = arena_printf(arena, "%s_undo", request->change->claim);
+    enum status status = STATUS_CONFLICT;
+
+    for (int i = 0; status == STATUS_CONFLICT && i < WRITES_MAX; i++) {
+        OWNED_JSON json_t *probe =
+            json_pack("{s:s}", scratch, arena_printf(arena, "%" PRId64, clock_boot_ns()));
+        status = send_patch(request, probe, err);
+    }
+    KILL_POINT("inside-undo");
+    return status == STATUS_OK ? converge(request, patroni_edit_revert, scratch, err) : status;
+}
+
+/* --- through any member ---------------------------------------------------------------------- */
+
+/* The error is that of this node's Patroni. `ret_config` may be NULL. */
+static enum status through_any(const struct change *change,
+                               enum status (*act)(struct request *, struct error *),
+                               int64_t deadline_ns, json_t **ret_config, struct error *err)
+{
+    size_t count = change->members.count;
+    struct error first = {0};
+
+    for (size_t i = 0; i < count; i++) {
+        int64_t share_ms = deadline_left_ms(deadline_ns) / (int64_t) (count - i);
+        struct request request = {change, &change->members.targets[i],
+                                  deadline_in_ms(share_ms < MEMBER_MS ? share_ms : MEMBER_MS),
+                                  NULL};
+        enum status status = act(&request, i == 0 ? &first : NULL);
+        OWNED_JSON json_t *config = request.config;
+        if (status == STATUS_OK && ret_config != NULL)
+            *ret_config = json_incref(config);
+        if (status == STATUS_OK)
+            return STATUS_OK;
+    }
+    error_set(err, STATUS_UNREACHABLE, "the DCS cannot be reached through any member: %s",
+              first.message);
+    error_hint(err, "%s", first.hint);
+    return STATUS_UNREACHABLE;
+}
+
+static enum status await_members(const struct change *change, int64_t deadline_ns,
+                                 struct error *err)
+{
+    return change->loop_wait == 0
+               ? STATUS_OK
+               : patroni_members_await_loop(&change->members, change->loop_wait, deadline_ns, err);
+}
+
+enum status patroni_change_apply(const json_t *record, int64_t deadline_ns, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct change change = {0};
+    enum status status = read_record(arena, record, &change, err);
+
+    if (status == STATUS_OK)
+        status = through_any(&change, apply, deadline_ns, NULL, err);
+    KILL_POINT("inside-inject");
+    return status == STATUS_OK ? await_members(&change, deadline_ns, err) : status;
+}
+
+enum status patroni_change_revert(const json_t *record, int64_t deadline_ns, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct change change = {0};
+    enum status status = read_record(arena, record, &change, err);
+
+    if (status == STATUS_OK)
+        status = through_any(&change, revert, deadline_ns, NULL, err);
+    if (status != STATUS_OK)
+        return status;
+    /* a member that is cut off from the DCS applies it when it returns */
+    status = await_members(&change, deadline_ns, err);
+    return status == STATUS_FAILED ? STATUS_OK : status;
+}
+
+enum status patroni_change_read(const json_t *record, int64_t deadline_ns, json_t **ret_config,
+                                bool *ret_claimed, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct change change = {0};
+    enum status status = read_record(arena, record, &change, err);
+
+    if (status == STATUS_OK)
+        status =
+            through_any(&change, read_config, earlier(deadline_ns, MEMBER_MS), ret_config, err);
+    if (status == STATUS_OK)
+        *ret_claimed = json_object_get(*ret_config, change.claim) != NULL;
+    return status;
+}

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * A temporary change of Patroni's dynamic configuration, as part of a fault. It is cluster-wide.
+ *
+ * The record is {"claim", "changes", "members", "loop_wait"} (patroni_edit.h, patroni_members.h).
+ * Applying and reverting a setting return when the members have had time to apply it; an entry of
+ * ignore_slots is in effect on this node at once.
+ */
+#ifndef ORDEAL_FAULTS_PATRONI_CHANGE_H
+#define ORDEAL_FAULTS_PATRONI_CHANGE_H
+
+#include "faults/patroni/patroni_members.h"
+
+/* One attempt of an undo has a minute, and waits for one HA loop. */
+enum { PATRONI_LOOP_WAIT_MAX = 30 };
+
+/*
+ * No side effect: STATUS_UNSUPPORTED unless this node's Patroni takes changing requests from it.
+ * One that does not answer now is no reason not to try later.
+ */
+MUST_CHECK enum status patroni_change_supported(const struct fault_context *context,
+                                                struct error *err);
+/* `changes` is [{"key", "value"} or {"slot"}], and gets what an undo needs. */
+MUST_CHECK enum status patroni_change_prepare(const struct fault_context *context, json_t *changes,
+                                              json_t **ret_record, struct error *err);
+MUST_CHECK enum status patroni_change_apply(const json_t *record, int64_t deadline_ns,
+                                            struct error *err);
+/* Succeeds only after a write to the DCS has, through whichever member answers. */
+MUST_CHECK enum status patroni_change_revert(const json_t *record, int64_t deadline_ns,
+                                             struct error *err);
+/* The configuration now, and whether it has the claim. STATUS_UNREACHABLE: no member can say. */
+MUST_CHECK enum status patroni_change_read(const json_t *record, int64_t deadline_ns,
+                                           json_t **ret_config, bool *ret_claimed,
+                                           struct error *err);
+/* An integer of the configuration, which may be written as text; `standard` when it is unset. */
+int64_t patroni_config_integer(const json_t *config, const char *key, int64_t standard);
+
+enum { PATRONI_TTL = 30, PATRONI_LOOP_WAIT = 10, PATRONI_RETRY_TIMEOUT = 10 }; /* its defaults */
+
+#endif

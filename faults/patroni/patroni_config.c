@@ -1,0 +1,230 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * patroni.config: keys of Patroni's dynamic configuration are changed for the whole cluster, and
+ * restored.
+ *
+ * Patroni's own keys are read back from the DCS. For a setting of PostgreSQL this node's server is
+ * asked as well, since patroni.yml and ALTER SYSTEM take precedence over the DCS.
+ */
+#include <string.h>
+
+#include "faults/common/local_server.h"
+#include "faults/common/server_settings.h"
+#include "faults/patroni/patroni_change.h"
+#include "faults/patroni/patroni_edit.h"
+#include "faults/patroni/patroni_keys.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+
+enum { TEXT_MAX = 200, READ_MS = 2000 };
+
+static const struct param params[] = {
+    {.name = "settings",
+     .type = PARAM_STRING,
+     .required = true,
+     .help = "KEY=VALUE, separated by commas or semicolons; nested keys have dots"},
+    {0},
+};
+
+static enum status validate(const json_t *values, struct error *err)
+{
+    OWNED_JSON json_t *changes = NULL;
+
+    return patroni_keys_parse(json_text(values, "settings", ""), &changes, err);
+}
+
+/* --- settings of PostgreSQL among the keys --------------------------------------------------- */
+
+/* [{"name", "value"}] */
+static json_t *parameters_of(const json_t *changes)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < json_array_size(changes); i++) {
+        const json_t *change = json_array_get(changes, i);
+        const char *key = json_text(change, "key", "");
+        if (strncmp(key, PATRONI_PARAMETERS, strlen(PATRONI_PARAMETERS)) == 0)
+            json_array_append_new(list,
+                                  json_pack("{s:s, s:O}", "name", key + strlen(PATRONI_PARAMETERS),
+                                            "value", json_object_get(change, "value")));
+    }
+    return list;
+}
+
+static enum status check_parameter(const json_t *setting, const json_t *seen, struct error *err)
+{
+    if (strcmp(json_text(seen, "context", ""), "postmaster") != 0)
+        return server_settings_check(setting, seen, false, err);
+    error_set(err, STATUS_UNSUPPORTED, "%s needs a restart", json_text(setting, "name", ""));
+    error_hint(err, "Use postgres.settings with restart=yes.");
+    return STATUS_UNSUPPORTED;
+}
+
+static enum status check_parameters(const struct fault_context *context, const json_t *changes,
+                                    struct error *err)
+{
+    OWNED_JSON json_t *list = parameters_of(changes), *server = local_server_json(context);
+    OWNED_JSON json_t *seen = NULL;
+    OWNED_PG PGconn *connection = NULL;
+
+    if (json_array_size(list) == 0)
+        return STATUS_OK;
+    enum status status = needs_local_server(context, err);
+    if (status == STATUS_OK)
+        status = local_server_connect(server, context->deadline_ns, &connection, err);
+    if (status == STATUS_OK)
+        status = server_settings_look(connection, list, context->deadline_ns, &seen, err);
+    for (size_t i = 0; status == STATUS_OK && i < json_array_size(list); i++)
+        status = check_parameter(json_array_get(list, i),
+                                 json_array_get(json_object_get(seen, "settings"), i), err);
+    return status;
+}
+
+/* Patroni copies a value into postgresql.conf; it rewrites booleans and numbers at most. */
+static const char overridden_sql[] =
+    "SELECT coalesce(json_agg(wanted.name), '[]')"
+    " FROM json_to_recordset($1::json) AS wanted (name text, value text)"
+    " WHERE NOT EXISTS (SELECT FROM pg_file_settings AS line"
+    " WHERE lower(line.name) = wanted.name AND applied AND error IS NULL"
+    " AND sourcefile = current_setting('config_file') AND lower(setting) = lower(wanted.value))";
+
+/* The names of those that this node's server does not use. */
+static enum status find_overridden(const json_t *record, int64_t deadline_ns, json_t **ret_names,
+                                   struct error *err)
+{
+    OWNED_JSON json_t *list = parameters_of(json_object_get(record, "changes"));
+    OWNED_MEMORY char *text = json_dumps(list, JSON_COMPACT);
+    const char *values[] = {text};
+    OWNED_PG PGconn *connection = NULL;
+
+    if (json_array_size(list) == 0)
+        return STATUS_OK;
+    enum status status =
+        local_server_connect(json_object_get(record, "server"), deadline_ns, &connection, err);
+    return status == STATUS_OK ? local_server_json_query(connection, overridden_sql, 1, values,
+                                                         deadline_ns, ret_names, err)
+                               : status;
+}
+
+/* --- supported, prepare ---------------------------------------------------------------------- */
+
+static enum status examine(const struct fault_context *context, const json_t *changes,
+                           int64_t deadline_ns, struct error *err)
+{
+    OWNED_JSON json_t *config = NULL;
+    struct patroni_target target;
+    enum status status = patroni_local(context, &target, err);
+
+    if (status == STATUS_OK)
+        status = patroni_get_config(&target, deadline_ns, &config, NULL, err);
+    if (status == STATUS_OK)
+        status = patroni_keys_check(config, changes, err);
+    return status == STATUS_OK ? check_parameters(context, changes, err) : status;
+}
+
+/* What does not answer now is no reason not to try later. */
+static enum status supported(const struct fault_context *context, const json_t *values,
+                             struct error *err)
+{
+    OWNED_JSON json_t *changes = NULL;
+    enum status status = patroni_change_supported(context, err);
+
+    if (status == STATUS_OK)
+        status = patroni_keys_parse(json_text(values, "settings", ""), &changes, err);
+    if (status != STATUS_OK)
+        return status;
+    status = examine(context, changes, deadline_in_ms(READ_MS), err);
+    return status == STATUS_UNSUPPORTED || status == STATUS_INVALID ? status : STATUS_OK;
+}
+
+static enum status prepare(const struct fault_context *context, const json_t *values,
+                           json_t **ret_record, struct error *err)
+{
+    OWNED_JSON json_t *changes = NULL;
+    enum status status = patroni_keys_parse(json_text(values, "settings", ""), &changes, err);
+
+    if (status == STATUS_OK)
+        status = examine(context, changes, context->deadline_ns, err);
+    if (status == STATUS_OK)
+        status = patroni_change_prepare(context, changes, ret_record, err);
+    if (status == STATUS_OK)
+        json_object_set_new(*ret_record, "server", local_server_json(context));
+    return status;
+}
+
+static enum status inject(const struct fault_context *context, const json_t *record,
+                          struct error *err)
+{
+    return patroni_change_apply(record, context->deadline_ns, err);
+}
+
+static enum status undo(const struct fault_context *context, const json_t *record,
+                        struct error *err)
+{
+    return patroni_change_revert(record, context->deadline_ns, err);
+}
+
+/* --- observe --------------------------------------------------------------------------------- */
+
+static void describe(const json_t *changes, const json_t *config, struct observation *observation)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_BUFFER struct buffer text = BUFFER(TEXT_MAX);
+    size_t count = json_array_size(changes), set = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        const json_t *change = json_array_get(changes, i);
+        const char *key = json_text(change, "key", "");
+        const json_t *now = patroni_value(config, key), *prior = json_object_get(change, "prior");
+        set += patroni_same_value(now, json_object_get(change, "value"));
+        buffer_printf(&text, "%s%s is %s, was %s", i > 0 ? "; " : "", key,
+                      patroni_value_text(arena, now), patroni_value_text(arena, prior));
+    }
+    observation_set(observation, set == count ? EFFECT_ACTIVE : EFFECT_PARTIAL,
+                    json_pack("{s:I, s:I}", "keys", (json_int_t) count, "set", (json_int_t) set),
+                    "cluster-wide: %s%s", buffer_text(&text), text.overflow ? "; and more" : "");
+}
+
+static enum status observe(const struct fault_context *context, const json_t *record,
+                           struct observation *ret_observation, struct error *err)
+{
+    OWNED_JSON json_t *config = NULL, *overridden = NULL;
+    struct error why = {0};
+    bool claimed = false;
+    enum status status = patroni_change_read(record, context->deadline_ns, &config, &claimed, &why);
+
+    if (status == STATUS_OK && claimed)
+        status = find_overridden(record, context->deadline_ns, &overridden, &why);
+    if (status != STATUS_OK)
+        return local_server_observed(status, &why, ret_observation, err);
+    if (!claimed)
+        observation_set(ret_observation, EFFECT_ABSENT, NULL,
+                        "Patroni's configuration has no change of this fault");
+    else if (json_array_size(overridden) > 0)
+        observation_set(ret_observation, EFFECT_PARTIAL, NULL,
+                        "%s is not in effect on %s: patroni.yml or ALTER SYSTEM overrides it, or "
+                        "the value is invalid",
+                        json_string_value(json_array_get(overridden, 0)), context->node);
+    else
+        describe(json_object_get(record, "changes"), config, ret_observation);
+    return STATUS_OK;
+}
+
+const struct fault fault_patroni_config = {
+    .abi = FAULT_ABI,
+    .name = "patroni.config",
+    .summary = "Patroni's dynamic configuration is changed for the whole cluster, and restored",
+    .executor = EXECUTE_NODE,
+    .holds = true,
+    .reversible = true,
+    .loses = "what the setting protects: commits in a failover with synchronous_mode = false",
+    .excludes = "patroni-config",
+    .params = params,
+    .validate = validate,
+    .supported = supported,
+    .prepare = prepare,
+    .inject = inject,
+    .observe = observe,
+    .undo = undo,
+};

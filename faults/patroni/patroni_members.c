@@ -1,0 +1,200 @@
+/* SPDX-License-Identifier: MIT */
+#include "faults/patroni/patroni_members.h"
+
+#include <poll.h>
+#include <string.h>
+#include <strings.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+
+/* A reload ends with a pause of one second, after which Patroni sets pending_restart. */
+enum { APPLY_MS = 2000, STATUS_MS = 1500, BUSY_POLL_MS = 250, HTTP_OK = 200 };
+
+enum status patroni_local(const struct fault_context *context, struct patroni_target *ret_target,
+                          struct error *err)
+{
+    bool has_patroni = context->ha.api.port != 0 && context->data_directory != NULL;
+
+    for (size_t i = 0; has_patroni && i < context->peer_count; i++)
+        if (strcmp(context->peers[i].name, context->node) == 0) {
+            *ret_target = (struct patroni_target){&context->ha.api, &context->peers[i], true};
+            return STATUS_OK;
+        }
+    error_set(err, STATUS_UNSUPPORTED, "node %s is not a database node managed by Patroni",
+              context->node);
+    error_hint(err, "Target a database node of a topology whose ha.manager is patroni.");
+    return STATUS_UNSUPPORTED;
+}
+
+/* --- in a record ----------------------------------------------------------------------------- */
+
+static const char *member_name(const struct fault_peer *peer)
+{
+    return peer->application_name != NULL ? peer->application_name : peer->name;
+}
+
+static bool is_listed(const json_t *cluster, const struct fault_peer *peer)
+{
+    const json_t *members = json_object_get(cluster, "members");
+
+    for (size_t i = 0; i < json_array_size(members); i++)
+        if (strcmp(json_text(json_array_get(members, i), "name", ""), member_name(peer)) == 0)
+            return true;
+    return false;
+}
+
+json_t *patroni_members_json(const struct fault_context *context, const json_t *cluster)
+{
+    const struct fault_api *api = &context->ha.api;
+    json_t *nodes = json_array();
+
+    for (size_t i = 0; i < context->peer_count; i++) {
+        const struct fault_peer *peer = &context->peers[i];
+        bool local = strcmp(peer->name, context->node) == 0;
+        if (local || is_listed(cluster, peer))
+            json_array_insert_new(
+                nodes, local ? 0 : json_array_size(nodes),
+                json_pack("[s, s, s]", peer->name, peer->address, member_name(peer)));
+    }
+    return json_pack("{s:i, s:b, s:s*, s:s*, s:s*, s:s*, s:s*, s:o}", "port", api->port, "tls",
+                     api->tls, "ca", api->ca, "certificate", api->certificate, "key", api->key,
+                     "user", api->user, "password_file", api->password_file, "nodes", nodes);
+}
+
+enum status patroni_members_read(struct arena *arena, const json_t *json,
+                                 struct patroni_members *ret_members, struct error *err)
+{
+    struct fault_api *api = arena_alloc(arena, sizeof *api);
+    const json_t *nodes = NULL;
+    int tls = 0;
+    enum status status = json_read(
+        json, "record: members", err, "{s:i, s:b, s?s, s?s, s?s, s?s, s?s, s:o}", "port",
+        &api->port, "tls", &tls, "ca", &api->ca, "certificate", &api->certificate, "key", &api->key,
+        "user", &api->user, "password_file", &api->password_file, "nodes", &nodes);
+    size_t count = json_array_size(nodes);
+
+    if (status != STATUS_OK)
+        return status;
+    if (count == 0)
+        return error_set(err, STATUS_INVALID, "record: no members");
+    struct fault_peer *peers = arena_array(arena, count, sizeof *peers);
+    struct patroni_target *targets = arena_array(arena, count, sizeof *targets);
+    api->tls = tls != 0;
+    for (size_t i = 0; status == STATUS_OK && i < count; i++) {
+        status = json_read(json_array_get(nodes, i), "record: member", err, "[s, s, s]",
+                           &peers[i].name, &peers[i].address, &peers[i].application_name);
+        targets[i] = (struct patroni_target){api, &peers[i], i == 0};
+    }
+    if (status == STATUS_OK)
+        *ret_members = (struct patroni_members){count, targets};
+    return status;
+}
+
+/* --- the HA loop ----------------------------------------------------------------------------- */
+
+/* NULL when the member does not answer. */
+static json_t *status_of(const struct patroni_target *target, int64_t deadline_ns)
+{
+    int64_t limit_ns = deadline_in_ms(STATUS_MS);
+    json_t *status = NULL;
+
+    return patroni_get_object(target, "/patroni", limit_ns < deadline_ns ? limit_ns : deadline_ns,
+                              &status, NULL) == STATUS_OK
+               ? status
+               : NULL;
+}
+
+/* In seconds of the member's own clock; -1 when it does not say. */
+static int64_t dcs_last_seen(const struct patroni_target *target, int64_t deadline_ns)
+{
+    OWNED_JSON json_t *status = status_of(target, deadline_ns);
+
+    return json_number(status, "dcs_last_seen", -1);
+}
+
+/* Patroni reports no applied configuration, and API requests advance dcs_last_seen as well. */
+enum status patroni_members_await_loop(const struct patroni_members *members, int64_t loop_wait_s,
+                                       int64_t deadline_ns, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    int64_t *before = arena_array(arena, members->count, sizeof *before);
+
+    for (size_t i = 0; i < members->count; i++)
+        before[i] = dcs_last_seen(&members->targets[i], deadline_ns);
+    int64_t applied_ns = deadline_in_ms(loop_wait_s * 1000 + APPLY_MS);
+    if (applied_ns > deadline_ns)
+        return error_set(err, STATUS_TIMEOUT, "no time is left to wait for Patroni's loop_wait");
+    while (!deadline_passed(applied_ns))
+        poll(NULL, 0, deadline_left_ms(applied_ns)); /* the pace of Patroni's loop */
+    for (size_t i = 0; i < members->count; i++)
+        if (before[i] >= 0 && dcs_last_seen(&members->targets[i], deadline_ns) == before[i])
+            return error_set(err, STATUS_FAILED,
+                             "Patroni on %s has not read the DCS since its configuration changed",
+                             members->targets[i].member->name);
+    return STATUS_OK;
+}
+
+/* --- restarts -------------------------------------------------------------------------------- */
+
+static bool says(const struct patroni_answer *answer, const char *words)
+{
+    return json_is_string(answer->body) && strstr(json_string_value(answer->body), words) != NULL;
+}
+
+static enum status restart_with(const struct patroni_target *target, const json_t *conditions,
+                                int64_t deadline_ns, struct error *err)
+{
+    for (;;) {
+        OWNED_ANSWER struct patroni_answer answer = {0};
+        enum status status =
+            patroni_request(target, "POST", "/restart", conditions, deadline_ns, &answer, err);
+        if (status != STATUS_OK || answer.status == HTTP_OK ||
+            says(&answer, "conditions are not satisfied"))
+            return status;
+        if (!says(&answer, "already in progress") || deadline_left_ms(deadline_ns) < BUSY_POLL_MS)
+            return patroni_unexpected(target, "POST /restart", &answer, err);
+        poll(NULL, 0, BUSY_POLL_MS); /* the pace of trying */
+    }
+}
+
+enum status patroni_restart(const struct patroni_target *target, int64_t deadline_ns,
+                            struct error *err)
+{
+    OWNED_JSON json_t *conditions = json_object();
+
+    return restart_with(target, conditions, deadline_ns, err);
+}
+
+/* Patroni before 3.3 gives no reason. */
+static bool is_pending_for(const json_t *status, const json_t *settings)
+{
+    json_t *reasons = json_object_get(status, "pending_restart_reason");
+    const char *name;
+    json_t *reason;
+
+    json_object_foreach(reasons, name, reason)
+    {
+        for (size_t i = 0; i < json_array_size(settings); i++)
+            if (strcasecmp(name, json_text(json_array_get(settings, i), "name", "")) == 0)
+                return true;
+    }
+    return reasons == NULL && json_flag(status, "pending_restart", false);
+}
+
+enum status patroni_members_restart_pending(const struct patroni_members *members, bool primary,
+                                            const json_t *settings, int64_t deadline_ns,
+                                            struct error *err)
+{
+    OWNED_JSON json_t *conditions = json_pack("{s:b}", "restart_pending", 1);
+    enum status status = STATUS_OK;
+
+    for (size_t i = 1; status == STATUS_OK && i < members->count; i++) {
+        OWNED_JSON json_t *member = status_of(&members->targets[i], deadline_ns);
+        bool replica = strcmp(json_text(member, "role", ""), "replica") == 0;
+        if (replica != primary && is_pending_for(member, settings))
+            status = restart_with(&members->targets[i], conditions, deadline_ns, err);
+    }
+    return status;
+}

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The members of this node's Patroni cluster as a fault's record keeps them, so that an undo can
+ * ask another member when the local Patroni is dead.
+ */
+#ifndef ORDEAL_FAULTS_PATRONI_MEMBERS_H
+#define ORDEAL_FAULTS_PATRONI_MEMBERS_H
+
+#include "faults/patroni/patroni_api.h"
+#include "lib/base/arena.h"
+
+struct patroni_members {
+    size_t count;
+    const struct patroni_target *targets; /* this node first */
+};
+
+/* This node's Patroni; STATUS_UNSUPPORTED where the topology has none. */
+MUST_CHECK enum status patroni_local(const struct fault_context *context,
+                                     struct patroni_target *ret_target, struct error *err);
+/* For a record: the API, this node, and the nodes that `cluster` (of GET /cluster) lists. */
+json_t *patroni_members_json(const struct fault_context *context, const json_t *cluster);
+/* The texts stay those of `json`. */
+MUST_CHECK enum status patroni_members_read(struct arena *arena, const json_t *json,
+                                            struct patroni_members *ret_members, struct error *err);
+/*
+ * Returns once every running member has had a whole HA loop to apply the configuration.
+ * STATUS_FAILED names a member that answers but has not read the DCS meanwhile.
+ */
+MUST_CHECK enum status patroni_members_await_loop(const struct patroni_members *members,
+                                                  int64_t loop_wait_s, int64_t deadline_ns,
+                                                  struct error *err);
+/* POST /restart, until PostgreSQL accepts connections again. */
+MUST_CHECK enum status patroni_restart(const struct patroni_target *target, int64_t deadline_ns,
+                                       struct error *err);
+/*
+ * Restarts the other members in one role whose pending restart is for one of `settings`
+ * ([{"name"}]). A member that does not answer reads the configuration at its next start.
+ */
+MUST_CHECK enum status patroni_members_restart_pending(const struct patroni_members *members,
+                                                       bool primary, const json_t *settings,
+                                                       int64_t deadline_ns, struct error *err);
+
+#endif

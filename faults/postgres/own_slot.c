@@ -1,0 +1,250 @@
+/* SPDX-License-Identifier: MIT */
+#include "faults/postgres/own_slot.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+
+#include "faults/common/local_server.h"
+#include "faults/database.h"
+#include "faults/patroni/patroni_change.h"
+#include "faults/settings/auto_conf.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg_processes.h"
+
+/* --- made ------------------------------------------------------------------------------------ */
+
+static enum status check_logical(const struct fault_context *context, PGconn *connection,
+                                 struct error *err)
+{
+    char level[16] = "";
+    enum status status =
+        pg_query_text(connection, "SHOW wal_level", context->deadline_ns, level, sizeof level, err);
+
+    if (status != STATUS_OK)
+        return status;
+    if (strcmp(level, "logical") != 0) {
+        error_set(err, STATUS_UNSUPPORTED, "wal_level is %s", level);
+        error_hint(err, "Logical replication needs wal_level = logical, and a restart.");
+        return STATUS_UNSUPPORTED;
+    }
+    status = pg_query_text(connection,
+                           "SELECT pg_is_in_recovery() AND"
+                           " current_setting('server_version_num')::int < 160000",
+                           context->deadline_ns, level, sizeof level, err);
+    if (status != STATUS_OK)
+        return status;
+    if (strcmp(level, "t") == 0)
+        return error_set(err, STATUS_UNSUPPORTED, "before PostgreSQL 16 a standby decodes nothing");
+    if (pg_query(connection, "LOAD 'test_decoding'", context->deadline_ns, NULL, NULL) == STATUS_OK)
+        return STATUS_OK;
+    error_set(err, STATUS_UNSUPPORTED, "PostgreSQL has no plugin test_decoding");
+    error_hint(err, "Install its contrib package on node %s.", context->node);
+    return STATUS_UNSUPPORTED;
+}
+
+/* A server that does not answer now is no reason not to try later. */
+enum status own_slot_supported(const struct fault_context *context, bool logical, struct error *err)
+{
+    OWNED_JSON json_t *server = local_server_json(context);
+    OWNED_PG PGconn *connection = NULL;
+    enum status status = needs_local_server(context, err);
+
+    if (status == STATUS_OK && context->ha.api.port != 0)
+        status = patroni_change_supported(context, err);
+    if (status != STATUS_OK || !logical ||
+        local_server_connect(server, context->deadline_ns, &connection, NULL) != STATUS_OK)
+        return status;
+    return check_logical(context, connection, err);
+}
+
+/* A name of a slot has '_' and no '-'. */
+static json_t *slot_json(const struct fault_context *context, bool logical)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    char *name = arena_printf(arena, "ordeal_%s", context->uid);
+
+    for (char *at = name; *at != '\0'; at++)
+        if (*at == '-')
+            *at = '_';
+    json_t *server = local_server_json(context);
+    if (logical) /* it decodes the changes of its database alone */
+        json_object_set_new(server, "database", json_string(context->database->workload.database));
+    return json_pack("{s:o, s:s, s:s, s:b}", "server", server, "data_directory",
+                     context->data_directory, "name", name, "logical", logical);
+}
+
+/* Patroni drops a slot that it does not know, unless ignore_slots names it. */
+enum status own_slot_prepare(const struct fault_context *context, bool logical, json_t **ret_slot,
+                             struct error *err)
+{
+    enum status status = own_slot_supported(context, logical, err);
+
+    if (status != STATUS_OK)
+        return status;
+    OWNED_JSON json_t *slot = slot_json(context, logical), *patroni = NULL;
+    OWNED_JSON json_t *changes = json_pack("[{s:O}]", "slot", json_object_get(slot, "name"));
+    if (context->ha.api.port != 0)
+        status = patroni_change_prepare(context, changes, &patroni, err);
+    if (status != STATUS_OK)
+        return status;
+    if (patroni != NULL)
+        json_object_set(slot, "patroni", patroni);
+    *ret_slot = json_incref(slot);
+    return STATUS_OK;
+}
+
+enum status own_slot_make(const json_t *slot, int64_t deadline_ns, struct error *err)
+{
+    const char *name = json_text(slot, "name", "");
+    const char *sql = json_flag(slot, "logical", false)
+                          ? "SELECT pg_create_logical_replication_slot($1, 'test_decoding')"
+                          : "SELECT pg_create_physical_replication_slot($1, true)";
+    const json_t *patroni = json_object_get(slot, "patroni");
+    OWNED_PG PGconn *connection = NULL;
+    enum status status =
+        patroni != NULL ? patroni_change_apply(patroni, deadline_ns, err) : STATUS_OK;
+
+    if (status == STATUS_OK)
+        status =
+            local_server_connect(json_object_get(slot, "server"), deadline_ns, &connection, err);
+    return status == STATUS_OK ? pg_query_params(connection, sql, 1, &name, deadline_ns, NULL, err)
+                               : status;
+}
+
+/* --- dropped --------------------------------------------------------------------------------- */
+
+/* A slot that is in use is free when its reader has ended: the caller tries again. */
+static enum status drop_by_server(const void *slot, int64_t deadline_ns, struct error *err)
+{
+    const char *name = json_text(slot, "name", "");
+    OWNED_PG PGconn *connection = NULL;
+    enum status status =
+        local_server_connect(json_object_get(slot, "server"), deadline_ns, &connection, err);
+
+    if (status == STATUS_OK)
+        status = pg_query_params(connection,
+                                 "SELECT pg_terminate_backend(active_pid) FROM pg_replication_slots"
+                                 " WHERE slot_name = $1 AND active_pid IS NOT NULL",
+                                 1, &name, deadline_ns, NULL, err);
+    if (status == STATUS_OK)
+        status = pg_query_params(connection,
+                                 "SELECT pg_drop_replication_slot(slot_name) FROM"
+                                 " pg_replication_slots WHERE slot_name = $1",
+                                 1, &name, deadline_ns, NULL, err);
+    return status;
+}
+
+static enum status sync_slots(int above, struct error *err)
+{
+    return fsync(above) == 0 ? STATUS_OK : error_system(err, "syncing the folder of slots");
+}
+
+/* The folder of a slot has no folders. */
+static enum status empty_folder(int above, const char *name, struct error *err)
+{
+    int fd = openat(above, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *folder = fd >= 0 ? fdopendir(fd) : NULL;
+
+    if (folder == NULL)
+        return errno == ENOENT ? STATUS_OK : error_system(err, "opening slot %s", name);
+    for (const struct dirent *entry; (entry = readdir(folder)) != NULL;)
+        if (entry->d_name[0] != '.' && unlinkat(fd, entry->d_name, 0) != 0 && errno != ENOENT) {
+            error_system(err, "removing %s of slot %s", entry->d_name, name);
+            closedir(folder);
+            return STATUS_SYSTEM;
+        }
+    closedir(folder);
+    if (unlinkat(above, name, AT_REMOVEDIR) != 0 && errno != ENOENT)
+        return error_system(err, "removing slot %s", name);
+    return sync_slots(above, err);
+}
+
+/*
+ * As the server does it: a slot that is half there would keep it from starting, and what ends so it
+ * removes itself.
+ */
+static enum status remove_folder(int above, const char *name, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *going = arena_printf(arena, "%s.tmp", name);
+
+    if (renameat(above, name, above, going) != 0 && errno != ENOENT)
+        return error_system(err, "renaming slot %s", name);
+    enum status status = sync_slots(above, err);
+    return status == STATUS_OK ? empty_folder(above, going, err) : status;
+}
+
+static enum status drop_on_disk(const void *slot, int64_t deadline_ns, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *data_directory = json_text(slot, "data_directory", "");
+    OWNED_FD int lock = -1, above = -1;
+    enum status status = auto_conf_lock(data_directory, deadline_ns, &lock, err);
+
+    if (status == STATUS_NOT_FOUND) { /* an erased volume has no slots */
+        error_clear(err);
+        return STATUS_OK;
+    }
+    if (status != STATUS_OK || pg_postmaster(data_directory) != 0)
+        return status;
+    above = open(arena_printf(arena, "%s/pg_replslot", data_directory),
+                 O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return above >= 0 ? remove_folder(above, json_text(slot, "name", "-"), err) : STATUS_OK;
+}
+
+enum status own_slot_drop(const json_t *slot, int64_t deadline_ns, struct error *err)
+{
+    const json_t *patroni = json_object_get(slot, "patroni");
+    enum status status =
+        local_server_either_way(json_text(slot, "data_directory", ""), drop_by_server, drop_on_disk,
+                                slot, deadline_ns, err);
+
+    return status == STATUS_OK && patroni != NULL ? patroni_change_revert(patroni, deadline_ns, err)
+                                                  : status;
+}
+
+/* --- seen ------------------------------------------------------------------------------------ */
+
+static const char look[] =
+    "WITH now AS (SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn()"
+    " ELSE pg_current_wal_lsn() END AS lsn)"
+    " SELECT coalesce((SELECT json_build_object('lost', coalesce(wal_status = 'lost', false),"
+    " 'held', coalesce(pg_wal_lsn_diff(lsn, restart_lsn), 0)::bigint,"
+    " 'behind', coalesce(pg_wal_lsn_diff(lsn, confirmed_flush_lsn), 0)::bigint)"
+    " FROM pg_replication_slots, now WHERE slot_name = $1), '{}')";
+static const char look_at_spill[] =
+    "SELECT json_build_object('spilled', coalesce(sum(spill_bytes), 0)::bigint)"
+    " FROM pg_stat_replication_slots WHERE slot_name = $1";
+
+enum status own_slot_look(const json_t *slot, int64_t deadline_ns, struct own_slot *ret_slot,
+                          struct error *err)
+{
+    const char *name = json_text(slot, "name", NULL);
+    OWNED_PG PGconn *connection = NULL;
+    OWNED_JSON json_t *now = NULL, *spill = NULL;
+
+    if (name == NULL)
+        return error_set(err, STATUS_INVALID, "record: no slot");
+    *ret_slot =
+        (struct own_slot){.down = pg_postmaster(json_text(slot, "data_directory", "")) == 0};
+    if (ret_slot->down)
+        return STATUS_OK;
+    enum status status =
+        local_server_connect(json_object_get(slot, "server"), deadline_ns, &connection, err);
+    if (status == STATUS_OK)
+        status = local_server_json_query(connection, look, 1, &name, deadline_ns, &now, err);
+    if (status != STATUS_OK)
+        return status;
+    if (PQserverVersion(connection) >= 140000 && json_flag(slot, "logical", false))
+        status =
+            local_server_json_query(connection, look_at_spill, 1, &name, deadline_ns, &spill, err);
+    ret_slot->there = json_object_size(now) > 0;
+    ret_slot->lost = json_flag(now, "lost", false);
+    ret_slot->held_bytes = json_number(now, "held", 0);
+    ret_slot->behind_bytes = json_number(now, "behind", 0);
+    ret_slot->spilled_bytes = json_number(spill, "spilled", 0);
+    return status;
+}

@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * postgres.cancel-commit: whoever waits for a standby to confirm a commit is cancelled, or ended.
+ * The commit is there, on the primary alone, and its client is told so or not at all.
+ */
+#include <inttypes.h>
+#include <string.h>
+
+#include "faults/postgres/stress.h"
+#include "lib/data/json.h"
+
+enum { SETTLE_MS = 1000, PAUSE_MAX_MS = 60000 };
+
+static const struct param params[] = {
+    {.name = "action",
+     .type = PARAM_CHOICE,
+     .choices = "cancel|terminate",
+     .fallback = "cancel",
+     .help = "cancel: the client gets its commit with a warning; terminate: it loses its session"},
+    {.name = "every",
+     .type = PARAM_DURATION,
+     .fallback = "2ms",
+     .minimum = 1,
+     .maximum = PAUSE_MAX_MS,
+     .help = "how often it looks for them"},
+    STORM_TARGET_PARAMS,
+    {0},
+};
+
+enum figure { STRUCK, WAITING, FIGURES };
+
+/* --- the work -------------------------------------------------------------------------------- */
+
+/* Ordeal's own load is the application; who controls, samples and watches is spared. */
+#define WAITS_FOR_STANDBY                                                                          \
+    " wait_event = 'SyncRep' AND backend_type = 'client backend' AND pid <> pg_backend_pid()"      \
+    " AND application_name !~"                                                                     \
+    " '^ordeal[ -](amcheck|control|fault|lab|rebuild|rewind|sampler|verify|watch)'"
+
+static struct stress plan_of(struct arena *arena, const struct fault_context *context,
+                             const json_t *values)
+{
+    const char *function = strcmp(json_text(values, "action", ""), "cancel") == 0
+                               ? "pg_cancel_backend"
+                               : "pg_terminate_backend";
+    const char **setup = arena_array(arena, 3, sizeof *setup);
+
+    setup[0] = "CREATE TABLE struck (sessions bigint)";
+    setup[1] = arena_printf(
+        arena,
+        "CREATE FUNCTION strike() RETURNS void LANGUAGE sql SECURITY DEFINER SET search_path = %s,"
+        " pg_temp AS $$ INSERT INTO struck SELECT count(*) FROM (SELECT %s(pid) AS done"
+        " FROM pg_stat_activity WHERE" WAITS_FOR_STANDBY ") AS ended WHERE done HAVING count(*) > 0"
+        " $$",
+        stress_schema(arena, context), function);
+    return (struct stress){
+        .title = "postgres.cancel-commit",
+        .setup = setup,
+        .session = "SET synchronous_commit = off",
+        .work_count = 1,
+        .works = {{arena_printf(arena, "SELECT strike(); SELECT pg_sleep(%.3f)",
+                                (double) json_number(values, "every", 0) / 1000),
+                   1}},
+        .look = "SELECT (SELECT sum(sessions)::bigint FROM struck),"
+                " (SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep')",
+        .figure_count = FIGURES,
+    };
+}
+
+/* --- observe --------------------------------------------------------------------------------- */
+
+static int64_t settles_ms(const json_t *values)
+{
+    return json_number(values, "every", 0) + SETTLE_MS;
+}
+
+static void tell(const json_t *values, const int64_t *numbers, json_t *json,
+                 struct observation *ret_observation)
+{
+    int64_t struck = stress_figure(numbers, STRUCK).most;
+    bool cancels = strcmp(json_text(values, "action", ""), "cancel") == 0;
+
+    json_object_update_new(json, json_pack("{s:I, s:f}", "struck", (json_int_t) struck, "waiting",
+                                           stress_mean(numbers, WAITING)));
+    observation_set(ret_observation, struck > 0 ? EFFECT_ACTIVE : EFFECT_PARTIAL, json,
+                    "%" PRId64
+                    " sessions were %s while they waited for a standby; %.1f waited at a "
+                    "time",
+                    struck, cancels ? "cancelled" : "ended", stress_mean(numbers, WAITING));
+}
+
+STRESS_FUNCTIONS(plan_of, tell)
+
+const struct fault fault_postgres_cancel_commit = {
+    STRESS_FAULT,
+    .name = "postgres.cancel-commit",
+    .summary = "sessions that wait for a standby to confirm their commit are cancelled or ended",
+    .loses = "the promise for these commits: they are on the primary alone, and a failover at that "
+             "moment loses them",
+    .excludes = "postgres-cancel-commit",
+    .settles_ms = settles_ms,
+};

@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * postgres.checkpoint: checkpoints much more often than configured, while many pages are changed:
+ * each change after one writes the whole page into the WAL again.
+ */
+#include <inttypes.h>
+
+#include "faults/postgres/stress.h"
+#include "lib/data/json.h"
+
+enum { SETTLE_MS = 3000, EVERY_MAX_MS = 3600000, ROW_BYTES = 1000, ROWS_A_PAGE = 7 };
+
+static const struct param params[] = {
+    {.name = "every",
+     .type = PARAM_DURATION,
+     .fallback = "2s",
+     .minimum = 100,
+     .maximum = EVERY_MAX_MS,
+     .help = "pause between two of them"},
+    {.name = "size",
+     .type = PARAM_SIZE,
+     .fallback = "32MiB",
+     .minimum = 1 << 20,
+     .maximum = INT64_C(1) << 40,
+     .help = "of the table whose pages are changed"},
+    {.name = "clients",
+     .type = PARAM_INTEGER,
+     .fallback = "4",
+     .minimum = 1,
+     .maximum = STORM_CLIENTS_MAX / 2,
+     .help = "sessions that change them without a pause"},
+    STORM_TARGET_PARAMS,
+    {0},
+};
+
+enum figure { CHECKPOINTS, PAGES, WRITE_MS, FULL_PAGES, FIGURES };
+
+/* --- the work -------------------------------------------------------------------------------- */
+
+/* Counters left the view of the background writer in 17; full pages are counted from 14 on. */
+static const char *look_of(struct arena *arena, int version)
+{
+    const char *full = version >= 14 ? "(SELECT wal_fpi FROM pg_stat_wal)" : "NULL";
+
+    if (version >= 17)
+        return arena_printf(arena,
+                            "SELECT num_timed + num_requested, buffers_written,"
+                            " write_time::bigint, %s FROM pg_stat_checkpointer",
+                            full);
+    return arena_printf(arena,
+                        "SELECT checkpoints_timed + checkpoints_req, buffers_checkpoint,"
+                        " checkpoint_write_time::bigint, %s FROM pg_stat_bgwriter",
+                        full);
+}
+
+static struct stress plan_of(struct arena *arena, const struct fault_context *context,
+                             const json_t *values)
+{
+    /* the workload's user may not, and PostgreSQL 14 knows nobody else who may */
+    static const char *const setup[] = {
+        "CREATE FUNCTION flush() RETURNS void LANGUAGE plpgsql SECURITY DEFINER"
+        " AS 'BEGIN CHECKPOINT; END'",
+        NULL};
+    int64_t rows = json_number(values, "size", 0) / 8192 * ROWS_A_PAGE;
+    const char **fill = arena_array(arena, 4, sizeof *fill);
+
+    fill[0] = "CREATE TABLE pages (id int PRIMARY KEY, value int, filler text)"
+              " WITH (fillfactor = 90)";
+    fill[1] = arena_printf(arena,
+                           "INSERT INTO pages SELECT id, 0, repeat('x', %d)"
+                           " FROM generate_series(1, %" PRId64 ") AS id",
+                           ROW_BYTES, rows);
+    fill[2] =
+        "CHECKPOINT"; /* one that is on its way would count, with all the time that it has had */
+    return (struct stress){
+        .title = "postgres.checkpoint",
+        .setup = setup,
+        .fill = fill,
+        .session = "SET synchronous_commit = local",
+        .work_count = 2,
+        .works = {{arena_printf(arena,
+                                "UPDATE pages SET value = value + 1 WHERE id ="
+                                " (SELECT 1 + floor(random() * %" PRId64 ")::int)",
+                                rows),
+                   (size_t) json_number(values, "clients", 1)},
+                  {arena_printf(arena, "SELECT flush(); SELECT pg_sleep(%.3f)",
+                                (double) json_number(values, "every", 0) / 1000),
+                   1}},
+        .look = look_of(arena, context->database->version),
+        .figure_count = FIGURES,
+    };
+}
+
+/* --- observe --------------------------------------------------------------------------------- */
+
+static int64_t settles_ms(const json_t *values)
+{
+    return json_number(values, "every", 0) + SETTLE_MS;
+}
+
+static void tell(const json_t *values, const int64_t *numbers, json_t *json,
+                 struct observation *ret_observation)
+{
+    int64_t done = stress_figure(numbers, CHECKPOINTS).grown;
+    double each = done > 0 ? (double) done : 1;
+    double pages = (double) stress_figure(numbers, PAGES).grown / each;
+    double write_ms = (double) stress_figure(numbers, WRITE_MS).grown / each;
+    double full = stress_rate(numbers, FULL_PAGES);
+
+    (void) values;
+    json_object_update_new(json, json_pack("{s:I, s:f, s:f, s:f, s:f, s:I}", "checkpoints",
+                                           (json_int_t) done, "pages_each", pages, "write_ms_each",
+                                           write_ms, "full_pages_per_second", full,
+                                           "changes_per_second", stress_worked(numbers, 0),
+                                           "p99_us", (json_int_t) numbers[STRESS_P99_US]));
+    observation_set(ret_observation,
+                    done > 0 && pages > 0 && numbers[STRESS_WORKED + 1] > 0 ? EFFECT_ACTIVE
+                                                                            : EFFECT_PARTIAL,
+                    json,
+                    "%" PRId64 " checkpoints, each of %.0f pages in %.0f ms; %.0f changes/s, "
+                    "%.0f whole pages/s in the WAL",
+                    done, pages, write_ms, stress_worked(numbers, 0), full);
+}
+
+STRESS_FUNCTIONS(plan_of, tell)
+
+const struct fault fault_postgres_checkpoint = {
+    STRESS_FAULT,
+    .name = "postgres.checkpoint",
+    .summary = "checkpoints much more often than configured, while many pages are changed",
+    .loses = "nothing: it writes into a schema of its own, which is dropped",
+    .excludes = "postgres-checkpoint",
+    .settles_ms = settles_ms,
+};

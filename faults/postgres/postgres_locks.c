@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * postgres.locks: somebody locks a table again and again, as a migration does, and everybody who
+ * wants it queues.
+ */
+#include <inttypes.h>
+#include <string.h>
+
+#include "faults/postgres/stress.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+
+enum { SETTLE_MS = 1000, TIME_MAX_MS = 3600000 };
+
+static const struct param params[] = {
+    {.name = "table",
+     .type = PARAM_STRING,
+     .help = "of the application, with its schema, in the workload's database; when not given, one "
+             "of the fault's own, which nobody else wants"},
+    {.name = "mode",
+     .type = PARAM_CHOICE,
+     .choices = "access-exclusive|exclusive|share",
+     .fallback = "access-exclusive",
+     .help = "who has to wait: everybody, whoever writes or locks rows, or whoever writes"},
+    {.name = "hold",
+     .type = PARAM_DURATION,
+     .fallback = "2s",
+     .minimum = 1,
+     .maximum = TIME_MAX_MS,
+     .help = "how long it is locked each time"},
+    {.name = "pause",
+     .type = PARAM_DURATION,
+     .fallback = "1s",
+     .maximum = TIME_MAX_MS,
+     .help = "how long it is free in between"},
+    {.name = "clients",
+     .type = PARAM_INTEGER,
+     .fallback = "10",
+     .minimum = 0,
+     .maximum = STORM_CLIENTS_MAX / 2,
+     .help = "sessions of the fault's that want it, too"},
+    STORM_TARGET_PARAMS,
+    {0},
+};
+
+enum figure { QUEUE, OTHERS, LONGEST_MS, FIGURES };
+
+/* --- the work -------------------------------------------------------------------------------- */
+
+static const char *table_of(const json_t *values)
+{
+    return json_text(values, "table", "wanted");
+}
+
+/* It becomes a part of statements. */
+static enum status validate(const json_t *values, struct error *err)
+{
+    const char *table = table_of(values);
+    size_t plain = strspn(table, "abcdefghijklmnopqrstuvwxyz"
+                                 "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.");
+
+    if (table[0] != '\0' && table[plain] == '\0')
+        return STATUS_OK;
+    return error_set(err, STATUS_INVALID,
+                     "table \"%s\": letters, digits, '_' and a '.' before its schema's end", table);
+}
+
+static const char *mode_of(const json_t *values)
+{
+    const char *mode = json_text(values, "mode", "");
+
+    return strcmp(mode, "access-exclusive") == 0 ? "ACCESS EXCLUSIVE"
+           : strcmp(mode, "exclusive") == 0      ? "EXCLUSIVE"
+                                                 : "SHARE";
+}
+
+static struct stress plan_of(struct arena *arena, const struct fault_context *context,
+                             const json_t *values)
+{
+    static const char *const setup[] = {"CREATE TABLE wanted (value int)",
+                                        "INSERT INTO wanted VALUES (1)", NULL};
+    const char *table = table_of(values);
+
+    return (struct stress){
+        .title = "postgres.locks",
+        .setup = setup,
+        .session = "SET synchronous_commit = local",
+        .work_count = 2,
+        .works = {{arena_printf(arena,
+                                "BEGIN; LOCK TABLE %s IN %s MODE; SELECT pg_sleep(%.3f); COMMIT;"
+                                " SELECT pg_sleep(%.3f)",
+                                table, mode_of(values),
+                                (double) json_number(values, "hold", 0) / 1000,
+                                (double) json_number(values, "pause", 0) / 1000),
+                   1},
+                  {arena_printf(arena,
+                                "BEGIN; LOCK TABLE %s IN ROW EXCLUSIVE MODE; COMMIT;"
+                                " SELECT pg_sleep(0.01)",
+                                table),
+                   (size_t) json_number(values, "clients", 0)}},
+        .look = arena_printf(
+            arena,
+            "SELECT count(*), count(*) FILTER (WHERE application_name <> 'ordeal %s'),"
+            " coalesce(max(extract(epoch FROM clock_timestamp() - state_change) * 1000), 0)::bigint"
+            " FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND wait_event = 'relation'",
+            context->uid),
+        .figure_count = FIGURES,
+    };
+}
+
+/* --- observe --------------------------------------------------------------------------------- */
+
+static int64_t settles_ms(const json_t *values)
+{
+    return json_number(values, "pause", 0) + SETTLE_MS;
+}
+
+static void tell(const json_t *values, const int64_t *numbers, json_t *json,
+                 struct observation *ret_observation)
+{
+    struct stress_figure queue = stress_figure(numbers, QUEUE);
+    struct stress_figure others = stress_figure(numbers, OTHERS);
+    int64_t longest_ms = stress_figure(numbers, LONGEST_MS).most;
+
+    (void) values;
+    json_object_update_new(
+        json, json_pack("{s:I, s:f, s:I, s:I}", "waiting_most", (json_int_t) queue.most, "waiting",
+                        stress_mean(numbers, QUEUE), "others_most", (json_int_t) others.most,
+                        "longest_ms", (json_int_t) longest_ms));
+    observation_set(ret_observation, queue.sum > 0 ? EFFECT_ACTIVE : EFFECT_PARTIAL, json,
+                    "up to %" PRId64 " sessions waited for a table, %" PRId64
+                    " of them the application's, for up to %.1f s",
+                    queue.most, others.most, (double) longest_ms / 1000);
+}
+
+STRESS_FUNCTIONS(plan_of, tell)
+
+const struct fault fault_postgres_locks = {
+    STRESS_FAULT,
+    .name = "postgres.locks",
+    .summary = "a table is locked again and again, and whoever wants it queues",
+    .loses = "nothing: statements wait, and fail where a timeout of theirs is shorter",
+    .excludes = "postgres-locks",
+    .validate = validate,
+    .settles_ms = settles_ms,
+};

@@ -1,0 +1,186 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * postgres.logical-lag: a subscriber that stays so far behind. The server decodes for it, keeps the
+ * WAL from there on, and old rows of the catalog.
+ */
+#include <inttypes.h>
+#include <poll.h>
+#include <signal.h>
+
+#include "faults/common/burden.h"
+#include "faults/common/local_server.h"
+#include "faults/postgres/own_slot.h"
+#include "lib/base/clock.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+
+enum { SETTLE_MS = 2000, READ_EVERY_MS = 200, READ_MS = 60000, REACHED_PERCENT = 80 };
+
+static const struct param params[] = {
+    {.name = "behind",
+     .type = PARAM_SIZE,
+     .fallback = "64MiB",
+     .minimum = 0,
+     .maximum = INT64_C(1) << 50,
+     .help = "WAL that it has not confirmed; it reads what is older"},
+    {0},
+};
+
+static enum status supported(const struct fault_context *context, const json_t *values,
+                             struct error *err)
+{
+    (void) values;
+    return own_slot_supported(context, true, err);
+}
+
+static enum status prepare(const struct fault_context *context, const json_t *values,
+                           json_t **ret_record, struct error *err)
+{
+    json_t *burden = NULL;
+    OWNED_JSON json_t *slot = NULL;
+    enum status status = own_slot_prepare(context, true, &slot, err);
+
+    if (status == STATUS_OK)
+        status = burden_record(context, BURDEN_NODE, &burden, err);
+    if (status == STATUS_OK)
+        *ret_record = json_pack("{s:o, s:O, s:O}", "burden", burden, "slot", slot, "behind",
+                                json_object_get(values, "behind"));
+    return status;
+}
+
+/* --- the subscriber -------------------------------------------------------------------------- */
+
+struct subscriber {
+    const json_t *slot;
+    int64_t behind;
+};
+
+/* What reading confirms ends with a whole record, which may be larger than the lag: so it is read
+ * first, and then confirmed to the byte. */
+static const char decode_sql[] =
+    "SELECT count(*) FROM pg_logical_slot_peek_binary_changes($1, $2, NULL)";
+static const char confirm_sql[] =
+    "SELECT pg_replication_slot_advance(slot_name, $2) FROM pg_replication_slots"
+    " WHERE slot_name = $1 AND confirmed_flush_lsn < $2";
+
+/* Confirm what is older than that. */
+static enum status read_on(const struct subscriber *subscriber, PGconn *connection)
+{
+    int64_t deadline_ns = deadline_in_ms(READ_MS);
+    char now[PG_LSN_TEXT_SIZE] = "", until[PG_LSN_TEXT_SIZE];
+    const char *values[] = {json_text(subscriber->slot, "name", ""), until};
+    enum status status = pg_query_text(connection, "SELECT pg_current_wal_lsn()", deadline_ns, now,
+                                       sizeof now, NULL);
+    uint64_t lsn = pg_lsn_parse(now), behind = (uint64_t) subscriber->behind;
+
+    if (status != STATUS_OK || lsn <= behind)
+        return status;
+    pg_lsn_text(lsn - behind, until);
+    status = pg_query_params(connection, decode_sql, 2, values, deadline_ns, NULL, NULL);
+    return status == STATUS_OK
+               ? pg_query_params(connection, confirm_sql, 2, values, deadline_ns, NULL, NULL)
+               : status;
+}
+
+/* A server that was gone for a while is asked again. */
+static int subscribe(void *argument, struct burden_board *board)
+{
+    const struct subscriber *subscriber = argument;
+    PGconn *connection = NULL;
+
+    (void) board;
+    if (signal(SIGPIPE, SIG_IGN) == SIG_ERR)
+        return 1;
+    for (;;) {
+        int64_t next_ns = deadline_in_ms(READ_EVERY_MS);
+        enum status status = STATUS_OK;
+        if (connection == NULL)
+            status = local_server_connect(json_object_get(subscriber->slot, "server"),
+                                          deadline_in_ms(READ_MS), &connection, NULL);
+        if (status != STATUS_OK || read_on(subscriber, connection) != STATUS_OK) {
+            PQfinish(connection);
+            connection = NULL;
+        }
+        while (!deadline_passed(next_ns))
+            poll(NULL, 0, deadline_left_ms(next_ns)); /* the pace of reading */
+    }
+}
+
+static enum status inject(const struct fault_context *context, const json_t *record,
+                          struct error *err)
+{
+    struct subscriber subscriber = {.slot = json_object_get(record, "slot"),
+                                    .behind = json_number(record, "behind", 0)};
+    enum status status = own_slot_make(subscriber.slot, context->deadline_ns, err);
+
+    KILL_POINT("inside-inject");
+    return status == STATUS_OK
+               ? burden_start(json_object_get(record, "burden"), "postgres.logical-lag", subscribe,
+                              &subscriber, context->deadline_ns, err)
+               : status;
+}
+
+static enum status undo(const struct fault_context *context, const json_t *record,
+                        struct error *err)
+{
+    enum status status = burden_end(json_object_get(record, "burden"), context->deadline_ns, err);
+
+    KILL_POINT("inside-undo");
+    return status == STATUS_OK
+               ? own_slot_drop(json_object_get(record, "slot"), context->deadline_ns, err)
+               : status;
+}
+
+/* --- observe --------------------------------------------------------------------------------- */
+
+static void describe(const json_t *record, const struct own_slot *slot,
+                     struct observation *observation)
+{
+    int64_t behind = json_number(record, "behind", 0);
+    bool reached = 100 * slot->behind_bytes >= REACHED_PERCENT * behind;
+    json_t *numbers =
+        json_pack("{s:I, s:I, s:I}", "behind_bytes", (json_int_t) slot->behind_bytes, "held_bytes",
+                  (json_int_t) slot->held_bytes, "spilled_bytes", (json_int_t) slot->spilled_bytes);
+
+    observation_set(observation, slot->behind_bytes > 0 && reached ? EFFECT_ACTIVE : EFFECT_PARTIAL,
+                    numbers,
+                    "the subscriber is %.1f MiB behind, of %.1f asked for; the server keeps %.1f "
+                    "MiB of WAL for it",
+                    (double) slot->behind_bytes / 0x1p20, (double) behind / 0x1p20,
+                    (double) slot->held_bytes / 0x1p20);
+}
+
+static enum status observe(const struct fault_context *context, const json_t *record,
+                           struct observation *ret_observation, struct error *err)
+{
+    struct own_slot slot;
+    struct error why = {0};
+    enum status status =
+        own_slot_look(json_object_get(record, "slot"), context->deadline_ns, &slot, &why);
+
+    if (status == STATUS_OK && !slot.there)
+        observation_set(ret_observation, EFFECT_ABSENT, json_pack("{s:b}", "over", slot.down),
+                        slot.down ? "PostgreSQL is down" : "there is no such subscriber");
+    else if (status == STATUS_OK)
+        describe(record, &slot, ret_observation);
+    return local_server_observed(status, &why, ret_observation, err);
+}
+
+const struct fault fault_postgres_logical_lag = {
+    .abi = FAULT_ABI,
+    .name = "postgres.logical-lag",
+    .summary = "a subscriber of logical replication stays so far behind",
+    .executor = EXECUTE_NODE,
+    .holds = true,
+    .reversible = true,
+    .loses = "nothing, as long as the volume has room for the WAL",
+    .excludes = "postgres-slot",
+    .params = params,
+    .supported = supported,
+    .prepare = prepare,
+    .inject = inject,
+    .observe = observe,
+    .undo = undo,
+    .settle_ms = SETTLE_MS,
+};

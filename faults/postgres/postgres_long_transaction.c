@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * postgres.long-transaction: one transaction stays open, so that nobody may remove what has been
+ * deleted since; a small table that is changed all the time grows, and its readers read it all.
+ */
+#include <inttypes.h>
+#include <string.h>
+
+#include "faults/postgres/stress.h"
+#include "lib/data/json.h"
+
+enum { SETTLE_MS = 3000, ROWS = 100 };
+
+static const struct param params[] = {
+    {.name = "holder",
+     .type = PARAM_CHOICE,
+     .choices = "session|prepared|none",
+     .fallback = "session",
+     .help = "what stays open: a transaction whose session waits, a prepared one, which survives a "
+             "restart, or none, for comparison"},
+    {.name = "clients",
+     .type = PARAM_INTEGER,
+     .fallback = "8",
+     .minimum = 1,
+     .maximum = STORM_CLIENTS_MAX / 2,
+     .help = "sessions that change a hundred rows without a pause"},
+    STORM_TARGET_PARAMS,
+    {0},
+};
+
+enum figure { HORIZON, SIZE, DEAD, FIGURES };
+
+/* --- the work -------------------------------------------------------------------------------- */
+
+static struct stress plan_of(struct arena *arena, const struct fault_context *context,
+                             const json_t *values)
+{
+    const char *holder = json_text(values, "holder", "");
+    const char **setup = arena_array(arena, 8, sizeof *setup);
+    size_t count = 0;
+
+    setup[count++] = "CREATE TABLE hot (id int PRIMARY KEY, value int)";
+    setup[count++] =
+        arena_printf(arena, "INSERT INTO hot SELECT id, 0 FROM generate_series(1, %d) AS id", ROWS);
+    if (strcmp(holder, "prepared") == 0) {
+        setup[count++] = "BEGIN";
+        setup[count++] = "INSERT INTO hot VALUES (0, 0)";
+        setup[count++] =
+            arena_printf(arena, "PREPARE TRANSACTION '%s'", stress_schema(arena, context));
+    }
+    return (struct stress){
+        .title = "postgres.long-transaction",
+        .setup = setup,
+        .session = "SET synchronous_commit = local",
+        .work_count = 3,
+        .works = {{"SELECT sum(value) FROM hot", 1},
+                  {arena_printf(arena,
+                                "UPDATE hot SET value = value + 1 WHERE id ="
+                                " (SELECT 1 + floor(random() * %d)::int)",
+                                ROWS),
+                   (size_t) json_number(values, "clients", 1)},
+                  {"BEGIN ISOLATION LEVEL REPEATABLE READ; INSERT INTO hot VALUES (0, 0);"
+                   " SELECT pg_sleep(1000000)",
+                   strcmp(holder, "session") == 0 ? 1 : 0}},
+        .look = "SELECT greatest((SELECT max(age(backend_xmin)) FROM pg_stat_activity),"
+                " (SELECT max(age(transaction)) FROM pg_prepared_xacts))::bigint,"
+                " pg_relation_size('hot'), (SELECT n_dead_tup FROM pg_stat_all_tables"
+                " WHERE relid = 'hot'::regclass)",
+        .figure_count = FIGURES,
+    };
+}
+
+/* --- observe --------------------------------------------------------------------------------- */
+
+/* The horizon may be one's own: it stands still when it is as old as all that was done since. */
+static void tell(const json_t *values, const int64_t *numbers, json_t *json,
+                 struct observation *ret_observation)
+{
+    bool none = strcmp(json_text(values, "holder", ""), "none") == 0;
+    int64_t horizon = stress_figure(numbers, HORIZON).last;
+    int64_t changes = numbers[STRESS_WORKED + 1], size = stress_figure(numbers, SIZE).most;
+    bool held = changes > 0 && 2 * horizon >= changes;
+
+    json_object_update_new(json,
+                           json_pack("{s:I, s:I, s:I, s:f, s:I, s:I}", "horizon_age",
+                                     (json_int_t) horizon, "table_bytes", (json_int_t) size,
+                                     "dead_rows", (json_int_t) stress_figure(numbers, DEAD).most,
+                                     "changes_per_second", stress_worked(numbers, 1), "read_p50_us",
+                                     (json_int_t) numbers[STRESS_P50_US], "read_p99_us",
+                                     (json_int_t) numbers[STRESS_P99_US]));
+    observation_set(ret_observation, held != none ? EFFECT_ACTIVE : EFFECT_PARTIAL, json,
+                    "the horizon is %" PRId64 " transactions old, %" PRId64 " changes were made; "
+                    "%d rows take %.1f MiB, and p99 %.1f ms to read",
+                    horizon, changes, ROWS, (double) size / 0x1p20,
+                    (double) numbers[STRESS_P99_US] / 1000);
+}
+
+STRESS_FUNCTIONS(plan_of, tell)
+
+const struct fault fault_postgres_long_transaction = {
+    STRESS_FAULT,
+    .name = "postgres.long-transaction",
+    .summary = "a transaction stays open, and what was deleted since cannot be removed",
+    .loses = "nothing; tables of the application grow meanwhile, too, and stay as large",
+    .excludes = "postgres-long-transaction",
+    .settle_ms = SETTLE_MS,
+};

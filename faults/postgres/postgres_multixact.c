@@ -1,0 +1,319 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * postgres.multixact: many sessions lock the same few rows, so that each lock makes a multixact,
+ * and queued updates keep old row versions, whose multixacts have left the server's buffers.
+ */
+#include <inttypes.h>
+#include <string.h>
+
+#include "faults/postgres/stress.h"
+#include "lib/base/buffer.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+
+enum {
+    READS_MS = 15000, /* until versions are older than what 8 and 16 buffers hold */
+    GLIMPSE_MS = 1000,
+    PAUSE_MAX_MS = 60000,
+    CHILDREN_MAX = 10000,
+    PARENTS_MAX = 10000
+};
+
+static const struct param params[] = {
+    {.name = "kind",
+     .type = PARAM_CHOICE,
+     .choices = "foreign-key|key-share|share|savepoint|exception",
+     .fallback = "foreign-key",
+     .help = "what locks the rows: inserts that refer to them, SELECT FOR KEY SHARE or FOR SHARE, "
+             "or an update after a lock of the same transaction, in savepoints or exception "
+             "blocks"},
+    {.name = "clients",
+     .type = PARAM_INTEGER,
+     .fallback = "32",
+     .minimum = 1,
+     .maximum = STORM_CLIENTS_MAX / 2,
+     .help = "sessions that do so without a pause"},
+    {.name = "updaters",
+     .type = PARAM_INTEGER,
+     .fallback = "100",
+     .minimum = 0,
+     .maximum = STORM_CLIENTS_MAX / 2,
+     .help = "sessions that update the rows in turn; those who wait keep old versions"},
+    {.name = "parents",
+     .type = PARAM_INTEGER,
+     .fallback = "2",
+     .minimum = 1,
+     .maximum = PARENTS_MAX,
+     .help = "rows that all of them lock"},
+    {.name = "children",
+     .type = PARAM_INTEGER,
+     .fallback = "1",
+     .minimum = 1,
+     .maximum = CHILDREN_MAX,
+     .help = "with foreign-key: rows that each insert has"},
+    {.name = "pause",
+     .type = PARAM_DURATION,
+     .fallback = "1s",
+     .maximum = PAUSE_MAX_MS,
+     .help = "how long an updater stays in its transaction"},
+    {.name = "oldest",
+     .type = PARAM_CHOICE,
+     .choices = "session|prepared",
+     .help = "who locks a row once and stays, so that vacuum cannot remove a multixact since"},
+    {.name = "freeze",
+     .type = PARAM_BOOLEAN,
+     .fallback = "no",
+     .help =
+         "the relief: one more session says VACUUM (FREEZE) to the rows' table without a pause"},
+    {.name = "reach",
+     .type = PARAM_CHOICE,
+     .choices = "multixacts|waits|reads",
+     .fallback = "reads",
+     .help = "what has to come of it, so that it is more than partial: that there are any, that "
+             "sessions wait for their buffers, or that these are read from the disk again"},
+    STORM_TARGET_PARAMS,
+    {0},
+};
+
+/* --- what the looks tell --------------------------------------------------------------------- */
+
+enum figure {
+    MULTIXACTS, /* the newest one */
+    OFFSET_READS,
+    OFFSET_HITS,
+    MEMBER_READS,
+    MEMBER_HITS,
+    BUFFER_WAITS, /* sessions that wait for the buffers of multixacts, */
+    ROW_WAITS,    /* for a lock of a row, */
+    PAGE_WAITS,   /* for the page that it is on */
+    MOST_MEMBERS, /* of one among the newest */
+    ALL_MEMBERS,  /* of these, in hundredths of one */
+    REPLAY_LAG,   /* bytes, of the slowest standby */
+    FIRST_WAIT,   /* of `waits` */
+    FIGURES = FIRST_WAIT + 6
+};
+
+/* For what of multixacts sessions wait, by the names of PostgreSQL 13 and later. */
+static const struct wait {
+    const char *event, *member;
+} waits[FIGURES - FIRST_WAIT] = {
+    {"MultiXactOffsetSLRU", "waiting_offset_slru"},
+    {"MultiXactMemberSLRU", "waiting_member_slru"},
+    {"MultiXactOffsetBuffer", "waiting_offset_buffer"},
+    {"MultiXactMemberBuffer", "waiting_member_buffer"},
+    {"MultiXactGen", "waiting_generator"},
+    {"SLRURead", "waiting_disk"},
+};
+
+/* The names of buffers and waits are those of all versions from 13 on. */
+static const char look[] =
+    "WITH slru AS (SELECT replace(lower(name), '_', '') AS name, blks_read AS reads, blks_hit AS "
+    "hits FROM pg_stat_slru),"
+    " waits AS (SELECT wait_event_type AS type, wait_event AS event FROM pg_stat_activity),"
+    " newest AS (SELECT mxid_age('1')::bigint & 4294967295 AS id),"
+    " sizes AS (SELECT count(*) AS members FROM newest, pg_control_checkpoint() AS control,"
+    " generate_series(greatest(id - 16, control.oldest_multi_xid::text::bigint,"
+    " (SELECT multixact + 1 FROM earlier)), id - 1) AS one,"
+    " LATERAL pg_get_multixact_members(one::text::xid) GROUP BY one)"
+    " SELECT (SELECT id FROM newest),"
+    " (SELECT reads FROM slru WHERE name = 'multixactoffset'),"
+    " (SELECT hits FROM slru WHERE name = 'multixactoffset'),"
+    " (SELECT reads FROM slru WHERE name = 'multixactmember'),"
+    " (SELECT hits FROM slru WHERE name = 'multixactmember'),"
+    " (SELECT count(*) FROM waits WHERE event LIKE 'MultiXact%'),"
+    " (SELECT count(*) FROM waits WHERE type = 'Lock' AND event IN ('tuple', 'transactionid')),"
+    " (SELECT count(*) FROM waits WHERE event = 'BufferContent'),"
+    " (SELECT max(members) FROM sizes),"
+    " (SELECT (100 * avg(members))::bigint FROM sizes),"
+    " (SELECT max(pg_wal_lsn_diff(pg_current_wal_lsn(), replay_lsn))::bigint"
+    " FROM pg_stat_replication)";
+
+static const char *look_of(struct arena *arena)
+{
+    const char *sql = look;
+
+    for (size_t i = 0; i < sizeof waits / sizeof waits[0]; i++)
+        sql = arena_printf(arena, "%s, (SELECT count(*) FROM waits WHERE event ILIKE '%s')", sql,
+                           waits[i].event);
+    return sql;
+}
+
+/* --- the work -------------------------------------------------------------------------------- */
+
+/* Each session has its row, and neighbours have different ones. */
+#define ROW "(1 + pg_backend_pid() %% %" PRId64 ")"
+#define UPDATE "UPDATE parent SET value = value + 1 WHERE id = " ROW "; "
+
+static const char *text_of(struct arena *arena, const json_t *values, int64_t parents)
+{
+    const char *kind = json_text(values, "kind", "");
+
+    if (strcmp(kind, "foreign-key") == 0)
+        return arena_printf(arena,
+                            "INSERT INTO child SELECT " ROW " FROM generate_series(1, %" PRId64 ")",
+                            parents, json_number(values, "children", 1));
+    if (strcmp(kind, "key-share") == 0)
+        return arena_printf(arena, "SELECT FROM parent WHERE id = " ROW " FOR KEY SHARE", parents);
+    if (strcmp(kind, "share") == 0)
+        return arena_printf(arena, "SELECT FROM parent WHERE id = " ROW " FOR SHARE", parents);
+    if (strcmp(kind, "savepoint") == 0)
+        return arena_printf(arena,
+                            "BEGIN; SELECT FROM parent WHERE id = " ROW " FOR KEY SHARE; "
+                            "SAVEPOINT one; " UPDATE "SAVEPOINT two; " UPDATE "COMMIT",
+                            parents, parents, parents);
+    return arena_printf(arena,
+                        "DO $$ BEGIN PERFORM FROM parent WHERE id = " ROW " FOR KEY SHARE;"
+                        " FOR i IN 1..4 LOOP BEGIN " UPDATE
+                        "EXCEPTION WHEN data_exception THEN NULL; END;"
+                        " END LOOP; END $$",
+                        parents, parents);
+}
+
+static const char *const *setup_of(struct arena *arena, const struct fault_context *context,
+                                   const json_t *values)
+{
+    bool prepared = strcmp(json_text(values, "oldest", ""), "prepared") == 0;
+    const char *const statements[] = {
+        "CREATE TABLE parent (id int PRIMARY KEY, value bigint NOT NULL) WITH (fillfactor = 10)",
+        arena_printf(arena,
+                     "INSERT INTO parent SELECT id, 0 FROM generate_series(1, %" PRId64 ") AS id",
+                     json_number(values, "parents", 1)),
+        "CREATE TABLE child (parent int NOT NULL REFERENCES parent)",
+        "CREATE TABLE earlier AS SELECT mxid_age('1')::bigint & 4294967295 AS multixact",
+        stress_own(arena, context, "parent"),
+        prepared ? "BEGIN" : NULL,
+        "SELECT FROM parent WHERE id = 1 FOR KEY SHARE",
+        arena_printf(arena, "PREPARE TRANSACTION '%s'", stress_schema(arena, context)),
+        NULL,
+    };
+    const char **copy = arena_array(arena, sizeof statements / sizeof statements[0], sizeof *copy);
+
+    memcpy(copy, statements, sizeof statements);
+    return copy;
+}
+
+static struct stress plan_of(struct arena *arena, const struct fault_context *context,
+                             const json_t *values)
+{
+    int64_t parents = json_number(values, "parents", 1);
+    int64_t pause_ms = json_number(values, "pause", 0);
+    bool stays = strcmp(json_text(values, "oldest", ""), "session") == 0;
+    bool freeze = json_flag(values, "freeze", false);
+
+    return (struct stress){
+        .title = "postgres.multixact",
+        .setup = setup_of(arena, context, values),
+        .session = "SET synchronous_commit = local",
+        .work_count = 4,
+        .works = {{text_of(arena, values, parents), (size_t) json_number(values, "clients", 1)},
+                  {arena_printf(arena, UPDATE "SELECT pg_sleep(%.3f)", parents,
+                                (double) pause_ms / 1000),
+                   (size_t) json_number(values, "updaters", 0)},
+                  {"SELECT FROM parent WHERE id = 1 FOR KEY SHARE; SELECT pg_sleep(1000000)",
+                   stays ? 1 : 0},
+                  {"SELECT pg_sleep(0.1)", freeze ? 1 : 0, .then = "VACUUM (FREEZE) parent"}},
+        .look = look_of(arena),
+        .figure_count = FIGURES,
+    };
+}
+
+/* --- observe --------------------------------------------------------------------------------- */
+
+static int64_t settles_ms(const json_t *values)
+{
+    return strcmp(json_text(values, "reach", ""), "reads") == 0 ? READS_MS : GLIMPSE_MS;
+}
+
+static double reads_per_second(const int64_t *numbers)
+{
+    return stress_rate(numbers, OFFSET_READS) + stress_rate(numbers, MEMBER_READS);
+}
+
+static enum effect effect_of(const char *reach, const int64_t *numbers)
+{
+    bool any = stress_figure(numbers, MULTIXACTS).grown > 0;
+    bool queue = stress_figure(numbers, BUFFER_WAITS).sum > 0;
+    bool reads = reads_per_second(numbers) > 0;
+
+    if (strcmp(reach, "reads") == 0)
+        return any && reads ? EFFECT_ACTIVE : EFFECT_PARTIAL;
+    if (strcmp(reach, "waits") == 0)
+        return any && queue ? EFFECT_ACTIVE : EFFECT_PARTIAL;
+    return any ? EFFECT_ACTIVE : EFFECT_PARTIAL;
+}
+
+/* Most sessions waited for this; "" when nobody waited. */
+static const char *worst_of(const int64_t *numbers)
+{
+    int64_t most = 0;
+    const char *event = "";
+
+    for (size_t i = 0; i < sizeof waits / sizeof waits[0]; i++)
+        if (stress_figure(numbers, FIRST_WAIT + i).sum > most) {
+            most = stress_figure(numbers, FIRST_WAIT + i).sum;
+            event = waits[i].event;
+        }
+    return event;
+}
+
+/* Since the sessions began; null when none were. */
+static json_t *first_reads_ms(const int64_t *numbers, enum figure reads)
+{
+    struct stress_figure figure = stress_figure(numbers, reads);
+
+    return figure.grown > 0 ? json_integer(figure.grew_ms) : json_null();
+}
+
+static void add_numbers(json_t *json, const int64_t *numbers)
+{
+    double reads = reads_per_second(numbers);
+    double hits = stress_rate(numbers, OFFSET_HITS) + stress_rate(numbers, MEMBER_HITS);
+    double made = stress_rate(numbers, MULTIXACTS);
+    json_t *own = json_pack(
+        "{s:f, s:f, s:I, s:f, s:f, s:f, s:f, s:f, s:f, s:I}", "multixacts_per_second", made,
+        "members_per_second", made * stress_mean(numbers, ALL_MEMBERS) / 100, "most_members",
+        (json_int_t) stress_figure(numbers, MOST_MEMBERS).most, "offset_reads_per_second",
+        stress_rate(numbers, OFFSET_READS), "member_reads_per_second",
+        stress_rate(numbers, MEMBER_READS), "hit_percent",
+        hits > 0 ? 100 * hits / (hits + reads) : 0, "waiting_for_buffers",
+        stress_mean(numbers, BUFFER_WAITS), "waiting_for_rows", stress_mean(numbers, ROW_WAITS),
+        "waiting_for_pages", stress_mean(numbers, PAGE_WAITS), "replay_lag_bytes",
+        (json_int_t) stress_figure(numbers, REPLAY_LAG).most);
+
+    for (size_t i = 0; i < sizeof waits / sizeof waits[0]; i++)
+        json_object_set_new(own, waits[i].member, json_real(stress_mean(numbers, FIRST_WAIT + i)));
+    json_object_set_new(own, "first_offset_reads_ms", first_reads_ms(numbers, OFFSET_READS));
+    json_object_set_new(own, "first_member_reads_ms", first_reads_ms(numbers, MEMBER_READS));
+    json_object_update_new(json, own);
+    json_object_update_new(json, json_pack("{s:f, s:I, s:I, s:f}", "locks_per_second",
+                                           stress_worked(numbers, 0), "p50_us",
+                                           (json_int_t) numbers[STRESS_P50_US], "p99_us",
+                                           (json_int_t) numbers[STRESS_P99_US],
+                                           "updates_per_second", stress_worked(numbers, 1)));
+}
+
+static void tell(const json_t *values, const int64_t *numbers, json_t *json,
+                 struct observation *ret_observation)
+{
+    const char *reach = json_text(values, "reach", ""), *worst = worst_of(numbers);
+
+    add_numbers(json, numbers);
+    observation_set(ret_observation, effect_of(reach, numbers), json,
+                    "%.0f multixacts/s of up to %" PRId64 " members; %.0f buffers of them read/s, "
+                    "%.1f sessions waited for these%s%s, and %.1f for a row",
+                    stress_rate(numbers, MULTIXACTS), stress_figure(numbers, MOST_MEMBERS).most,
+                    reads_per_second(numbers), stress_mean(numbers, BUFFER_WAITS),
+                    worst[0] != '\0' ? ", most in " : "", worst, stress_mean(numbers, ROW_WAITS));
+}
+
+STRESS_FUNCTIONS(plan_of, tell)
+
+const struct fault fault_postgres_multixact = {
+    STRESS_FAULT,
+    .name = "postgres.multixact",
+    .summary = "many sessions lock the same rows, until the server reads multixacts from the disk "
+               "again",
+    .loses = "nothing: it writes into a schema of its own, which is dropped",
+    .excludes = "postgres-multixact",
+    .settles_ms = settles_ms,
+};

@@ -1,0 +1,174 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * postgres.multixact-members: the space for members of multixacts is used up, at a rate, until a
+ * share of all that there is.
+ *
+ * Prepared transactions hold a lock of one row. Whoever locks it, too, makes a multixact with all
+ * of them as its members: one short transaction costs as many places as there are holders, and one.
+ */
+#include <inttypes.h>
+
+#include "faults/postgres/stress.h"
+#include "lib/data/json.h"
+
+enum {
+    SETTLE_MS = 4000,
+    HOLDERS_MAX = 1000,
+    TURNS = 4, /* in a second: between them it looks whether it may go on */
+    REACHED_PERCENT = 80
+};
+#define SPACE 4294967296.0 /* PostgreSQL counts members with 32 bits until 18 */
+
+static const struct param params[] = {
+    {.name = "rate",
+     .type = PARAM_RATE,
+     .minimum = 1,
+     .maximum = 1000000000,
+     .help = "members in a second; when not given, as many as one session makes"},
+    {.name = "until",
+     .type = PARAM_PERCENTAGE,
+     .fallback = "10%",
+     .minimum = 0,
+     .maximum = 90,
+     .help = "which part of the space may be in use: there it stops"},
+    {.name = "holders",
+     .type = PARAM_INTEGER,
+     .fallback = "100",
+     .minimum = 1,
+     .maximum = HOLDERS_MAX,
+     .help = "prepared transactions that hold the row; the server's max_prepared_transactions has "
+             "to allow them"},
+    STORM_TARGET_PARAMS,
+    {0},
+};
+
+enum figure { USED, MADE, SPENT_US, WRAPAROUND, REPLAY_LAG, FIGURES };
+
+/* --- the work -------------------------------------------------------------------------------- */
+
+/*
+ * What is between the oldest and the next member: the place of the oldest multixact is in a file,
+ * and the control file has the next one of the last checkpoint, since which we have made so many.
+ * When there was no multixact at that checkpoint, all that came since is in use.
+ */
+#define USED_FUNCTION                                                                              \
+    "CREATE FUNCTION used() RETURNS bigint LANGUAGE plpgsql SECURITY DEFINER"                      \
+    " SET search_path = %s, pg_temp AS $$ DECLARE control record; place bytea; oldest bigint;"     \
+    " BEGIN SELECT oldest_multi_xid::text::bigint AS oldest, next_multixact_id::text::bigint AS"   \
+    " next, next_multi_offset::text::bigint AS written,"                                           \
+    " greatest(next_multi_offset::text::bigint, begun + members) AS members INTO control"          \
+    " FROM pg_control_checkpoint(), made;"                                                         \
+    " place := pg_read_binary_file('pg_multixact/offsets/' ||"                                     \
+    " lpad(upper(to_hex(control.oldest / 65536)), 4, '0'), control.oldest %% 65536 * 4, 4, true);" \
+    " IF control.oldest = control.next OR place IS NULL OR length(place) < 4 THEN"                 \
+    " oldest := control.written; ELSE oldest := get_byte(place, 0) + (get_byte(place, 1) << 8)"    \
+    " + (get_byte(place, 2) << 16) + (get_byte(place, 3)::bigint << 24); END IF;"                  \
+    " RETURN (control.members - oldest) & 4294967295; END $$"
+
+/* Of a turn, by what the server has: a lock makes a multixact only while there are holders. */
+#define MADE_MEMBERS                                                                               \
+    "least(done, (mxid_age('1') - age) & 4294967295) * (SELECT count(*) + least(count(*), 1)"      \
+    " FROM pg_prepared_xacts WHERE starts_with(gid, current_schema || '_'))"
+
+static const char *const *setup_of(struct arena *arena, const struct fault_context *context,
+                                   int64_t holders)
+{
+    const char **setup = arena_array(arena, 3 * (size_t) holders + 7, sizeof *setup);
+    size_t count = 0;
+
+    setup[count++] = "CREATE TABLE held (id int PRIMARY KEY)";
+    setup[count++] = "INSERT INTO held VALUES (1)";
+    setup[count++] = "CREATE TABLE made (begun bigint, members bigint, spent interval)";
+    setup[count++] = "CHECKPOINT";
+    setup[count++] = "INSERT INTO made SELECT next_multi_offset::text::bigint, 0, '0'"
+                     " FROM pg_control_checkpoint()";
+    setup[count++] = arena_printf(arena, USED_FUNCTION, stress_schema(arena, context));
+    for (int64_t i = 0; i < holders; i++) {
+        setup[count++] = "BEGIN";
+        setup[count++] = "SELECT FROM held FOR KEY SHARE";
+        setup[count++] = arena_printf(arena, "PREPARE TRANSACTION '%s_%" PRId64 "'",
+                                      stress_schema(arena, context), i);
+    }
+    setup[count] = NULL;
+    return setup;
+}
+
+static struct stress plan_of(struct arena *arena, const struct fault_context *context,
+                             const json_t *values)
+{
+    int64_t holders = json_number(values, "holders", 1);
+    double rate = json_number_value(json_object_get(values, "rate"));
+    double until = json_number_value(json_object_get(values, "until")) / 100 * SPACE;
+    double locks = rate > 0 ? rate / TURNS / (double) (holders + 1) : SPACE;
+
+    return (struct stress){
+        .title = "postgres.multixact-members",
+        .setup = setup_of(arena, context, holders),
+        .session = "SET synchronous_commit = off",
+        .work_count = 1,
+        .works = {{arena_printf(arena,
+                                "DO $$ DECLARE start timestamptz := clock_timestamp();"
+                                " age bigint := mxid_age('1'); turn timestamptz := start + interval"
+                                " '1 s' / %d; done bigint := 0; BEGIN WHILE done < %.0f AND"
+                                " clock_timestamp() < turn AND (done > 0 OR used() < %.0f) LOOP"
+                                " PERFORM FROM held FOR KEY SHARE; COMMIT; done := done + 1;"
+                                " END LOOP;"
+                                " UPDATE made SET members = members + " MADE_MEMBERS ","
+                                " spent = spent + (greatest(turn, clock_timestamp()) - start)"
+                                " WHERE done > 0; COMMIT;"
+                                " PERFORM pg_sleep(extract(epoch FROM turn - clock_timestamp()));"
+                                " END $$",
+                                TURNS, locks < 1 ? 1 : locks, until),
+                   1}},
+        .look = "SELECT used(), (SELECT members FROM made),"
+                " (SELECT (extract(epoch FROM spent) * 1000000)::bigint FROM made),"
+                " (SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'autovacuum worker'"
+                " AND query LIKE '%to prevent wraparound%'),"
+                " (SELECT max(pg_wal_lsn_diff(pg_current_wal_lsn(), replay_lsn))::bigint"
+                " FROM pg_stat_replication)",
+        .figure_count = FIGURES,
+    };
+}
+
+/* --- observe --------------------------------------------------------------------------------- */
+
+static void tell(const json_t *values, const int64_t *numbers, json_t *json,
+                 struct observation *ret_observation)
+{
+    double wanted = json_number_value(json_object_get(values, "rate"));
+    double spent_s =
+        (double) stress_figure(numbers, SPENT_US).last / 1e6; /* not stopped at until */
+    double made = spent_s > 0 ? (double) stress_figure(numbers, MADE).last / spent_s : 0;
+    double used = (double) stress_figure(numbers, USED).last / SPACE * 100;
+    double left_s = made > 0 ? (100 - used) / 100 * SPACE / made : 0;
+    int64_t vacuums = stress_figure(numbers, WRAPAROUND).most;
+    bool enough = made > 0 && 100 * made >= REACHED_PERCENT * wanted;
+
+    json_object_update_new(json, json_pack("{s:f, s:f, s:f, s:I, s:I}", "members_per_second", made,
+                                           "used_percent", used, "seconds_to_the_limit", left_s,
+                                           "vacuums_against_wraparound", (json_int_t) vacuums,
+                                           "replay_lag_bytes",
+                                           (json_int_t) stress_figure(numbers, REPLAY_LAG).most));
+    if (made <= 0) {
+        observation_set(
+            ret_observation, EFFECT_PARTIAL, json,
+            "no member was made: %.2f %% of the space is in use, and it stops at %.2f %%", used,
+            json_number_value(json_object_get(values, "until")));
+        return;
+    }
+    observation_set(ret_observation, enough ? EFFECT_ACTIVE : EFFECT_PARTIAL, json,
+                    "%.0f members/s, %.2f %% of the space is in use; at this rate the server "
+                    "refuses in %.1f h; %" PRId64 " vacuums against wraparound at once",
+                    made, used, left_s / 3600, vacuums);
+}
+
+STRESS_FUNCTIONS(plan_of, tell)
+
+const struct fault fault_postgres_multixact_members = {
+    STRESS_FAULT,
+    .name = "postgres.multixact-members",
+    .summary = "the space for members of multixacts is used up, until a share of it",
+    .loses = "nothing; what was used comes back only when vacuum has gone through all tables",
+    .excludes = "postgres-multixact",
+    .settle_ms = SETTLE_MS,
+};

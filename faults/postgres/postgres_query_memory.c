@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * postgres.query-memory: queries that take many times the memory that they may, since the planner
+ * knows a table as it was before a load filled it with one value.
+ *
+ * A hash join splits what does not fit into batches. Rows of one value are never split, so that
+ * work_mem holds for none of them.
+ */
+#include <inttypes.h>
+#include <string.h>
+
+#include "faults/postgres/stress.h"
+#include "lib/data/json.h"
+
+enum { SETTLE_MS = 3000, ROWS_MAX = 100000000, KNOWN_PART = 1000 };
+
+static const struct param params[] = {
+    {.name = "rows",
+     .type = PARAM_INTEGER,
+     .fallback = "1000000",
+     .minimum = KNOWN_PART,
+     .maximum = ROWS_MAX,
+     .help = "that the planner knows nothing of; some 50 bytes of each session's memory for each"},
+    {.name = "clients",
+     .type = PARAM_INTEGER,
+     .fallback = "4",
+     .minimum = 1,
+     .maximum = STORM_CLIENTS_MAX / 2,
+     .help = "sessions that ask without a pause"},
+    {.name = "statistics",
+     .type = PARAM_CHOICE,
+     .choices = "stale|fresh",
+     .fallback = "stale",
+     .help = "fresh: the table is analyzed after the load, as it should be"},
+    STORM_TARGET_PARAMS,
+    {0},
+};
+
+enum figure { LARGEST, ALL, PEAK, SHARED, ALLOWED, TEMPORARY, FIGURES };
+
+/* --- the work -------------------------------------------------------------------------------- */
+
+static struct stress plan_of(struct arena *arena, const struct fault_context *context,
+                             const json_t *values)
+{
+    static const char *const setup[] = {NULL};
+    int64_t rows = json_number(values, "rows", 1);
+    bool fresh = strcmp(json_text(values, "statistics", ""), "fresh") == 0;
+    const char *const fill[] = {
+        "CREATE UNLOGGED TABLE accounts (id int)",
+        arena_printf(arena, "INSERT INTO accounts SELECT generate_series(1, %" PRId64 ")",
+                     2 * rows),
+        "ALTER TABLE accounts ADD PRIMARY KEY (id)",
+        "VACUUM ANALYZE accounts",
+        "CREATE UNLOGGED TABLE orders (account int) WITH (autovacuum_enabled = off)",
+        arena_printf(arena, "INSERT INTO orders SELECT generate_series(1, %" PRId64 ")",
+                     rows / KNOWN_PART),
+        "ANALYZE orders",
+        arena_printf(arena, "INSERT INTO orders SELECT 42 FROM generate_series(1, %" PRId64 ")",
+                     rows),
+        fresh ? "ANALYZE orders" : NULL,
+        NULL,
+    };
+    const char **copy = arena_array(arena, sizeof fill / sizeof fill[0], sizeof *copy);
+
+    memcpy(copy, fill, sizeof fill);
+    return (struct stress){
+        .title = "postgres.query-memory",
+        .setup = setup,
+        .fill = copy,
+        .session = "SET max_parallel_workers_per_gather = 0",
+        .work_count = 1,
+        .works = {{"SELECT count(*) FROM accounts JOIN orders ON account = id",
+                   (size_t) json_number(values, "clients", 1)}},
+        .look = arena_printf(
+            arena,
+            "SELECT max(own)::bigint, sum(own)::bigint, max(peak)::bigint, max(shared)::bigint,"
+            " (pg_size_bytes(current_setting('work_mem')) *"
+            " current_setting('hash_mem_multiplier')::float8)::bigint,"
+            " (SELECT temp_bytes FROM pg_stat_database WHERE datname = current_database()) FROM"
+            " (SELECT 1024 * substring(pg_read_file('/proc/' || pid || '/smaps_rollup', 0, 8192,"
+            " true) FROM 'Pss_Anon: +(\\d+)')::bigint AS own,"
+            " 1024 * substring(status FROM 'VmHWM:\\s+(\\d+)')::bigint AS peak,"
+            " 1024 * (substring(status FROM 'RssFile:\\s+(\\d+)')::bigint +"
+            " substring(status FROM 'RssShmem:\\s+(\\d+)')::bigint) AS shared"
+            " FROM pg_stat_activity,"
+            " pg_read_file('/proc/' || pid || '/status', 0, 8192, true) AS status WHERE"
+            " application_name = 'ordeal %s' AND pid <> pg_backend_pid()) AS sessions",
+            context->uid),
+        .figure_count = FIGURES,
+    };
+}
+
+/* --- observe --------------------------------------------------------------------------------- */
+
+/*
+ * A session has the most for the last tenth of a query, and a look may miss that each time. The
+ * kernel keeps the peak of all that is resident (VmHWM, proc(5)); less the most that was ever seen
+ * of what is shared, it is memory that the session did have.
+ */
+static int64_t largest_of(const int64_t *numbers)
+{
+    int64_t seen = stress_figure(numbers, LARGEST).most;
+    int64_t kept = stress_figure(numbers, PEAK).most - stress_figure(numbers, SHARED).most;
+
+    return kept > seen ? kept : seen;
+}
+
+/* With fresh statistics it is the other way round: nothing is to be seen but the answers. */
+static void tell(const json_t *values, const int64_t *numbers, json_t *json,
+                 struct observation *ret_observation)
+{
+    bool fresh = strcmp(json_text(values, "statistics", ""), "fresh") == 0;
+    int64_t largest = largest_of(numbers), all = stress_figure(numbers, ALL).most;
+    int64_t allowed = stress_figure(numbers, ALLOWED).last;
+    bool beyond = allowed > 0 && largest > 2 * allowed;
+    bool bites = fresh ? numbers[STRESS_WORKED] > 0 && !beyond : beyond;
+
+    json_object_update_new(
+        json, json_pack("{s:I, s:I, s:I, s:f, s:f, s:I}", "session_bytes", (json_int_t) largest,
+                        "all_bytes", (json_int_t) all, "allowed_bytes", (json_int_t) allowed,
+                        "temporary_bytes_per_second", stress_rate(numbers, TEMPORARY),
+                        "answers_per_second", stress_worked(numbers, 0), "p50_us",
+                        (json_int_t) numbers[STRESS_P50_US]));
+    observation_set(
+        ret_observation, bites ? EFFECT_ACTIVE : EFFECT_PARTIAL, json,
+        "a session had up to %.0f MiB where work_mem allows %.0f, a look saw %.0f in all; "
+        "%.2f answers/s, %.1f MiB/s of temporary files",
+        (double) largest / 0x1p20, (double) allowed / 0x1p20, (double) all / 0x1p20,
+        stress_worked(numbers, 0), stress_rate(numbers, TEMPORARY) / 0x1p20);
+}
+
+STRESS_FUNCTIONS(plan_of, tell)
+
+const struct fault fault_postgres_query_memory = {
+    STRESS_FAULT,
+    .name = "postgres.query-memory",
+    .summary = "queries take many times the memory that they may, by statistics that are stale",
+    .loses = "nothing; when there is no memory left the kernel kills a session, and all others end",
+    .excludes = "postgres-query-memory",
+    .settle_ms = SETTLE_MS,
+};

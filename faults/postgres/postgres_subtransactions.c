@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * postgres.subtransactions: transactions with more subtransactions than the server keeps in memory
+ * for each session (64), and readers who must ask the files for every row of theirs.
+ */
+#include <inttypes.h>
+
+#include "faults/postgres/stress.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+
+enum {
+    SETTLE_MS = 2000, /* some transactions have begun, and were read */
+    PAUSE_MAX_MS = 60000,
+    SUBTRANSACTIONS_MAX = 10000
+};
+
+static const struct param params[] = {
+    {.name = "clients",
+     .type = PARAM_INTEGER,
+     .fallback = "8",
+     .minimum = 1,
+     .maximum = STORM_CLIENTS_MAX / 2,
+     .help = "sessions that write, each time in a subtransaction of its own"},
+    {.name = "subtransactions",
+     .type = PARAM_INTEGER,
+     .fallback = "100",
+     .minimum = 1,
+     .maximum = SUBTRANSACTIONS_MAX,
+     .help = "of each transaction; up to 64 the server remembers"},
+    {.name = "pause",
+     .type = PARAM_DURATION,
+     .fallback = "1s",
+     .maximum = PAUSE_MAX_MS,
+     .help = "how long a transaction stays open after them"},
+    {.name = "readers",
+     .type = PARAM_INTEGER,
+     .fallback = "8",
+     .minimum = 1,
+     .maximum = STORM_CLIENTS_MAX / 2,
+     .help = "sessions that read the rows without a pause"},
+    STORM_TARGET_PARAMS,
+    {0},
+};
+
+enum figure { HITS, READS, WAITS, REPLAY_LAG, FIGURES };
+enum { STANDBY_LOOKUPS = FIGURES, STANDBY_US, ALL_FIGURES };
+
+static const char look[] =
+    "SELECT sum(blks_hit)::bigint, sum(blks_read)::bigint,"
+    " (SELECT count(*) FROM pg_stat_activity WHERE wait_event ILIKE 'subtrans%'),"
+    " (SELECT max(pg_wal_lsn_diff(pg_current_wal_lsn(), replay_lsn))::bigint"
+    " FROM pg_stat_replication)"
+    " FROM pg_stat_slru WHERE name ILIKE 'subtrans%'";
+/* A standby learns of few subtransactions by name: when there are more, its readers ask, too. */
+enum { STANDBY_READS = 100 };
+static const char standby_look[] =
+    "SELECT (SELECT sum(blks_hit + blks_read)::bigint FROM pg_stat_slru"
+    " WHERE name ILIKE 'subtrans%'),"
+    " (extract(epoch FROM clock_timestamp() - begun) * 1000000)::bigint"
+    " FROM (SELECT clock_timestamp() AS begun OFFSET 0) AS before,"
+    " LATERAL (SELECT sum(total) AS all_totals FROM generate_series(1, 100) AS turn,"
+    " LATERAL (SELECT sum(value) AS total FROM written WHERE turn > 0 AND begun IS NOT NULL"
+    " OFFSET 0) AS read) AS reads WHERE all_totals IS NOT NULL";
+
+/* --- the work -------------------------------------------------------------------------------- */
+
+/*
+ * The last subtransaction is rolled back. A snapshot takes whatever is newer than the last end of
+ * any transaction for invisible without a lookup: writers in step on an idle server would cost
+ * their readers nothing.
+ */
+static const char *writing(struct arena *arena, const json_t *values)
+{
+    int64_t count = json_number(values, "subtransactions", 1);
+
+    return arena_printf(arena,
+                        "DO $$ BEGIN FOR i IN 1..%" PRId64 " LOOP BEGIN"
+                        " UPDATE written SET value = i WHERE id = 1 + pg_backend_pid() %% 1000;"
+                        " IF i = %" PRId64 " THEN RAISE data_exception; END IF;"
+                        " EXCEPTION WHEN data_exception THEN NULL; END; END LOOP;"
+                        " PERFORM pg_sleep(%.3f); END $$",
+                        count, count, (double) json_number(values, "pause", 0) / 1000);
+}
+
+static struct stress plan_of(struct arena *arena, const struct fault_context *context,
+                             const json_t *values)
+{
+    /* with room for all versions of a row on its page, where readers can clear them away */
+    static const char *const setup[] = {
+        "CREATE TABLE written (id int PRIMARY KEY, value int) WITH (fillfactor = 10)",
+        "INSERT INTO written SELECT id, 0 FROM generate_series(1, 1000) AS id", NULL};
+
+    (void) context;
+    return (struct stress){
+        .title = "postgres.subtransactions",
+        .setup = setup,
+        .session = "SET synchronous_commit = local",
+        .work_count = 2,
+        .works = {{writing(arena, values), (size_t) json_number(values, "clients", 1)},
+                  {"SELECT sum(value) FROM written", (size_t) json_number(values, "readers", 1)}},
+        .look = look,
+        .figure_count = FIGURES,
+        .standby_look = standby_look,
+        .standby_figure_count = ALL_FIGURES - FIGURES,
+    };
+}
+
+/* --- observe --------------------------------------------------------------------------------- */
+
+/* How many subtransactions began in a second. Each is written down once. */
+static double begun_per_second(const json_t *values, const int64_t *numbers)
+{
+    int64_t ms = numbers[STRESS_ELAPSED_MS] > 1000 ? numbers[STRESS_ELAPSED_MS] : 1000;
+    int64_t transactions = numbers[STRESS_WORKED] + json_number(values, "clients", 0);
+
+    return (double) (transactions * json_number(values, "subtransactions", 0)) * 1000 / (double) ms;
+}
+
+static void tell(const json_t *values, const int64_t *numbers, json_t *json,
+                 struct observation *ret_observation)
+{
+    double begun = begun_per_second(values, numbers);
+    double asked = stress_rate(numbers, HITS) + stress_rate(numbers, READS);
+
+    double standby = stress_rate(numbers, STANDBY_LOOKUPS);
+    double standby_ms = stress_mean(numbers, STANDBY_US) / 1000 / STANDBY_READS;
+
+    json_object_update_new(
+        json, json_pack("{s:f, s:f, s:f, s:f, s:I, s:f, s:f}", "begun_per_second", begun,
+                        "lookups_per_second", asked, "reads_per_second",
+                        stress_rate(numbers, READS), "waiting", stress_mean(numbers, WAITS),
+                        "replay_lag_bytes", (json_int_t) stress_figure(numbers, REPLAY_LAG).most,
+                        "standby_lookups_per_second", standby, "standby_read_ms", standby_ms));
+    observation_set(ret_observation, asked > 2 * begun ? EFFECT_ACTIVE : EFFECT_PARTIAL, json,
+                    "%.0f subtransactions/s, looked up %.0f times/s, %.0f of them on the disk; "
+                    "%.1f sessions waited for that; on a standby %.0f times/s, and a read there "
+                    "took %.2f ms",
+                    begun, asked, stress_rate(numbers, READS), stress_mean(numbers, WAITS), standby,
+                    standby_ms);
+}
+
+STRESS_FUNCTIONS(plan_of, tell)
+
+const struct fault fault_postgres_subtransactions = {
+    STRESS_FAULT,
+    .name = "postgres.subtransactions",
+    .summary = "transactions with more subtransactions than the server remembers, and readers of "
+               "their rows",
+    .loses = "nothing: it writes into a schema of its own, which is dropped",
+    .excludes = "postgres-subtransactions",
+    .settle_ms = SETTLE_MS,
+};

@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * postgres.update: rows of a table that is larger than the server's memory are changed at random,
+ * so that each change waits for the disk: to read the page, and to sync the WAL.
+ */
+#include <inttypes.h>
+#include <string.h>
+
+#include "faults/postgres/stress.h"
+#include "lib/data/json.h"
+
+enum {
+    SETTLE_MS = 3000,
+    DELAY_MAX_MS = 60000,
+    ROW_BYTES = 1000,
+    ROW_PERCENT = 13, /* of a page, with its header */
+    PAGE_BYTES = 8192
+};
+
+static const struct param params[] = {
+    {.name = "kind",
+     .type = PARAM_CHOICE,
+     .choices = "update|upsert|read",
+     .fallback = "update",
+     .help = "upsert: INSERT ... ON CONFLICT DO UPDATE; read: by primary key"},
+    {.name = "size",
+     .type = PARAM_SIZE,
+     .fallback = "256MiB",
+     .minimum = 1 << 20,
+     .maximum = INT64_C(1) << 50,
+     .help = "of the table; more than the server's memory, or nobody waits for a page"},
+    {.name = "clients",
+     .type = PARAM_INTEGER,
+     .fallback = "16",
+     .minimum = 1,
+     .maximum = STORM_CLIENTS_MAX / 2,
+     .help = "sessions that do so without a pause"},
+    {.name = "rows-a-page",
+     .type = PARAM_INTEGER,
+     .fallback = "6",
+     .minimum = 1,
+     .maximum = 6,
+     .help = "with fewer the table is filled sooner, and a whole page is shorter in the WAL"},
+    {.name = "delay",
+     .type = PARAM_DURATION,
+     .fallback = "0s",
+     .maximum = DELAY_MAX_MS,
+     .help = "from the filled table to the first change: for a disk.limit to begin in between"},
+    STORM_TARGET_PARAMS,
+    {0},
+};
+
+/* Sessions that do something just now, and what for. */
+enum figure { BUSY, PAGE_WAITS, WAL_WAITS, STANDBY_WAITS, PAGES_READ, FIGURES };
+
+/* --- the work -------------------------------------------------------------------------------- */
+
+#define ANY_ROW "(SELECT 1 + floor(random() * %" PRId64 ")::bigint)"
+
+static const char *text_of(struct arena *arena, const char *kind, int64_t rows)
+{
+    if (strcmp(kind, "read") == 0)
+        return arena_printf(arena, "SELECT balance FROM accounts WHERE id = " ANY_ROW, rows);
+    if (strcmp(kind, "upsert") == 0)
+        return arena_printf(arena,
+                            "INSERT INTO accounts SELECT " ANY_ROW ", 1, '' ON CONFLICT (id)"
+                            " DO UPDATE SET balance = accounts.balance + 1",
+                            rows);
+    return arena_printf(arena, "UPDATE accounts SET balance = balance + 1 WHERE id = " ANY_ROW,
+                        rows);
+}
+
+static struct stress plan_of(struct arena *arena, const struct fault_context *context,
+                             const json_t *values)
+{
+    static const char *const setup[] = {NULL};
+    int64_t each = json_number(values, "rows-a-page", 1);
+    int64_t rows = json_number(values, "size", PAGE_BYTES) / PAGE_BYTES * each;
+    const char **fill = arena_array(arena, 4, sizeof *fill);
+
+    /* seven would fit: changed ones stay on their page, and leave autovacuum nothing to do */
+    fill[0] =
+        arena_printf(arena,
+                     "CREATE TABLE accounts (id bigint PRIMARY KEY, balance bigint, filler text)"
+                     " WITH (autovacuum_enabled = off, fillfactor = %" PRId64 ")",
+                     each * ROW_PERCENT + 1);
+    fill[1] = arena_printf(arena,
+                           "INSERT INTO accounts SELECT id, 0, repeat('x', %d)"
+                           " FROM generate_series(1, %" PRId64 ") AS id",
+                           ROW_BYTES, rows);
+    /* or readers would write: hint bits. It takes as long as the rest, and writers need none */
+    if (strcmp(json_text(values, "kind", ""), "read") == 0)
+        fill[2] = "VACUUM accounts";
+    return (struct stress){
+        .title = "postgres.update",
+        .setup = setup,
+        .fill = fill,
+        .delay_ms = (int) json_number(values, "delay", 0),
+        .session = "",
+        .work_count = 1,
+        .works = {{text_of(arena, json_text(values, "kind", ""), rows),
+                   (size_t) json_number(values, "clients", 1)}},
+        .look = arena_printf(
+            arena,
+            "SELECT count(*), count(*) FILTER (WHERE wait_event = 'DataFileRead'),"
+            " count(*) FILTER (WHERE wait_event IN ('WALSync', 'WalSync', 'WALWrite', 'WalWrite')),"
+            " count(*) FILTER (WHERE wait_event = 'SyncRep'),"
+            " (SELECT heap_blks_read + idx_blks_read FROM pg_statio_all_tables"
+            " WHERE relid = 'accounts'::regclass)"
+            " FROM pg_stat_activity WHERE application_name = 'ordeal %s' AND state = 'active'"
+            " AND pid <> pg_backend_pid()",
+            context->uid),
+        .figure_count = FIGURES,
+    };
+}
+
+/* --- observe --------------------------------------------------------------------------------- */
+
+static int64_t settles_ms(const json_t *values)
+{
+    return json_number(values, "delay", 0) + SETTLE_MS;
+}
+
+/* Which part of the time of a change went there, by who was seen waiting for what. */
+static double part_of(const int64_t *numbers, enum figure figure)
+{
+    int64_t busy = stress_figure(numbers, BUSY).sum;
+
+    return busy > 0 ? (double) stress_figure(numbers, figure).sum / (double) busy : 0;
+}
+
+/* N clients without a pause: the mean latency is N divided by the rate (Little's law). */
+static void tell(const json_t *values, const int64_t *numbers, json_t *json,
+                 struct observation *ret_observation)
+{
+    double rate = stress_worked(numbers, 0);
+    double mean_ms = rate > 0 ? 1000 * (double) json_number(values, "clients", 0) / rate : 0;
+    double pages_ms = mean_ms * part_of(numbers, PAGE_WAITS);
+    double wal_ms = mean_ms * part_of(numbers, WAL_WAITS);
+    double standby_ms = mean_ms * part_of(numbers, STANDBY_WAITS);
+    double reads = rate > 0 ? stress_rate(numbers, PAGES_READ) / rate : 0;
+
+    json_object_update_new(
+        json, json_pack("{s:f, s:f, s:I, s:I, s:f, s:f, s:f, s:f}", "per_second", rate, "mean_ms",
+                        mean_ms, "p50_us", (json_int_t) numbers[STRESS_P50_US], "p99_us",
+                        (json_int_t) numbers[STRESS_P99_US], "pages_ms", pages_ms, "wal_ms", wal_ms,
+                        "standby_ms", standby_ms, "pages_read_each", reads));
+    observation_set(ret_observation, reads > 0.5 ? EFFECT_ACTIVE : EFFECT_PARTIAL, json,
+                    "%.0f/s, %.1f ms each: %.1f for pages, %.1f to sync WAL, %.1f for a standby; "
+                    "p99 %.1f ms; %.1f pages read for each",
+                    rate, mean_ms, pages_ms, wal_ms, standby_ms,
+                    (double) numbers[STRESS_P99_US] / 1000, reads);
+}
+
+STRESS_FUNCTIONS(plan_of, tell)
+
+const struct fault fault_postgres_update = {
+    STRESS_FAULT,
+    .name = "postgres.update",
+    .summary = "random rows of a table larger than memory are changed, so that the disk decides",
+    .loses = "nothing: it writes into a schema of its own, which is dropped",
+    .excludes = "postgres-update",
+    .settles_ms = settles_ms,
+};

@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * postgres.vacuum: a table loses a part of its rows to an update, and is vacuumed; over and over.
+ * What a VACUUM takes is measured: time, WAL, and the memory of its session.
+ */
+#include <inttypes.h>
+#include <string.h>
+
+#include "faults/postgres/stress.h"
+#include "lib/data/json.h"
+
+enum { SETTLE_MS = 5000, LOOK_MS = 20, ROWS_MAX = 1000000000, LEAST_MEMORY = 1 << 20 };
+
+/* Of a published comparison: with one size all seven are given. */
+static const struct shape {
+    double update; /* percent */
+    bool index;
+    int64_t sizes;
+} shapes[] = {{5, false, 1}, {50, false, 1}, {95, false, 1}, {5, true, 1},
+              {50, true, 1}, {95, true, 1},  {95, true, 5}};
+
+enum { SHAPES = sizeof shapes / sizeof shapes[0] };
+
+static const struct param params[] = {
+    {.name = "case",
+     .type = PARAM_INTEGER,
+     .minimum = 1,
+     .maximum = SHAPES,
+     .help =
+         "in place of update and index: 5, 50 and 95 % without an index (1 to 3) and with one (4 "
+         "to 6), and 95 % with one of five times the rows (7)"},
+    {.name = "rows",
+     .type = PARAM_INTEGER,
+     .fallback = "1000000",
+     .minimum = 1000,
+     .maximum = ROWS_MAX,
+     .help = "of the table; some 40 bytes each, and 20 in an index"},
+    {.name = "update",
+     .type = PARAM_PERCENTAGE,
+     .fallback = "50%",
+     .minimum = 1,
+     .maximum = 100,
+     .help = "of them, before each VACUUM"},
+    {.name = "index",
+     .type = PARAM_BOOLEAN,
+     .fallback = "yes",
+     .help = "with one, VACUUM has to remember what it removes"},
+    {.name = "memory",
+     .type = PARAM_SIZE,
+     .fallback = "256MiB",
+     .minimum = LEAST_MEMORY,
+     .maximum = INT64_C(1) << 40,
+     .help = "maintenance_work_mem"},
+    STORM_TARGET_PARAMS,
+    {0},
+};
+
+enum figure { OWN, DONE, SPENT_US, WAL, FIGURES };
+
+/* --- the work -------------------------------------------------------------------------------- */
+
+static struct shape shape_of(const json_t *values)
+{
+    int64_t number = json_number(values, "case", 0);
+
+    if (number > 0)
+        return shapes[number - 1];
+    return (struct shape){.update = json_number_value(json_object_get(values, "update")),
+                          .index = json_flag(values, "index", true),
+                          .sizes = 1};
+}
+
+/*
+ * One statement begins a line of `passes` right before VACUUM, which has to be a statement by
+ * itself, and the next one ends it right after. The update is on the disk by then, and short
+ * transactions of others that could still see its old rows are over.
+ */
+static struct stress plan_of(struct arena *arena, const struct fault_context *context,
+                             const json_t *values)
+{
+    static const char *const setup[] = {
+        "CREATE TABLE passes (id serial, begun timestamptz, ended timestamptz, lsn pg_lsn, "
+        "wal bigint)",
+        "GRANT USAGE ON SEQUENCE passes_id_seq TO public", NULL};
+    const char **fill = arena_array(arena, 6, sizeof *fill);
+    const struct shape shape = shape_of(values);
+    int64_t rows = json_number(values, "rows", 1) * shape.sizes;
+    size_t count = 0;
+
+    fill[count++] = "CREATE TABLE filled (id int, value int) WITH (autovacuum_enabled = off)";
+    fill[count++] = arena_printf(
+        arena, "INSERT INTO filled SELECT id, 0 FROM generate_series(1, %" PRId64 ") AS id", rows);
+    if (shape.index)
+        fill[count++] = "CREATE INDEX ON filled (id)";
+    fill[count++] = "VACUUM ANALYZE filled";
+    fill[count++] = stress_own(arena, context, "filled");
+    return (struct stress){
+        .title = "postgres.vacuum",
+        .setup = setup,
+        .fill = fill,
+        .session = arena_printf(
+            arena, "SET synchronous_commit = local; SET maintenance_work_mem = %" PRId64,
+            json_number(values, "memory", LEAST_MEMORY) / 1024),
+        .work_count = 1,
+        .works =
+            {{.sql = arena_printf(
+                  arena,
+                  "BEGIN; UPDATE passes SET ended = statement_timestamp(), wal ="
+                  " pg_wal_lsn_diff(pg_current_wal_insert_lsn(), lsn) WHERE ended IS NULL;"
+                  " COMMIT; BEGIN; UPDATE filled SET value = value + 1 WHERE id %% 1000 < %.0f;"
+                  " COMMIT; SELECT pg_sleep(0.1); SET LOCAL synchronous_commit = off;"
+                  " INSERT INTO passes (begun, lsn)"
+                  " VALUES (clock_timestamp(), pg_current_wal_insert_lsn())",
+                  shape.update * 10),
+              .clients = 1,
+              .then = "VACUUM filled"}},
+        .look = arena_printf(
+            arena,
+            "SELECT 1024 * substring(pg_read_file('/proc/' || pid || '/status', 0, 8192, true)"
+            " FROM 'RssAnon:\\s+(\\d+)')::bigint, done, spent, wal FROM (SELECT count(*) AS done,"
+            " (sum(extract(epoch FROM ended - begun)) * 1000000)::bigint AS spent,"
+            " sum(wal)::bigint AS wal FROM passes WHERE ended IS NOT NULL) AS all_passes"
+            " LEFT JOIN pg_stat_activity ON application_name = 'ordeal %s' AND query ~ '^VACUUM'"
+            " AND state = 'active' LIMIT 1",
+            context->uid),
+        .figure_count = FIGURES,
+        .look_ms = LOOK_MS,
+    };
+}
+
+/* --- observe --------------------------------------------------------------------------------- */
+
+static void tell(const json_t *values, const int64_t *numbers, json_t *json,
+                 struct observation *ret_observation)
+{
+    int64_t done = stress_figure(numbers, DONE).last;
+    double each = done > 0 ? (double) done : 1;
+    double seconds = (double) stress_figure(numbers, SPENT_US).last / each / 1e6;
+    double wal = (double) stress_figure(numbers, WAL).last / each;
+    int64_t own = stress_figure(numbers, OWN).most;
+    const struct shape shape = shape_of(values);
+
+    json_object_update_new(json,
+                           json_pack("{s:I, s:f, s:i, s:I, s:f, s:f, s:I}", "rows",
+                                     (json_int_t) json_number(values, "rows", 1) * shape.sizes,
+                                     "updated", shape.update, "indexes", shape.index ? 1 : 0,
+                                     "vacuums", (json_int_t) done, "seconds_each", seconds,
+                                     "wal_bytes_each", wal, "session_bytes", (json_int_t) own));
+    observation_set(ret_observation, done > 0 ? EFFECT_ACTIVE : EFFECT_PARTIAL, json,
+                    "%" PRId64 " times vacuumed, each %.3f s and %.2f MiB of WAL; its session had "
+                    "up to %.1f MiB",
+                    done, seconds, wal / 0x1p20, (double) own / 0x1p20);
+}
+
+STRESS_FUNCTIONS(plan_of, tell)
+
+const struct fault fault_postgres_vacuum = {
+    STRESS_FAULT,
+    .name = "postgres.vacuum",
+    .summary = "a table is updated and vacuumed over and over; what a VACUUM takes is measured",
+    .loses = "nothing: it writes into a schema of its own, which is dropped",
+    .excludes = "postgres-vacuum",
+    .settle_ms = SETTLE_MS,
+};

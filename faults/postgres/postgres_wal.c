@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: MIT */
+/* postgres.wal: the server writes so much more WAL in a second, as a bulk load or a batch does. */
+#include <inttypes.h>
+
+#include "faults/postgres/stress.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+
+enum {
+    SETTLE_MS = 3000,
+    CLIENTS = 4,
+    PIECE_BYTES = 64 * 1024,
+    REACHED_PERCENT = 80 /* less is another experiment */
+};
+
+static const struct param params[] = {
+    {.name = "rate",
+     .type = PARAM_THROUGHPUT,
+     .fallback = "16MiB/s",
+     .minimum = PIECE_BYTES,
+     .maximum = INT64_C(1) << 40,
+     .help = "WAL of the fault's own"},
+    STORM_TARGET_PARAMS,
+    {0},
+};
+
+enum figure { WRITTEN, REPLAY_LAG, FIGURES };
+
+static const char look[] = "SELECT pg_wal_lsn_diff(pg_current_wal_lsn(), '0/0')::bigint,"
+                           " (SELECT max(pg_wal_lsn_diff(pg_current_wal_lsn(), replay_lsn))::bigint"
+                           " FROM pg_stat_replication)";
+
+/* --- the work -------------------------------------------------------------------------------- */
+
+static double rate_of(const json_t *values)
+{
+    return json_number_value(json_object_get(values, "rate"));
+}
+
+/*
+ * Each of the sessions writes its part of every tenth of a second, and then waits until the next
+ * one begins: what it took to write it is no pause. Messages leave nothing behind but the WAL.
+ */
+static struct stress plan_of(struct arena *arena, const struct fault_context *context,
+                             const json_t *values)
+{
+    static const char *const setup[] = {NULL};
+    int64_t pieces = (int64_t) (rate_of(values) / 10 / CLIENTS / PIECE_BYTES + 0.5);
+    int64_t bytes = (int64_t) (rate_of(values) / 10 / CLIENTS);
+
+    (void) context;
+    return (struct stress){
+        .title = "postgres.wal",
+        .setup = setup,
+        .session = "SET synchronous_commit = local",
+        .work_count = 1,
+        .works = {{arena_printf(
+                       arena,
+                       "SELECT count(pg_logical_emit_message(false, 'ordeal', repeat('x', %" PRId64
+                       "))) FROM generate_series(1, %" PRId64 ");"
+                       " SELECT pg_sleep(0.1 - extract(epoch FROM clock_timestamp())::numeric %% "
+                       "0.1)",
+                       pieces > 0 ? bytes / pieces : bytes, pieces > 0 ? pieces : 1),
+                   CLIENTS}},
+        .look = look,
+        .figure_count = FIGURES,
+    };
+}
+
+/* --- observe --------------------------------------------------------------------------------- */
+
+static void tell(const json_t *values, const int64_t *numbers, json_t *json,
+                 struct observation *ret_observation)
+{
+    double wanted = rate_of(values), written = stress_rate(numbers, WRITTEN);
+    int64_t lag = stress_figure(numbers, REPLAY_LAG).most;
+    /* the server's is everybody's: ours is what our sessions have got done */
+    double ours = stress_worked(numbers, 0) * wanted / (10 * CLIENTS);
+    double least = ours < written ? ours : written;
+
+    json_object_update_new(json, json_pack("{s:f, s:f, s:I}", "bytes_per_second", written,
+                                           "wanted_bytes_per_second", wanted, "replay_lag_bytes",
+                                           (json_int_t) lag));
+    observation_set(ret_observation,
+                    100 * least >= REACHED_PERCENT * wanted ? EFFECT_ACTIVE : EFFECT_PARTIAL, json,
+                    "%.1f MiB/s of WAL, %.1f of them asked for; standbys up to %.1f MiB behind",
+                    written / 0x1p20, wanted / 0x1p20, (double) lag / 0x1p20);
+}
+
+STRESS_FUNCTIONS(plan_of, tell)
+
+const struct fault fault_postgres_wal = {
+    STRESS_FAULT,
+    .name = "postgres.wal",
+    .summary = "the server writes so much more WAL in a second",
+    .loses = "nothing; a volume for WAL without room ends the server",
+    .excludes = "postgres-wal",
+    .settle_ms = SETTLE_MS,
+};

@@ -1,0 +1,492 @@
+/* SPDX-License-Identifier: MIT */
+#include "faults/postgres/stress_inside.h"
+
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "faults/common/needs.h"
+#include "faults/connections/server_watch.h"
+#include "lib/base/clock.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/process.h"
+#include "lib/os/title.h"
+
+_Static_assert((int) STRESS_NUMBERS <= (int) BURDEN_NUMBERS, "the figures do not fit on the board");
+
+enum {
+    TELL_MS = 100,
+    FILL_MARGIN_MS = 15000, /* of inject()'s deadline */
+    LOOK_EVERY_MS = 250,
+    LOOK_MS = 5000,
+    TIMEOUT_MS = 10000, /* of an attempt to get a session */
+    RETRY_MS = 100,
+    DESERTED_MS = 5000, /* in which a primary has let the superuser in, and none of the sessions */
+    STANDBYS_MS = 300   /* for standbys to have what was done */
+};
+
+const char *stress_schema(struct arena *arena, const struct fault_context *context)
+{
+    char *name = arena_printf(arena, "ordeal_%s", context->uid);
+
+    for (char *at = name; *at != '\0'; at++)
+        if (*at == '-')
+            *at = '_';
+    return name;
+}
+
+const char *stress_own(struct arena *arena, const struct fault_context *context, const char *table)
+{
+    const char *name = context->database->workload.user;
+    char *quoted = arena_array(arena, 2 * strlen(name) + 1, 1);
+
+    for (char *at = quoted; *name != '\0'; *at++ = *name++)
+        if (*name == '"')
+            *at++ = '"';
+    return arena_printf(arena, "ALTER TABLE %s OWNER TO \"%s\"", table, quoted);
+}
+
+/* --- where it works -------------------------------------------------------------------------- */
+
+/* Sessions of a stress have settings of their own, so they go past an endpoint that is a pooler. */
+static enum status aim(struct arena *arena, const struct fault_context *context,
+                       const json_t *values, struct storm_target *target, struct storm_plan *plan,
+                       struct error *err)
+{
+    *target = storm_target_read(arena, context, values);
+    if (target->address != NULL && target->pooled && json_object_get(values, "port") == NULL) {
+        target->address = NULL;
+        target->port = context->database->port;
+        target->pooled = false;
+    }
+    plan->kind = STORM_WORK;
+    plan->timeout_ms = TIMEOUT_MS;
+    plan->retry_ms = RETRY_MS;
+    return storm_aim(arena, target, plan, err);
+}
+
+static size_t count_clients(const struct stress *stress)
+{
+    size_t clients = 0;
+
+    for (size_t i = 0; i < stress->work_count; i++)
+        clients += stress->works[i].clients;
+    return clients;
+}
+
+enum status stress_supported(const struct fault_context *context, const json_t *values,
+                             stress_plan *plan, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct storm_plan storm = {0};
+    struct storm_target target;
+    enum status status = needs_endpoint(context, err);
+
+    if (status != STATUS_OK)
+        return status;
+    struct stress stress = plan(arena, context, values);
+    storm.clients = count_clients(&stress);
+    status = aim(arena, context, values, &target, &storm, err);
+    if (status == STATUS_OK && target.pooled) {
+        error_set(err, STATUS_UNSUPPORTED, "port %d is a pooler's, which gives sessions to others",
+                  target.port);
+        error_hint(err, "A stress changes the settings of its sessions. Let it have the server.");
+        return STATUS_UNSUPPORTED;
+    }
+    return status == STATUS_OK ? storm_can_hold(&storm, err) : status;
+}
+
+/* --- the schema ------------------------------------------------------------------------------ */
+
+enum status stress_say(PGconn *connection, const char *sql, int64_t deadline_ns, struct error *err)
+{
+    OWNED_PG_RESULT PGresult *result = NULL;
+
+    return pg_query(connection, sql, deadline_ns, &result, err);
+}
+
+void stress_replicate(PGconn *connection)
+{
+    enum status ignored =
+        stress_say(connection, "SET synchronous_commit = on", deadline_in_ms(STANDBYS_MS), NULL);
+
+    if (ignored == STATUS_OK)
+        ignored = stress_say(connection, "SELECT pg_logical_emit_message(true, 'ordeal', '')",
+                             deadline_in_ms(STANDBYS_MS), NULL);
+    (void) ignored;
+}
+
+/*
+ * Statements one by one, as one may be that no transaction block takes. The workload's user may
+ * make nothing here, not even a trigger: the superuser would run it.
+ */
+static enum status fill_schema(struct arena *arena, PGconn *connection, const char *schema,
+                               const char *user, const struct stress *stress, int64_t deadline_ns,
+                               struct error *err)
+{
+    char *grantee = PQescapeIdentifier(connection, user, strlen(user));
+    const char *const frame[] = {
+        "SET synchronous_commit = local",
+        arena_printf(arena, "CREATE SCHEMA %s", schema),
+        arena_printf(arena, "SET search_path = %s, pg_temp", schema),
+        arena_printf(arena,
+                     "ALTER DEFAULT PRIVILEGES IN SCHEMA %s GRANT"
+                     " SELECT, INSERT, UPDATE, DELETE ON TABLES TO %s",
+                     schema, grantee != NULL ? grantee : "public"),
+        arena_printf(arena, "GRANT USAGE ON SCHEMA %s TO %s", schema,
+                     grantee != NULL ? grantee : "public"),
+    };
+    enum status status = STATUS_OK;
+
+    PQfreemem(grantee);
+    for (size_t i = 0; i < sizeof frame / sizeof frame[0] && status == STATUS_OK; i++)
+        status = stress_say(connection, frame[i], deadline_ns, err);
+    KILL_POINT("inside-inject");
+    for (size_t i = 0; stress->setup[i] != NULL && status == STATUS_OK; i++)
+        status = stress_say(connection, stress->setup[i], deadline_ns, err);
+    if (status != STATUS_OK)
+        return error_context(err, "preparing schema %s", schema);
+    stress_replicate(connection);
+    return STATUS_OK;
+}
+
+static enum status make_schema(struct arena *arena, const struct fault_context *context,
+                               const struct stress *stress, struct error *err)
+{
+    const struct fault_database *database = context->database;
+    struct server_watch watch = {.database = database, .name = database->workload.database};
+    struct server_look look;
+    OWNED_PG PGconn *connection = server_enter(&watch, context->deadline_ns, &look);
+
+    if (connection == NULL)
+        return error_set(err, STATUS_UNREACHABLE, "no primary let the superuser in%s%s",
+                         look.sqlstate[0] != '\0' ? ": " : "", look.sqlstate);
+    /* by this name the undo finds it, too */
+    enum status status = stress_say(
+        connection, arena_printf(arena, "SET application_name = 'ordeal %s'", context->uid),
+        context->deadline_ns, err);
+    if (status != STATUS_OK)
+        return status;
+    return fill_schema(arena, connection, stress_schema(arena, context), database->workload.user,
+                       stress, context->deadline_ns, err);
+}
+
+/* --- the looks ------------------------------------------------------------------------------- */
+
+struct job {
+    const struct stress *stress;
+    const struct storm_plan *plan;
+    const struct fault_database *database;
+    const char *enter; /* what the superuser's session says first */
+    bool standby;      /* he looks at a standby */
+    int64_t due_ns;    /* inject() returns then at the latest, and the fault's time begins */
+    _Atomic int64_t *numbers;
+};
+
+struct stress_figure stress_figure(const int64_t *numbers, size_t column)
+{
+    struct stress_figure figure;
+
+    memcpy(&figure, &numbers[STRESS_FIGURES + STRESS_FIGURE_CELLS * column], sizeof figure);
+    return figure;
+}
+
+double stress_rate(const int64_t *numbers, size_t column)
+{
+    int64_t ms = numbers[STRESS_ELAPSED_MS];
+
+    return (double) stress_figure(numbers, column).grown * 1000 / (double) (ms > 0 ? ms : 1);
+}
+
+double stress_mean(const int64_t *numbers, size_t column)
+{
+    struct stress_figure figure = stress_figure(numbers, column);
+
+    return figure.looks > 0 ? (double) figure.sum / (double) figure.looks : 0;
+}
+
+double stress_worked(const int64_t *numbers, size_t work)
+{
+    int64_t ms = numbers[STRESS_ELAPSED_MS];
+
+    return (double) numbers[STRESS_WORKED + work] * 1000 / (double) (ms > 0 ? ms : 1);
+}
+
+json_t *stress_json(const int64_t *numbers)
+{
+    return json_pack("{s:I, s:I, s:I, s:I, s:o}", "open", (json_int_t) numbers[STRESS_OPEN], "lost",
+                     (json_int_t) numbers[STRESS_LOST], "failed",
+                     (json_int_t) numbers[STRESS_FAILED], "spoiled",
+                     (json_int_t) numbers[STRESS_SPOILED], "errors",
+                     storm_errors_json(&numbers[STRESS_FIRST_ERROR]));
+}
+
+/* What grew between the last look of a connection and the first of the next is not known. */
+static void note_figure(_Atomic int64_t *cells, int64_t now, bool first, int64_t elapsed_ms)
+{
+#define CELL(member) (&cells[offsetof(struct stress_figure, member) / sizeof(int64_t)])
+    int64_t last = atomic_load(CELL(last));
+
+    if (!first && now > last) {
+        if (atomic_load(CELL(grown)) == 0)
+            atomic_store(CELL(grew_ms), elapsed_ms);
+        atomic_fetch_add(CELL(grown), now - last);
+    }
+    atomic_store(CELL(last), now);
+    if (now > atomic_load(CELL(most)))
+        atomic_store(CELL(most), now);
+    atomic_fetch_add(CELL(sum), now);
+    atomic_fetch_add(CELL(looks), 1);
+#undef CELL
+}
+
+static bool look_once(const struct job *job, PGconn *connection, bool first)
+{
+    const struct stress *stress = job->stress;
+    const char *sql = job->standby ? stress->standby_look : stress->look;
+    size_t count = job->standby ? stress->standby_figure_count : stress->figure_count;
+    _Atomic int64_t *cells = &job->numbers[STRESS_FIGURES];
+    OWNED_PG_RESULT PGresult *result = NULL;
+
+    if (pg_query(connection, sql, deadline_in_ms(LOOK_MS), &result, NULL) != STATUS_OK ||
+        PQntuples(result) != 1)
+        return false;
+    int64_t elapsed_ms = atomic_load(&job->numbers[STRESS_ELAPSED_MS]);
+    if (job->standby)
+        cells += STRESS_FIGURE_CELLS * stress->figure_count;
+    for (int i = 0; i < (int) count; i++)
+        if (!PQgetisnull(result, 0, i))
+            note_figure(&cells[STRESS_FIGURE_CELLS * i],
+                        strtoll(PQgetvalue(result, 0, i), NULL, 10), first, elapsed_ms);
+    return true;
+}
+
+/* NULL when nobody lets the superuser in. */
+static PGconn *enter(const struct job *job)
+{
+    struct server_watch admin = {.database = job->database,
+                                 .name = job->database->workload.database,
+                                 .standby = job->standby};
+    struct server_look ignored;
+    PGconn *connection = server_enter(&admin, deadline_in_ms(LOOK_MS), &ignored);
+
+    if (connection == NULL ||
+        stress_say(connection, job->enter, deadline_in_ms(LOOK_MS), NULL) == STATUS_OK)
+        return connection;
+    PQfinish(connection);
+    return NULL;
+}
+
+/* Once, and on one server: a table that is half full is none. */
+static bool fill(const struct job *job, PGconn *connection)
+{
+    enum status status = connection != NULL ? STATUS_OK : STATUS_UNREACHABLE;
+
+    for (const char *const *text = job->stress->fill; status == STATUS_OK && *text != NULL; text++)
+        status = stress_say(connection, *text, INT64_MAX, NULL);
+    return status == STATUS_OK;
+}
+
+/* `since_ns` is the last time at which that was not so. */
+static void note_desertion(const struct job *job, bool looked, int64_t *since_ns)
+{
+    int64_t now_ns = clock_boot_ns();
+
+    if (!looked || atomic_load(&job->numbers[STRESS_OPEN]) > 0 ||
+        atomic_load(&job->numbers[STRESS_MOST_OPEN]) == 0)
+        *since_ns = now_ns;
+    atomic_store(&job->numbers[STRESS_DESERTED_MS], (now_ns - *since_ns) / NS_PER_MS);
+}
+
+static _Noreturn int watch(void *argument)
+{
+    const struct job *job = argument;
+    PGconn *connection = enter(job);
+    int64_t served_ns = clock_boot_ns();
+    bool first = true;
+
+    signal(SIGPIPE, SIG_IGN);
+    title_set("ordeal stress, watching");
+    if (!job->standby)
+        atomic_store(&job->numbers[STRESS_FILLED],
+                     job->stress->fill == NULL || fill(job, connection) ? 1 : -1);
+    for (;;) {
+        int64_t next_ns =
+            deadline_in_ms(job->stress->look_ms > 0 ? job->stress->look_ms : LOOK_EVERY_MS);
+        if (connection == NULL) {
+            connection = enter(job);
+            first = true;
+        }
+        if (connection != NULL && !look_once(job, connection, first)) {
+            PQfinish(connection);
+            connection = NULL;
+        }
+        if (!job->standby)
+            note_desertion(job, connection != NULL && !first, &served_ns);
+        first = false;
+        while (!deadline_passed(next_ns))
+            poll(NULL, 0, deadline_left_ms(next_ns)); /* the pace of looking */
+    }
+}
+
+/* --- the work -------------------------------------------------------------------------------- */
+
+static void tell(const struct job *job, const struct storm *storm, int64_t begun_ns)
+{
+    const struct storm_counts *counts = storm_counts(storm);
+
+    atomic_store(&job->numbers[STRESS_OPEN], (int64_t) counts->open);
+    if ((int64_t) counts->open > atomic_load(&job->numbers[STRESS_MOST_OPEN]))
+        atomic_store(&job->numbers[STRESS_MOST_OPEN], (int64_t) counts->open);
+    atomic_store(&job->numbers[STRESS_WANTED], (int64_t) job->plan->clients);
+    atomic_store(&job->numbers[STRESS_LOST], counts->lost);
+    atomic_store(&job->numbers[STRESS_FAILED], counts->failed);
+    atomic_store(&job->numbers[STRESS_SPOILED], counts->spoiled);
+    atomic_store(&job->numbers[STRESS_P50_US],
+                 (int64_t) histogram_percentile(&counts->answers, 50));
+    atomic_store(&job->numbers[STRESS_P99_US],
+                 (int64_t) histogram_percentile(&counts->answers, 99));
+    for (size_t i = 0; i < job->stress->work_count; i++)
+        atomic_store(&job->numbers[STRESS_WORKED + i], storm_worked(storm, i));
+    storm_tell_errors(counts, &job->numbers[STRESS_FIRST_ERROR]);
+    atomic_store(&job->numbers[STRESS_ELAPSED_MS], (clock_boot_ns() - begun_ns) / NS_PER_MS);
+}
+
+static int work(void *argument, struct burden_board *board)
+{
+    struct job job = *(const struct job *) argument;
+    struct storm *storm = NULL;
+    struct process child;
+
+    signal(SIGPIPE, SIG_IGN);
+    job.numbers = board->numbers;
+    struct job beside = job;
+    beside.standby = true;
+    if (process_fork(watch, &job, &child, NULL) != STATUS_OK ||
+        (job.stress->standby_look != NULL &&
+         process_fork(watch, &beside, &child, NULL) != STATUS_OK))
+        return 1;
+    while (atomic_load(&job.numbers[STRESS_FILLED]) != 1)
+        poll(NULL, 0, TELL_MS / 10); /* the pace of asking */
+    if (deadline_passed(job.due_ns))
+        atomic_store(&job.numbers[STRESS_LATE_MS], (clock_boot_ns() - job.due_ns) / NS_PER_MS);
+    poll(NULL, 0, job.stress->delay_ms);
+    int64_t begun_ns = clock_boot_ns();
+    if (storm_new(job.plan, &storm, NULL) != STATUS_OK)
+        return 1;
+    for (;;) {
+        storm_turn(storm, deadline_in_ms(TELL_MS));
+        tell(&job, storm, begun_ns);
+    }
+}
+
+/* Tables that take longer are filled while the fault holds, and it is partial until then. */
+static enum status wait_filled(const json_t *burden, int64_t until_ns, struct error *err)
+{
+    int64_t numbers[BURDEN_NUMBERS] = {0};
+    enum status status = burden_look(burden, numbers, err);
+
+    while (status == STATUS_OK && numbers[STRESS_FILLED] == 0 && !deadline_passed(until_ns)) {
+        poll(NULL, 0, TELL_MS / 10); /* the pace of asking */
+        status = burden_look(burden, numbers, err);
+    }
+    if (status == STATUS_OK && numbers[STRESS_FILLED] < 0)
+        return error_set(err, STATUS_FAILED, "its tables could not be filled");
+    return status;
+}
+
+enum status stress_inject(const struct fault_context *context, const json_t *record,
+                          stress_plan *plan, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const json_t *burden = NULL, *values = NULL;
+    struct storm_target target;
+    enum status status = storm_parts(context, record, &burden, &values, err);
+
+    if (status != STATUS_OK)
+        return status;
+    const char *schema = stress_schema(arena, context);
+    struct stress stress = plan(arena, context, values);
+    struct storm_plan storm = {
+        .works = stress.works,
+        .clients = count_clients(&stress),
+        .sql = arena_printf(arena, "SET search_path = %s, pg_catalog; %s", schema, stress.session)};
+    struct job job = {
+        .stress = &stress,
+        .plan = &storm,
+        .database = context->database,
+        .due_ns = context->deadline_ns - FILL_MARGIN_MS * NS_PER_MS,
+        .enter = arena_printf(arena,
+                              "%sSET search_path = %s, pg_temp; SET synchronous_commit = local;"
+                              " SET application_name = 'ordeal %s'",
+                              storm_if_we_die(arena, context->database->version, "SET ", "; "),
+                              schema, context->uid)};
+    status = aim(arena, context, values, &target, &storm, err);
+    if (status == STATUS_OK)
+        status = make_schema(arena, context, &stress, err);
+    if (status == STATUS_OK)
+        status = burden_start(burden, stress.title, work, &job, context->deadline_ns, err);
+    return status == STATUS_OK ? wait_filled(burden, job.due_ns, err) : status;
+}
+
+/* --- observe --------------------------------------------------------------------------------- */
+
+/* Class 42: no such table, no permission. One that runs out of memory or time has done its work. */
+static const char *refusal_of(struct arena *arena, const int64_t *numbers)
+{
+    OWNED_JSON json_t *errors = storm_errors_json(&numbers[STRESS_FIRST_ERROR]);
+    const char *sqlstate;
+    const json_t *count;
+
+    json_object_foreach(errors, sqlstate, count)
+    {
+        if (strncmp(sqlstate, "42", 2) == 0)
+            return arena_strdup(arena, sqlstate);
+    }
+    return NULL;
+}
+
+/* Whatever the server's figures are then, they are those of a smaller stress. NULL: it is whole. */
+static const char *shortfall(struct arena *arena, const int64_t *numbers)
+{
+    if (numbers[STRESS_FILLED] != 1)
+        return numbers[STRESS_FILLED] == 0
+                   ? "its tables are still being filled: it needs a longer `for`"
+                   : "it could not be prepared";
+    if (numbers[STRESS_LATE_MS] > numbers[STRESS_ELAPSED_MS])
+        return arena_printf(arena,
+                            "its tables were being filled for %.0f s of its time, which is most of "
+                            "it: it needs a longer `for`",
+                            (double) numbers[STRESS_LATE_MS] / 1000);
+    if (numbers[STRESS_FAILED] > 0 && 10 * numbers[STRESS_MOST_OPEN] < 9 * numbers[STRESS_WANTED])
+        return arena_printf(arena, "the server let no more than %lld of its %lld sessions in",
+                            (long long) numbers[STRESS_MOST_OPEN],
+                            (long long) numbers[STRESS_WANTED]);
+    const char *refusal = numbers[STRESS_WORKED] == 0 ? refusal_of(arena, numbers) : NULL;
+    if (refusal != NULL)
+        return arena_printf(arena, "the server refuses its statements with %s", refusal);
+    if (numbers[STRESS_DESERTED_MS] >= DESERTED_MS)
+        return arena_printf(arena, "the primary has had none of its sessions for %.0f s",
+                            (double) numbers[STRESS_DESERTED_MS] / 1000);
+    return NULL;
+}
+
+enum status stress_observe(const json_t *record, stress_tell *words,
+                           struct observation *ret_observation, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    int64_t numbers[BURDEN_NUMBERS] = {0};
+    enum status status = storm_look(record, numbers, ret_observation, err);
+
+    if (status != STATUS_OK || ret_observation->effect == EFFECT_ABSENT)
+        return status;
+    const char *lacking = shortfall(arena, numbers);
+    if (lacking != NULL)
+        observation_set(ret_observation, EFFECT_PARTIAL, stress_json(numbers), "%s", lacking);
+    else
+        words(json_object_get(record, "params"), numbers, stress_json(numbers), ret_observation);
+    return STATUS_OK;
+}

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: MIT */
+/* What the files of faults/postgres/stress.h share, and nobody else. */
+#ifndef ORDEAL_FAULTS_STRESS_INSIDE_H
+#define ORDEAL_FAULTS_STRESS_INSIDE_H
+
+#include "faults/postgres/stress.h"
+#include "lib/pg/pg.h"
+
+/* A statement whose answer does not matter. */
+MUST_CHECK enum status stress_say(PGconn *connection, const char *sql, int64_t deadline_ns,
+                                  struct error *err);
+/*
+ * What was committed here did not wait for standbys, of which there may be none. Those that are
+ * there have it soon, so that a failover does not take it back. The connection is done then.
+ */
+void stress_replicate(PGconn *connection);
+
+#endif

@@ -1,0 +1,193 @@
+/* SPDX-License-Identifier: MIT */
+#include "faults/settings/auto_conf.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdbool.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+
+#define FILE_NAME "postgresql.auto.conf"
+enum { TURN_MS = 10 };
+
+static const char blank[] = " \t\r";
+
+/* --- text ------------------------------------------------------------------------------------ */
+
+/* Is this line one of that name? Then `ret_value` is where its value begins. */
+static bool line_is_of(const char *line, const char *name, const char **ret_value)
+{
+    size_t length = strlen(name);
+    const char *at = line + strspn(line, blank);
+
+    if (strncasecmp(at, name, length) != 0 || strchr(" \t=", at[length]) == NULL)
+        return false;
+    at += length + strspn(at + length, blank);
+    at += *at == '=';
+    *ret_value = at + strspn(at, blank);
+    return at[0] != '\0';
+}
+
+static size_t line_length(const char *line)
+{
+    size_t length = strcspn(line, "\n");
+
+    return length + (line[length] == '\n');
+}
+
+/* Without the quotes around it, and those inside single again. */
+static const char *unquote(struct arena *arena, const char *value)
+{
+    char *text = arena_strndup(arena, value, strcspn(value, "\n"));
+    char *to = text;
+
+    if (text[0] != '\'') {
+        text[strcspn(text, " \t\r#")] = '\0';
+        return text;
+    }
+    for (const char *from = text + 1; *from != '\0'; from++) {
+        if (from[0] == '\'' && from[1] != '\'')
+            break;
+        from += from[1] != '\0' && (from[0] == '\'' || from[0] == '\\');
+        *to++ = *from;
+    }
+    *to = '\0';
+    return text;
+}
+
+const char *auto_conf_value(struct arena *arena, const char *text, const char *name)
+{
+    const char *found = NULL, *value = NULL;
+
+    for (const char *line = text; *line != '\0'; line += line_length(line))
+        if (line_is_of(line, name, &value))
+            found = value;
+    return found == NULL ? NULL : unquote(arena, found);
+}
+
+void auto_conf_replace(const char *text, const char *name, const char *value,
+                       struct buffer *ret_text)
+{
+    const char *unused = NULL;
+
+    for (const char *line = text; *line != '\0'; line += line_length(line))
+        if (!line_is_of(line, name, &unused))
+            buffer_append(ret_text, line, line_length(line));
+    if (value == NULL)
+        return;
+    if (ret_text->length > 0 && ret_text->data[ret_text->length - 1] != '\n')
+        buffer_puts(ret_text, "\n");
+    buffer_printf(ret_text, "%s = '", name);
+    for (; *value != '\0'; value++) {
+        if (*value == '\'' || *value == '\\')
+            buffer_append(ret_text, value, 1);
+        buffer_append(ret_text, value, 1);
+    }
+    buffer_puts(ret_text, "'\n");
+}
+
+/* --- the file -------------------------------------------------------------------------------- */
+
+static enum status open_folder(const char *data_directory, int *ret_fd, struct error *err)
+{
+    OWNED_FD int folder = open(data_directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    if (folder >= 0 && faccessat(folder, "PG_VERSION", F_OK, 0) == 0) {
+        *ret_fd = take_fd(&folder);
+        return STATUS_OK;
+    }
+    return error_set(err, errno == ENOENT ? STATUS_NOT_FOUND : STATUS_SYSTEM,
+                     "no data of PostgreSQL in %s: %s", data_directory, strerror(errno));
+}
+
+enum status auto_conf_read(const char *data_directory, struct buffer *text, struct error *err)
+{
+    OWNED_FD int folder = -1;
+    char chunk[4096];
+    ssize_t count;
+    enum status status = open_folder(data_directory, &folder, err);
+
+    if (status != STATUS_OK)
+        return status;
+    OWNED_FD int fd = openat(folder, FILE_NAME, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0 && errno == ENOENT)
+        return STATUS_OK;
+    while ((count = read(fd, chunk, sizeof chunk)) > 0)
+        buffer_append(text, chunk, (size_t) count);
+    if (fd < 0 || count < 0)
+        return error_system(err, "reading %s/" FILE_NAME, data_directory);
+    return text->overflow ? error_set(err, STATUS_INVALID, "%s/" FILE_NAME " is longer than %zu",
+                                      data_directory, text->maximum)
+                          : STATUS_OK;
+}
+
+static bool write_whole(int fd, const struct buffer *text)
+{
+    for (size_t done = 0; done < text->length;) {
+        ssize_t count = write(fd, text->data + done, text->length - done);
+        if (count < 0 && errno != EINTR)
+            return false;
+        done += count > 0 ? (size_t) count : 0;
+    }
+    return fsync(fd) == 0;
+}
+
+enum status auto_conf_write(const char *data_directory, const struct buffer *text,
+                            struct error *err)
+{
+    /* ALTER SYSTEM's own name for it: what a death leaves there PostgreSQL writes over */
+    static const char temporary[] = FILE_NAME ".tmp";
+    OWNED_FD int folder = -1;
+    struct stat before;
+    enum status status = open_folder(data_directory, &folder, err);
+
+    if (status != STATUS_OK)
+        return status;
+    if (fstatat(folder, FILE_NAME, &before, AT_SYMLINK_NOFOLLOW) != 0 &&
+        fstatat(folder, "PG_VERSION", &before, AT_SYMLINK_NOFOLLOW) != 0)
+        return error_system(err, "looking at %s/" FILE_NAME, data_directory);
+    /* the folder belongs to another user: never follow what that user may have put there */
+    unlinkat(folder, temporary, 0);
+    OWNED_FD int fd =
+        openat(folder, temporary, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (fd < 0 || fchown(fd, before.st_uid, before.st_gid) != 0 ||
+        fchmod(fd, before.st_mode & 0777) != 0 || !write_whole(fd, text) ||
+        renameat(folder, temporary, folder, FILE_NAME) != 0 || fsync(folder) != 0)
+        return error_system(err, "writing %s/" FILE_NAME, data_directory);
+    return STATUS_OK;
+}
+
+/* On the folder around the data, which is the same one before and after a copy was put in place. */
+enum status auto_conf_lock(const char *data_directory, int64_t deadline_ns, int *ret_fd,
+                           struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    char *parent = arena_strdup(arena, data_directory);
+
+    for (size_t length = strlen(parent); length > 1 && parent[length - 1] == '/'; length--)
+        parent[length - 1] = '\0';
+    char *slash = strrchr(parent, '/');
+    if (slash == NULL)
+        return error_set(err, STATUS_INVALID, "%s is no absolute path", data_directory);
+    slash[slash == parent] = '\0';
+    OWNED_FD int fd = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return error_system(err, "opening %s", parent);
+    while (flock(fd, LOCK_EX | LOCK_NB) != 0) {
+        if (errno != EWOULDBLOCK && errno != EINTR)
+            return error_system(err, "locking %s", parent);
+        if (deadline_passed(deadline_ns))
+            return error_set(err, STATUS_CONFLICT, "the server in %s is being copied or started",
+                             data_directory);
+        poll(NULL, 0, TURN_MS); /* the pace of asking */
+    }
+    *ret_fd = take_fd(&fd);
+    return STATUS_OK;
+}

@@ -1,0 +1,542 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * postgres.settings: settings of one server are changed with ALTER SYSTEM and put back.
+ *
+ * The record has the value that is set, and what postgresql.auto.conf had before: a value, or no
+ * line. Undo touches a line only while it has the fault's value: whatever somebody else wrote there
+ * since is theirs. A server that runs is asked to do it; of one that is down the file is changed on
+ * the disk, so that it starts without the fault, and starts at all (docs/decisions/0017).
+ *
+ * What Patroni puts on the command line ("dcs": true) goes through its dynamic configuration
+ * instead; the member "patroni" of the record undoes that.
+ */
+#include <string.h>
+
+#include "faults/common/local_server.h"
+#include "faults/common/server_settings.h"
+#include "faults/common/setting_list.h"
+#include "faults/fault.h"
+#include "faults/patroni/patroni_change.h"
+#include "faults/patroni/patroni_settings.h"
+#include "faults/settings/auto_conf.h"
+#include "faults/settings/settings_fault.h"
+#include "lib/base/clock.h"
+#include "lib/base/kill_point.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg_processes.h"
+
+enum { TEXT_MAX = 200 };
+
+static const struct param params[] = {
+    {.name = "settings",
+     .type = PARAM_STRING,
+     .required = true,
+     .help = "what is set: NAME=VALUE, and more of them after a semicolon"},
+    {.name = "restart",
+     .type = PARAM_BOOLEAN,
+     .fallback = "no",
+     .help = "restart PostgreSQL, now and at the end, when a setting is read at its start only"},
+    {0},
+};
+
+/* --- supported, prepare ---------------------------------------------------------------------- */
+
+static enum status validate(const json_t *values, struct error *err)
+{
+    OWNED_JSON json_t *list = NULL;
+
+    return setting_list_parse(json_text(values, "settings", ""), &list, err);
+}
+
+/* Nobody else's change is to come into force by a restart of ours. */
+static enum status check_restart(const struct fault_context *context, const json_t *seen,
+                                 const json_t *patroni, struct error *err)
+{
+    const char *waiting = json_text(seen, "waiting", NULL);
+
+    if (context->restart == NULL) {
+        error_set(err, STATUS_UNSUPPORTED, "Ordeal does not restart PostgreSQL on %s",
+                  context->node);
+        error_hint(err, "It does so under the HA managers patroni and manual.");
+        return STATUS_UNSUPPORTED;
+    }
+    if (waiting != NULL && !patroni_settings_shared(patroni, waiting)) {
+        error_set(err, STATUS_UNSUPPORTED, "%s waits for a restart already", waiting);
+        error_hint(err, "Restart PostgreSQL, or take that change back.");
+        return STATUS_UNSUPPORTED;
+    }
+    return STATUS_OK;
+}
+
+static void mark_patronis(const struct fault_context *context, json_t *list)
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (patroni_settings_takes(context, json_text(json_array_get(list, i), "name", "")))
+            json_object_set_new(json_array_get(list, i), "dcs", json_true());
+}
+
+static enum status examine(const struct fault_context *context, bool restart, json_t *list,
+                           json_t **ret_seen, json_t **ret_patroni, struct error *err)
+{
+    OWNED_PG PGconn *connection = NULL;
+    OWNED_JSON json_t *server = local_server_json(context);
+    enum status status = patroni_settings_prepare(context, list, restart, ret_patroni, err);
+
+    mark_patronis(context, list);
+    if (status == STATUS_OK)
+        status = local_server_connect(server, context->deadline_ns, &connection, err);
+    if (status == STATUS_OK)
+        status = server_settings_look(connection, list, context->deadline_ns, ret_seen, err);
+    if (status == STATUS_OK && restart)
+        status = check_restart(context, *ret_seen, *ret_patroni, err);
+    for (size_t i = 0; status == STATUS_OK && i < json_array_size(list); i++)
+        status = server_settings_check(json_array_get(list, i),
+                                       json_array_get(json_object_get(*ret_seen, "settings"), i),
+                                       restart, err);
+    return status;
+}
+
+/* A server that does not answer now is no reason not to try later. */
+static enum status supported(const struct fault_context *context, const json_t *values,
+                             struct error *err)
+{
+    OWNED_JSON json_t *list = NULL, *seen = NULL, *patroni = NULL;
+    enum status status = needs_local_server(context, err);
+
+    if (status == STATUS_OK)
+        status = setting_list_parse(json_text(values, "settings", ""), &list, err);
+    if (status != STATUS_OK)
+        return status;
+    status = examine(context, json_flag(values, "restart", false), list, &seen, &patroni, err);
+    return status == STATUS_UNREACHABLE || status == STATUS_DATABASE ? STATUS_OK : status;
+}
+
+static enum status touches(const struct fault_context *context, const json_t *values, json_t *paths,
+                           struct error *err)
+{
+    (void) values;
+    (void) err;
+    if (context->data_directory != NULL)
+        json_array_append_new(paths,
+                              json_sprintf("%s/postgresql.auto.conf", context->data_directory));
+    return STATUS_OK;
+}
+
+/* Add to each setting what the file and the server have now. */
+static enum status add_before(const char *data_directory, json_t *list, const json_t *seen,
+                              struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_BUFFER struct buffer text = BUFFER(AUTO_CONF_MAX);
+    enum status status = auto_conf_read(data_directory, &text, err);
+
+    for (size_t i = 0; status == STATUS_OK && i < json_array_size(list); i++) {
+        json_t *setting = json_array_get(list, i);
+        const json_t *now = json_array_get(json_object_get(seen, "settings"), i);
+        const char *prior =
+            auto_conf_value(arena, buffer_text(&text), json_text(setting, "name", ""));
+        json_object_set_new(setting, "prior", prior != NULL ? json_string(prior) : json_null());
+        json_object_set(setting, "before", json_object_get(now, "value"));
+        json_object_set(setting, "shown", json_object_get(now, "shown"));
+    }
+    return status;
+}
+
+enum status settings_record(const struct fault_context *context, json_t *list, bool restart,
+                            json_t **ret_record, struct error *err)
+{
+    OWNED_JSON json_t *seen = NULL, *patroni = NULL;
+    enum status status = examine(context, restart, list, &seen, &patroni, err);
+
+    if (status == STATUS_OK)
+        status = add_before(context->data_directory, list, seen, err);
+    if (status == STATUS_OK)
+        *ret_record = json_pack(
+            "{s:o, s:s, s:O, s:b, s:O, s:O*}", "server", local_server_json(context),
+            "data_directory", context->data_directory, "started", json_object_get(seen, "started"),
+            "restart", restart, "settings", list, "patroni", patroni);
+    return status;
+}
+
+static enum status prepare(const struct fault_context *context, const json_t *values,
+                           json_t **ret_record, struct error *err)
+{
+    OWNED_JSON json_t *list = NULL;
+    enum status status = setting_list_parse(json_text(values, "settings", ""), &list, err);
+
+    return status == STATUS_OK ? settings_record(context, list, json_flag(values, "restart", false),
+                                                 ret_record, err)
+                               : status;
+}
+
+/* --- the record ------------------------------------------------------------------------------ */
+
+struct changes {
+    const json_t *server, *settings;
+    const json_t *patroni; /* NULL: nothing goes through Patroni's configuration */
+    const char *data_directory;
+    json_int_t started; /* the postmaster that was asked first */
+    int restart;        /* PostgreSQL may be restarted for them */
+    size_t count;
+};
+
+struct change {
+    const char *name, *value;
+    const char *prior;          /* in postgresql.auto.conf; NULL: no line */
+    const char *before, *shown; /* in force, as pg_settings and as people have it */
+    bool dcs;                   /* Patroni sets it */
+};
+
+static enum status read_record(const json_t *record, struct changes *changes, struct error *err)
+{
+    enum status status = json_read(
+        record, "record", err, "{s:o, s:s, s:I, s:b, s:o, s?o}", "server", &changes->server,
+        "data_directory", &changes->data_directory, "started", &changes->started, "restart",
+        &changes->restart, "settings", &changes->settings, "patroni", &changes->patroni);
+
+    changes->count = json_array_size(changes->settings);
+    if (status == STATUS_OK && changes->count == 0)
+        return error_set(err, STATUS_INVALID, "record: no settings");
+    return status;
+}
+
+static struct change change_at(const struct changes *changes, size_t index)
+{
+    const json_t *setting = json_array_get(changes->settings, index);
+
+    return (struct change){.name = json_text(setting, "name", ""),
+                           .value = json_text(setting, "value", ""),
+                           .prior = json_text(setting, "prior", NULL),
+                           .before = json_text(setting, "before", ""),
+                           .shown = json_text(setting, "shown", ""),
+                           .dcs = json_flag(setting, "dcs", false)};
+}
+
+/* Has the file this fault's value? */
+static bool is_ours(const struct change *change, const char *file)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *value = auto_conf_value(arena, file, change->name);
+
+    return !change->dcs && value != NULL && strcmp(value, change->value) == 0;
+}
+
+/* Is in force what was before? `seen` is of server_settings_look(). */
+static bool has_before(const struct change *change, const json_t *seen, size_t index)
+{
+    const json_t *now = json_array_get(json_object_get(seen, "settings"), index);
+
+    return strcmp(json_text(now, "value", ""), change->before) == 0;
+}
+
+static bool runs(const struct changes *changes)
+{
+    return pg_postmaster(changes->data_directory) != 0;
+}
+
+/* --- by the server --------------------------------------------------------------------------- */
+
+/* The setting that is changed may be a timeout, which holds for whoever asks here, too. */
+static enum status connect_to_change(const struct changes *changes, int64_t deadline_ns,
+                                     PGconn **ret_connection, struct error *err)
+{
+    OWNED_PG PGconn *connection = NULL;
+    enum status status = local_server_connect(changes->server, deadline_ns, &connection, err);
+
+    if (status == STATUS_OK)
+        status = pg_query(connection, "SET statement_timeout = 0", deadline_ns, NULL, err);
+    if (status != STATUS_OK)
+        return status;
+    *ret_connection = connection;
+    connection = NULL;
+    return STATUS_OK;
+}
+
+/* After a reload: is one of these settings in the files, and not in force before a restart? */
+static enum status restart_for_them(const struct fault_context *context,
+                                    const struct changes *changes, PGconn *connection,
+                                    struct error *err)
+{
+    OWNED_JSON json_t *seen = NULL;
+    bool waits = false;
+    enum status status =
+        server_settings_look(connection, changes->settings, context->deadline_ns, &seen, err);
+
+    for (size_t i = 0; i < changes->count; i++)
+        waits = waits ||
+                json_flag(json_array_get(json_object_get(seen, "settings"), i), "pending", false);
+    if (status != STATUS_OK || !waits)
+        return status;
+    if (context->restart == NULL)
+        return error_set(err, STATUS_UNSUPPORTED, "PostgreSQL has to be restarted for it");
+    /* what is on the disk already is not waited for while the server is down */
+    status = pg_query(connection, "CHECKPOINT", context->deadline_ns, NULL, err);
+    return status == STATUS_OK
+               ? context->restart(context->restart_argument, context->deadline_ns, err)
+               : status;
+}
+
+enum status settings_inject(const struct fault_context *context, const json_t *record,
+                            struct error *err)
+{
+    OWNED_PG PGconn *connection = NULL;
+    struct changes changes = {0};
+    enum status status = read_record(record, &changes, err);
+
+    if (status == STATUS_OK && changes.patroni != NULL)
+        status = patroni_change_apply(changes.patroni, context->deadline_ns, err);
+    if (status == STATUS_OK)
+        status = connect_to_change(&changes, context->deadline_ns, &connection, err);
+    for (size_t i = 0; status == STATUS_OK && i < changes.count; i++) {
+        struct change change = change_at(&changes, i);
+        if (!change.dcs)
+            status = server_settings_alter(connection, change.name, change.value,
+                                           context->deadline_ns, err);
+        KILL_POINT("inside-inject");
+    }
+    if (status == STATUS_OK)
+        status = server_settings_reload(connection, context->deadline_ns, err);
+    return status == STATUS_OK && changes.restart
+               ? restart_for_them(context, &changes, connection, err)
+               : status;
+}
+
+/* --- undo ------------------------------------------------------------------------------------ */
+
+/* Somebody may have died between the file and the reload: what is in force counts, too. */
+static enum status restore_by_server(const struct fault_context *context,
+                                     const struct changes *changes, struct error *err)
+{
+    int64_t deadline_ns = context->deadline_ns;
+    OWNED_BUFFER struct buffer file = BUFFER(AUTO_CONF_MAX);
+    OWNED_PG PGconn *connection = NULL;
+    OWNED_JSON json_t *seen = NULL;
+    bool changed = false;
+    enum status status = connect_to_change(changes, deadline_ns, &connection, err);
+
+    if (status == STATUS_OK)
+        status = server_settings_look(connection, changes->settings, deadline_ns, &seen, err);
+    if (status == STATUS_OK)
+        status = auto_conf_read(changes->data_directory, &file, err);
+    for (size_t i = 0; status == STATUS_OK && i < changes->count; i++) {
+        struct change change = change_at(changes, i);
+        bool ours = is_ours(&change, buffer_text(&file));
+        changed = changed || ours || !has_before(&change, seen, i);
+        if (ours)
+            status = server_settings_alter(connection, change.name, change.prior, deadline_ns, err);
+        KILL_POINT("inside-undo");
+    }
+    if (status == STATUS_OK && changed)
+        status = server_settings_reload(connection, deadline_ns, err);
+    return status == STATUS_OK && changes->restart
+               ? restart_for_them(context, changes, connection, err)
+               : status;
+}
+
+static enum status restore_in_file(const struct changes *changes, int64_t limit_ns,
+                                   struct error *err)
+{
+    OWNED_BUFFER struct buffer file = BUFFER(AUTO_CONF_MAX);
+    OWNED_FD int lock = -1;
+    bool changed = false;
+    enum status status = auto_conf_lock(changes->data_directory, limit_ns, &lock, err);
+
+    if (status != STATUS_OK || runs(changes)) /* whoever had the lock has started it */
+        return status;
+    status = auto_conf_read(changes->data_directory, &file, err);
+    for (size_t i = 0; status == STATUS_OK && i < changes->count; i++) {
+        OWNED_BUFFER struct buffer next = BUFFER(AUTO_CONF_MAX);
+        struct change change = change_at(changes, i);
+        if (!is_ours(&change, buffer_text(&file)))
+            continue;
+        auto_conf_replace(buffer_text(&file), change.name, change.prior, &next);
+        struct buffer old = file;
+        file = next;
+        next = old;
+        changed = true;
+    }
+    return status == STATUS_OK && changed ? auto_conf_write(changes->data_directory, &file, err)
+                                          : status;
+}
+
+/* A restart that was cut short owes the server its start; else whoever ended it has the say. */
+static enum status restore_on_disk(const struct fault_context *context,
+                                   const struct changes *changes, int64_t limit_ns,
+                                   struct error *err)
+{
+    enum status status = restore_in_file(changes, limit_ns, err);
+
+    return status == STATUS_OK && changes->restart && context->restart != NULL
+               ? context->restart(context->restart_argument, context->deadline_ns, err)
+               : status;
+}
+
+struct restoring {
+    const struct fault_context *context;
+    const struct changes *changes;
+};
+
+static enum status by_server(const void *argument, int64_t deadline_ns, struct error *err)
+{
+    const struct restoring *restoring = argument;
+
+    (void) deadline_ns;
+    return restore_by_server(restoring->context, restoring->changes, err);
+}
+
+static enum status on_disk(const void *argument, int64_t deadline_ns, struct error *err)
+{
+    const struct restoring *restoring = argument;
+
+    return restore_on_disk(restoring->context, restoring->changes, deadline_ns, err);
+}
+
+static enum status restore_server(const struct fault_context *context,
+                                  const struct changes *changes, struct error *err)
+{
+    struct restoring restoring = {context, changes};
+
+    return local_server_either_way(changes->data_directory, by_server, on_disk, &restoring,
+                                   context->deadline_ns, err);
+}
+
+/* The file does not wait for the DCS; the restart does, or it would be needed twice. */
+static void restore_file_alone(const struct fault_context *context, struct changes changes)
+{
+    changes.restart = false;
+    (void) restore_server(context, &changes, NULL);
+}
+
+/* Standbys first: one with less than its primary, of max_connections say, stops its recovery. */
+static enum status restore_with_patroni(const struct fault_context *context,
+                                        const struct changes *changes, struct error *err)
+{
+    enum status status = patroni_change_revert(changes->patroni, context->deadline_ns, err);
+
+    if (status == STATUS_OK)
+        status =
+            patroni_settings_restart_others(changes->patroni, false, context->deadline_ns, err);
+    if (status != STATUS_OK) {
+        restore_file_alone(context, *changes);
+        return status;
+    }
+    status = restore_server(context, changes, err);
+    return status == STATUS_OK
+               ? patroni_settings_restart_others(changes->patroni, true, context->deadline_ns, err)
+               : status;
+}
+
+enum status settings_undo(const struct fault_context *context, const json_t *record,
+                          struct error *err)
+{
+    struct changes changes = {0};
+    enum status status = read_record(record, &changes, err);
+
+    if (status != STATUS_OK)
+        return status;
+    return changes.patroni != NULL ? restore_with_patroni(context, &changes, err)
+                                   : restore_server(context, &changes, err);
+}
+
+/* --- observe --------------------------------------------------------------------------------- */
+
+struct seen {
+    size_t lines;       /* in postgresql.auto.conf, or in Patroni's configuration */
+    size_t active;      /* of those: another value than before is in force */
+    bool restarted;     /* by somebody else */
+    struct buffer text; /* the active ones in words, as many as there is room for */
+};
+
+static enum status look_at_changes(const struct changes *changes, int64_t deadline_ns,
+                                   struct seen *seen, struct error *err)
+{
+    OWNED_BUFFER struct buffer file = BUFFER(AUTO_CONF_MAX);
+    OWNED_PG PGconn *connection = NULL;
+    OWNED_JSON json_t *now = NULL, *config = NULL;
+    bool claimed = false;
+    enum status status = connect_to_change(changes, deadline_ns, &connection, err);
+
+    if (status == STATUS_OK && changes->patroni != NULL)
+        status = patroni_change_read(changes->patroni, deadline_ns, &config, &claimed, err);
+    if (status == STATUS_OK)
+        status = server_settings_look(connection, changes->settings, deadline_ns, &now, err);
+    if (status == STATUS_OK)
+        status = auto_conf_read(changes->data_directory, &file, err);
+    if (status != STATUS_OK)
+        return status;
+    seen->restarted = !changes->restart && json_number(now, "started", 0) != changes->started;
+    for (size_t i = 0; i < changes->count; i++) {
+        struct change change = change_at(changes, i);
+        bool ours = change.dcs ? claimed : is_ours(&change, buffer_text(&file));
+        bool active = ours && !has_before(&change, now, i);
+        seen->lines += ours;
+        seen->active += active;
+        if (active)
+            buffer_printf(&seen->text, "%s%s is %s%s, was %s", seen->active > 1 ? "; " : "",
+                          change.name, change.value,
+                          change.dcs ? " (set cluster-wide through Patroni)" : "", change.shown);
+    }
+    return STATUS_OK;
+}
+
+static void describe(const struct changes *changes, const struct seen *seen,
+                     struct observation *observation)
+{
+    json_t *numbers =
+        json_pack("{s:I, s:I, s:I}", "settings", (json_int_t) changes->count, "in_file",
+                  (json_int_t) seen->lines, "in_force", (json_int_t) seen->active);
+
+    if (seen->lines == 0) { /* a server that was rewound or rebuilt has the file of another one */
+        json_object_set_new(numbers, "over", json_boolean(seen->restarted));
+        observation_set(observation, EFFECT_ABSENT, numbers, "no setting has the fault's value");
+    } else if (seen->active == changes->count)
+        observation_set(observation, EFFECT_ACTIVE, numbers, "%s%s", buffer_text(&seen->text),
+                        seen->text.overflow ? "; and more" : "");
+    else
+        observation_set(observation, EFFECT_PARTIAL, numbers,
+                        "%zu of %zu settings are in force, the others have the value of before",
+                        seen->active, changes->count);
+}
+
+enum status settings_observe(const struct fault_context *context, const json_t *record,
+                             struct observation *ret_observation, struct error *err)
+{
+    struct changes changes = {0};
+    struct seen seen = {.text = BUFFER(TEXT_MAX)};
+    struct error why = {0};
+    enum status status = read_record(record, &changes, err);
+
+    if (status != STATUS_OK)
+        return status;
+    if (!runs(&changes)) {
+        observation_set(ret_observation, EFFECT_ABSENT, json_pack("{s:b}", "over", 1),
+                        "PostgreSQL is down, and nobody feels its settings");
+        return STATUS_OK;
+    }
+    status = look_at_changes(&changes, context->deadline_ns, &seen, &why);
+    if (status == STATUS_OK)
+        describe(&changes, &seen, ret_observation);
+    buffer_done(&seen.text);
+    return local_server_observed(status, &why, ret_observation, err);
+}
+
+const struct fault fault_postgres_settings = {
+    .abi = FAULT_ABI,
+    .name = "postgres.settings",
+    .summary = "settings of PostgreSQL are changed, and put back",
+    .executor = EXECUTE_NODE,
+    .holds = true,
+    .reversible = true,
+    .loses = "what the setting protects: commits with synchronous_commit = off, all data with "
+             "fsync = off when the node dies",
+    .excludes = "postgres-settings",
+    .params = params,
+    .validate = validate,
+    .supported = supported,
+    .touches = touches,
+    .prepare = prepare,
+    .inject = settings_inject,
+    .observe = settings_observe,
+    .undo = settings_undo,
+};
