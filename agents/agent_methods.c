@@ -5,10 +5,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agents/agent.h"
-#include "agents/fingerprint.h"
-#include "agents/power.h"
-#include "agents/spool.h"
+#include "agents/core/agent.h"
+#include "agents/core/power.h"
+#include "agents/core/spool.h"
+#include "agents/fingerprint/fingerprint.h"
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/base/version.h"

@@ -9,8 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agents/method.h"
-#include "agents/spool.h"
+#include "agents/core/method.h"
+#include "agents/core/spool.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 

@@ -2,7 +2,7 @@
 /* The HA manager of this node, for an orchestrator that often cannot reach its REST API. */
 #include <string.h>
 
-#include "agents/method.h"
+#include "agents/core/method.h"
 #include "faults/common/daemons.h"
 #include "faults/patroni/patroni_api.h"
 #include "faults/patroni/patroni_watchdog.h"

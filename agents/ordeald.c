@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agents/fault_record.h"
+#include "agents/fault/fault_record.h"
 #include "agents/server.h"
 #include "lib/base/arena.h"
 #include "lib/base/clock.h"

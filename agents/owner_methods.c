@@ -2,11 +2,11 @@
 /* What the owner of the node says: node.permits asks, node.halt and node.resume move the lever. */
 #include <string.h>
 
-#include "agents/fault_record.h"
-#include "agents/fault_recover.h"
-#include "agents/halt_file.h"
-#include "agents/method.h"
-#include "agents/permission.h"
+#include "agents/core/halt_file.h"
+#include "agents/core/method.h"
+#include "agents/core/permission.h"
+#include "agents/fault/fault_record.h"
+#include "agents/fault/fault_recover.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 

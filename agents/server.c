@@ -15,11 +15,11 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "agents/agent.h"
-#include "agents/fingerprint.h"
-#include "agents/halt_file.h"
-#include "agents/method_table.h"
-#include "agents/permission.h"
+#include "agents/core/agent.h"
+#include "agents/core/halt_file.h"
+#include "agents/core/method_table.h"
+#include "agents/core/permission.h"
+#include "agents/fingerprint/fingerprint.h"
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/base/owned.h"

@@ -8,8 +8,8 @@
 #ifndef ORDEAL_AGENTS_LOAD_LOAD_H
 #define ORDEAL_AGENTS_LOAD_LOAD_H
 
+#include "agents/core/method.h"
 #include "agents/load/plan.h"
-#include "agents/method.h"
 
 struct load;
 

@@ -7,7 +7,7 @@
 #include <pwd.h>
 #include <string.h>
 
-#include "agents/policy.h"
+#include "agents/core/policy.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 

@@ -8,7 +8,7 @@
 
 #include <sys/stat.h>
 
-#include "agents/session.h"
+#include "agents/core/session.h"
 #include "lib/rpc/tls.h"
 
 struct log_access {

@@ -8,13 +8,13 @@
  */
 #include <string.h>
 
-#include "agents/agent.h"
+#include "agents/core/agent.h"
+#include "agents/core/spool.h"
 #include "agents/logs/files.h"
 #include "agents/logs/journald.h"
 #include "agents/logs/kernel.h"
 #include "agents/logs/redact.h"
 #include "agents/logs/sources.h"
-#include "agents/spool.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 

@@ -9,7 +9,7 @@
 #ifndef ORDEAL_AGENTS_LOGS_SOURCES_H
 #define ORDEAL_AGENTS_LOGS_SOURCES_H
 
-#include "agents/session.h"
+#include "agents/core/session.h"
 
 /* Add what the topology names, or else what can be found now, to `source` (an object). */
 void log_source_of_postgresql(const struct session *session, json_t *source);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "agents/sampler/logins.h"
 
-#include "agents/fault_database.h"
+#include "agents/core/fault_database.h"
 #include "lib/base/clock.h"
 
 enum { LINE_SIZE = 512 };

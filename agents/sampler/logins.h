@@ -8,8 +8,8 @@
 #ifndef ORDEAL_AGENTS_SAMPLER_LOGINS_H
 #define ORDEAL_AGENTS_SAMPLER_LOGINS_H
 
+#include "agents/core/session.h"
 #include "agents/sampler/stream.h"
-#include "agents/session.h"
 #include "faults/connections/server_watch.h"
 
 /* A login is given up after this; a slow one is no gap of the stream, whose period it is. */

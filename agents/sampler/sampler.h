@@ -7,7 +7,7 @@
 #ifndef ORDEAL_AGENTS_SAMPLER_SAMPLER_H
 #define ORDEAL_AGENTS_SAMPLER_SAMPLER_H
 
-#include "agents/method.h"
+#include "agents/core/method.h"
 #include "agents/sampler/worker.h"
 
 struct sampler;

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agents/postgres_local.h"
+#include "agents/postgres/postgres_local.h"
 #include "agents/sampler/parse.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"

@@ -8,9 +8,9 @@
 
 #include <sys/types.h>
 
+#include "agents/core/session.h"
 #include "agents/sampler/stream.h"
 #include "agents/sampler/ticker.h"
-#include "agents/session.h"
 #include "lib/base/buffer.h"
 #include "lib/pg/pg.h"
 

@@ -6,8 +6,8 @@
 #ifndef ORDEAL_AGENTS_SAMPLER_VOLUMES_H
 #define ORDEAL_AGENTS_SAMPLER_VOLUMES_H
 
+#include "agents/core/session.h"
 #include "agents/sampler/stream.h"
-#include "agents/session.h"
 #include "lib/base/arena.h"
 
 struct volumes {

@@ -13,7 +13,7 @@
 #include <stdatomic.h>
 #include <sys/types.h>
 
-#include "agents/session.h"
+#include "agents/core/session.h"
 
 enum { SAMPLER_PERIOD_MS = 100, SAMPLER_VIEWS_MS = 1000, SAMPLER_MEMORY_MS = 1000 };
 

@@ -30,9 +30,9 @@ MUST_CHECK enum status auto_conf_write(const char *data_directory, const struct 
                                        struct error *err);
 /*
  * Whoever writes the files of a server that is down holds this lock, the one of
- * agents/postgres_files.h: a start reads them, and a copy from another node ends by putting back
- * what it kept before it began. Closing the descriptor gives it back.
- * STATUS_CONFLICT when somebody else has it until the deadline.
+ * agents/postgres/postgres_files.h: a start reads them, and a copy from another node ends by
+ * putting back what it kept before it began. Closing the descriptor gives it back. STATUS_CONFLICT
+ * when somebody else has it until the deadline.
  */
 MUST_CHECK enum status auto_conf_lock(const char *data_directory, int64_t deadline_ns, int *ret_fd,
                                       struct error *err);

@@ -14,7 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agents/fault_record.h"
+#include "agents/fault/fault_record.h"
 #include "faults/database.h"
 #include "faults/fault.h"
 #include "lib/base/clock.h"

@@ -15,7 +15,7 @@
 #include <string.h>
 #include <sys/types.h>
 
-#include "agents/guardian_client.h"
+#include "agents/core/guardian_client.h"
 
 enum { PATIENCE_MS = 8000, LEASE_MS = 60000, SHORT_LEASE_MS = 300, UNDO_TIMEOUT_MS = 700 };
 

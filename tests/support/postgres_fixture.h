@@ -19,7 +19,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "agents/session.h"
+#include "agents/core/session.h"
 #include "lib/base/arena.h"
 
 enum { POSTGRES_FIXTURE_SERVERS = 3 };

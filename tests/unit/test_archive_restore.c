@@ -10,8 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agents/archive_methods.h"
-#include "agents/postgres_methods.h"
+#include "agents/archive/archive_methods.h"
+#include "agents/postgres/postgres_methods.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"

@@ -9,9 +9,9 @@
 #include <limits.h>
 #include <string.h>
 
-#include "agents/fault_record.h"
-#include "agents/fingerprint.h"
-#include "agents/method_table.h"
+#include "agents/core/method_table.h"
+#include "agents/fault/fault_record.h"
+#include "agents/fingerprint/fingerprint.h"
 #include "faults/patroni/patroni_change.h"
 #include "faults/patroni/patroni_edit.h"
 #include "faults/patroni/patroni_watchdog.h"

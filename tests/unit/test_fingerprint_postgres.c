@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agents/fingerprint.h"
-#include "agents/postgres_methods.h"
+#include "agents/fingerprint/fingerprint.h"
+#include "agents/postgres/postgres_methods.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"

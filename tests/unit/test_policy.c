@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agents/policy.h"
+#include "agents/core/policy.h"
 #include "lib/base/owned.h"
 #include "tests/support/suite.h"
 

@@ -8,8 +8,8 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "agents/fault_record.h"
-#include "agents/postgres_restart.h"
+#include "agents/fault/fault_record.h"
+#include "agents/postgres/postgres_restart.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/pg/pg_processes.h"

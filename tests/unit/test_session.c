@@ -6,8 +6,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agents/fault_record.h"
-#include "agents/session.h"
+#include "agents/core/session.h"
+#include "agents/fault/fault_record.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "tests/support/agent_fixture.h"

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "agents/fault_database.h"
+#include "agents/core/fault_database.h"
 #include "faults/connections/storm_process.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"

@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: MIT */
+#include "agents/core/permission.h"
+
+#include <string.h>
+
+#include "agents/core/halt_file.h"
+#include "agents/core/policy.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+
+/* --- what a method does to the node; one that is not listed changes it ------------------------ */
+
+/* To see, to ask, to undo, to fetch, to leave; and the lever itself. */
+static const char *const always[] = {
+    "hello",
+    "session.open",
+    "session.close",
+    "heartbeat",
+    "node.permits",
+    "node.halt",
+    "node.resume",
+    "node.fingerprint",
+    "node.forget",
+    "fault.supported",
+    "fault.observe",
+    "fault.undo",
+    "fault.witness",
+    "fault.list",
+    "recover",
+    "file.list",
+    "file.read",
+    "load.stop",
+    "sample.start",
+    "sample.stop",
+    "sample.memory",
+    "postgres.state",
+    "postgres.tokens",
+    "postgres.preflight",
+    "ha.request",
+    "ha.watchdog",
+    "logs.mark",
+    "logs.collect",
+    NULL,
+};
+
+/* They bring service back, or keep a deposed primary from writing. */
+static const char *const repairs[] = {
+    "postgres.start",
+    "postgres.stop",
+    "postgres.fence",
+    "postgres.receiver",
+    "postgres.promote",
+    "postgres.rewind",
+    "postgres.rebuild",
+    "postgres.restore",
+    "postgres.slots",
+    "postgres.quorum-wait",
+    "load.route",
+    "power",
+    NULL,
+};
+
+/* The node itself stays as it is. */
+static const char *const serves[] = {"load.start", "load.route", "power", NULL};
+
+static bool is_in(const char *const *methods, const char *method)
+{
+    for (; *methods != NULL; methods++)
+        if (strcmp(*methods, method) == 0)
+            return true;
+    return false;
+}
+
+static bool is_repair(const char *method, const json_t *params)
+{
+    if (strcmp(method, "load.prepare") == 0)
+        return json_flag(params, "drop", false);
+    return is_in(repairs, method);
+}
+
+static enum permission_use use_of(const char *method, const json_t *params)
+{
+    const struct fault *fault =
+        strcmp(method, "fault.inject") == 0 ? fault_find(json_text(params, "fault", "")) : NULL;
+    bool elsewhere = fault != NULL && fault->executor == EXECUTE_POWER;
+
+    return elsewhere || is_in(serves, method) ? USE_SERVE : USE_CHANGE;
+}
+
+/* --- the answers ----------------------------------------------------------------------------- */
+
+static enum status check_lever(const char *state_folder, struct error *err)
+{
+    struct halt halt;
+
+    if (!halt_read(state_folder, &halt))
+        return STATUS_OK;
+    error_set(err, STATUS_REFUSED, "the node is halted by %s since %s%s%s", halt.by, halt.since,
+              halt.reason[0] != '\0' ? ": " : "", halt.reason);
+    error_hint(err, "`ordeal resume` releases all nodes; on this one, remove %s/halt.",
+               state_folder);
+    return STATUS_REFUSED;
+}
+
+static enum status check_use(const char *state_folder, const struct session *session,
+                             enum permission_use use, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct policy policy;
+    enum status status = policy_load(arena, state_folder, &policy, err);
+
+    if (status == STATUS_OK && use == USE_CHANGE)
+        status = policy_allows_change(&policy, err);
+    if (status == STATUS_OK)
+        status = policy_allows_run(&policy, session != NULL && session->production, err);
+    return status;
+}
+
+enum status permission_of_run(const char *state_folder, const struct session *session,
+                              enum permission_use use, struct error *err)
+{
+    enum status status = check_lever(state_folder, err);
+
+    return status == STATUS_OK ? check_use(state_folder, session, use, err) : status;
+}
+
+enum status permission_of_method(const char *state_folder, const struct session *session,
+                                 const char *method, const json_t *params, struct error *err)
+{
+    enum permission_use use = use_of(method, params);
+
+    if (is_in(always, method))
+        return STATUS_OK;
+    if (is_repair(method, params))
+        return check_use(state_folder, session, use, err);
+    return permission_of_run(state_folder, session, use, err);
+}
+
+enum status permission_of_fault(const char *state_folder, const struct fault *fault,
+                                const struct fault_context *context, const json_t *params,
+                                int64_t hold_ms, bool here, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_JSON json_t *paths = json_array();
+    struct policy policy;
+    enum status status = policy_load(arena, state_folder, &policy, err);
+
+    if (status == STATUS_OK && here && fault->touches != NULL)
+        status = fault->touches(context, params, paths, err);
+    return status == STATUS_OK ? policy_allows_fault(&policy, fault->name, hold_ms, paths, err)
+                               : status;
+}

@@ -1,0 +1,232 @@
+/* SPDX-License-Identifier: MIT */
+#include "agents/core/policy.h"
+
+#include <errno.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "faults/fault.h"
+#include "lib/base/owned.h"
+#include "lib/base/path.h"
+#include "lib/base/units.h"
+#include "lib/data/yaml.h"
+
+enum { LONGEST_MS = 3600 * 1000, WORDS_MAX = 256 };
+
+static const char schema_name[] = "ordeal/policy-1";
+
+/* --- the file -------------------------------------------------------------------------------- */
+
+struct policy_file {
+    const char *schema;
+    struct policy policy;
+};
+
+#define KEY(key, kind, member, ...)                                                                \
+    {                                                                                              \
+        .name = key, .type = kind, .offset = offsetof(struct policy_file, member), __VA_ARGS__     \
+    }
+
+static const struct yaml_field fields[] = {
+    KEY("schema", YAML_TEXT, schema, .required = true),
+    KEY("target", YAML_BOOLEAN, policy.target),
+    KEY("production", YAML_BOOLEAN, policy.production),
+    KEY("faults", YAML_TEXTS, policy.faults),
+    KEY("longest", YAML_DURATION, policy.longest_ms, .minimum = 1, .maximum = 24 * LONGEST_MS),
+    KEY("protected", YAML_TEXTS, policy.protected_paths),
+    {.type = YAML_END},
+};
+
+/* "process.kill" is itself; "process.*" is every fault of that group. */
+static bool fits(const char *word, const char *fault)
+{
+    size_t length = strlen(word);
+
+    if (length > 2 && strcmp(word + length - 2, ".*") == 0)
+        return strncmp(word, fault, length - 1) == 0;
+    return strcmp(word, fault) == 0;
+}
+
+static bool fits_any(const char *const *words, const char *fault)
+{
+    for (; *words != NULL; words++)
+        if (fits(*words, fault))
+            return true;
+    return false;
+}
+
+/* A slip would forbid what was meant to be allowed, and say so only in the middle of a run. */
+static void check_fault(struct yaml_errors *errors, const struct yaml_node *at, const char *word)
+{
+    const char *names[WORDS_MAX + 1] = {NULL};
+    const struct fault *const *list = fault_list();
+
+    for (size_t i = 0; i < WORDS_MAX && list[i] != NULL; i++) {
+        names[i] = list[i]->name;
+        if (fits(word, list[i]->name))
+            return;
+    }
+    const char *near = nearest_word(word, names);
+    yaml_complain(errors, at, "unknown fault %s%s%s", word, near != NULL ? ", did you mean " : "",
+                  near != NULL ? near : "");
+}
+
+static void check_values(const struct yaml_node *root, const struct policy_file *file,
+                         struct yaml_errors *errors)
+{
+    const struct policy *policy = &file->policy;
+
+    if (file->schema != NULL && strcmp(file->schema, schema_name) != 0)
+        yaml_complain(errors, yaml_get(root, "schema"), "schema %s is not known, expected %s",
+                      file->schema, schema_name);
+    for (size_t i = 0; policy->faults != NULL && policy->faults[i] != NULL; i++)
+        check_fault(errors, yaml_get(root, "faults"), policy->faults[i]);
+    for (size_t i = 0; policy->protected_paths != NULL && policy->protected_paths[i] != NULL; i++)
+        if (policy->protected_paths[i][0] != '/')
+            yaml_complain(errors, yaml_get(root, "protected"), "%s is no absolute path",
+                          policy->protected_paths[i]);
+}
+
+/* Who may write it may allow himself everything. */
+static enum status check_owner(const char *path, const struct stat *info, struct error *err)
+{
+    if (S_ISREG(info->st_mode) && info->st_uid == 0 && (info->st_mode & 022) == 0)
+        return STATUS_OK;
+    if (!S_ISREG(info->st_mode))
+        return error_set(err, STATUS_REFUSED, "%s is no file", path);
+    error_set(err, STATUS_REFUSED, "%s may be written by others than root (owner %u, mode %03o)",
+              path, (unsigned) info->st_uid, (unsigned) info->st_mode & 0777);
+    error_hint(err, "chown root %s && chmod go-w %s", path, path);
+    return STATUS_REFUSED;
+}
+
+static enum status read_file(struct arena *arena, struct policy *policy, struct error *err)
+{
+    struct policy_file file = {.policy = *policy};
+    struct yaml_errors errors = {.arena = arena};
+    struct yaml_node *root = NULL;
+    enum status status = yaml_load(arena, policy->path, &root, &errors, err);
+
+    if (status == STATUS_OK) {
+        yaml_read(root, fields, &file, &errors);
+        check_values(root, &file, &errors);
+    }
+    if (errors.count > 0) {
+        status = error_set(err, STATUS_REFUSED, "%s", errors.texts[0]);
+        if (errors.count > 1)
+            error_detail(err, "%zu things are wrong in all", errors.count);
+    }
+    if (status != STATUS_OK)
+        return status;
+    *policy = file.policy;
+    return STATUS_OK;
+}
+
+static enum status refuse_all(struct error *err)
+{
+    error_context(err, "the policy of this node is not valid, and nothing but undoing is allowed");
+    if (err != NULL && err->hint[0] == '\0')
+        error_hint(err, "Correct the file; docs/agent.md says what may stand in it.");
+    if (err != NULL)
+        err->code = STATUS_REFUSED;
+    return STATUS_REFUSED;
+}
+
+enum status policy_load(struct arena *arena, const char *state_folder, struct policy *ret_policy,
+                        struct error *err)
+{
+    struct policy policy = {.path = arena_printf(arena, "%s/policy.yaml", state_folder),
+                            .longest_ms = LONGEST_MS};
+    struct stat info;
+    enum status status = STATUS_OK;
+
+    if (stat(policy.path, &info) == 0) {
+        policy.there = true;
+        status = check_owner(policy.path, &info, err);
+        if (status == STATUS_OK)
+            status = read_file(arena, &policy, err);
+    } else if (errno != ENOENT) {
+        status = error_system(err, "looking at %s", policy.path);
+    }
+    if (status != STATUS_OK)
+        return refuse_all(err);
+    *ret_policy = policy;
+    return STATUS_OK;
+}
+
+/* --- the rules ------------------------------------------------------------------------------- */
+
+enum status policy_allows_run(const struct policy *policy, bool has_key, struct error *err)
+{
+    if (!policy->production || has_key)
+        return STATUS_OK;
+    error_set(err, STATUS_REFUSED, "this is a production node (%s)", policy->path);
+    error_hint(err, "If you mean it, say --production.");
+    return STATUS_REFUSED;
+}
+
+enum status policy_allows_change(const struct policy *policy, struct error *err)
+{
+    if (policy->target)
+        return STATUS_OK;
+    error_set(err, STATUS_REFUSED, "this node is not marked as a target (%s%s)", policy->path,
+              policy->there ? "" : " is not there");
+    error_hint(err, "Its owner may write \"schema: %s\" and \"target: yes\" into that file.",
+               schema_name);
+    return STATUS_REFUSED;
+}
+
+/* Without links and dots; what is not there is taken as it is written. */
+static const char *real_path(struct arena *arena, const char *path)
+{
+    OWNED_MEMORY char *real = realpath(path, NULL);
+
+    return arena_strdup(arena, real != NULL ? real : path);
+}
+
+static enum status allows_path(const struct policy *policy, const char *fault, const char *path,
+                               struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *touched = real_path(arena, path);
+
+    for (size_t i = 0; policy->protected_paths != NULL && policy->protected_paths[i] != NULL; i++) {
+        const char *kept = real_path(arena, policy->protected_paths[i]);
+        if (!path_is_within(touched, kept) && !path_is_within(kept, touched))
+            continue;
+        error_set(err, STATUS_REFUSED, "%s touches %s, and %s is protected", fault, path,
+                  policy->protected_paths[i]);
+        error_hint(err, "Choose another target, or take the path from 'protected' in %s.",
+                   policy->path);
+        return STATUS_REFUSED;
+    }
+    return STATUS_OK;
+}
+
+enum status policy_allows_fault(const struct policy *policy, const char *fault, int64_t hold_ms,
+                                const json_t *paths, struct error *err)
+{
+    char asked[32], allowed[32];
+
+    if (policy->faults != NULL && !fits_any(policy->faults, fault)) {
+        error_set(err, STATUS_REFUSED, "the policy of this node does not allow %s", fault);
+        error_hint(err, "Its owner may add it to 'faults' in %s.", policy->path);
+        return STATUS_REFUSED;
+    }
+    if (hold_ms > policy->longest_ms) {
+        error_set(err, STATUS_REFUSED, "%s for %s; this node allows %s", fault,
+                  units_duration_text(hold_ms, asked, sizeof asked),
+                  units_duration_text(policy->longest_ms, allowed, sizeof allowed));
+        error_hint(err, "Shorten the step, or raise 'longest' in %s.", policy->path);
+        return STATUS_REFUSED;
+    }
+    for (size_t i = 0; i < json_array_size(paths); i++) {
+        const char *path = json_string_value(json_array_get(paths, i));
+        enum status status = path == NULL ? STATUS_OK : allows_path(policy, fault, path, err);
+        if (status != STATUS_OK)
+            return status;
+    }
+    return STATUS_OK;
+}

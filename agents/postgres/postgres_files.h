@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The data folder of a stopped server as files: what belongs to this node and survives a copy from
+ * another one, and what makes it a standby.
+ *
+ * pg_rewind and pg_basebackup bring the source's configuration along. A node's own files are kept
+ * in a folder beside the data folder before the copy and put back after it; the folder stays until
+ * then, so that a second attempt after a failure still has them.
+ */
+#ifndef ORDEAL_AGENTS_POSTGRES_FILES_H
+#define ORDEAL_AGENTS_POSTGRES_FILES_H
+
+#include "agents/core/session.h"
+#include "lib/base/arena.h"
+
+/*
+ * Whoever copies into the data folder or starts its server has it alone until `ret_fd` is closed: a
+ * copy that was asked for by an orchestrator that died may still go on. -1 where there is no folder
+ * yet. STATUS_TIMEOUT; the caller closes it then, too.
+ */
+MUST_CHECK enum status postgres_files_lock(const struct session *session, int64_t deadline_ns,
+                                           int *ret_fd, struct error *err);
+/* Keep *.conf, *.crt, *.key and *.pem of the data folder; what an earlier attempt kept wins. */
+MUST_CHECK enum status postgres_files_keep(struct arena *arena, const struct session *session,
+                                           int64_t deadline_ns, struct error *err);
+/* Put them back and remove the kept copies; fine when nothing was kept. */
+MUST_CHECK enum status postgres_files_restore(struct arena *arena, const struct session *session,
+                                              int64_t deadline_ns, struct error *err);
+/* standby.signal, and the source in postgresql.auto.conf; no replication slots of its own. */
+MUST_CHECK enum status postgres_files_make_standby(struct arena *arena,
+                                                   const struct session *session,
+                                                   const char *conninfo, int64_t deadline_ns,
+                                                   struct error *err);
+/* What is in the data folder is the begin of a restore that did not end (postgres.restore). */
+bool postgres_half_restored(const struct session *session);
+/* The folders in which the data folder lies: a volume that was erased has none of them. */
+MUST_CHECK enum status postgres_files_parents(struct arena *arena, const struct session *session,
+                                              struct error *err);
+/* A folder of the data folder's owner, 0700; fine when it is there. */
+MUST_CHECK enum status postgres_files_create(const struct session *session, const char *path,
+                                             struct error *err);
+/* Remove what is in a folder, as the data folder's owner; fine when it is not there. */
+MUST_CHECK enum status postgres_files_empty(const struct session *session, const char *path,
+                                            int64_t deadline_ns, struct error *err);
+/* The folder, too. */
+MUST_CHECK enum status postgres_files_remove(const struct session *session, const char *path,
+                                             int64_t deadline_ns, struct error *err);
+
+#endif

@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * load.prepare: the schema that the workload writes to. Its comment says whose it is; a schema
+ * "ordeal" without our comment belongs to somebody else and is never touched, and one of another
+ * run is that run's evidence: it is kept under a name of its own.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "agents/postgres/postgres_local.h"
+#include "agents/postgres/postgres_methods.h"
+#include "agents/postgres/postgres_schema.h"
+#include "faults/postgres/stress.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+
+/* What bears the name now. */
+struct schema {
+    bool exists, of_this_run;
+    char run[128];  /* whose it is; "" when it does not exist */
+    char aside[32]; /* the name under which it would be kept: no other has it */
+};
+
+static enum status refuse_foreign(PGconn *connection, const char *comment, struct error *err)
+{
+    error_set(err, STATUS_REFUSED,
+              "database %s has a schema ordeal that is not ours, its comment is \"%s\"",
+              PQdb(connection), comment);
+    error_hint(err, "Rename that schema, or name another database for the workload.");
+    return STATUS_REFUSED;
+}
+
+static enum status look(PGconn *connection, const struct method_call *call,
+                        struct schema *ret_schema, struct error *err)
+{
+    static const char mark[] = POSTGRES_SCHEMA_MARK;
+    OWNED_PG_RESULT PGresult *result = NULL;
+    struct schema schema = {0};
+    enum status status =
+        pg_query(connection,
+                 "SELECT coalesce(obj_description(oid, 'pg_namespace'), ''), 'ordeal_' || oid"
+                 " FROM pg_namespace WHERE nspname = 'ordeal'",
+                 call->deadline_ns, &result, err);
+
+    if (status != STATUS_OK)
+        return status;
+    if (PQntuples(result) > 0) {
+        const char *comment = PQgetvalue(result, 0, 0);
+        if (strncmp(comment, mark, strlen(mark)) != 0)
+            return refuse_foreign(connection, comment, err);
+        schema.exists = true;
+        schema.of_this_run = strcmp(comment + strlen(mark), call->session->run) == 0;
+        snprintf(schema.run, sizeof schema.run, "%s", comment + strlen(mark));
+        snprintf(schema.aside, sizeof schema.aside, "%s", PQgetvalue(result, 0, 1));
+    }
+    *ret_schema = schema;
+    return STATUS_OK;
+}
+
+/* One message of several statements is one transaction. */
+static enum status create(PGconn *connection, const struct method_call *call,
+                          const struct schema *other, struct error *err)
+{
+    OWNED_BUFFER struct buffer sql = BUFFER(8192);
+    OWNED_BUFFER struct buffer mark = BUFFER(1024);
+    const char *user = call->session->database.workload;
+
+    buffer_printf(&mark, POSTGRES_SCHEMA_MARK "%s", call->session->run);
+    char *comment = PQescapeLiteral(connection, buffer_text(&mark), mark.length);
+    char *owner = PQescapeIdentifier(connection, user, strlen(user));
+    if (other->exists)
+        buffer_printf(&sql, "ALTER SCHEMA ordeal RENAME TO %s;", other->aside);
+    if (comment != NULL && owner != NULL)
+        buffer_printf(&sql,
+                      "CREATE SCHEMA ordeal AUTHORIZATION %s; COMMENT ON SCHEMA ordeal IS %s;"
+                      "CREATE TABLE ordeal.journal(client bigint NOT NULL, seq bigint NOT NULL,"
+                      " row smallint NOT NULL, rows smallint NOT NULL, digest bigint NOT NULL,"
+                      " payload text NOT NULL);"
+                      "ALTER TABLE ordeal.journal OWNER TO %s;"
+                      "CREATE INDEX journal_client_seq ON ordeal.journal(client, seq)",
+                      owner, comment, owner);
+    bool quoted = comment != NULL && owner != NULL;
+    PQfreemem(comment);
+    PQfreemem(owner);
+    if (!quoted || sql.overflow)
+        return error_set(err, STATUS_INVALID, "the workload's user \"%s\" cannot be quoted", user);
+    return pg_query(connection, buffer_text(&sql), call->deadline_ns, NULL, err);
+}
+
+static enum status make(PGconn *connection, const struct method_call *call, json_t **ret_result,
+                        struct error *err)
+{
+    struct schema schema = {0};
+    enum status status = look(connection, call, &schema, err);
+
+    if (status == STATUS_OK && !schema.of_this_run)
+        status = create(connection, call, &schema, err);
+    if (status != STATUS_OK)
+        return status;
+    *ret_result = json_pack("{s:b, s:b}", "existed", schema.exists, "dropped", 0);
+    if (schema.exists && !schema.of_this_run)
+        json_object_set_new(*ret_result, "kept",
+                            json_pack("{s:s, s:s}", "schema", schema.aside, "run", schema.run));
+    return STATUS_OK;
+}
+
+/* This run's, whatever its name is by now, and no other. */
+static enum status drop(PGconn *connection, const struct method_call *call, json_t **ret_result,
+                        struct error *err)
+{
+    char name[POSTGRES_SCHEMA_SIZE], sql[POSTGRES_SCHEMA_SIZE + 32];
+    enum status status =
+        postgres_schema_of(connection, call->session->run, call->deadline_ns, name, err);
+    bool exists = status == STATUS_OK;
+
+    if (exists) {
+        snprintf(sql, sizeof sql, "DROP SCHEMA %s CASCADE", name);
+        status = pg_query(connection, sql, call->deadline_ns, NULL, err);
+    }
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND)
+        return status;
+    *ret_result = json_pack("{s:b, s:b}", "existed", exists, "dropped", exists);
+    return STATUS_OK;
+}
+
+/* In a session of its own, which waits for no standby; the drop behind it does, for both. */
+static enum status sweep(const struct method_call *call, struct error *err)
+{
+    const char *prefix = json_text(call->params, "prefix", "");
+    OWNED_PG PGconn *connection = NULL;
+
+    if (prefix[0] == '\0')
+        return STATUS_OK;
+    enum status status =
+        postgres_connect(call->session, NULL, call->session->database.workload_database,
+                         call->deadline_ns, &connection, err);
+    return status == STATUS_OK ? stress_sweep(connection, prefix, call->deadline_ns, err) : status;
+}
+
+enum status postgres_prepare(const struct method_call *call, json_t **ret_result, struct error *err)
+{
+    const struct session *session = call->session;
+    bool away = json_flag(call->params, "drop", false);
+    OWNED_PG PGconn *connection = NULL;
+    enum status status = postgres_connect(session, NULL, session->database.workload_database,
+                                          call->deadline_ns, &connection, err);
+
+    if (status == STATUS_OK && away)
+        status = sweep(call, err);
+    if (status == STATUS_OK)
+        status = (away ? drop : make)(connection, call, ret_result, err);
+    if (status != STATUS_OK)
+        return error_context(err, "%s the schema of the workload on %s",
+                             away ? "removing" : "making", session->node);
+    return STATUS_OK;
+}

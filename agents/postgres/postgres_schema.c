@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: MIT */
+#include "agents/postgres/postgres_schema.h"
+
+#include <stdio.h>
+
+#include "lib/pg/pg.h"
+
+enum status postgres_schema_of(PGconn *connection, const char *run, int64_t deadline_ns,
+                               char ret_name[POSTGRES_SCHEMA_SIZE], struct error *err)
+{
+    const char *values[] = {run};
+    OWNED_PG_RESULT PGresult *result = NULL;
+    enum status status = pg_query_params(
+        connection,
+        "SELECT quote_ident(nspname) FROM pg_namespace"
+        " WHERE obj_description(oid, 'pg_namespace') = '" POSTGRES_SCHEMA_MARK "' || $1::text",
+        1, values, deadline_ns, &result, err);
+
+    if (status != STATUS_OK)
+        return status;
+    if (PQntuples(result) == 0)
+        return error_set(err, STATUS_NOT_FOUND, "database %s has no schema of run %s",
+                         PQdb(connection), run);
+    snprintf(ret_name, POSTGRES_SCHEMA_SIZE, "%s", PQgetvalue(result, 0, 0));
+    return STATUS_OK;
+}
