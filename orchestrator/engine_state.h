@@ -14,7 +14,7 @@
 #include "orchestrator/journal.h"
 #include "orchestrator/survey.h"
 #include "orchestrator/view.h"
-#include "topologies/cluster.h"
+#include "topologies/cluster/cluster.h"
 #include "topologies/ha/ha.h"
 
 struct record;

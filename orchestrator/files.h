@@ -8,7 +8,7 @@
 
 #include "orchestrator/command.h"
 #include "orchestrator/scenario.h"
-#include "topologies/cluster.h"
+#include "topologies/cluster/cluster.h"
 
 /* Print every error to stderr. */
 void files_complain(const struct yaml_errors *errors);

@@ -9,7 +9,7 @@
 #include <jansson.h>
 
 #include "orchestrator/scenario.h"
-#include "topologies/cluster.h"
+#include "topologies/cluster/cluster.h"
 
 struct owner_refusal {
     const char *node, *text, *hint;

@@ -7,7 +7,7 @@
 #define ORDEAL_ORCHESTRATOR_RESIDUE_AUDIT_H
 
 #include "orchestrator/residue.h"
-#include "topologies/cluster.h"
+#include "topologies/cluster/cluster.h"
 
 struct residue_audit {
     struct arena *arena;

@@ -12,7 +12,7 @@
 
 #include "faults/fault.h"
 #include "orchestrator/target.h"
-#include "topologies/cluster.h"
+#include "topologies/cluster/cluster.h"
 
 struct single_fault {
     struct arena *arena; /* outlives the cluster */

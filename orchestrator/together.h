@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "topologies/cluster.h"
+#include "topologies/cluster/cluster.h"
 
 /* The instant for so many nodes, on our boot clock; 0: one alone need not wait. */
 int64_t together_ns(size_t count);

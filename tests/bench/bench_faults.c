@@ -16,7 +16,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/os/process.h"
-#include "topologies/cluster.h"
+#include "topologies/cluster/cluster.h"
 
 enum { TIMES = 20, TIMES_MAX = 1000, HOLD_MS = 20000, CALL_MS = 60000, UID_SIZE = 32 };
 

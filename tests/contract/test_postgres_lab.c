@@ -18,7 +18,7 @@
 #include "lib/data/json.h"
 #include "lib/os/process.h"
 #include "lib/pg/pg.h"
-#include "topologies/cluster.h"
+#include "topologies/cluster/cluster.h"
 
 enum { LAB_MS = 60000, CALL_MS = 60000, WAIT_MS = 20000 };
 

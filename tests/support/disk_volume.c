@@ -19,7 +19,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/os/process.h"
-#include "topologies/lab/volume.h"
+#include "topologies/lab/node/volume.h"
 
 enum { IMAGE_BYTES = 320 * 1024 * 1024, MKFS_MS = 60000, DETACH_MS = 10000 };
 

@@ -15,7 +15,7 @@
 #include "lib/os/loop.h"
 #include "tests/unit/ha_actions.h"
 #include "tests/unit/ha_post.h"
-#include "topologies/cluster.h"
+#include "topologies/cluster/cluster.h"
 
 enum { FAKE_CALL_MS = 5 };
 

@@ -8,7 +8,7 @@
 
 #include <check.h>
 
-#include "topologies/cluster.h"
+#include "topologies/cluster/cluster.h"
 
 static struct fake_post {
     const char *node, *method; /* NULL: no request is open */

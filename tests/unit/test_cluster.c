@@ -21,7 +21,7 @@
 #include "lib/rpc/rpc.h"
 #include "lib/rpc/tls.h"
 #include "tests/support/suite.h"
-#include "topologies/cluster.h"
+#include "topologies/cluster/cluster.h"
 
 enum { AGENTS = 2, SKEW_MS = 700000, WAIT_MS = 5000 };
 

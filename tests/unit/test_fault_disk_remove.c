@@ -25,7 +25,7 @@
 #include "tests/support/fault_drive.h"
 #include "tests/support/suite.h"
 #include "tests/support/throwaway_postgres.h"
-#include "topologies/lab/volume.h"
+#include "topologies/lab/node/volume.h"
 
 extern const struct fault fault_disk_remove;
 

@@ -22,7 +22,7 @@
 #include "tests/support/fault_drive.h"
 #include "tests/support/suite.h"
 #include "tests/support/throwaway_postgres.h"
-#include "topologies/lab/volume.h"
+#include "topologies/lab/node/volume.h"
 
 extern const struct fault fault_node_erase, fault_disk_shutdown;
 

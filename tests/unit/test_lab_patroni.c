@@ -9,10 +9,10 @@
 #include "tests/support/suite.h"
 #include "tests/unit/patroni_answers.h"
 #include "topologies/ha/patroni_config.h"
-#include "topologies/lab/etcd.h"
-#include "topologies/lab/haproxy.h"
-#include "topologies/lab/patroni.h"
-#include "topologies/lab/topology_file.h"
+#include "topologies/lab/ops/topology_file.h"
+#include "topologies/lab/services/etcd.h"
+#include "topologies/lab/services/haproxy.h"
+#include "topologies/lab/services/patroni.h"
 
 #define DATABASE(name, zone)                                                                       \
     "  - {name: " name ", zone: " zone ", roles: database, volumes: {system: 320MiB, data: "       \

@@ -8,7 +8,7 @@
 #include "lib/base/owned.h"
 #include "tests/support/suite.h"
 #include "topologies/lab/lab.h"
-#include "topologies/lab/preflight.h"
+#include "topologies/lab/ops/preflight.h"
 #include "topologies/topology.h"
 
 #define MIB (INT64_C(1024) * 1024)

@@ -9,8 +9,8 @@
 #include "lib/base/owned.h"
 #include "tests/support/suite.h"
 #include "topologies/lab/files.h"
-#include "topologies/lab/pooler.h"
-#include "topologies/lab/topology_file.h"
+#include "topologies/lab/ops/topology_file.h"
+#include "topologies/lab/services/pooler.h"
 #include "topologies/topology.h"
 
 static struct arena *arena;

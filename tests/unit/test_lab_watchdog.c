@@ -15,7 +15,7 @@
 #include "tests/support/suite.h"
 #include "tests/unit/ha_fake.h"
 #include "tests/unit/ha_post.h"
-#include "topologies/lab/watchdog.h"
+#include "topologies/lab/services/watchdog.h"
 
 static struct arena *arena;
 static int device, log_file;

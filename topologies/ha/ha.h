@@ -7,7 +7,7 @@
 #define ORDEAL_TOPOLOGIES_HA_HA_H
 
 #include "faults/fault.h"
-#include "topologies/cluster.h"
+#include "topologies/cluster/cluster.h"
 
 struct ha_member {
     const struct topology_node *node;

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: MIT */
+#include "topologies/lab/node/services.h"
+
+#include "lib/pg/pg_processes.h"
+#include "topologies/lab/node/node.h"
+#include "topologies/lab/node/node_mounts.h"
+#include "topologies/lab/services/backups.h"
+#include "topologies/lab/services/etcd.h"
+#include "topologies/lab/services/haproxy.h"
+#include "topologies/lab/services/patroni.h"
+#include "topologies/lab/services/pooler.h"
+#include "topologies/lab/services/store.h"
+
+static struct lab_service service(const char *name, const char *const *argv, const char *user,
+                                  const char *cgroup)
+{
+    return (struct lab_service){
+        .name = name,
+        .spec = {.argv = argv, .user = user, .cgroup = cgroup, .inherit_output = true}};
+}
+
+/* In PostgreSQL's cgroup, as under systemd, where both belong to one unit. */
+static struct lab_service patroni(const char *cgroup)
+{
+    static const char *const argv[] = {PATRONI_PROGRAM, PATRONI_CONFIG, NULL};
+    static const char *const environment[] = {"LC_ALL=C.UTF-8", PG_OWN_OOM_SCORES, NULL};
+    struct lab_service made = service("Patroni", argv, "postgres", cgroup);
+
+    made.spec.env = environment;
+    made.condition = PATRONI_CONFIG;
+    return made;
+}
+
+size_t lab_services(struct arena *arena, const struct lab_spec *lab, const struct lab_node *node,
+                    struct lab_service ret_list[LAB_SERVICES_MAX])
+{
+    static const char *const etcd[] = {ETCD_PROGRAM, "--config-file", (ETCD_CONFIG), NULL};
+    static const char *const haproxy[] = {HAPROXY_PROGRAM, "-db", "-f", (HAPROXY_CONFIG), NULL};
+    struct lab_service *next = ret_list;
+
+    *next++ = service("the agent",
+                      node_agent_argv(arena, node, NODE_PROGRAMS "/ordeald", NODE_PKI, NODE_AGENT),
+                      NULL, NULL);
+    /* In a group of its own: what squeezes PostgreSQL's does not squeeze it. */
+    if (lab_has_pooler(lab, node))
+        *next++ = service("the pooler", lab_pooler_argv(arena), "postgres",
+                          lab_cgroup(arena, lab->name, node->name, "pooler"));
+    if (lab_makes_backups(lab, node))
+        *next++ =
+            service("the schedule of base backups", lab_backups_argv(arena, lab), "postgres", NULL);
+    if (lab_has_store(lab, node)) {
+        *next = service("the store", lab_store_argv(arena, lab), NULL, NULL);
+        next++->environment = STORE_ENVIRONMENT;
+    }
+    if ((node->roles & ROLE_DCS) != 0)
+        *next++ = service("etcd", etcd, NULL, lab_cgroup(arena, lab->name, node->name, "etcd"));
+    if ((node->roles & ROLE_PROXY) != 0)
+        *next++ =
+            service("HAProxy", haproxy, NULL, lab_cgroup(arena, lab->name, node->name, "haproxy"));
+    if (lab->ha.patroni && (node->roles & ROLE_DATABASE) != 0)
+        *next++ = patroni(lab_cgroup(arena, lab->name, node->name, "postgres"));
+    return (size_t) (next - ret_list);
+}

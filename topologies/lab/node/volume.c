@@ -1,0 +1,207 @@
+/* SPDX-License-Identifier: MIT */
+#include "topologies/lab/node/volume.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/fs.h>
+#include <linux/loop.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/mount.h>
+#include <unistd.h>
+
+#include "faults/disk/disk.h"
+#include "lib/base/owned.h"
+#include "lib/base/path.h"
+#include "lib/os/process.h"
+
+enum { MKFS_TIMEOUT_MS = 60000, ATTACH_TRIES = 64 };
+
+enum status volume_create(const char *image, int64_t bytes, struct error *err)
+{
+    OWNED_FD int fd = open(image, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    const char *argv[] = {"mkfs.xfs", "-q", image, NULL};
+
+    if (fd < 0 || ftruncate(fd, bytes) < 0)
+        return error_system(err, "cannot create %s", image);
+    return process_run(&(struct process_spec){.argv = argv, .timeout_ms = MKFS_TIMEOUT_MS}, NULL,
+                       err);
+}
+
+/* The device keeps the path of its image, as long as there is room, for is_below(). */
+static void note_path(int image, struct loop_info64 *info)
+{
+    char link[40], path[PATH_MAX];
+
+    snprintf(link, sizeof(link), "/proc/self/fd/%d", image);
+    ssize_t length = readlink(link, path, sizeof(path));
+    if (length > 0)
+        memcpy(info->lo_file_name, path,
+               (size_t) length < LO_NAME_SIZE ? (size_t) length : LO_NAME_SIZE - 1);
+}
+
+/* LOOP_CONFIGURE sets image and flags at once (Linux 5.8); before there were two steps. */
+static int configure(int device, int image)
+{
+    struct loop_config config = {.fd = (uint32_t) image, .info = {.lo_flags = LO_FLAGS_AUTOCLEAR}};
+
+    note_path(image, &config.info);
+
+    if (ioctl(device, LOOP_CONFIGURE, &config) == 0)
+        return 0;
+    if (errno != EINVAL && errno != ENOTTY)
+        return -1;
+    if (ioctl(device, LOOP_SET_FD, image) < 0)
+        return -1;
+    return ioctl(device, LOOP_SET_STATUS64, &config.info);
+}
+
+enum status volume_attach(int image, const char *name, int *ret_fd, char ret_device[32],
+                          struct error *err)
+{
+    OWNED_FD int control = open("/dev/loop-control", O_RDWR | O_CLOEXEC);
+
+    if (control < 0)
+        return error_system(err, "cannot open /dev/loop-control");
+    /* Another process may take the free device first: then ask again. */
+    for (int try = 0; try < ATTACH_TRIES; try++) {
+        char path[32];
+        int number = ioctl(control, LOOP_CTL_GET_FREE);
+
+        if (number < 0)
+            return error_system(err, "no free loop device");
+        snprintf(path, sizeof(path), "/dev/loop%d", number);
+        OWNED_FD int device = open(path, O_RDWR | O_CLOEXEC);
+        if (device >= 0 && configure(device, image) == 0) {
+            snprintf(ret_device, 32, "%s", path);
+            *ret_fd = take_fd(&device);
+            return STATUS_OK;
+        }
+        if (errno != EBUSY)
+            return error_system(err, "cannot attach the volume %s to %s", name, path);
+    }
+    return error_set(err, STATUS_CONFLICT, "every free loop device was taken by others");
+}
+
+enum status volume_mount(const char *device, const char *where, struct error *err)
+{
+    if (mount(device, where, "xfs", MS_NOATIME, NULL) < 0)
+        return error_system(err, "cannot mount %s on %s", device, where);
+    return STATUS_OK;
+}
+
+enum status volume_hold(const char *where, int *ret_fd, struct error *err)
+{
+    struct error why = {0};
+    enum status status = disk_open(where, ret_fd, &why);
+
+    if (status == STATUS_OK)
+        return STATUS_OK;
+    *ret_fd = -1;
+    /* it has failed or is not mounted: it takes nothing more */
+    if (status == STATUS_NOT_FOUND || why.errnum == EIO)
+        return STATUS_OK;
+    return error_set(err, status, "%s", why.message);
+}
+
+enum status volume_cut(int fd, struct error *err)
+{
+    uint32_t flags = DISK_NO_LOG_FLUSH;
+
+    if (ioctl(fd, DISK_GOING_DOWN, &flags) < 0)
+        return error_system(err, "cannot shut a file system down");
+    return STATUS_OK;
+}
+
+/*
+ * An image at the top of its file system: that may be all that the kernel knows of one in memory,
+ * when the mount through which it was opened is gone with its supervisor.
+ */
+static const char *noted_path(const char *device, char image[PATH_MAX])
+{
+    struct loop_info64 info;
+    char path[300];
+
+    snprintf(path, sizeof(path), "/dev/%s", device);
+    OWNED_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd >= 0 && ioctl(fd, LOOP_GET_STATUS64, &info) == 0 && info.lo_file_name[0] == '/')
+        snprintf(image, PATH_MAX, "%.*s", LO_NAME_SIZE, (const char *) info.lo_file_name);
+    return image;
+}
+
+static bool is_below(const char *device, const char *folder)
+{
+    char name[300], image[PATH_MAX] = "";
+
+    snprintf(name, sizeof(name), "/sys/block/%s/loop/backing_file", device);
+    OWNED_FILE FILE *file = fopen(name, "re");
+    if (file == NULL || fgets(image, sizeof(image), file) == NULL)
+        return false;
+    image[strcspn(image, "\n")] = '\0';
+    return path_is_within(strrchr(image, '/') == image ? noted_path(device, image) : image, folder);
+}
+
+/* A mount that nobody sees: the kernel gives the file system that the device holds already. */
+static int open_hidden(const char *device)
+{
+    OWNED_FD int context = fsopen("xfs", FSOPEN_CLOEXEC);
+
+    if (context < 0 || fsconfig(context, FSCONFIG_SET_STRING, "source", device, 0) != 0 ||
+        fsconfig(context, FSCONFIG_CMD_CREATE, NULL, NULL, 0) != 0)
+        return -1;
+    OWNED_FD int mount = fsmount(context, FSMOUNT_CLOEXEC, 0);
+    return mount < 0 ? -1 : openat(mount, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+}
+
+static void thaw(const char *device)
+{
+    OWNED_FD int fd = open_hidden(device);
+
+    if (fd >= 0)
+        ioctl(fd, FITHAW, 0); /* refused when it is not frozen */
+}
+
+/* A fault may have been about to mount it again, and have kept it for that. */
+static void clear_when_unused(const char *device)
+{
+    OWNED_FD int fd = open(device, O_RDONLY | O_CLOEXEC);
+
+    if (fd >= 0)
+        ioctl(fd, LOOP_CLR_FD, 0); /* refused when it has cleared itself meanwhile */
+}
+
+/* Does something with the loop devices whose image lies below the folder, and counts them. */
+static enum status for_each_loop(const char *folder, void (*act)(const char *device),
+                                 int *ret_count, struct error *err)
+{
+    OWNED_DIR DIR *blocks = opendir("/sys/block");
+    char device[300];
+    int count = 0;
+
+    if (blocks == NULL)
+        return error_system(err, "cannot open /sys/block");
+    for (struct dirent *entry = readdir(blocks); entry != NULL; entry = readdir(blocks)) {
+        if (strncmp(entry->d_name, "loop", 4) != 0 || !is_below(entry->d_name, folder))
+            continue;
+        snprintf(device, sizeof(device), "/dev/%s", entry->d_name);
+        act(device);
+        count++;
+    }
+    *ret_count = count;
+    return STATUS_OK;
+}
+
+enum status volume_thaw_all(const char *folder, struct error *err)
+{
+    int count = 0;
+
+    return for_each_loop(folder, thaw, &count, err);
+}
+
+enum status volume_count_loops(const char *folder, int *ret_count, struct error *err)
+{
+    return for_each_loop(folder, clear_when_unused, ret_count, err);
+}

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: MIT */
+/* Patroni on the database nodes. It takes over the data directories that the lab has made. */
+#ifndef ORDEAL_TOPOLOGIES_LAB_PATRONI_H
+#define ORDEAL_TOPOLOGIES_LAB_PATRONI_H
+
+#include "topologies/lab/services/postgres.h"
+
+#define PATRONI_PROGRAM "/var/cache/ordeal/patroni/bin/patroni" /* `make patroni` installs it */
+#define NODE_PATRONI NODE_SYSTEM "/patroni"
+#define PATRONI_CONFIG NODE_PATRONI "/patroni.yml"
+#define PATRONI_LOG NODE_PATRONI "/patroni.log"
+enum { PATRONI_PORT = 8008 };
+
+/* The content of patroni.yml, which holds passwords. */
+json_t *lab_patroni_config(const struct lab_spec *spec, const struct lab_node *node,
+                           const struct lab_passwords *passwords);
+/* How many standbys Patroni makes synchronous once all of them stream. */
+int lab_patroni_synchronous(const struct lab_spec *spec);
+
+#endif
