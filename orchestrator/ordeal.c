@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "orchestrator/command.h"
+#include "orchestrator/cli/command.h"
 
 int main(int argc, char **argv)
 {

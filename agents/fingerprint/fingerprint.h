@@ -2,7 +2,7 @@
 /*
  * What a fault could leave behind on a node, read from the kernel and from PostgreSQL: taken before
  * and after a run and compared item by item (docs/residue.md; the comparison is
- * orchestrator/residue.c).
+ * orchestrator/residue/residue.c).
  *
  * A section is an object of items. The key of an item says what it is and stays the same over
  * restarts and boots; its value says how it is. Members of a value whose name begins with "_" are

@@ -33,7 +33,8 @@ static const char state_query[] =
     "'replay_lsn', CASE WHEN r THEN pg_last_wal_replay_lsn()::text END,"
     "'replay_paused', CASE WHEN r THEN pg_is_wal_replay_paused() END,"
     "'current_lsn', CASE WHEN NOT r THEN pg_current_wal_lsn()::text END,"
-    "'time', clock_timestamp()," /* not before the position: see orchestrator/engine_archive.c */
+    "'time', clock_timestamp()," /* not before the position: see
+                                    orchestrator/engine/engine_archive.c */
     "'wal_file', CASE WHEN NOT r THEN pg_walfile_name(pg_current_wal_lsn()) END,"
     "'checkpoint_timeline', (SELECT timeline_id FROM pg_control_checkpoint()),"
     "'recovery_timeline', (SELECT min_recovery_end_timeline FROM pg_control_recovery()),"

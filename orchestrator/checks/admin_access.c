@@ -6,8 +6,8 @@
  */
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
-#include "orchestrator/checks/outage.h"
-#include "orchestrator/record_samples.h"
+#include "orchestrator/analysis/outage/outage.h"
+#include "orchestrator/record/record_samples.h"
 
 enum { PAUSE_MS = 2000 /* without a login: nobody knows */ };
 

@@ -6,7 +6,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_CHECKS_AGAINST_BASELINE_H
 #define ORDEAL_ORCHESTRATOR_CHECKS_AGAINST_BASELINE_H
 
-#include "orchestrator/checks/service.h"
+#include "orchestrator/analysis/outage/service.h"
 
 struct baseline_measure {
     const char *name;    /* of a value, for people, with a blank behind it, or "" */

@@ -13,8 +13,8 @@
 #include "lib/data/json.h"
 #include "lib/pg/pg.h"
 #include "lib/pg/wal_segment.h"
-#include "orchestrator/checks/evidence.h"
-#include "orchestrator/record_samples.h"
+#include "orchestrator/analysis/evidence.h"
+#include "orchestrator/record/record_samples.h"
 
 enum { TIMELINE_DIGITS = 8 };
 

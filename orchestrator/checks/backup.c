@@ -7,7 +7,7 @@
 
 #include "lib/base/units.h"
 #include "lib/data/json.h"
-#include "orchestrator/checks/evidence.h"
+#include "orchestrator/analysis/evidence.h"
 #include "topologies/archive/archiver.h"
 
 /* Was that backup the one that the check restore took, and did a server come of it? */

@@ -11,7 +11,7 @@
 
 #include "lib/base/arena.h"
 #include "lib/data/param.h"
-#include "orchestrator/record.h"
+#include "orchestrator/record/record.h"
 
 enum verdict { VERDICT_PASS, VERDICT_INCONCLUSIVE, VERDICT_FAIL, VERDICT_SKIPPED };
 

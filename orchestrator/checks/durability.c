@@ -10,11 +10,11 @@
 
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
-#include "orchestrator/checks/exposure.h"
-#include "orchestrator/checks/loss.h"
-#include "orchestrator/checks/present_sets.h"
-#include "orchestrator/checks/token_counts.h"
-#include "orchestrator/checks/unreplicated.h"
+#include "orchestrator/analysis/ledger/exposure.h"
+#include "orchestrator/analysis/ledger/loss.h"
+#include "orchestrator/analysis/ledger/present_sets.h"
+#include "orchestrator/analysis/ledger/token_counts.h"
+#include "orchestrator/analysis/ledger/unreplicated.h"
 
 struct durability {
     const struct record *record;

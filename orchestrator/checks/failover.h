@@ -7,11 +7,11 @@
 #ifndef ORDEAL_ORCHESTRATOR_CHECKS_FAILOVER_H
 #define ORDEAL_ORCHESTRATOR_CHECKS_FAILOVER_H
 
-#include "orchestrator/checks/brownout.h"
-#include "orchestrator/checks/incidents.h"
-#include "orchestrator/checks/new_connections.h"
-#include "orchestrator/checks/stalls.h"
-#include "orchestrator/checks/workload.h"
+#include "orchestrator/analysis/outage/brownout.h"
+#include "orchestrator/analysis/outage/incidents.h"
+#include "orchestrator/analysis/outage/new_connections.h"
+#include "orchestrator/analysis/outage/stalls.h"
+#include "orchestrator/analysis/outage/workload.h"
 
 struct failover {
     const struct record *record;

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "lib/data/json.h"
-#include "orchestrator/checks/endpoint_cause.h"
+#include "orchestrator/analysis/outage/endpoint_cause.h"
 #include "orchestrator/checks/failover.h"
 
 size_t failover_unplaced_faults(const struct failover *f)

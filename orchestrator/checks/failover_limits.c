@@ -3,8 +3,8 @@
 #include <inttypes.h>
 
 #include "lib/base/clock.h"
-#include "orchestrator/checks/blind.h"
-#include "orchestrator/checks/endpoint_cause.h"
+#include "orchestrator/analysis/blind.h"
+#include "orchestrator/analysis/outage/endpoint_cause.h"
 #include "orchestrator/checks/failover.h"
 
 /* How long the probe waits for a connection. A handshake on a busy host may take that long. */

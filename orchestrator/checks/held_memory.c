@@ -6,9 +6,9 @@
 #include "lib/base/clock.h"
 #include "lib/base/units.h"
 #include "lib/data/json.h"
-#include "orchestrator/checks/evidence.h"
-#include "orchestrator/checks/memory_levels.h"
-#include "orchestrator/checks/windows.h"
+#include "orchestrator/analysis/evidence.h"
+#include "orchestrator/analysis/memory_levels.h"
+#include "orchestrator/analysis/windows.h"
 
 enum {
     SETTLED_MS = 3000,    /* of the end of the load: what it is at the end */

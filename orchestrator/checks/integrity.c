@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "lib/data/json.h"
-#include "orchestrator/checks/evidence.h"
+#include "orchestrator/analysis/evidence.h"
 
 struct integrity {
     const struct record *record;

@@ -8,8 +8,8 @@
 #include "lib/base/clock.h"
 #include "lib/base/units.h"
 #include "lib/data/json.h"
-#include "orchestrator/checks/evidence.h"
-#include "orchestrator/checks/memory.h"
+#include "orchestrator/analysis/evidence.h"
+#include "orchestrator/analysis/memory.h"
 
 /* "n2, n3": items are texts, or objects with a node and what is wrong with it. */
 static const char *names_of(const json_t *list, struct arena *arena)

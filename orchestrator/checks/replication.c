@@ -9,7 +9,7 @@
 
 #include "lib/data/json.h"
 #include "lib/pg/slot_name.h"
-#include "orchestrator/checks/tokens.h"
+#include "orchestrator/analysis/ledger/tokens.h"
 #include "topologies/ha/quorum.h"
 
 struct replication {

@@ -14,7 +14,7 @@
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 #include "lib/pg/pg.h"
-#include "orchestrator/checks/present_sets.h"
+#include "orchestrator/analysis/ledger/present_sets.h"
 
 enum { BUCKET_MS = 10, BUCKETS_MAX = 100000000 };
 

@@ -13,10 +13,10 @@
 
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
-#include "orchestrator/checks/blind.h"
-#include "orchestrator/checks/direct_probes.h"
-#include "orchestrator/checks/evidence.h"
-#include "orchestrator/checks/walk.h"
+#include "orchestrator/analysis/blind.h"
+#include "orchestrator/analysis/evidence.h"
+#include "orchestrator/analysis/ledger/direct_probes.h"
+#include "orchestrator/analysis/walk.h"
 
 enum {
     WRITERS_MAX = 64,

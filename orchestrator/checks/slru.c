@@ -8,9 +8,9 @@
 
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
-#include "orchestrator/checks/evidence.h"
-#include "orchestrator/checks/windows.h"
-#include "orchestrator/record_samples.h"
+#include "orchestrator/analysis/evidence.h"
+#include "orchestrator/analysis/windows.h"
+#include "orchestrator/record/record_samples.h"
 
 enum { SETTLED_MS = 5000 };
 

@@ -6,8 +6,8 @@
  */
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
-#include "orchestrator/checks/evidence.h"
-#include "orchestrator/record_samples.h"
+#include "orchestrator/analysis/evidence.h"
+#include "orchestrator/record/record_samples.h"
 
 enum { WAITING_MANY = 4 }; /* a few always do */
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "lib/data/json.h"
-#include "orchestrator/checks/evidence.h"
+#include "orchestrator/analysis/evidence.h"
 
 struct sides {
     size_t before, after;

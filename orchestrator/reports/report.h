@@ -10,7 +10,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_REPORTS_REPORT_H
 #define ORDEAL_ORCHESTRATOR_REPORTS_REPORT_H
 
-#include "orchestrator/checks/evidence.h"
+#include "orchestrator/analysis/evidence.h"
 
 enum run_verdict {
     RUN_PASS,

@@ -5,7 +5,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/reports/report.h"
-#include "orchestrator/residue.h"
+#include "orchestrator/residue/residue.h"
 
 const json_t *report_residue(const struct report *report, const char *node)
 {

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "lib/data/json.h"
-#include "orchestrator/checks/token_counts.h"
+#include "orchestrator/analysis/ledger/token_counts.h"
 #include "orchestrator/reports/report.h"
 
 static json_t *copy_or_null(const json_t *value)

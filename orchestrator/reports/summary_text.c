@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "lib/data/json.h"
-#include "orchestrator/record_samples.h"
+#include "orchestrator/record/record_samples.h"
 #include "orchestrator/reports/report.h"
 
 enum colour { PLAIN, GREEN, RED, YELLOW, DIM };

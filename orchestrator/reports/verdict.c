@@ -7,9 +7,9 @@
 
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
-#include "orchestrator/command.h"
+#include "orchestrator/cli/command.h"
 #include "orchestrator/reports/report.h"
-#include "orchestrator/residue.h"
+#include "orchestrator/residue/residue.h"
 
 static const struct {
     const char *name;

@@ -16,7 +16,7 @@
 #include "lib/data/json.h"
 #include "lib/data/ledger.h"
 #include "lib/pg/pg.h"
-#include "orchestrator/checks/series.h"
+#include "orchestrator/analysis/series.h"
 #include "tests/support/postgres_fixture.h"
 #include "tests/support/suite.h"
 

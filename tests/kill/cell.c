@@ -14,7 +14,7 @@
 #include "lib/data/json.h"
 #include "lib/os/process.h"
 #include "lib/pg/pg.h"
-#include "orchestrator/residue.h"
+#include "orchestrator/residue/residue.h"
 #include "tests/kill/caller.h"
 #include "tests/kill/strike.h"
 #include "topologies/lab/lab.h"

@@ -8,7 +8,7 @@
 
 #include <jansson.h>
 
-#include "orchestrator/residue.h"
+#include "orchestrator/residue/residue.h"
 
 struct residue_case {
     const char *name;

@@ -10,7 +10,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
-#include "orchestrator/checks/outage.h"
+#include "orchestrator/analysis/outage/outage.h"
 #include "tests/support/run_judge.h"
 #include "tests/support/suite.h"
 

@@ -3,7 +3,7 @@
 /* Quantiles by nearest rank, and the place of a value in a sorted series. */
 #include <check.h>
 
-#include "orchestrator/checks/series.h"
+#include "orchestrator/analysis/series.h"
 #include "tests/support/suite.h"
 
 static struct series tens(struct arena *arena)

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "lib/base/owned.h"
-#include "orchestrator/checks/walk.h"
+#include "orchestrator/analysis/walk.h"
 
 enum { N1, N2, UNKNOWN, RESTARTED = 1001, STRANGER = 1002 };
 

@@ -9,7 +9,7 @@
 
 #include "faults/fault.h"
 #include "lib/base/owned.h"
-#include "orchestrator/command.h"
+#include "orchestrator/cli/command.h"
 #include "tests/support/suite.h"
 
 extern const struct command command_faults;

@@ -8,8 +8,8 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "orchestrator/command.h"
-#include "orchestrator/comparison.h"
+#include "orchestrator/cli/command.h"
+#include "orchestrator/compare/comparison.h"
 #include "tests/support/run_more.h"
 #include "tests/support/suite.h"
 

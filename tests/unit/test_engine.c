@@ -15,9 +15,9 @@
 #include "faults/fault.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "orchestrator/command.h"
-#include "orchestrator/engine_state.h"
-#include "orchestrator/record.h"
+#include "orchestrator/cli/command.h"
+#include "orchestrator/engine/engine_state.h"
+#include "orchestrator/record/record.h"
 #include "tests/support/pki.h"
 #include "tests/support/suite.h"
 

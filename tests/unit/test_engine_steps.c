@@ -19,9 +19,9 @@
 #include "lib/os/process.h"
 #include "lib/rpc/rpc.h"
 #include "lib/rpc/tls.h"
-#include "orchestrator/checks/evidence.h"
-#include "orchestrator/engine_state.h"
-#include "orchestrator/replay.h"
+#include "orchestrator/analysis/evidence.h"
+#include "orchestrator/engine/engine_state.h"
+#include "orchestrator/scenario/replay.h"
 #include "tests/support/suite.h"
 
 enum { NODES = 3, CLIENT = 2, WAIT_MS = 5000 };

@@ -4,8 +4,8 @@
 #include <check.h>
 #include <math.h>
 
-#include "orchestrator/paired.h"
-#include "orchestrator/target.h"
+#include "orchestrator/compare/paired.h"
+#include "orchestrator/scenario/target.h"
 #include "tests/support/suite.h"
 
 enum { MEASURES = 7, ROUNDS = 10, COMPARISONS = 2000 };

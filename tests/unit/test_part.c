@@ -7,7 +7,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "orchestrator/part.h"
+#include "orchestrator/profile/part.h"
 #include "orchestrator/reports/report.h"
 #include "tests/support/run_builder.h"
 #include "tests/support/suite.h"

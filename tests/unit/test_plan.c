@@ -7,9 +7,9 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "orchestrator/journal.h"
-#include "orchestrator/plan.h"
-#include "orchestrator/preflight.h"
+#include "orchestrator/engine/preflight.h"
+#include "orchestrator/record/journal.h"
+#include "orchestrator/scenario/plan.h"
 #include "tests/support/suite.h"
 
 static struct topology_node nodes[] = {

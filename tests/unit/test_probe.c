@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "lib/data/json.h"
-#include "orchestrator/probe.h"
+#include "orchestrator/scenario/probe.h"
 #include "tests/support/suite.h"
 
 enum { MIB = 1048576 };

@@ -8,7 +8,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "orchestrator/record.h"
+#include "orchestrator/record/record.h"
 #include "tests/support/run_builder.h"
 #include "tests/support/suite.h"
 

@@ -10,7 +10,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "orchestrator/record_samples.h"
+#include "orchestrator/record/record_samples.h"
 #include "tests/support/run_builder.h"
 #include "tests/support/suite.h"
 

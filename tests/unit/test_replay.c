@@ -13,7 +13,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/version.h"
 #include "lib/data/json.h"
-#include "orchestrator/replay.h"
+#include "orchestrator/scenario/replay.h"
 #include "tests/support/suite.h"
 
 enum { NODES = 5, DRAWS = 40 };

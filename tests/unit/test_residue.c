@@ -5,7 +5,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "orchestrator/residue.h"
+#include "orchestrator/residue/residue.h"
 #include "tests/support/suite.h"
 
 static struct topology_node nodes[] = {{.name = "n1", .application_name = "PG.One"},

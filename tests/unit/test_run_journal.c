@@ -12,7 +12,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "orchestrator/journal.h"
+#include "orchestrator/record/journal.h"
 #include "tests/support/suite.h"
 
 enum { TURN_MS = 5000 };

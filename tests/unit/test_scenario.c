@@ -8,7 +8,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "orchestrator/scenario.h"
+#include "orchestrator/scenario/scenario.h"
 #include "tests/support/suite.h"
 
 static struct topology_node nodes[] = {

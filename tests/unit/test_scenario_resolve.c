@@ -7,8 +7,8 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "orchestrator/plan.h"
-#include "orchestrator/step_outlook.h"
+#include "orchestrator/scenario/plan.h"
+#include "orchestrator/scenario/step_outlook.h"
 #include "tests/support/suite.h"
 
 static struct topology_node nodes[] = {

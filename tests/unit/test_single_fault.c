@@ -11,8 +11,8 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "orchestrator/command.h"
-#include "orchestrator/single_fault.h"
+#include "orchestrator/cli/command.h"
+#include "orchestrator/cli/single_fault.h"
 #include "tests/support/suite.h"
 
 enum { NODES = 2, POSTS_MAX = 8, HOLD_MS = 1 };

@@ -6,7 +6,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "orchestrator/spread.h"
+#include "orchestrator/profile/spread.h"
 #include "tests/support/run_builder.h"
 #include "tests/support/suite.h"
 

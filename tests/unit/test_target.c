@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
-#include "orchestrator/target.h"
+#include "orchestrator/scenario/target.h"
 #include "tests/support/suite.h"
 
 /* n1 is primary, n2 a synchronous standby, n3 a standby that lags, n4 is down; c1 is a client. */

@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/analysis/ledger/unreplicated.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "lib/data/json.h"
+#include "orchestrator/analysis/blind.h"
+
+struct findings {
+    struct arena *arena;
+    bool strict;     /* the promise is `quorum` */
+    int64_t zero_ns; /* what times count from */
+    const char *zero_name;
+    struct reasons *wrong;
+    json_t *periods, *warnings;
+    uint64_t commits;
+};
+
+const char *unreplicated_advice(const struct record *record)
+{
+    return json_text(record_last(record, "ha.settings"), "durability_advice",
+                     "synchronous_standby_names must never be empty (Patroni: set synchronous_mode "
+                     "and synchronous_mode_strict)");
+}
+
+static void set_zero(struct findings *all, const struct record *record,
+                     const struct evidence_faults *faults)
+{
+    const struct evidence_fault *first = evidence_first_fault(faults);
+    int64_t end_ns;
+
+    all->zero_name = first != NULL ? "the first fault" : "the start of the load";
+    if (first != NULL)
+        all->zero_ns = first->f0_ns;
+    else if (!blind_span(record, &all->zero_ns, &end_ns))
+        all->zero_ns = 0;
+}
+
+static double seconds(int64_t ns)
+{
+    return evidence_ms(ns) / 1000;
+}
+
+static void add_commits(struct findings *all, const char *node, const char *setting,
+                        const struct commit_span *span)
+{
+    all->commits += span->count;
+    json_array_append_new(all->periods,
+                          json_pack("{s:s, s:s, s:I, s:o, s:o}", "node", node, "setting", setting,
+                                    "commits", (json_int_t) span->count, "from_ms",
+                                    evidence_json_ms(span->first_ns - all->zero_ns), "to_ms",
+                                    evidence_json_ms(span->last_ns - all->zero_ns)));
+}
+
+static const char *commits_text(const struct findings *all, const char *node, const char *setting,
+                                const struct commit_span *span)
+{
+    return arena_printf(all->arena,
+                        "%s acknowledged %" PRIu64 " commits without %s (%s) between %+.1f s and "
+                        "%+.1f s from %s",
+                        node, span->count, all->strict ? "the quorum" : "a synchronous standby",
+                        setting, seconds(span->first_ns - all->zero_ns),
+                        seconds(span->last_ns - all->zero_ns), all->zero_name);
+}
+
+static void report_empty(struct findings *all, const char *node, const struct commit_span *span,
+                         int64_t sampled_ns)
+{
+    static const char setting[] = "synchronous_standby_names = ''";
+    /* the commits may lie in several periods, and a short period may fall between two samples */
+    int64_t length_ns = sampled_ns > 0 ? sampled_ns : span->last_ns - span->first_ns;
+
+    if (span->count > 0)
+        add_commits(all, node, setting, span);
+    if (all->strict && span->count > 0)
+        reasons_add(all->wrong, "%s", commits_text(all, node, setting, span));
+    else if (span->count > 0 || sampled_ns > 0)
+        json_array_append_new(
+            all->warnings, json_sprintf("%s had no synchronous standby for about %.1f s (%s) and "
+                                        "acknowledged %" PRIu64 " commits in that time",
+                                        node, seconds(length_ns), setting, span->count));
+}
+
+static void report_level(struct findings *all, const char *node, enum ledger_level level,
+                         const struct commit_span *span)
+{
+    if (span->count == 0)
+        return;
+    const char *setting =
+        arena_printf(all->arena, "synchronous_commit = %s", ledger_level_name(level));
+    add_commits(all, node, setting, span);
+    if (all->strict)
+        reasons_add(all->wrong, "%s", commits_text(all, node, setting, span));
+    else
+        json_array_append_new(all->warnings, json_string(commits_text(all, node, setting, span)));
+}
+
+static void report_node(struct findings *all, const struct tokens *tokens, size_t index,
+                        struct check_result *result)
+{
+    const struct token_writer *writer = &tokens->writers[index];
+    const char *node = tokens->walk.nodes[index];
+
+    report_empty(all, node, &writer->alone, sync_set_empty_ns(&tokens->sync_set, node));
+    for (int level = LEDGER_OFF; level < LEDGER_ON; level++)
+        report_level(all, node, (enum ledger_level) level, &writer->below[level]);
+    if (writer->needs_samples && !sync_set_was_sampled(&tokens->sync_set, node))
+        evidence_unjudged(
+            result, "%s: synchronous_standby_names was not sampled while it was primary", node);
+}
+
+uint64_t unreplicated_report(const struct tokens *tokens, const struct evidence_faults *faults,
+                             struct reasons *wrong, struct check_result *result)
+{
+    const struct record *record = tokens->walk.record;
+    const char *promise = evidence_promise(record);
+
+    if (!tokens_promises_standby(promise))
+        return 0;
+    struct findings all = {.arena = tokens->walk.arena,
+                           .strict = strcmp(promise, "quorum") == 0,
+                           .wrong = wrong,
+                           .periods = json_array(),
+                           .warnings = json_array()};
+    set_zero(&all, record, faults);
+    for (size_t i = 0; i < tokens->walk.node_count; i++)
+        report_node(&all, tokens, i, result);
+    evidence_detail(result, "unreplicated", all.periods);
+    evidence_detail(result, "warnings", all.warnings);
+    return all.strict ? all.commits : 0;
+}

@@ -1,0 +1,233 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/analysis/outage/brownout.h"
+
+#include "lib/base/clock.h"
+#include "orchestrator/analysis/outage/service.h"
+
+enum {
+    STEP_MS = 50, /* a window of 10 s is looked at in each step */
+    WINDOW_STEPS = 10000 / STEP_MS,
+    SLOWER = 2 /* times the baseline's p99 */
+};
+#define STEP_NS (STEP_MS * NS_PER_MS)
+
+struct step {
+    uint64_t acked, late; /* in all steps before it */
+    bool still;           /* a gap touches it */
+};
+
+struct windows {
+    int64_t from_ns; /* begin of the baseline */
+    size_t count;
+    struct step *steps; /* and one more, for what lies before the end */
+    double least;       /* acknowledged in a window that is normal */
+};
+
+/* --- the service since ------------------------------------------------------------------------ */
+
+static size_t step_at(const struct windows *windows, int64_t at_ns)
+{
+    return at_ns < windows->from_ns ? 0 : (size_t) ((at_ns - windows->from_ns) / STEP_NS);
+}
+
+/* An answer on a branch that was abandoned is no service. */
+static void read_steps(const struct outage *outage, int64_t fault_ns, int64_t limit_ns,
+                       struct windows *windows)
+{
+    windows->count = step_at(windows, outage->workload_until_ns);
+    windows->steps = arena_array(outage->arena, windows->count + 1, sizeof *windows->steps);
+    for (size_t i = 0; i < outage->count; i++) {
+        const struct ack *ack = &outage->acks[i];
+        size_t at = step_at(windows, ack->done_ns);
+        if (!ack->workload || ack->done_ns < windows->from_ns || at >= windows->count ||
+            (!ack->serves && ack->done_ns >= fault_ns))
+            continue;
+        windows->steps[at + 1].acked++;
+        windows->steps[at + 1].late += ack->done_ns - ack->scheduled_ns > limit_ns;
+    }
+    for (size_t i = 0; i < windows->count; i++) {
+        windows->steps[i + 1].acked += windows->steps[i].acked;
+        windows->steps[i + 1].late += windows->steps[i].late;
+    }
+}
+
+static void mark_gaps(const struct outage *outage, struct windows *windows)
+{
+    for (size_t i = 0; i < outage->gap_count; i++) {
+        const struct gap *gap = &outage->gaps[i];
+        if (gap->end_ns - gap->begin_ns < STEP_NS || gap->end_ns < windows->from_ns)
+            continue;
+        size_t last = step_at(windows, gap->end_ns);
+        for (size_t at = step_at(windows, gap->begin_ns); at <= last && at < windows->count; at++)
+            windows->steps[at].still = true;
+    }
+}
+
+static bool is_whole(const struct windows *windows, size_t at)
+{
+    return at + WINDOW_STEPS <= windows->count;
+}
+
+/*
+ * The p99 is below the limit when at most one in a hundred is above it. A tenth of the goodput may
+ * be missing, and that must not be the end of an outage.
+ */
+static bool is_normal(const struct windows *windows, size_t at)
+{
+    if (!is_whole(windows, at) || windows->steps[at].still)
+        return false;
+    const struct step *begin = &windows->steps[at];
+    const struct step *end = begin + WINDOW_STEPS;
+    uint64_t acked = end->acked - begin->acked;
+    return (double) acked >= windows->least && (end->late - begin->late) * 100 <= acked;
+}
+
+/* --- the brownout ----------------------------------------------------------------------------- */
+
+struct length {
+    size_t steps, stretches;
+};
+
+static void add_step(struct length *length, bool goes_on)
+{
+    length->steps++;
+    length->stretches += !goes_on;
+}
+
+/* Both ends of a stretch are known to a step, or to the time between two writes. */
+static void set_length(struct brownout *brownout, const struct length *length)
+{
+    int64_t spacing_ns = (int64_t) (NS_PER_SECOND / brownout->rate);
+    int64_t edge_ns = spacing_ns > STEP_NS ? spacing_ns : STEP_NS;
+    size_t stretches = length->stretches == 0 ? 1 : length->stretches;
+
+    brownout->ns = (int64_t) length->steps * STEP_NS;
+    brownout->error_ns = (int64_t) stretches * 2 * edge_ns;
+}
+
+/*
+ * `begin`: step of the first fault; `last`: of the last one; `undone`: of the last undo. A step
+ * counts for certain when the load went on for a whole window after it.
+ */
+static void measure_steps(const struct windows *windows, size_t begin, size_t last, size_t undone,
+                          struct brownout *brownout)
+{
+    struct length all = {0}, certain = {0}, closed = {0};
+    size_t normal = 0, normal_end = 0; /* the last window that is normal */
+    bool brown = false;
+
+    for (size_t at = 0; at < windows->count; at++) {
+        if (is_normal(windows, at)) {
+            normal = at;
+            normal_end = at + WINDOW_STEPS;
+            closed = all;
+        }
+        bool goes_on = brown;
+        brown = at >= begin && at >= normal_end && !windows->steps[at].still;
+        if (brown)
+            add_step(&all, goes_on);
+        if (is_whole(windows, at))
+            certain = all;
+    }
+    brownout->ended =
+        normal >= last && normal_end > undone && normal_end + WINDOW_STEPS > windows->count;
+    set_length(brownout, brownout->ended ? &closed : &certain);
+}
+
+static const char *find_unknown(const struct record *record, const struct outage *outage,
+                                const struct evidence_faults *faults)
+{
+    if (service_asked(record) <= 0)
+        return "the workload has no rate, and is as fast as the cluster lets it be";
+    if (outage->longest.open)
+        return "writes did not come back";
+    for (size_t i = 0; i < faults->count; i++)
+        if (!faults->items[i].placed)
+            return "a fault could not be placed on the client's clock";
+    return NULL;
+}
+
+struct brownout brownout_measure(const struct record *record, const struct outage *outage,
+                                 const struct evidence_faults *faults)
+{
+    struct brownout brownout = {.unknown = find_unknown(record, outage, faults)};
+    const struct evidence_fault *first = evidence_first_fault(faults);
+    struct service baseline = {0};
+    int64_t last_ns = 0, undone_ns = 0;
+
+    if (brownout.unknown == NULL)
+        brownout.unknown = service_baseline(outage, first->f0_ns, service_asked(record), &baseline);
+    if (brownout.unknown != NULL)
+        return brownout;
+    brownout.rate = baseline.rate.value;
+    brownout.p99_ns = (int64_t) baseline.p99_ns.value;
+    for (size_t i = 0; i < faults->count; i++) {
+        const struct evidence_fault *fault = &faults->items[i];
+        int64_t end_ns = fault->holds && fault->undone_ns == 0 ? INT64_MAX : fault->undone_ns;
+        last_ns = fault->f0_ns > last_ns ? fault->f0_ns : last_ns;
+        undone_ns = fault->holds && end_ns > undone_ns ? end_ns : undone_ns;
+    }
+    struct windows windows = {.from_ns = baseline.from_ns,
+                              .least = brownout.rate * WINDOW_STEPS * STEP_MS / 1000 *
+                                       SERVICE_GOODPUT_PERCENT / 100};
+    read_steps(outage, first->f0_ns, SLOWER * brownout.p99_ns, &windows);
+    mark_gaps(outage, &windows);
+    measure_steps(&windows, step_at(&windows, first->f0_ns), step_at(&windows, last_ns),
+                  step_at(&windows, undone_ns), &brownout);
+    if (outage->longest.end_ns > last_ns)
+        last_ns = outage->longest.end_ns;
+    if (outage->workload_until_ns > last_ns)
+        brownout.load_ns = outage->workload_until_ns - last_ns;
+    return brownout;
+}
+
+/* --- telling and judging ---------------------------------------------------------------------- */
+
+static int64_t least_ns(const struct brownout *brownout)
+{
+    return brownout->ns > brownout->error_ns ? brownout->ns - brownout->error_ns : 0;
+}
+
+const char *brownout_text(const struct brownout *brownout, struct arena *arena)
+{
+    const char *least = "";
+
+    if (brownout->unknown != NULL)
+        return arena_printf(arena, "not measured: %s", brownout->unknown);
+    if (brownout->ended)
+        return arena_printf(arena, "%.3f s \u00b1 %.3f s", evidence_ms(brownout->ns) / 1000,
+                            evidence_ms(brownout->error_ns) / 1000);
+    if (least_ns(brownout) > 0)
+        least = arena_printf(arena, ", at least %.3f s", evidence_ms(least_ns(brownout)) / 1000);
+    return arena_printf(arena,
+                        "not seen to end%s: no 10 s as before the fault in the %.1f s of load "
+                        "after fault and outage",
+                        least, evidence_ms(brownout->load_ns) / 1000);
+}
+
+json_t *brownout_json(const struct brownout *brownout, struct arena *arena)
+{
+    bool known = brownout->unknown == NULL;
+    bool least = known && !brownout->ended && least_ns(brownout) > 0;
+
+    return json_pack("{s:b, s:o, s:o, s:o, s:o, s:o, s:s}", "ended", brownout->ended, "ms",
+                     brownout->ended ? evidence_json_ms(brownout->ns) : json_null(), "at_least_ms",
+                     least ? evidence_json_ms(least_ns(brownout)) : json_null(), "resolution_ms",
+                     known ? evidence_json_ms(brownout->error_ns) : json_null(), "baseline_rate",
+                     known ? json_real(brownout->rate) : json_null(), "baseline_p99_ms",
+                     known ? evidence_json_ms(brownout->p99_ns) : json_null(), "text",
+                     brownout_text(brownout, arena));
+}
+
+void brownout_judge(const struct brownout *brownout, int64_t max_ns, struct reasons *wrong,
+                    struct reasons *doubtful)
+{
+    const char *text = brownout_text(brownout, wrong->arena);
+
+    if (brownout->unknown == NULL && brownout->ns - brownout->error_ns > max_ns)
+        reasons_add(wrong, "the brownout is over its bound (%s)", text);
+    else if (!brownout->ended)
+        reasons_add(doubtful, "brownout %s", text);
+    else if (brownout->ns + brownout->error_ns > max_ns)
+        reasons_add(doubtful, "the error of the brownout (%s) reaches across its bound", text);
+}

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Outages of a client that opens a connection for each write. A server or proxy may accept no
+ * connection while established sessions go on committing.
+ */
+#ifndef ORDEAL_ORCHESTRATOR_CHECKS_NEW_CONNECTIONS_H
+#define ORDEAL_ORCHESTRATOR_CHECKS_NEW_CONNECTIONS_H
+
+#include "orchestrator/analysis/outage/outage.h"
+
+struct connection_gap {
+    struct gap gap;         /* between two writes on new connections, with its resolution */
+    int64_t established_ns; /* the longest gap of all clients together within it */
+    int64_t unobserved_ns;  /* time in it without an attempt in flight */
+    bool refused;           /* the other side rejected an attempt; otherwise they all hung */
+    bool own;               /* longer than established_ns by more than sampling explains */
+};
+
+struct new_connections {
+    bool probed;
+    struct connection_gap longest; /* however short */
+    size_t count;
+    struct connection_gap *items; /* those that are `own`, and at least `floor_ns` long */
+};
+
+/* The gaps that end after `from_ns`, of an outage whose gaps were found. */
+struct new_connections new_connections_find(const struct record *record,
+                                            const struct outage *outage, int64_t from_ns,
+                                            int64_t floor_ns);
+
+#endif

@@ -1,0 +1,128 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/analysis/outage/service.h"
+
+#include <math.h>
+
+#include "lib/base/clock.h"
+
+enum {
+    WARM_UP_MS = 1000,
+    PART_MS = 250 /* the rate's error is that of the mean of such parts */
+};
+
+/* --- estimates -------------------------------------------------------------------------------- */
+
+/* Of the mean of its parts: no load is even, and a closed loop least of all. */
+static struct estimate rate_of(const struct series *instants, int64_t from_ns, int64_t to_ns,
+                               struct arena *arena)
+{
+    size_t parts = (size_t) ((to_ns - from_ns) / (PART_MS * NS_PER_MS));
+    double seconds = (double) (to_ns - from_ns) / NS_PER_SECOND, squares = 0;
+    double rate = (double) instants->count / seconds;
+
+    if (parts < 2)
+        return (struct estimate){rate, 0, 2 * rate};
+    int64_t *counts = arena_array(arena, parts, sizeof *counts);
+    int64_t part_ns = (to_ns - from_ns) / (int64_t) parts;
+    for (size_t i = 0; i < instants->count; i++) {
+        size_t at = (size_t) ((instants->values[i] - from_ns) / part_ns);
+        counts[at < parts ? at : parts - 1]++;
+    }
+    for (size_t i = 0; i < parts; i++) {
+        double off = (double) counts[i] * (double) parts / seconds - rate;
+        squares += off * off;
+    }
+    double error = sqrt(squares / (double) (parts - 1) / (double) parts);
+    return (struct estimate){rate, rate > error ? rate - error : 0, rate + error};
+}
+
+/* How many are slower than it is a matter of chance: so many more or less of them, and its place is
+   another one. */
+static struct estimate p99_of(const struct series *latencies)
+{
+    size_t slower = latencies->count / 100;
+    size_t chance = (size_t) ceil(sqrt((double) slower));
+    size_t last = latencies->count - 1;
+
+    return (struct estimate){
+        .value = (double) series_quantile(latencies, 99),
+        .low = (double) latencies->values[last - slower - chance],
+        .high = (double) latencies->values[slower > chance ? last - slower + chance : last]};
+}
+
+/* --- some time -------------------------------------------------------------------------------- */
+
+/*
+ * A write that was due in that time and answered after it is among the latencies: a stall that
+ * lasts to the end would have none. Not in the `baseline`, where the fault has made it late; there
+ * what lies on a branch that was abandoned later counts, too.
+ */
+static struct service measure(const struct outage *outage, int64_t from_ns, int64_t to_ns,
+                              bool baseline)
+{
+    struct service service = {.from_ns = from_ns, .to_ns = to_ns};
+    struct series instants = {.arena = outage->arena}, latencies = {.arena = outage->arena};
+
+    if (to_ns <= from_ns)
+        return service;
+    for (size_t i = 0; i < outage->count; i++) {
+        const struct ack *ack = &outage->acks[i];
+        int64_t counts_at_ns = baseline ? ack->done_ns : ack->scheduled_ns;
+        if (!ack->workload || ack->done_ns < from_ns || counts_at_ns >= to_ns ||
+            (!baseline && !ack->serves))
+            continue;
+        if (ack->done_ns < to_ns)
+            series_add(&instants, ack->done_ns);
+        series_add(&latencies, ack->done_ns - ack->scheduled_ns);
+    }
+    series_sort(&latencies);
+    service.count = latencies.count;
+    service.rate = rate_of(&instants, from_ns, to_ns, outage->arena);
+    service.p50_ns = series_quantile(&latencies, 50);
+    if (service.count >= SERVICE_LEAST)
+        service.p99_ns = p99_of(&latencies);
+    return service;
+}
+
+struct service service_measure(const struct outage *outage, int64_t from_ns, int64_t to_ns)
+{
+    return measure(outage, from_ns, to_ns, false);
+}
+
+/* --- the baseline ----------------------------------------------------------------------------- */
+
+static int64_t first_write_ns(const struct outage *outage, int64_t fallback_ns)
+{
+    for (size_t i = 0; i < outage->count; i++)
+        if (outage->acks[i].workload)
+            return outage->acks[i].done_ns;
+    return fallback_ns;
+}
+
+const char *service_baseline(const struct outage *outage, int64_t fault_ns, double asked,
+                             struct service *ret_service)
+{
+    int64_t from_ns = first_write_ns(outage, fault_ns) + WARM_UP_MS * NS_PER_MS;
+    int64_t length_ns = fault_ns - from_ns;
+    struct service service = measure(outage, from_ns, fault_ns, true);
+
+    *ret_service = service;
+    if (length_ns < SERVICE_BASELINE_LEAST_MS * NS_PER_MS || service.count < SERVICE_LEAST)
+        return arena_printf(outage->arena,
+                            "the baseline is too short (%zu writes in %.1f s behind its first "
+                            "second; %d in %d s are needed)",
+                            service.count, length_ns < 0 ? 0.0 : evidence_ms(length_ns) / 1000,
+                            SERVICE_LEAST, SERVICE_BASELINE_LEAST_MS / 1000);
+    if (service.rate.value * 100 < asked * SERVICE_GOODPUT_PERCENT)
+        return arena_printf(outage->arena,
+                            "the baseline had %.0f writes/s of the %.0f that were asked for",
+                            service.rate.value, asked);
+    return NULL;
+}
+
+double service_asked(const struct record *record)
+{
+    const json_t *scenario = json_object_get(record->start, "scenario");
+
+    return json_number_value(json_object_get(json_object_get(scenario, "workload"), "rate"));
+}

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * How the workload was served in some time: how many of its writes were acknowledged a second, and
+ * how late, from their scheduled start. Whatever a run did to it is held against its own baseline,
+ * the time before the first fault.
+ *
+ *     why = service_baseline(&outage, first->f0_ns, service_asked(record), &before);
+ *     now = service_measure(&outage, from_ns, to_ns);
+ */
+#ifndef ORDEAL_ORCHESTRATOR_CHECKS_SERVICE_H
+#define ORDEAL_ORCHESTRATOR_CHECKS_SERVICE_H
+
+#include "orchestrator/analysis/outage/outage.h"
+
+enum {
+    SERVICE_LEAST = 100,          /* writes: with fewer the p99 is the slowest one */
+    SERVICE_GOODPUT_PERCENT = 90, /* of a rate: with less it is not what was asked for */
+    SERVICE_BASELINE_LEAST_MS = 2000
+};
+
+/* A value and where it lies as likely as not by chance: one standard error to each side. */
+struct estimate {
+    double value, low, high;
+};
+
+struct service {
+    int64_t from_ns, to_ns;
+    size_t count;         /* of acknowledged writes */
+    struct estimate rate; /* a second */
+    int64_t p50_ns;
+    struct estimate p99_ns; /* says nothing with less than SERVICE_LEAST of them */
+};
+
+/* Of an outage whose gaps were found: an answer on a branch that was abandoned is no service. */
+struct service service_measure(const struct outage *outage, int64_t from_ns, int64_t to_ns);
+/*
+ * From a second after the first write, since clients connect then and work off what waited for
+ * that, until the first fault. Why there is nothing to compare with, or NULL.
+ */
+const char *service_baseline(const struct outage *outage, int64_t fault_ns, double asked,
+                             struct service *ret_service);
+/* Writes a second that the scenario asks for; 0: as many as possible. */
+double service_asked(const struct record *record);
+
+#endif

@@ -1,0 +1,215 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/analysis/outage/stalls.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/data/json.h"
+#include "orchestrator/analysis/outage/standby_return.h"
+
+enum {
+    GRACE_MS = 100,
+    NOTICE_MS = 2500 /* a standby that is back shows within two samples of PostgreSQL */
+};
+
+struct finder {
+    const struct record *record;
+    struct arena *arena;
+    int64_t recovery_ns;
+    size_t count;
+    const struct evidence_fault **group; /* the faults of one period */
+};
+
+/* --- the periods ------------------------------------------------------------------------------ */
+
+/* INT64_MAX when it did not begin. */
+static int64_t recovery_begin_ns(const struct record *record)
+{
+    size_t index = 0;
+    int64_t at_ns = INT64_MAX;
+
+    for (const json_t *event; (event = record_next(record, "phase", &index)) != NULL;)
+        if (strcmp(json_text(event, "phase", ""), "recovery") == 0 &&
+            evidence_instant(record, event, &at_ns))
+            return at_ns;
+    return INT64_MAX;
+}
+
+/*
+ * One-shot faults last until one of their nodes is back. If none is ever seen back, they last until
+ * the recovery begins.
+ */
+static void end_one_shots(const struct finder *finder, struct stall *stall)
+{
+    const struct evidence_fault **shots =
+        arena_array(finder->arena, finder->count, sizeof(const struct evidence_fault *));
+    size_t count = 0;
+
+    for (size_t i = 0; i < finder->count; i++)
+        if (finder->group[i]->placed && finder->group[i]->held_ns == 0)
+            shots[count++] = finder->group[i];
+    if (count == 0)
+        return;
+    struct standby_return seen = standby_return_find(finder->record, shots, count, finder->arena);
+    bool back = seen.back_ns != INT64_MAX;
+    stall->until_ns = back ? seen.back_ns : finder->recovery_ns;
+    stall->certain_ns = back || seen.absent_ns > stall->until_ns ? seen.absent_ns : stall->until_ns;
+}
+
+/* From when the last fault of the group is active until the first one ends. */
+static struct stall required_stall(const struct finder *finder)
+{
+    struct stall stall = {
+        .required = true, .effective = true, .certain_ns = INT64_MAX, .until_ns = INT64_MAX};
+
+    end_one_shots(finder, &stall);
+    for (size_t i = 0; i < finder->count; i++) {
+        const struct evidence_fault *fault = finder->group[i];
+        stall.effective = stall.effective && fault->effective;
+        if (!fault->placed)
+            continue;
+        if (fault->f1_ns + fault->error_ns > stall.from_ns)
+            stall.from_ns = fault->f1_ns + fault->error_ns;
+        if (fault->held_ns != 0 && fault->held_ns < stall.until_ns)
+            stall.until_ns = fault->held_ns;
+        if (fault->held_ns != 0 && fault->held_ns < stall.certain_ns)
+            stall.certain_ns = fault->held_ns;
+    }
+    return stall;
+}
+
+/* Faults of one step share a period, and so do those that begin while it lasts. */
+static void find_required(struct finder *finder, const struct evidence_faults *faults,
+                          struct stalls *stalls)
+{
+    struct stall *stall = NULL;
+
+    for (size_t i = 0; i < faults->count; i++) {
+        const struct evidence_fault *fault = &faults->items[i];
+        if (!evidence_step_expects(finder->record, fault->step, "writes", "stall"))
+            continue;
+        if (stall == NULL || (fault->placed && fault->f0_ns > stall->until_ns &&
+                              strcmp(fault->step, finder->group[finder->count - 1]->step) != 0)) {
+            stall = &stalls->items[stalls->count++];
+            finder->count = 0;
+        }
+        finder->group[finder->count++] = fault;
+        *stall = required_stall(finder);
+    }
+}
+
+/* Each fault allows a stall of its own, from its start until it has been undone. */
+static void find_allowed(struct finder *finder, const struct evidence_faults *faults,
+                         struct stalls *stalls)
+{
+    for (size_t i = 0; i < faults->count; i++) {
+        const struct evidence_fault *fault = &faults->items[i];
+        if (!fault->placed ||
+            !evidence_step_expects(finder->record, fault->step, "writes", "may-stall"))
+            continue;
+        struct stall *stall = &stalls->items[stalls->count++];
+        *stall = (struct stall){.from_ns = fault->f0_ns, .until_ns = fault->undone_ns};
+        finder->group[0] = fault;
+        finder->count = 1;
+        end_one_shots(finder, stall);
+    }
+}
+
+struct stalls stalls_find(const struct record *record, const struct evidence_faults *faults,
+                          struct arena *arena)
+{
+    struct stalls stalls = {.items = arena_array(arena, faults->count + 1, sizeof *stalls.items)};
+    struct finder finder = {
+        .record = record,
+        .arena = arena,
+        .recovery_ns = recovery_begin_ns(record),
+        .group = arena_array(arena, faults->count + 1, sizeof(const struct evidence_fault *))};
+
+    find_required(&finder, faults, &stalls);
+    find_allowed(&finder, faults, &stalls);
+    return stalls;
+}
+
+/* --- gaps ------------------------------------------------------------------------------------- */
+
+static bool overlaps(const struct stall *stall, int64_t from_ns, int64_t until_ns)
+{
+    return stall->from_ns != 0 && stall->until_ns != INT64_MAX && from_ns < stall->until_ns &&
+           until_ns > stall->from_ns;
+}
+
+/* Of those that overlap an interval, the one that begins first; NULL: none. */
+static const struct stall *first_within(const struct stalls *stalls, int64_t from_ns,
+                                        int64_t until_ns)
+{
+    const struct stall *first = NULL;
+
+    for (size_t i = 0; i < stalls->count; i++)
+        if (overlaps(&stalls->items[i], from_ns, until_ns) &&
+            (first == NULL || stalls->items[i].from_ns < first->from_ns))
+            first = &stalls->items[i];
+    return first;
+}
+
+bool stalls_touch(const struct stalls *stalls, const struct gap *gap)
+{
+    return first_within(stalls, gap->begin_ns, gap->end_ns) != NULL;
+}
+
+int64_t stalls_outside_ns(const struct stalls *stalls, const struct gap *gap)
+{
+    int64_t at_ns = gap->begin_ns, before_ns = 0;
+
+    for (const struct stall *stall; (stall = first_within(stalls, at_ns, gap->end_ns)) != NULL;) {
+        if (stall->from_ns - at_ns > before_ns)
+            before_ns = stall->from_ns - at_ns;
+        at_ns = stall->until_ns;
+    }
+    int64_t behind_ns = gap->end_ns - at_ns;
+    return behind_ns > before_ns ? behind_ns : before_ns;
+}
+
+/* --- judging ---------------------------------------------------------------------------------- */
+
+static uint64_t acknowledged_until(const struct stall *stall, const struct outage *outage,
+                                   int64_t until_ns)
+{
+    uint64_t count = 0;
+
+    for (size_t i = 0; i < outage->count; i++)
+        count += outage->acks[i].sent_ns > stall->from_ns + GRACE_MS * NS_PER_MS &&
+                 outage->acks[i].done_ns < until_ns;
+    return count;
+}
+
+void stall_judge(const struct stall *stall, const struct outage *outage, struct reasons *wrong,
+                 struct reasons *doubtful, struct reasons *unproven)
+{
+    if (stall->from_ns == 0 || stall->until_ns == INT64_MAX) {
+        reasons_add(doubtful, "the time in which writes should stall was not recorded");
+        return;
+    }
+    uint64_t acknowledged = acknowledged_until(stall, outage, stall->certain_ns);
+    uint64_t early = acknowledged_until(stall, outage, stall->until_ns - NOTICE_MS * NS_PER_MS);
+    /* The load may end between the return of a standby and the event that records it. */
+    int64_t ended_ns = stall->certain_ns > stall->from_ns + GRACE_MS * NS_PER_MS
+                           ? stall->certain_ns
+                           : stall->from_ns + GRACE_MS * NS_PER_MS;
+    bool back = outage->count > 0 && outage->acks[outage->count - 1].done_ns > ended_ns;
+
+    if (acknowledged > 0)
+        reasons_add(stall->effective ? wrong : unproven,
+                    "writes should stall, and %" PRIu64 " were acknowledged%s", acknowledged,
+                    stall->effective ? "" : ", but the fault was not seen to bite");
+    else if (early > 0)
+        reasons_add(doubtful,
+                    "writes should stall; %" PRIu64 " were acknowledged at a time for which no "
+                    "sample or event shows whether a standby was back",
+                    early);
+    if (stall->until_ns - stall->from_ns < 3 * GRACE_MS * NS_PER_MS)
+        reasons_add(doubtful, "the fault held for %.0f ms only: too short to see a stall",
+                    evidence_ms(stall->until_ns - stall->from_ns));
+    if (!back) /* too late is what the bound says */
+        reasons_add(doubtful, "writes did not go on after the stall");
+}

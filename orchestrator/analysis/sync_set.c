@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/analysis/sync_set.h"
+
+#include <string.h>
+
+#include "lib/data/json.h"
+#include "orchestrator/record/record_samples.h"
+
+struct reading {
+    struct sync_set *set;
+    const struct record_stream *stream;
+    struct sync_set_gap *open; /* the gap of the previous sample, or NULL */
+    int64_t previous_ns;
+    bool seen_primary;
+};
+
+static struct sync_set_gap *open_gap(struct sync_set *set, const char *node, int64_t from_ns)
+{
+    if (set->gaps == NULL || set->count == set->room) {
+        size_t room = set->room == 0 ? 8 : 2 * set->room;
+        set->gaps = arena_grow(set->arena, set->gaps, set->room, room, sizeof *set->gaps);
+        set->room = room;
+    }
+    set->gaps[set->count] =
+        (struct sync_set_gap){.node = node, .from_ns = from_ns, .to_ns = INT64_MAX};
+    return &set->gaps[set->count++];
+}
+
+static void close_gap(struct reading *reading, int64_t next_ns)
+{
+    int64_t half_ns = reading->stream->period_ns / 2;
+    int64_t earliest_ns = reading->previous_ns + half_ns;
+
+    reading->open->to_ns = next_ns - half_ns > earliest_ns ? next_ns - half_ns : earliest_ns;
+    reading->open = NULL;
+}
+
+static void take(void *argument, int64_t client_ns, const json_t *sample)
+{
+    struct reading *reading = argument;
+    const struct record_stream *stream = reading->stream;
+    const json_t *server = json_object_get(json_object_get(sample, "views"), "server");
+    const char *names = json_text(server, "sync_set", NULL);
+    bool primary = !json_is_true(json_object_get(server, "recovery"));
+
+    if (names == NULL)
+        return;
+    reading->seen_primary |= primary;
+    if (primary && names[0] == '\0') {
+        if (reading->open == NULL)
+            reading->open = open_gap(reading->set, stream->node, client_ns - stream->period_ns / 2);
+        reading->open->sampled_ns += stream->period_ns;
+    } else if (reading->open != NULL) {
+        close_gap(reading, client_ns);
+    }
+    reading->previous_ns = client_ns;
+}
+
+struct sync_set sync_set_read(const struct record *record, struct arena *arena)
+{
+    const struct record_samples *samples = record_samples_load(arena, record);
+    struct sync_set set = {.arena = arena,
+                           .sampled = arena_array(arena, samples->count + 1, sizeof *set.sampled)};
+
+    for (size_t i = 0; i < samples->count; i++) {
+        const struct record_stream *stream = &samples->streams[i];
+        struct reading reading = {.set = &set, .stream = stream};
+        struct error ignored; /* a stream that cannot be placed in time counts as not sampled */
+        if (strcmp(stream->name, "postgres") == 0 && stream->problem == NULL &&
+            record_samples_read(record, stream, take, &reading, &ignored) == STATUS_OK &&
+            reading.seen_primary)
+            set.sampled[set.sampled_count++] = stream->node;
+    }
+    return set;
+}
+
+bool sync_set_was_empty(const struct sync_set *set, const char *node, int64_t at_ns)
+{
+    for (size_t i = 0; i < set->count; i++)
+        if (at_ns >= set->gaps[i].from_ns && at_ns <= set->gaps[i].to_ns &&
+            strcmp(set->gaps[i].node, node) == 0)
+            return true;
+    return false;
+}
+
+int64_t sync_set_empty_ns(const struct sync_set *set, const char *node)
+{
+    int64_t total_ns = 0;
+
+    for (size_t i = 0; i < set->count; i++)
+        if (strcmp(set->gaps[i].node, node) == 0)
+            total_ns += set->gaps[i].sampled_ns;
+    return total_ns;
+}
+
+bool sync_set_was_sampled(const struct sync_set *set, const char *node)
+{
+    for (size_t i = 0; i < set->sampled_count; i++)
+        if (strcmp(set->sampled[i], node) == 0)
+            return true;
+    return false;
+}

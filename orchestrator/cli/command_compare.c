@@ -1,0 +1,383 @@
+/* SPDX-License-Identifier: MIT */
+/* `ordeal compare-servers A B --with SCENARIO`: the same on two clusters in turn. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "lib/base/owned.h"
+#include "lib/base/units.h"
+#include "lib/data/json.h"
+#include "orchestrator/cli/files.h"
+#include "orchestrator/compare/comparison.h"
+
+enum { ROUNDS = 10, ROUNDS_MAX = 1000 };
+
+/* With several --set there is a B for each, and the runs of A count for all of them. */
+struct comparing {
+    const struct invocation *invocation;
+    struct arena *arena;
+    size_t count;                   /* comparisons */
+    struct comparison *comparisons; /* folder, seed, rounds: the same in all of them */
+    struct engine_options a, *b;    /* one of b for each */
+    const char *folder;
+    size_t wished, most; /* rounds */
+};
+
+/* ---- what is compared ---- */
+
+static enum status read_rounds(const struct invocation *invocation, const char *option,
+                               size_t least, size_t *rounds, struct error *err)
+{
+    const char *text = invocation_option(invocation, option);
+    int64_t value = 0;
+
+    if (text == NULL)
+        return STATUS_OK;
+    if (units_integer(text, &value, err) != STATUS_OK || value < (int64_t) least ||
+        value > ROUNDS_MAX)
+        return error_set(err, STATUS_USAGE, "--%s: %s is not a number from %zu to %d", option, text,
+                         least, ROUNDS_MAX);
+    *rounds = (size_t) value;
+    return STATUS_OK;
+}
+
+static const char *const *read_wanted(struct arena *arena, const struct invocation *invocation)
+{
+    size_t count = 0;
+
+    while (invocation_repeated(invocation, "measure", count) != NULL)
+        count++;
+    const char **names = arena_array(arena, count + 1, sizeof *names);
+    for (size_t i = 0; i < count; i++)
+        names[i] = invocation_repeated(invocation, "measure", i);
+    return count > 0 ? names : NULL;
+}
+
+/* The second --with is for B. Each server reads its own, also of one: a scenario may name nodes. */
+static enum status load_server(struct comparing *comparing, int server,
+                               struct engine_options *ret_options, struct error *err)
+{
+    const struct invocation *invocation = comparing->invocation;
+    const char *second = invocation_repeated(invocation, "with", 1);
+    const char *scenario =
+        server == SERVER_B && second != NULL ? second : invocation_repeated(invocation, "with", 0);
+    struct topology *topology = NULL;
+    struct scenario_file file = {0};
+    enum status status = files_topology_named(
+        comparing->arena, invocation_argument(invocation, (size_t) server), &topology, err);
+
+    if (status == STATUS_OK)
+        status = files_scenario(comparing->arena, scenario, topology, &file, err);
+    if (status == STATUS_OK && file.profile != NULL)
+        status =
+            error_set(err, STATUS_USAGE, "--with: %s is a profile, not one scenario", scenario);
+    if (status == STATUS_OK)
+        *ret_options =
+            (struct engine_options){.topology = topology,
+                                    .scenario = file.scenario,
+                                    .production = invocation_flag(invocation, "production")};
+    return status;
+}
+
+/* One B for each --set, or the only one. */
+static enum status load_settings(struct comparing *comparing, const struct engine_options *b,
+                                 struct error *err)
+{
+    size_t given = 0;
+
+    while (invocation_repeated(comparing->invocation, "set", given) != NULL)
+        given++;
+    comparing->count = given > 0 ? given : 1;
+    comparing->b = arena_array(comparing->arena, comparing->count, sizeof *comparing->b);
+    for (size_t i = 0; i < comparing->count; i++) {
+        comparing->b[i] = *b;
+        enum status status =
+            files_settings(comparing->invocation, i, &comparing->b[i].settings, err);
+        if (status != STATUS_OK)
+            return status;
+    }
+    return STATUS_OK;
+}
+
+static enum status load_all(struct comparing *comparing, struct error *err)
+{
+    const struct invocation *invocation = comparing->invocation;
+    struct engine_options b = {0};
+    enum status status;
+
+    comparing->wished = ROUNDS;
+    status = read_rounds(invocation, "rounds", 1, &comparing->wished, err);
+    comparing->most = comparing->wished;
+    if (status == STATUS_OK)
+        status = read_rounds(invocation, "rounds-max", comparing->wished, &comparing->most, err);
+    if (status == STATUS_OK && (invocation_option(invocation, "with") == NULL ||
+                                invocation_repeated(invocation, "with", SERVERS))) {
+        status =
+            error_set(err, STATUS_USAGE, "compare-servers needs --with SCENARIO, once or twice");
+        error_hint(err, "For example: ordeal compare-servers A B --with baseline");
+    }
+    if (status == STATUS_OK)
+        status = load_server(comparing, SERVER_A, &comparing->a, err);
+    if (status == STATUS_OK)
+        status = load_server(comparing, SERVER_B, &b, err);
+    if (status == STATUS_OK)
+        status = files_seed(invocation, comparing->a.scenario, &comparing->a.seed, err);
+    b.seed = comparing->a.seed;
+    return status == STATUS_OK ? load_settings(comparing, &b, err) : status;
+}
+
+/* ---- rounds ---- */
+
+/* Of each two rounds A begins one and B the other; which one is drawn. Drift is then nobody's. */
+static void draw_order(struct comparison *comparison, size_t rounds, struct arena *arena)
+{
+    uint64_t random = (uint64_t) comparison->seed;
+    int first = SERVER_A;
+
+    comparison->rounds = arena_array(arena, rounds + 1, sizeof *comparison->rounds);
+    comparison->rounds[0].warm_up = true;
+    for (size_t i = 1; i <= rounds; i++) {
+        first = i % 2 == 0 ? !first : (int) (random_next(&random) & 1);
+        comparison->rounds[i].first = first;
+    }
+}
+
+static void make_comparisons(struct comparing *comparing)
+{
+    comparing->comparisons =
+        arena_array(comparing->arena, comparing->count, sizeof *comparing->comparisons);
+    for (size_t i = 0; i < comparing->count; i++) {
+        const struct engine_options *a = &comparing->a, *b = &comparing->b[i];
+
+        comparing->comparisons[i] =
+            (struct comparison){.folder = comparing->folder,
+                                .servers = {a->topology->name, b->topology->name},
+                                .scenarios = {a->scenario->name, b->scenario->name},
+                                .settings = b->settings,
+                                .seed = (int64_t) a->seed,
+                                .wanted = read_wanted(comparing->arena, comparing->invocation),
+                                .wished = comparing->wished};
+        draw_order(&comparing->comparisons[i], comparing->most, comparing->arena);
+    }
+}
+
+/* Variant 0 is A, and the i-th is the i-th B: "01-a", "01-b", of several "01-b2". */
+static const char *folder_of(const struct comparing *comparing, size_t index, size_t variant)
+{
+    if (variant == 0)
+        return arena_printf(comparing->arena, "%s/%02zu-a", comparing->folder, index);
+    if (comparing->count == 1)
+        return arena_printf(comparing->arena, "%s/%02zu-b", comparing->folder, index);
+    return arena_printf(comparing->arena, "%s/%02zu-b%zu", comparing->folder, index, variant);
+}
+
+static enum status run_on(struct comparing *comparing, size_t index, size_t variant,
+                          struct part *part, struct measures *measures, struct error *err)
+{
+    const struct engine_options *options =
+        variant == 0 ? &comparing->a : &comparing->b[variant - 1];
+    struct engine_result result = {0};
+    OWNED_JSON json_t *json = NULL;
+    enum status status = part_run(comparing->arena, options, folder_of(comparing, index, variant),
+                                  part, &result, err);
+
+    if (status != STATUS_OK)
+        return status;
+    part_read(comparing->arena, part, &json);
+    if (part->exit_code != EXIT_PASS)
+        return STATUS_OK;
+    return measures_read(comparing->arena, part, measures, err);
+}
+
+/* A run of A is in every comparison. */
+static void keep(struct comparing *comparing, size_t index, size_t variant, const struct part *part,
+                 const struct measures *measures)
+{
+    for (size_t i = 0; i < comparing->count; i++) {
+        struct comparison_round *round = &comparing->comparisons[i].rounds[index];
+        int server = variant == 0 ? SERVER_A : SERVER_B;
+
+        if (variant != 0 && variant != i + 1)
+            continue;
+        round->of[server] = *part;
+        round->measures[server] = *measures;
+    }
+}
+
+/* A first and then each B, or the other way round. */
+static enum status run_round(struct comparing *comparing, size_t index, bool *ret_over,
+                             struct error *err)
+{
+    bool forward = comparing->comparisons[0].rounds[index].first == SERVER_A;
+
+    for (size_t turn = 0; turn <= comparing->count && !*ret_over; turn++) {
+        size_t variant = forward ? turn : comparing->count - turn;
+        struct part part = {0};
+        struct measures measures = {0};
+        enum status status = run_on(comparing, index, variant, &part, &measures, err);
+
+        keep(comparing, index, variant, &part, &measures);
+        if (status != STATUS_OK)
+            return status;
+        *ret_over = part_ends_all(&part) || part.exit_code == EXIT_REFUSED; /* so would the next */
+    }
+    return STATUS_OK;
+}
+
+/* One round more, when any of the comparisons needs it: they share the runs of A. */
+static void go_on(struct comparing *comparing)
+{
+    bool blunt = false;
+
+    for (size_t i = 0; i < comparing->count; i++)
+        blunt = blunt || comparison_is_blunt(comparing->arena, &comparing->comparisons[i]);
+    comparing->wished += blunt;
+    for (size_t i = 0; i < comparing->count; i++)
+        comparing->comparisons[i].wished = comparing->wished;
+}
+
+static enum status run_rounds(struct comparing *comparing, struct error *err)
+{
+    enum status status = STATUS_OK;
+    bool over = false;
+
+    for (size_t index = 0; status == STATUS_OK && !over && index <= comparing->wished; index++) {
+        for (size_t i = 0; i < comparing->count; i++)
+            comparing->comparisons[i].round_count = index + 1;
+        status = run_round(comparing, index, &over, err);
+        if (status == STATUS_OK && !over && index == comparing->wished && index < comparing->most)
+            go_on(comparing);
+    }
+    return status;
+}
+
+/* ---- the report ---- */
+
+static int worst_code(const struct comparing *comparing)
+{
+    int worst = EXIT_PASS;
+
+    for (size_t i = 0; i < comparing->count; i++) {
+        int code = comparison_exit_code(&comparing->comparisons[i]);
+        worst = part_rank(code) > part_rank(worst) ? code : worst;
+    }
+    return worst;
+}
+
+static json_t *json_of(const struct comparing *comparing)
+{
+    json_t *list = json_array();
+
+    if (comparing->count == 1) {
+        json_decref(list);
+        return comparison_json(&comparing->comparisons[0]);
+    }
+    for (size_t i = 0; i < comparing->count; i++)
+        json_array_append_new(list, comparison_json(&comparing->comparisons[i]));
+    return json_pack("{s:s, s:s, s:o, s:i}", "schema", "ordeal/comparisons-1", "folder",
+                     comparing->folder, "comparisons", list, "exit_code", worst_code(comparing));
+}
+
+static void print_text(const struct comparing *comparing)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(16 << 20);
+
+    for (size_t i = 0; i < comparing->count; i++) {
+        comparison_text(&comparing->comparisons[i], &text);
+        if (comparing->count > 1)
+            buffer_puts(&text, "\n");
+    }
+    if (comparing->count > 1)
+        comparison_table(comparing->comparisons, comparing->count, &text);
+    fputs(buffer_text(&text), stdout);
+}
+
+static enum status report(struct comparing *comparing, struct error *err)
+{
+    comparison_judge(comparing->arena, comparing->comparisons, comparing->count);
+    OWNED_JSON json_t *json = json_of(comparing);
+    if (invocation_flag(comparing->invocation, "json")) {
+        json_dumpf(json, stdout, JSON_INDENT(2) | JSON_REAL_PRECISION(12));
+        putchar('\n');
+    } else {
+        print_text(comparing);
+    }
+    return json_write_file(arena_printf(comparing->arena, "%s/comparison.json", comparing->folder),
+                           json, err);
+}
+
+static enum status compare(struct comparing *comparing, struct error *err)
+{
+    enum status status = load_all(comparing, err);
+
+    if (status != STATUS_OK)
+        return status;
+    const char *name = arena_printf(comparing->arena, "compare-%s", comparing->a.scenario->name);
+    status =
+        files_outer_folder(comparing->arena, invocation_option(comparing->invocation, "output"),
+                           name, &comparing->folder, err);
+    if (status != STATUS_OK)
+        return status;
+    fprintf(stderr, "run directory %s\n", comparing->folder);
+    make_comparisons(comparing);
+    status = run_rounds(comparing, err);
+    /* what the rounds before found is told, whatever ended the last one */
+    enum status reported = report(comparing, status == STATUS_OK ? err : NULL);
+    fprintf(stderr, "run directory %s\n", comparing->folder);
+    return status == STATUS_OK ? reported : status;
+}
+
+static int run_compare(const struct invocation *invocation)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct comparing comparing = {.invocation = invocation, .arena = arena};
+    struct error err = {0};
+
+    enum status status = compare(&comparing, &err);
+    int found = comparing.comparisons != NULL ? worst_code(&comparing) : 0;
+    if (status == STATUS_OK)
+        return found;
+    int code = command_fail(&err);
+    return part_rank(found) > part_rank(EXIT_INCONCLUSIVE) ? found : code;
+}
+
+static const struct command_option options[] = {
+    {.name = "with",
+     .value = "SCENARIO",
+     .help = "what is done to both, in each round; a second one is for B"},
+    {.name = "set",
+     .value = "SETTINGS",
+     .help = "of PostgreSQL, for B's runs: 'work_mem=64kB'; repeated, there is a B for each"},
+    {.name = "rounds", .value = "N", .help = "that count, 10 without; a warm-up comes before them"},
+    {.name = "rounds-max",
+     .value = "N",
+     .help = "go on up to so many while a measure is too uneven to tell"},
+    {.name = "measure", .value = "NAME", .help = "this one only; may be repeated"},
+    {.name = "output", .letter = 'o', .value = "DIR", .help = "run directory; must be empty"},
+    {.name = "seed", .value = "N", .help = "of every choice; else the scenario's, else drawn"},
+    {.name = "production", .help = "nodes that their owners call production may be used, too"},
+    {.name = "json", .help = "one JSON object on stdout instead of the table"},
+    {.name = NULL},
+};
+
+const struct command command_compare_servers = {
+    .name = "compare-servers",
+    .arguments = "A B",
+    .minimum = SERVERS,
+    .maximum = SERVERS,
+    .summary = "do a scenario to two clusters in turn, and say how they differ",
+    .text =
+        "A and B are topology files, or names of labs that are up; the same one twice shows "
+        "what chance does. Each round runs the scenario on both, one after the other, so that "
+        "a host that grows slower slows both. Of each measure the runs give the ratio of B to "
+        "A with its 95 % confidence interval. A difference is told when it is more than 2 %, "
+        "and when chance explains it, over all measures together, in at most one of a hundred "
+        "comparisons. A round counts when both runs passed.\n\n"
+        "With a second --with, B gets another scenario: the same server with and without a "
+        "setting or a pooler. Measures of steps with the same name are compared.\n\n"
+        "With --set PostgreSQL has these settings in B's runs, on every database node. Several "
+        "give a matrix, one factor at a time: each round runs A once and each B once.\n\n"
+        "Ends with 1 when B is worse in any measure or a run failed, with 2 when a measure "
+        "is too uneven to tell, or less than half of the rounds count: --measure asks for fewer.",
+    .options = options,
+    .run = run_compare,
+};

@@ -1,0 +1,260 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * `ordeal halt` and `ordeal resume`: the lever of every node. Each node is told the moment that it
+ * answers, whatever the others do; one that a fault took away is told when it is back.
+ */
+#include <inttypes.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "orchestrator/cli/files.h"
+#include "orchestrator/scenario/owners.h"
+
+enum { PATIENCE_MS = 15000, CALL_MS = 70000 };
+
+struct lever;
+
+struct told {
+    struct lever *lever;
+    const char *node;
+    bool asked, answered, done;
+    struct error error; /* why it is not done */
+};
+
+struct lever {
+    struct arena *arena;
+    const char *method;
+    const json_t *params;
+    const char *(*words)(struct arena *arena, const json_t *result, bool *ret_done);
+    struct cluster *cluster;
+    size_t count;
+    struct told *nodes;
+};
+
+/* ---- what came of it, in words ---- */
+
+static const char *halt_words(struct arena *arena, const json_t *result, bool *ret_done)
+{
+    size_t undone = json_array_size(json_object_get(result, "undone"));
+    const json_t *failed = json_object_get(result, "failed");
+    const char *words = undone == 0 ? "halted"
+                                    : arena_printf(arena, "halted, %zu fault%s undone", undone,
+                                                   undone == 1 ? "" : "s");
+
+    *ret_done = json_array_size(failed) == 0;
+    for (size_t i = 0; i < json_array_size(failed); i++)
+        words = arena_printf(arena, "%s; NOT undone so far: %s: %s", words,
+                             json_text(json_array_get(failed, i), "uid", "?"),
+                             json_text(json_array_get(failed, i), "message", "?"));
+    return words;
+}
+
+static const char *resume_words(struct arena *arena, const json_t *result, bool *ret_done)
+{
+    const json_t *was = json_object_get(result, "was");
+
+    *ret_done = true;
+    return json_is_object(was)
+               ? arena_printf(arena, "released; it was %s", owners_halt_text(arena, was))
+               : "was not halted";
+}
+
+/* ---- telling ---- */
+
+static void on_answer(void *argument, enum status status, const json_t *result,
+                      const struct error *error)
+{
+    struct told *told = argument;
+    struct lever *lever = told->lever;
+
+    told->asked = false;
+    if (status == STATUS_UNREACHABLE) { /* told again when it is back */
+        told->error = *error;
+        return;
+    }
+    told->answered = true;
+    if (status != STATUS_OK) {
+        told->error = *error;
+        return;
+    }
+    printf("%-12s %s\n", told->node, lever->words(lever->arena, result, &told->done));
+    fflush(stdout);
+}
+
+static void on_connection(void *argument, const struct topology_node *node, bool connected,
+                          const struct error *reason)
+{
+    struct lever *lever = argument;
+
+    (void) reason;
+    for (size_t i = 0; connected && i < lever->count; i++) {
+        struct told *told = &lever->nodes[i];
+
+        if (strcmp(told->node, node->name) != 0 || told->asked || told->answered)
+            continue;
+        told->asked = true;
+        cluster_post(lever->cluster, node->name, lever->method, json_deep_copy(lever->params),
+                     CALL_MS, on_answer, told);
+    }
+}
+
+static bool all_answered(void *argument)
+{
+    const struct lever *lever = argument;
+
+    for (size_t i = 0; i < lever->count; i++)
+        if (!lever->nodes[i].answered)
+            return false;
+    return true;
+}
+
+/* One that has been asked is waited for as long as its undoing may take. */
+static enum status tell_all(struct lever *lever, struct error *err)
+{
+    int64_t deadline_ns = deadline_in_ms(PATIENCE_MS);
+    bool asked = true;
+    enum status status = STATUS_TIMEOUT;
+
+    while (status == STATUS_TIMEOUT && asked) {
+        status = cluster_wait(lever->cluster, all_answered, lever, deadline_ns, err);
+        asked = false;
+        for (size_t i = 0; i < lever->count; i++)
+            asked = asked || lever->nodes[i].asked;
+        deadline_ns = deadline_in_ms(PATIENCE_MS);
+    }
+    return status == STATUS_TIMEOUT ? STATUS_OK : status;
+}
+
+static size_t report(const struct lever *lever)
+{
+    size_t done = 0;
+
+    for (size_t i = 0; i < lever->count; i++) {
+        const struct told *told = &lever->nodes[i];
+
+        done += told->done;
+        if (!told->done && told->error.message[0] != '\0')
+            printf("%-12s NOT told: %s\n", told->node, told->error.message);
+        else if (!told->answered)
+            printf("%-12s NOT told: its agent does not answer\n", told->node);
+    }
+    return done;
+}
+
+static enum status move(struct lever *lever, const struct invocation *invocation, size_t *ret_done,
+                        struct error *err)
+{
+    struct topology *topology = NULL;
+    const struct cluster_options options = {.run = "lever",
+                                            .no_session = true,
+                                            .events = {.connection = on_connection},
+                                            .argument = lever};
+    enum status status = files_topology(lever->arena, invocation, &topology, err);
+
+    if (status != STATUS_OK)
+        return status;
+    lever->count = topology->node_count;
+    lever->nodes = arena_array(lever->arena, lever->count, sizeof *lever->nodes);
+    for (size_t i = 0; i < lever->count; i++)
+        lever->nodes[i] = (struct told){.lever = lever, .node = topology->nodes[i].name};
+    status = cluster_new(topology, &options, &lever->cluster, err);
+    if (status == STATUS_OK)
+        status = tell_all(lever, err);
+    if (status == STATUS_OK)
+        *ret_done = report(lever);
+    cluster_free(lever->cluster);
+    return status;
+}
+
+static int run(struct lever *lever, const struct invocation *invocation, const char *what)
+{
+    int64_t began_ns = clock_boot_ns();
+    size_t done = 0;
+    struct error err = {0};
+
+    if (move(lever, invocation, &done, &err) != STATUS_OK)
+        return command_fail(&err);
+    printf("%zu of %zu nodes are %s after %.3f s\n", done, lever->count, what,
+           (double) (clock_boot_ns() - began_ns) / NS_PER_SECOND);
+    return done == lever->count ? EXIT_PASS : EXIT_NOT_RECOVERED;
+}
+
+/* ---- the commands ---- */
+
+/* "jane@ops1", also behind sudo. */
+static const char *who_am_i(struct arena *arena)
+{
+    const char *name = getenv("SUDO_USER");
+    const struct passwd *entry = name == NULL ? getpwuid(getuid()) : NULL;
+    char host[256] = "?";
+
+    gethostname(host, sizeof host - 1);
+    return arena_printf(arena, "%s@%s",
+                        name != NULL    ? name
+                        : entry != NULL ? entry->pw_name
+                                        : "?",
+                        host);
+}
+
+static int run_halt(const struct invocation *invocation)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *reason = invocation_option(invocation, "reason");
+    OWNED_JSON json_t *params =
+        json_pack("{s:s, s:s}", "reason", reason != NULL ? reason : "", "by", who_am_i(arena));
+    struct lever lever = {
+        .arena = arena, .method = "node.halt", .params = params, .words = halt_words};
+
+    return run(&lever, invocation, "halted");
+}
+
+static int run_resume(const struct invocation *invocation)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_JSON json_t *params = json_object();
+    struct lever lever = {
+        .arena = arena, .method = "node.resume", .params = params, .words = resume_words};
+
+    return run(&lever, invocation, "released");
+}
+
+static const struct command_option halt_options[] = {
+    {.name = "topology", .letter = 't', .value = "FILE", .help = "the lab that is up, without"},
+    {.name = "reason", .value = "TEXT", .help = "told to whoever is refused, and by status"},
+    {.name = NULL},
+};
+
+const struct command command_halt = {
+    .name = "halt",
+    .arguments = "",
+    .summary = "the lever: undo every fault now, and begin none until `resume`",
+    .text = "Pulls the lever of every node of the topology, beside whatever run is under way: "
+            "active faults are undone at once, and no fault begins any more. The run ends as "
+            "aborted (3) and may still bring the cluster back. On a node itself, without network "
+            "and agent, the file `halt` in the agent's state folder does the same.\n\n"
+            "Ends with 5 when a node did not answer or a fault is not undone so far.",
+    .options = halt_options,
+    .run = run_halt,
+};
+
+static const struct command_option resume_options[] = {
+    {.name = "topology", .letter = 't', .value = "FILE", .help = "the lab that is up, without"},
+    {.name = NULL},
+};
+
+const struct command command_resume = {
+    .name = "resume",
+    .arguments = "",
+    .summary = "release the lever: tests may begin again",
+    .text =
+        "Releases the lever of every node of the topology, whoever pulled it, and says who that "
+        "was and why. Ends with 5 when a node did not answer.",
+    .options = resume_options,
+    .run = run_resume,
+};

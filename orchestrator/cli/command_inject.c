@@ -1,0 +1,276 @@
+/* SPDX-License-Identifier: MIT */
+/* `ordeal inject`: one fault without a scenario, with the same undo and the same lease. */
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/base/units.h"
+#include "lib/data/json.h"
+#include "orchestrator/cli/files.h"
+#include "orchestrator/cli/single_fault.h"
+#include "orchestrator/scenario/owners.h"
+#include "topologies/ha/ha.h"
+
+enum { HOLD_MIN_MS = 100 };
+#define HOLD_MAX_MS INT64_C(86400000)
+
+struct inject {
+    struct arena *arena;
+    const struct invocation *invocation;
+    struct target target;
+    struct target far; /* of a link: whom the fault takes from the target; without a role: none */
+    struct ha_state state;
+    uint64_t random;
+    json_t *params;
+    struct single_fault single;
+};
+
+/* ---- the command line ---- */
+
+static enum status find_fault(struct inject *inject, struct error *err)
+{
+    const char *name = invocation_argument(inject->invocation, 0);
+    const struct fault *const *list = fault_list();
+    const char *words[128] = {NULL};
+
+    inject->single.fault = fault_find(name);
+    if (inject->single.fault != NULL)
+        return STATUS_OK;
+    for (size_t i = 0; i < 127 && list[i] != NULL; i++)
+        words[i] = list[i]->name;
+    const char *near = nearest_word(name, words);
+    return error_set(err, STATUS_USAGE, "unknown fault %s%s%s%s", name,
+                     near != NULL ? ", did you mean " : "", near != NULL ? near : "",
+                     near != NULL ? "?" : "");
+}
+
+static enum status read_hold(struct inject *inject, struct error *err)
+{
+    const char *text = invocation_option(inject->invocation, "for");
+
+    if (!inject->single.fault->holds)
+        return text == NULL ? STATUS_OK
+                            : error_set(err, STATUS_USAGE,
+                                        "fault %s happens at an instant: --for has no meaning",
+                                        inject->single.fault->name);
+    if (text == NULL)
+        return error_set(err, STATUS_USAGE, "fault %s lasts until it is undone: --for is missing",
+                         inject->single.fault->name);
+    if (units_duration(text, &inject->single.hold_ms, err) != STATUS_OK ||
+        inject->single.hold_ms < HOLD_MIN_MS || inject->single.hold_ms > HOLD_MAX_MS) {
+        error_set(err, STATUS_USAGE, "--for: %s is not a duration from 100ms to 24h", text);
+        return STATUS_USAGE;
+    }
+    return STATUS_OK;
+}
+
+static enum status resolve_peers(struct inject *inject, const char *param, struct target target,
+                                 struct error *err)
+{
+    struct target_scope scope = {
+        .topology = inject->single.topology, .state = &inject->state, .random = &inject->random};
+    json_t *names = NULL;
+
+    if (target.mode == TARGET_ONE)
+        target.mode = TARGET_ALL;
+    enum status status =
+        target_peers(inject->arena, &target, &scope, &inject->single.nodes, &names, err);
+    if (status != STATUS_OK)
+        return status;
+    if (json_object_get(inject->params, "dcs-hosts") == NULL)
+        target_add_dcs_hosts(&target, inject->single.fault->params, inject->params);
+    json_object_set_new(inject->params, param, names);
+    return STATUS_OK;
+}
+
+static enum status read_peers(struct inject *inject, const struct param *param, const char *text,
+                              struct error *err)
+{
+    struct target target;
+    enum status status = target_parse(inject->arena, text, inject->single.topology, &target, err);
+
+    if (status == STATUS_OK)
+        status = resolve_peers(inject, param->name, target, err);
+    return status == STATUS_OK ? STATUS_OK : error_context(err, "--with %s", param->name);
+}
+
+/* This side of a link is what the fault acts on, the far side are its peers. */
+static enum status split_link(struct inject *inject, struct error *err)
+{
+    if (inject->target.link == NULL)
+        return STATUS_OK;
+    if (param_find(inject->single.fault->params, "peers") == NULL)
+        return error_set(err, STATUS_USAGE, "fault %s does not act on a link",
+                         inject->single.fault->name);
+    inject->far = target_link_side(inject->arena, &inject->target, true);
+    inject->target = target_link_side(inject->arena, &inject->target, false);
+    return STATUS_OK;
+}
+
+static enum status read_pair(struct inject *inject, const char *pair, struct error *err)
+{
+    const char *equals = strchr(pair, '=');
+    json_t *value = NULL;
+
+    if (equals == NULL)
+        return error_set(err, STATUS_USAGE, "--with %s: expected KEY=VALUE", pair);
+    const char *key = arena_strndup(inject->arena, pair, (size_t) (equals - pair));
+    const struct param *param = param_find(inject->single.fault->params, key);
+    if (param == NULL) {
+        error_set(err, STATUS_USAGE, "fault %s has no parameter %s", inject->single.fault->name,
+                  key);
+        error_hint(err, "`ordeal faults %s` lists them.", inject->single.fault->name);
+        return STATUS_USAGE;
+    }
+    if (param->type == PARAM_NODES)
+        return read_peers(inject, param, equals + 1, err);
+    enum status status = param_parse(param, equals + 1, &value, err);
+    if (status == STATUS_OK)
+        json_object_set_new(inject->params, key, value);
+    return status;
+}
+
+static enum status read_params(struct inject *inject, struct error *err)
+{
+    enum status status = STATUS_OK;
+    const char *pair;
+
+    if (inject->target.process != NULL)
+        json_object_set_new(inject->params, "process", json_string(inject->target.process));
+    for (size_t i = 0;
+         status == STATUS_OK && (pair = invocation_repeated(inject->invocation, "with", i)) != NULL;
+         i++)
+        status = read_pair(inject, pair, err);
+    return status;
+}
+
+/* ---- all of it ---- */
+
+static void on_signal(void *argument, int signal)
+{
+    struct inject *inject = argument;
+    struct error reason = {0};
+
+    error_set(&reason, STATUS_ABORTED, "interrupted by signal %d", signal);
+    cluster_abort(inject->single.cluster, &reason);
+}
+
+static void on_notification(void *argument, const struct topology_node *node, const char *method,
+                            const json_t *params)
+{
+    struct inject *inject = argument;
+    struct error reason = {0};
+
+    if (strcmp(method, "node.halted") != 0 || !inject->single.begun)
+        return; /* before, the node refuses by itself */
+    owners_halt_reason(node->name, params, &reason);
+    cluster_abort(inject->single.cluster, &reason);
+}
+
+static enum status prepare(struct inject *inject, struct error *err)
+{
+    const struct cluster_options options = {.production =
+                                                invocation_flag(inject->invocation, "production"),
+                                            .events = {.notification = on_notification},
+                                            .argument = inject};
+    struct topology *topology = NULL;
+    const char *text = invocation_option(inject->invocation, "target");
+    enum status status = find_fault(inject, err);
+
+    if (status == STATUS_OK && text == NULL)
+        status = error_set(err, STATUS_USAGE, "--target is missing");
+    if (status == STATUS_OK)
+        status = read_hold(inject, err);
+    if (status == STATUS_OK)
+        status = files_topology(inject->arena, inject->invocation, &topology, err);
+    inject->single.topology = topology;
+    if (status == STATUS_OK)
+        status = target_parse(inject->arena, text, topology, &inject->target, err);
+    if (status == STATUS_OK)
+        status = split_link(inject, err);
+    if (status == STATUS_OK)
+        status = files_connect_with(inject->arena, topology, "inject", &options,
+                                    &inject->single.cluster, err);
+    return status;
+}
+
+static enum status resolve(struct inject *inject, struct error *err)
+{
+    struct ha ha = {.driver = ha_find(inject->single.topology->ha.manager),
+                    .cluster = inject->single.cluster,
+                    .topology = inject->single.topology};
+    struct target_scope scope = {
+        .topology = inject->single.topology, .state = &inject->state, .random = &inject->random};
+    enum status status = ha_ask(&ha, inject->arena, &inject->state, err);
+
+    if (status == STATUS_OK)
+        status = target_resolve(inject->arena, &inject->target, &scope, &inject->single.nodes, err);
+    if (status == STATUS_OK && inject->far.role != NULL)
+        status = resolve_peers(inject, "peers", inject->far, err);
+    if (status == STATUS_OK)
+        status = read_params(inject, err);
+    return status;
+}
+
+static enum status carry_out(struct inject *inject, struct error *err)
+{
+    struct loop *loop = cluster_loop(inject->single.cluster);
+
+    loop_on_signal(loop, SIGINT, on_signal, inject);
+    loop_on_signal(loop, SIGTERM, on_signal, inject);
+    return single_fault_carry_out(&inject->single, err);
+}
+
+static int run_inject(const struct invocation *invocation)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_JSON json_t *params = json_object();
+    struct inject inject = {.arena = arena,
+                            .invocation = invocation,
+                            .params = params,
+                            .random = (uint64_t) clock_boot_ns(),
+                            .single = {.arena = arena, .params = params}};
+    struct error err = {0};
+    enum status status = prepare(&inject, &err);
+
+    if (status == STATUS_OK)
+        status = resolve(&inject, &err);
+    if (status == STATUS_OK)
+        status = carry_out(&inject, &err);
+    cluster_free(inject.single.cluster);
+    int exit_code = status != STATUS_OK ? command_fail(&err) : EXIT_PASS;
+    if (inject.single.unclean)
+        return EXIT_NOT_RECOVERED;
+    if (exit_code != EXIT_PASS)
+        return exit_code;
+    return single_fault_bit(&inject.single) ? EXIT_PASS : EXIT_INCONCLUSIVE;
+}
+
+static const struct command_option options[] = {
+    {.name = "topology", .letter = 't', .value = "FILE", .help = "the lab that is up, without"},
+    {.name = "target",
+     .value = "T",
+     .help = "a node, a role, or KEY=VALUE,... of node, role, zone, mode, process, link"},
+    {.name = "for", .value = "D", .help = "how long; compulsory for a fault that holds"},
+    {.name = "production", .help = "nodes that their owners call production may be used, too"},
+    {.name = "with", .value = "KEY=VALUE", .help = "a parameter of the fault; may be repeated"},
+    {.name = NULL},
+};
+
+const struct command command_inject = {
+    .name = "inject",
+    .arguments = "FAULT",
+    .minimum = 1,
+    .maximum = 1,
+    .summary = "one fault without a scenario; waits, undoes, prints its effect",
+    .text = "Injects the fault, prints what was observed, holds it for the given time and undoes "
+            "it. Several nodes get it at one instant. SIGINT and SIGTERM end it early. There is no "
+            "load, no check and no HA manager: "
+            "an instant fault's damage is for the operator or the cluster to repair.",
+    .options = options,
+    .run = run_inject,
+};

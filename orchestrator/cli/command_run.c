@@ -1,0 +1,320 @@
+/* SPDX-License-Identifier: MIT */
+/* `ordeal run SCENARIO|PROFILE`: one run, repeats of one, or a profile of several. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/base/owned.h"
+#include "lib/base/units.h"
+#include "lib/data/json.h"
+#include "orchestrator/cli/files.h"
+#include "orchestrator/engine/engine.h"
+#include "orchestrator/profile/part.h"
+#include "orchestrator/profile/spread.h"
+
+struct running {
+    const struct invocation *invocation;
+    struct arena *arena;
+    const struct topology *topology;
+    bool json;
+};
+
+/* ---- one ---- */
+
+static enum status options_of(const struct running *running, const struct scenario *scenario,
+                              struct engine_options *ret_options, struct error *err)
+{
+    *ret_options =
+        (struct engine_options){.topology = running->topology,
+                                .scenario = scenario,
+                                .strict = invocation_flag(running->invocation, "strict"),
+                                .production = invocation_flag(running->invocation, "production"),
+                                .json = running->json};
+    enum status status = files_settings(running->invocation, 0, &ret_options->settings, err);
+
+    if (status == STATUS_OK && invocation_repeated(running->invocation, "set", 1) != NULL)
+        status = error_set(err, STATUS_USAGE, "--set: all settings of a run go into one");
+    if (status != STATUS_OK)
+        return status;
+    return files_seed(running->invocation, scenario, &ret_options->seed, err);
+}
+
+static enum status run_single(const struct running *running, const struct scenario *scenario,
+                              int *ret_exit_code, struct error *err)
+{
+    struct engine_options options;
+    struct engine_result result = {0};
+    const char *folder;
+    enum status status =
+        files_run_folder(running->arena, invocation_option(running->invocation, "output"),
+                         scenario->name, &folder, err);
+
+    if (status != STATUS_OK)
+        return status;
+    fprintf(stderr, "run directory %s\n", folder);
+    status = options_of(running, scenario, &options, err);
+    options.folder = folder;
+    if (status == STATUS_OK)
+        status = engine_run(&options, &result, err);
+    if (status == STATUS_OK)
+        *ret_exit_code = result.exit_code;
+    fprintf(stderr, "run directory %s\n", folder);
+    return status;
+}
+
+/* ---- several ---- */
+
+/* The only reason there is: the preflight's, or that of the steps. */
+static const char *first_reason(struct arena *arena, const json_t *result)
+{
+    const char *text = json_string_value(json_array_get(json_object_get(result, "reasons"), 0));
+
+    return arena_strdup(arena, text != NULL ? text : "no reason was recorded");
+}
+
+/*
+ * What this cluster cannot do, and the profile goes on without. With --strict it counts, and a run
+ * that does without something is inconclusive.
+ */
+static void skip_part(const struct running *running, const json_t *result, struct part *part)
+{
+    bool strict = invocation_flag(running->invocation, "strict");
+
+    *part = (struct part){.name = part->name,
+                          .folder = part->folder,
+                          .verdict = "skipped",
+                          .skipped = first_reason(running->arena, result),
+                          .exit_code = strict ? EXIT_INCONCLUSIVE : EXIT_PASS,
+                          .interrupted = part->interrupted,
+                          .seconds = part->seconds};
+}
+
+static void read_result(struct running *running, bool skipped, struct part *part)
+{
+    OWNED_JSON json_t *result = NULL;
+
+    part_read(running->arena, part, &result);
+    if (skipped && result != NULL)
+        skip_part(running, result, part);
+}
+
+static enum status run_part(struct running *running, const struct scenario *scenario,
+                            const char *folder, int64_t delay_ms, struct part *part,
+                            struct error *err)
+{
+    struct engine_options options;
+    struct engine_result result = {0};
+    enum status status = options_of(running, scenario, &options, err);
+
+    options.delay_ms = delay_ms;
+    if (status == STATUS_OK)
+        status = part_run(running->arena, &options, folder, part, &result, err);
+    if (status == STATUS_OK)
+        read_result(running, (scenario->optional || result.unrecoverable) && result.unsupported,
+                    part);
+    return status;
+}
+
+/* Parts that a signal kept from being begun make it aborted, however good those before were. */
+static int worst_of(const struct part *parts, size_t count, size_t wanted)
+{
+    int worst = EXIT_PASS;
+    size_t skipped = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        bool cut_short = parts[i].interrupted && count < wanted;
+        int exit_code = cut_short && part_rank(parts[i].exit_code) < part_rank(EXIT_ABORTED)
+                            ? EXIT_ABORTED
+                            : parts[i].exit_code;
+
+        skipped += parts[i].skipped != NULL;
+        if (part_rank(exit_code) > part_rank(worst))
+            worst = exit_code;
+    }
+    return worst == EXIT_PASS && skipped == count && count > 0 ? EXIT_INCONCLUSIVE : worst;
+}
+
+static void print_table(const struct part *parts, size_t count)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(16 << 20);
+
+    part_table(parts, count, &text);
+    fputs(buffer_text(&text), stdout);
+}
+
+static void print_json(json_t *object)
+{
+    json_dumpf(object, stdout, JSON_INDENT(2) | JSON_REAL_PRECISION(12));
+    putchar('\n');
+    json_decref(object);
+}
+
+/* ---- repeats ---- */
+
+static void report_repeats(struct running *running, const struct part *parts, size_t count,
+                           const char *folder, int exit_code)
+{
+    OWNED_JSON json_t *spread = spread_json(running->arena, parts, count);
+    OWNED_BUFFER struct buffer text = BUFFER(1 << 20);
+
+    if (running->json) {
+        json_t *all = json_pack("{s:s, s:o}", "folder", folder, "runs", part_json(parts, count));
+        json_object_update(all, spread);
+        json_object_set_new(all, "exit_code", json_integer(exit_code));
+        print_json(all);
+        return;
+    }
+    print_table(parts, count);
+    spread_text(spread, &text);
+    fputs(buffer_text(&text), stdout);
+}
+
+static enum status run_repeats(struct running *running, const struct scenario *scenario,
+                               int64_t times, int *ret_exit_code, struct error *err)
+{
+    struct part *parts = arena_array(running->arena, (size_t) times, sizeof *parts);
+    const char *folder;
+    size_t count = 0;
+    enum status status =
+        files_outer_folder(running->arena, invocation_option(running->invocation, "output"),
+                           scenario->name, &folder, err);
+
+    if (status != STATUS_OK)
+        return status;
+    fprintf(stderr, "run directory %s\n", folder);
+    for (int64_t i = 0; status == STATUS_OK && i < times; i++) {
+        const char *inner = arena_printf(running->arena, "%s/%02" PRId64, folder, i + 1);
+
+        status =
+            run_part(running, scenario, inner, scenario->spread_ms * i / times, &parts[count], err);
+        if (status != STATUS_OK)
+            break;
+        const struct part *done = &parts[count++];
+        if (part_ends_all(done) || done->exit_code == EXIT_REFUSED) /* so would be the next one */
+            break;
+    }
+    *ret_exit_code = worst_of(parts, count, (size_t) times);
+    report_repeats(running, parts, count, folder, *ret_exit_code);
+    fprintf(stderr, "run directory %s\n", folder);
+    return status;
+}
+
+/* ---- profiles ---- */
+
+static enum status run_profile(struct running *running, const struct profile *profile,
+                               int *ret_exit_code, struct error *err)
+{
+    struct part *parts = arena_array(running->arena, profile->count + 1, sizeof *parts);
+    const char *folder;
+    size_t count = 0;
+    enum status status =
+        files_outer_folder(running->arena, invocation_option(running->invocation, "output"),
+                           profile->name, &folder, err);
+
+    if (status != STATUS_OK)
+        return status;
+    fprintf(stderr, "run directory %s\n", folder);
+    for (size_t i = 0; i < profile->count; i++) {
+        const char *inner =
+            arena_printf(running->arena, "%s/%02zu-%s", folder, i + 1, profile->scenarios[i]->name);
+
+        status = run_part(running, profile->scenarios[i], inner, 0, &parts[count], err);
+        if (status != STATUS_OK)
+            break;
+        if (part_ends_all(&parts[count++]))
+            break;
+    }
+    *ret_exit_code = worst_of(parts, count, profile->count);
+    if (running->json)
+        print_json(json_pack("{s:s, s:s, s:o, s:i}", "profile", profile->name, "folder", folder,
+                             "runs", part_json(parts, count), "exit_code", *ret_exit_code));
+    else
+        print_table(parts, count);
+    if (count < profile->count)
+        fprintf(stderr, "%zu of %zu scenarios did not run\n", profile->count - count,
+                profile->count);
+    fprintf(stderr, "run directory %s\n", folder);
+    return status;
+}
+
+/* ---- the command ---- */
+
+static enum status times_of(const struct invocation *invocation, const struct scenario *scenario,
+                            int64_t *ret_times, struct error *err)
+{
+    const char *text = invocation_option(invocation, "repeat");
+
+    *ret_times = scenario->repeat;
+    if (text == NULL)
+        return STATUS_OK;
+    if (units_integer(text, ret_times, err) != STATUS_OK || *ret_times < 1 || *ret_times > 1000)
+        return error_set(err, STATUS_USAGE, "--repeat: %s is not a number from 1 to 1000", text);
+    return STATUS_OK;
+}
+
+static enum status run_any(struct running *running, int *ret_exit_code, struct error *err)
+{
+    struct scenario_file file = {0};
+    struct topology *topology = NULL;
+    int64_t times = 1;
+    enum status status = files_topology(running->arena, running->invocation, &topology, err);
+
+    if (status == STATUS_OK)
+        status = files_scenario(running->arena, invocation_argument(running->invocation, 0),
+                                topology, &file, err);
+    if (status != STATUS_OK)
+        return status;
+    running->topology = topology;
+    if (file.profile != NULL)
+        return run_profile(running, file.profile, ret_exit_code, err);
+    status = times_of(running->invocation, file.scenario, &times, err);
+    if (status != STATUS_OK)
+        return status;
+    if (times > 1)
+        return run_repeats(running, file.scenario, times, ret_exit_code, err);
+    return run_single(running, file.scenario, ret_exit_code, err);
+}
+
+static int run_run(const struct invocation *invocation)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct running running = {
+        .invocation = invocation, .arena = arena, .json = invocation_flag(invocation, "json")};
+    struct error err = {0};
+    int exit_code = EXIT_PASS;
+
+    if (run_any(&running, &exit_code, &err) == STATUS_OK)
+        return exit_code;
+    int code = command_fail(&err);
+    return part_rank(exit_code) > part_rank(EXIT_INCONCLUSIVE) ? exit_code : code;
+}
+
+static const struct command_option options[] = {
+    {.name = "topology", .letter = 't', .value = "FILE", .help = "the lab that is up, without"},
+    {.name = "output", .letter = 'o', .value = "DIR", .help = "run directory; must be empty"},
+    {.name = "seed", .value = "N", .help = "of every choice; else the scenario's, else drawn"},
+    {.name = "repeat", .value = "N", .help = "N runs, the injection spread over the HA loop"},
+    {.name = "set",
+     .value = "SETTINGS",
+     .help = "of PostgreSQL on every database node, for the run: 'work_mem=64kB; jit=off'"},
+    {.name = "strict", .help = "optional steps and scenarios that are skipped count"},
+    {.name = "production", .help = "nodes that their owners call production may be used, too"},
+    {.name = "json", .help = "one JSON object on stdout instead of the summary"},
+    {.name = NULL},
+};
+
+const struct command command_run = {
+    .name = "run",
+    .arguments = "SCENARIO|PROFILE",
+    .minimum = 1,
+    .maximum = 1,
+    .summary = "do a scenario to the cluster and judge what happened",
+    .text = "Preflight, baseline, method, recovery, checks, report. What happens goes to stderr "
+            "and into the run directory as it happens; the summary goes to stdout. SIGINT, "
+            "SIGTERM and SIGHUP undo everything, bring the cluster back, judge what was seen and "
+            "end the run with 3. A second one leaves as soon as everything is undone: nothing is "
+            "waited for but that, no evidence is collected, and a cluster that is not whole by "
+            "then ends the run with 5.",
+    .options = options,
+    .run = run_run,
+};

@@ -1,0 +1,315 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/cli/single_fault.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "orchestrator/cli/command.h"
+#include "orchestrator/engine/together.h"
+#include "orchestrator/scenario/owners.h"
+
+enum {
+    SUPPORTED_MS = 5000,
+    INJECT_MS = 60000,
+    IN_FLIGHT_MS = 15000,
+    UNDO_MS = 60000,
+    BOOT_MS = 300000
+};
+enum { LOOK_PATIENCE_MS = 1000 }; /* for the last look, when the time is over */
+
+struct single_node {
+    struct single_fault *single;
+    const struct topology_node *node;
+    const char *agent, *uid; /* who does it; no uid: nothing was sent */
+    enum status status;      /* of the injection */
+    struct error error;
+    json_t *effect; /* NULL: not known (yet) */
+    bool bit;       /* it was active, when it was looked at last */
+};
+
+static void print_effect(const struct single_node *on, const char *what, const json_t *observation)
+{
+    printf("%s: %s: %s, %s\n", on->node->name, what, json_text(observation, "state", "unknown"),
+           json_text(observation, "text", ""));
+    fflush(stdout);
+}
+
+static bool is_active(const json_t *observation)
+{
+    return strcmp(json_text(observation, "state", ""), "active") == 0;
+}
+
+static bool all_answered(void *argument)
+{
+    const struct single_fault *single = argument;
+
+    return single->waiting == 0;
+}
+
+/* ---- may they, can they ---- */
+
+static json_t *params_for(const struct single_node *on)
+{
+    json_t *params = target_without_self(on->single->params, on->node);
+
+    if (on->single->fault->executor == EXECUTE_POWER)
+        json_object_set_new(params, "node", json_string(on->node->name));
+    return params;
+}
+
+/* The owner of the node is asked, whoever carries it out. */
+static enum status check_permitted(const struct single_node *on, struct error *err)
+{
+    const struct single_fault *single = on->single;
+    OWNED_JSON json_t *answer = NULL;
+    enum status status =
+        cluster_call(single->cluster, on->node->name, "node.permits",
+                     json_pack("{s:s, s:[{s:s, s:o, s:I}]}", "run", cluster_run(single->cluster),
+                               "faults", "fault", single->fault->name, "params", params_for(on),
+                               "hold_ms", (json_int_t) single->hold_ms),
+                     SUPPORTED_MS, &answer, err);
+
+    if (status == STATUS_OK)
+        status = owners_answer(answer, err);
+    return status == STATUS_OK ? STATUS_OK : error_context(err, "%s", on->node->name);
+}
+
+static enum status check_supported(const struct single_node *on, struct error *err)
+{
+    const struct single_fault *single = on->single;
+    OWNED_JSON json_t *answer = NULL;
+    enum status status = cluster_call(
+        single->cluster, on->agent, "fault.supported",
+        json_pack("{s:s, s:o}", "fault", single->fault->name, "params", params_for(on)),
+        SUPPORTED_MS, &answer, err);
+
+    if (status != STATUS_OK || json_flag(answer, "supported", false))
+        return status;
+    error_set(err, STATUS_UNSUPPORTED, "%s: %s", on->agent,
+              json_text(answer, "reason", "unsupported"));
+    error_hint(err, "%s", json_text(answer, "hint", ""));
+    return STATUS_UNSUPPORTED;
+}
+
+static enum status ask_all(struct single_fault *single, struct error *err)
+{
+    const struct topology_node *power = topology_first(single->topology, ROLE_POWER);
+    bool by_power = single->fault->executor == EXECUTE_POWER;
+    enum status status = STATUS_OK;
+
+    if (by_power && power == NULL)
+        return error_set(err, STATUS_UNSUPPORTED, "no node has the role power");
+    for (size_t i = 0; i < single->nodes.count && status == STATUS_OK; i++) {
+        struct single_node *on = &single->on[i];
+
+        on->single = single;
+        on->node = single->nodes.nodes[i];
+        on->agent = by_power ? power->name : on->node->name;
+        status = check_permitted(on, err);
+        if (status == STATUS_OK)
+            status = check_supported(on, err);
+    }
+    return status;
+}
+
+/* ---- begin ---- */
+
+static void on_injected(void *argument, enum status status, const json_t *result,
+                        const struct error *error)
+{
+    struct single_node *on = argument;
+
+    on->single->waiting--;
+    on->status = status;
+    if (status == STATUS_OK)
+        on->effect = json_incref(json_object_get(result, "effect"));
+    else
+        on->error = *error;
+}
+
+static void begin_all(struct single_fault *single)
+{
+    int64_t at_ns = together_ns(single->nodes.count);
+    const char *run = cluster_run(single->cluster);
+
+    single->begun = true;
+    for (size_t i = 0; i < single->nodes.count; i++) {
+        struct single_node *on = &single->on[i];
+
+        on->uid = arena_printf(single->arena, "%s-%zu", run, i + 1);
+        json_t *params = json_pack("{s:s, s:s, s:s, s:o, s:I}", "run", run, "uid", on->uid, "fault",
+                                   single->fault->name, "params", params_for(on), "hold_ms",
+                                   (json_int_t) single->hold_ms);
+        together_begin(single->cluster, on->agent, at_ns, params);
+        single->waiting++;
+        cluster_post(single->cluster, on->agent, "fault.inject", params, INJECT_MS, on_injected,
+                     on);
+    }
+}
+
+/* It took the answer with it: its next boot says what happened. */
+static enum status ask_next_boot(struct single_node *on, struct error *err)
+{
+    struct cluster *cluster = on->single->cluster;
+    enum status status = cluster_wait_connected(cluster, on->agent, deadline_in_ms(BOOT_MS), err);
+
+    return status == STATUS_OK
+               ? cluster_call(cluster, on->agent, "fault.observe",
+                              json_pack("{s:s}", "uid", on->uid), SUPPORTED_MS, &on->effect, err)
+               : status;
+}
+
+/* The first error is the caller's, any further one is printed. */
+static enum status take_effects(struct single_fault *single, struct error *err)
+{
+    enum status first = STATUS_OK;
+
+    for (size_t i = 0; i < single->nodes.count; i++) {
+        struct single_node *on = &single->on[i];
+
+        if (on->status == STATUS_UNREACHABLE && single->fault->reboots)
+            on->status = ask_next_boot(on, &on->error);
+        if (on->status == STATUS_OK) {
+            print_effect(on, single->fault->name, on->effect);
+            on->bit = is_active(on->effect);
+        } else if (first == STATUS_OK) {
+            *err = on->error;
+            first = on->status;
+        } else {
+            command_fail(&on->error);
+        }
+    }
+    return first;
+}
+
+/* ---- hold ---- */
+
+/* Just before the undo: that look counts, unless all that the fault was on has ended. */
+static void on_last_look(void *argument, enum status status, const json_t *result,
+                         const struct error *error)
+{
+    struct single_node *on = argument;
+
+    on->single->waiting--;
+    if (status != STATUS_OK) {
+        command_fail(error);
+        on->bit = on->bit && status == STATUS_UNREACHABLE; /* its node has ended, and it with it */
+        return;
+    }
+    bool active = is_active(result);
+    if (!active || !on->bit)
+        print_effect(on, on->single->fault->name, result);
+    if (fault_last_look_counts(result))
+        on->bit = active;
+}
+
+static void look_again(struct single_fault *single)
+{
+    for (size_t i = 0; i < single->nodes.count; i++) {
+        struct single_node *on = &single->on[i];
+
+        single->waiting++;
+        cluster_post(single->cluster, on->agent, "fault.observe",
+                     json_pack("{s:s}", "uid", on->uid), LOOK_PATIENCE_MS, on_last_look, on);
+    }
+}
+
+static bool never(void *argument)
+{
+    const struct single_fault *single = argument;
+
+    return !single->begun;
+}
+
+static enum status wait_until(struct single_fault *single, int64_t deadline_ns,
+                              bool (*over)(void *argument), struct error *err)
+{
+    enum status status = cluster_wait(single->cluster, over, single, deadline_ns, err);
+
+    return status == STATUS_TIMEOUT ? STATUS_OK : status;
+}
+
+/* The time of the fault, or until a signal ends it early. */
+static enum status hold(struct single_fault *single, struct error *err)
+{
+    enum status status = wait_until(single, deadline_in_ms(single->hold_ms), never, err);
+
+    if (status != STATUS_OK)
+        return status;
+    look_again(single);
+    return wait_until(single, deadline_in_ms(LOOK_PATIENCE_MS), all_answered, err);
+}
+
+/* ---- undo ---- */
+
+static void take_undo(struct single_node *on, const struct cluster_request *request)
+{
+    if (request->status == STATUS_NOT_FOUND)
+        return; /* it failed before its record was durable: nothing was changed */
+    if (request->status != STATUS_OK) {
+        on->single->unclean = true;
+        command_fail(&request->error);
+        return;
+    }
+    print_effect(on, "undone", request->result);
+    if (strcmp(json_text(request->result, "state", ""), "absent") != 0)
+        on->single->unclean = true;
+}
+
+/* An injection whose answer is not there yet may still begin: its undo must come after. */
+static void undo_all(struct single_fault *single)
+{
+    size_t count = single->nodes.count;
+    struct cluster_request *requests = arena_array(single->arena, count, sizeof *requests);
+    struct error error = {0};
+
+    if (wait_until(single, deadline_in_ms(IN_FLIGHT_MS), all_answered, &error) != STATUS_OK)
+        command_fail(&error);
+    for (size_t i = 0; i < count; i++)
+        requests[i] = (struct cluster_request){.node = single->on[i].agent,
+                                               .method = "fault.undo",
+                                               .params = json_pack("{s:s, s:s}", "run",
+                                                                   cluster_run(single->cluster),
+                                                                   "uid", single->on[i].uid),
+                                               .timeout_ms = UNDO_MS};
+    cluster_call_all(single->cluster, requests, count);
+    for (size_t i = 0; i < count; i++) {
+        take_undo(&single->on[i], &requests[i]);
+        json_decref(requests[i].result);
+    }
+}
+
+/* ---- all of it ---- */
+
+enum status single_fault_carry_out(struct single_fault *single, struct error *err)
+{
+    single->on = arena_array(single->arena, single->nodes.count, sizeof *single->on);
+    enum status status = ask_all(single, err);
+
+    if (status != STATUS_OK)
+        return status;
+    begin_all(single);
+    /* each has a deadline of its own */
+    status = cluster_wait(single->cluster, all_answered, single, INT64_MAX, err);
+    if (status == STATUS_OK)
+        status = take_effects(single, err);
+    if (status == STATUS_OK && single->fault->holds)
+        status = hold(single, err);
+    cluster_shield(single->cluster);
+    if (single->fault->holds || status != STATUS_OK)
+        undo_all(single);
+    for (size_t i = 0; i < single->nodes.count; i++)
+        json_decref(single->on[i].effect);
+    return status;
+}
+
+bool single_fault_bit(const struct single_fault *single)
+{
+    for (size_t i = 0; i < single->nodes.count; i++)
+        if (!single->on[i].bit)
+            return false;
+    return true;
+}

@@ -1,0 +1,445 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The evidence around an archive, for scenarios that name the checks `archive` or `restore`: a base
+ * backup before the load; after it a restore from the archive alone, and a look at every segment.
+ */
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "lib/base/owned.h"
+#include "lib/base/units.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg.h"
+#include "lib/pg/wal_segment.h"
+#include "orchestrator/engine/engine_archive_inside.h"
+#include "orchestrator/engine/engine_state.h"
+#include "topologies/archive/archiver.h"
+
+enum { LIST_MS = 30000, BACKLOG_MS = 10000, CLEAN_MS = 20000 };
+enum { RESTORE_END_MS = 30000 /* to stop the restored server, and to remove its data */ };
+
+static const json_t *params_of(const struct engine *engine, const char *check)
+{
+    return json_object_get(engine->scenario->checks, check);
+}
+
+static bool names(const struct engine *engine, const char *check)
+{
+    return params_of(engine, check) != NULL;
+}
+
+static bool is_asked(const struct engine *engine)
+{
+    return names(engine, "archive") || names(engine, "restore");
+}
+
+void archive_name_at(const struct ha_member *primary, uint64_t lsn, char name[WAL_NAME_SIZE])
+{
+    int64_t bytes = json_number(primary->state, "segment_bytes", 0);
+
+    wal_name(primary->timeline, lsn,
+             (uint64_t) (bytes < WAL_SEGMENT_LEAST ? WAL_SEGMENT_LEAST : bytes), name);
+}
+
+const struct topology_node *archive_reader(const struct engine *engine)
+{
+    const struct topology_node *node = topology_first(engine->topology, ROLE_ARCHIVE);
+
+    return node != NULL ? node : topology_first(engine->topology, ROLE_CLIENT);
+}
+
+void archive_journal(struct engine *engine, const char *event, const char *node, enum status status,
+                     json_t *result, const struct error *error)
+{
+    json_t *members = json_pack("{s:s}", "node", node);
+
+    if (status == STATUS_OK)
+        json_object_update(members, result);
+    else
+        json_object_set_new(members, "error", json_from_error(error));
+    json_decref(result);
+    journal_event(engine->journal, event, members);
+}
+
+void archive_announce(struct engine *engine, const char *what, const char *node, int64_t within_ms)
+{
+    char duration[32];
+
+    journal_note(engine->journal, "%s %s, within %s", what, node,
+                 units_duration_text(within_ms, duration, sizeof duration));
+}
+
+enum status archive_ask(struct engine *engine, const char *node, json_t *argv, int64_t timeout_ms,
+                        json_t **ret_result, struct error *err)
+{
+    json_t *params = json_pack("{s:s, s:I, s:o}", "run", engine->run, "timeout_ms",
+                               (json_int_t) timeout_ms, "argv", argv);
+
+    return cluster_call(engine->cluster, node, "archive.ask", params,
+                        timeout_ms + ARCHIVE_ANSWER_MS, ret_result, err);
+}
+
+void archive_clean(struct engine *engine, const char *node, const char *folder)
+{
+    OWNED_JSON json_t *result = NULL;
+    struct error error = {0};
+
+    if (cluster_call(engine->cluster, node, "archive.clean",
+                     json_pack("{s:s, s:s, s:i}", "run", engine->run, "folder", folder,
+                               "timeout_ms", (int) CLEAN_MS),
+                     CLEAN_MS + ARCHIVE_ANSWER_MS, &result, &error) != STATUS_OK)
+        journal_note(engine->journal, "%s is left on %s: %s", folder, node, error.message);
+}
+
+/* ---- before ---- */
+
+/* An archiver without backups may say nothing at all. */
+static enum status ask_backups(struct engine *engine, const struct archiver *archiver,
+                               json_t *backups, struct error *err)
+{
+    const struct archive_use use = archiver_use(engine->topology);
+    const char *node = archive_reader(engine)->name;
+    OWNED_JSON json_t *result = NULL, *answer = NULL;
+    int64_t backup_ms = engine->topology->archive.backup_ms;
+    int64_t within_ms = backup_ms < LIST_MS ? backup_ms : LIST_MS;
+
+    archive_announce(engine, "base backups are listed on", node, within_ms);
+    enum status status =
+        archive_ask(engine, node, archiver_argv(archiver->list, &use), within_ms, &result, err);
+    const char *text = json_text(result, "text", "");
+    if (status == STATUS_OK && text[strspn(text, " \n")] != '\0')
+        status = json_parse_text(text, strlen(text), &answer, err);
+    if (status == STATUS_OK)
+        archiver->read_list(answer, backups);
+    return status;
+}
+
+/* Before this run adds one of its own; the caller owns them. NULL: nobody knows. */
+static json_t *list_backups(struct engine *engine, const struct archiver *archiver)
+{
+    json_t *backups = json_array();
+    struct error error = {0};
+    enum status status = ask_backups(engine, archiver, backups, &error);
+
+    archive_journal(engine, "backups", archive_reader(engine)->name, status,
+                    json_pack("{s:O, s:I}", "backups", backups, "now_s", (json_int_t) time(NULL)),
+                    &error);
+    if (status == STATUS_OK)
+        return backups;
+    journal_note(engine->journal, "%s", error.message);
+    json_decref(backups);
+    return NULL;
+}
+
+static void journal_version(struct engine *engine, const struct archiver *archiver)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_JSON json_t *result = NULL;
+    const struct archive_use use = archiver_use(engine->topology);
+    enum status status =
+        archive_ask(engine, archive_reader(engine)->name, archiver_argv(archiver->version, &use),
+                    LIST_MS, &result, NULL);
+    const char *said = status == STATUS_OK ? json_text(result, "text", "") : "";
+
+    journal_event(engine->journal, "archiver",
+                  json_pack("{s:s, s:s, s:s*}", "name", archiver->name, "version",
+                            archiver_version(arena, said), "files",
+                            engine->topology->archive.files));
+}
+
+static bool restores_from(const struct engine *engine, const char *backup)
+{
+    return strcmp(json_text(params_of(engine, "restore"), "from", "own"), backup) == 0;
+}
+
+/* Backups from before the run that its checks ask for: from where they look, and restore. */
+static enum status take_earlier(struct engine *engine, const json_t *backups,
+                                char first[WAL_NAME_SIZE], struct error *err)
+{
+    size_t looked = (size_t) json_number(params_of(engine, "archive"), "earlier", 0);
+    size_t wanted = looked == 0 && restores_from(engine, "earlier") ? 1 : looked;
+
+    if (wanted == 0)
+        return STATUS_OK;
+    if (backups == NULL)
+        return error_set(err, STATUS_UNREACHABLE, "the earlier base backups could not be listed");
+    if (json_array_size(backups) < wanted) {
+        error_set(err, STATUS_NOT_FOUND,
+                  "the checks ask for %zu base backups from before the run, and %zu were found",
+                  wanted, json_array_size(backups));
+        error_hint(err, "Make one, or take `earlier` out of the checks archive and restore.");
+        return STATUS_NOT_FOUND;
+    }
+    snprintf(engine->archive.oldest, sizeof engine->archive.oldest, "%s",
+             json_text(archiver_newest(backups, wanted), "name", ""));
+    if (restores_from(engine, "earlier"))
+        snprintf(engine->archive.backup, sizeof engine->archive.backup, "%s",
+                 json_text(archiver_newest(backups, 1), "name", ""));
+    if (looked == 0)
+        return STATUS_OK;
+    const char *begin = json_text(archiver_newest(backups, looked), "first", "");
+    if (strlen(begin) != WAL_NAME_SIZE - 1)
+        return error_set(err, STATUS_PROTOCOL, "the archiver does not say where its backups begin");
+    memcpy(first, begin, WAL_NAME_SIZE);
+    return STATUS_OK;
+}
+
+static bool is_among(const json_t *backups, const char *name)
+{
+    for (size_t i = 0; i < json_array_size(backups); i++)
+        if (strcmp(json_text(json_array_get(backups, i), "name", ""), name) == 0)
+            return true;
+    return false;
+}
+
+/*
+ * A later one, of somebody else, may begin behind the point that is restored to; an earlier one
+ * would hide that this one was lost.
+ */
+static enum status keep_name(struct engine *engine, const struct archiver *archiver,
+                             const json_t *earlier, struct error *err)
+{
+    OWNED_JSON json_t *backups = json_array();
+    enum status status = ask_backups(engine, archiver, backups, err);
+    const char *name = json_text(archiver_newest(backups, 1), "name", NULL);
+
+    if (status != STATUS_OK)
+        return status;
+    if (name == NULL || is_among(earlier, name))
+        return error_set(
+            err, STATUS_FAILED,
+            "%s said that it had made a base backup, and lists no new one that is whole",
+            archiver->name);
+    snprintf(engine->archive.backup, sizeof engine->archive.backup, "%s", name);
+    return STATUS_OK;
+}
+
+static enum status back_up(struct engine *engine, const struct archiver *archiver, const char *node,
+                           const json_t *earlier, const char first[WAL_NAME_SIZE],
+                           struct error *err)
+{
+    const struct topology *topology = engine->topology;
+    const struct archive_use use = archiver_use(topology);
+    json_t *result = NULL;
+    json_t *params = json_pack("{s:s, s:I, s:i, s:o}", "run", engine->run, "timeout_ms",
+                               (json_int_t) topology->archive.backup_ms, "busy", archiver->busy,
+                               "argv", archiver_argv(archiver->backup, &use));
+
+    archive_announce(engine, "a base backup of", node, topology->archive.backup_ms);
+    enum status status =
+        cluster_call(engine->cluster, node, "archive.backup", params,
+                     topology->archive.backup_ms + ARCHIVE_ANSWER_MS, &result, err);
+    if (status == STATUS_OK && names(engine, "restore") && restores_from(engine, "own"))
+        status = keep_name(engine, archiver, earlier, err);
+    if (status == STATUS_OK) { /* without a backup there is nothing to look at in the end */
+        json_object_set_new(result, "first", json_string(first));
+        memcpy(engine->archive.first, first, WAL_NAME_SIZE);
+    }
+    archive_journal(engine, "backup", node, status, result, err);
+    return status;
+}
+
+enum status archive_begin(struct engine *engine, struct error *err)
+{
+    const char *tool = engine->topology->archive.tool;
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct ha_state state;
+    char first[WAL_NAME_SIZE];
+
+    if (tool == NULL || !(is_asked(engine) || names(engine, "backup")))
+        return STATUS_OK;
+    const struct archiver *archiver = archiver_find(tool);
+    journal_version(engine, archiver);
+    OWNED_JSON json_t *earlier = list_backups(engine, archiver);
+    if (!is_asked(engine))
+        return STATUS_OK;
+    enum status status = engine_members(engine, arena, &state, err);
+    if (status != STATUS_OK)
+        return status;
+    const struct ha_member *primary = ha_primary(&state);
+    if (primary == NULL)
+        return error_set(err, STATUS_FAILED, "there is no single primary to back up");
+    archive_name_at(primary, primary->lsn, first);
+    status = take_earlier(engine, earlier, first, err);
+    if (status == STATUS_OK)
+        status = back_up(engine, archiver, primary->node->name, earlier, first, err);
+    return status == STATUS_OK ? STATUS_OK : error_context(err, "no fault was injected");
+}
+
+/* ---- during ---- */
+
+/*
+ * A point in time that is worth going back to: in the middle of a fault that holds, right behind
+ * the failover after one that does not.
+ */
+void archive_look(struct engine *engine, const struct ha_state *state, size_t faults)
+{
+    const struct ha_member *primary = ha_primary(state);
+    struct engine_archive *point = &engine->archive;
+
+    if (primary == NULL || faults <= point->faults)
+        return;
+    point->faults = faults;
+    point->timeline = primary->timeline;
+    snprintf(point->lsn, sizeof point->lsn, "%s", json_text(primary->state, "lsn", ""));
+    snprintf(point->time, sizeof point->time, "%s", json_text(primary->state, "time", ""));
+}
+
+/* ---- after ---- */
+
+const char *archive_scratch(const struct topology *topology)
+{
+    return topology->archive.scratch != NULL ? topology->archive.scratch : "/var/tmp";
+}
+
+static const char *restored_to(const struct engine *engine)
+{
+    return json_text(params_of(engine, "restore"), "at", "end");
+}
+
+static bool to_the_end(const struct engine *engine)
+{
+    return strcmp(restored_to(engine), "end") == 0;
+}
+
+/* Of a primary that was cut off and replaced, only what lies before the fork can be gone back to.
+ */
+static const char *reachable(const struct engine_archive *point, const struct ha_member *primary)
+{
+    const json_t *entry;
+    size_t i;
+
+    json_array_foreach(json_object_get(primary->state, "history"), i, entry)
+    {
+        const char *end = json_text(entry, "lsn", "");
+        if (json_number(entry, "timeline", 0) == point->timeline &&
+            pg_lsn_parse(end) < pg_lsn_parse(point->lsn))
+            return end;
+    }
+    return point->lsn;
+}
+
+/* NULL for the archive's end. */
+static enum status find_target(const struct engine *engine, const struct ha_member *primary,
+                               json_t **ret_target, struct error *err)
+{
+    const struct engine_archive *point = &engine->archive;
+
+    *ret_target = NULL;
+    if (to_the_end(engine))
+        return STATUS_OK;
+    if (point->lsn[0] == '\0' || point->time[0] == '\0')
+        return error_set(err, STATUS_NOT_FOUND,
+                         "no primary was seen after the last fault had begun: there is no point to "
+                         "restore to");
+    /* "at": what the end is held against. By its time, the server stops before the first commit
+       that is later; its clock was read after its position. */
+    const char *at = reachable(point, primary);
+    *ret_target = strcmp(restored_to(engine), "time") == 0
+                      ? json_pack("{s:s, s:s}", "time", point->time, "at", at)
+                      : json_pack("{s:s, s:s}", "lsn", at, "at", at);
+    return STATUS_OK;
+}
+
+/*
+ * Where the primary stands, and up to where it takes its WAL for archived: every finished segment
+ * before the oldest one that waits. Its position was read first, so none was finished in between.
+ */
+static json_t *server_before(struct engine *engine, const struct ha_member *primary)
+{
+    uint64_t bytes = (uint64_t) json_number(primary->state, "segment_bytes", WAL_SEGMENT_LEAST);
+    uint64_t archived = primary->lsn - primary->lsn % bytes, waiting;
+    uint32_t timeline;
+    char lsn[PG_LSN_TEXT_SIZE], archived_lsn[PG_LSN_TEXT_SIZE];
+    OWNED_JSON json_t *backlog = NULL;
+    enum status status =
+        cluster_call(engine->cluster, primary->node->name, "archive.backlog",
+                     json_pack("{s:s, s:i}", "run", engine->run, "timeout_ms", (int) BACKLOG_MS),
+                     BACKLOG_MS + ARCHIVE_ANSWER_MS, &backlog, NULL);
+
+    if (wal_name_parse(json_text(backlog, "oldest", ""), bytes, &timeline, &waiting) &&
+        waiting < archived)
+        archived = waiting;
+    pg_lsn_text(primary->lsn, lsn);
+    pg_lsn_text(archived, archived_lsn);
+    return json_pack("{s:s, s:I, s:s*}", "server_lsn", lsn, "segment_bytes", (json_int_t) bytes,
+                     "archived_lsn", status == STATUS_OK ? archived_lsn : NULL);
+}
+
+static void restore(struct engine *engine, const struct archiver *archiver,
+                    const struct ha_member *primary)
+{
+    const struct topology *topology = engine->topology;
+    const struct topology_node *node = archive_reader(engine);
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct error error = {0};
+    json_t *result = NULL;
+    const char *data = arena_printf(arena, "%s/ordeal-restored", archive_scratch(topology));
+    const json_t *check = params_of(engine, "restore");
+    int64_t timeout_ms = topology->archive.restore_ms + RESTORE_END_MS;
+    OWNED_JSON json_t *target = NULL, *server = server_before(engine, primary);
+    struct archive_use use = archiver_use(topology);
+    use.data = data;
+    use.backup = engine->archive.backup;
+    use = archiver_latest(archiver, use);
+    enum status status = find_target(engine, primary, &target, &error);
+
+    archive_announce(engine, "a restore on", node->name, topology->archive.restore_ms);
+    if (status == STATUS_OK)
+        status = cluster_call(
+            engine->cluster, node->name, "archive.restore",
+            json_pack("{s:s, s:I, s:I, s:o, s:s, s:s, s:b, s:O*, s:O*}", "run", engine->run,
+                      "within_ms", (json_int_t) topology->archive.restore_ms, "timeout_ms",
+                      (json_int_t) timeout_ms, "argv", archiver_argv(archiver->fetch, &use), "data",
+                      data, "restore_command",
+                      archiver_text(arena, archiver->restore_command, &use), "examine",
+                      json_flag(check, "examine", true), "target", target, "rate",
+                      json_object_get(check, "rate")),
+            timeout_ms + ARCHIVE_ANSWER_MS, &result, &error);
+    if (status != STATUS_OK)
+        archive_clean(engine, node->name, data);
+    if (status == STATUS_OK && json_object_get(result, "file") != NULL)
+        status = collect_file(engine, node->name, json_text(result, "file", ""), "ledger", &error);
+    if (status == STATUS_OK)
+        json_object_update(result, server);
+    if (status == STATUS_OK && target != NULL)
+        json_object_set(result, "target", target);
+    archive_journal(engine, "restore", node->name, status, result, &error);
+}
+
+/* The owner's retention goes on during a run: what it has removed by right is no hole. */
+static bool has_expired(struct engine *engine, const struct archiver *archiver)
+{
+    const char *oldest = engine->archive.oldest, *node = archive_reader(engine)->name;
+    OWNED_JSON json_t *backups = json_array();
+    struct error error = {0};
+
+    if (oldest[0] == '\0' || ask_backups(engine, archiver, backups, NULL) != STATUS_OK ||
+        is_among(backups, oldest))
+        return false;
+    error_set(&error, STATUS_NOT_FOUND, "base backup %s was removed during the run", oldest);
+    archive_journal(engine, "archive", node, error.code, NULL, &error);
+    archive_journal(engine, "restore", node, error.code, NULL, &error);
+    return true;
+}
+
+void archive_collect(struct engine *engine, const struct ha_member *primary)
+{
+    const char *first = engine->archive.first;
+
+    if (first[0] == '\0' || archive_reader(engine) == NULL)
+        return;
+    const struct archiver *archiver = archiver_find(engine->topology->archive.tool);
+    if (has_expired(engine, archiver))
+        return;
+    bool to_a_point = names(engine, "restore") && !to_the_end(engine);
+    /* To its end: as it is at that moment. What the archive lacks then is what a disaster costs. */
+    if (names(engine, "restore") && !to_a_point)
+        restore(engine, archiver, primary);
+    if (names(engine, "archive") || to_a_point)
+        archive_read(engine, archiver, primary);
+    /* To a point: once all that was finished has had its time to come. */
+    if (to_a_point)
+        restore(engine, archiver, primary);
+}

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: MIT */
+/* What the files of orchestrator/engine/engine_archive.h share, and nobody else. */
+#ifndef ORDEAL_ORCHESTRATOR_ENGINE_ARCHIVE_INSIDE_H
+#define ORDEAL_ORCHESTRATOR_ENGINE_ARCHIVE_INSIDE_H
+
+#include "orchestrator/engine/engine_archive.h"
+#include "topologies/archive/archiver.h"
+
+enum { ARCHIVE_ANSWER_MS = 5000 /* beside what the agent itself is given */ };
+
+/* Who reads the repository: a node of its own, or one that takes no part in the database. */
+const struct topology_node *archive_reader(const struct engine *engine);
+/* A folder there in which there is room. */
+const char *archive_scratch(const struct topology *topology);
+/* The segment in which the primary has that position. */
+void archive_name_at(const struct ha_member *primary, uint64_t lsn, char name[WAL_NAME_SIZE]);
+/* What the archiver on that node prints when it is called so; json_decref() it. */
+MUST_CHECK enum status archive_ask(struct engine *engine, const char *node, json_t *argv,
+                                   int64_t timeout_ms, json_t **ret_result, struct error *err);
+/* A job that was killed at its deadline, or whose node was too slow, has left its folder there. */
+void archive_clean(struct engine *engine, const char *node, const char *folder);
+/* Whoever watches sees what is waited for, and for how long at most: "a restore on c1". */
+void archive_announce(struct engine *engine, const char *what, const char *node, int64_t within_ms);
+/* An event with what came of something on a node. Takes the result. */
+void archive_journal(struct engine *engine, const char *event, const char *node, enum status status,
+                     json_t *result, const struct error *error);
+/* Events archive and verify: what is in the repository, and what its archiver says of it. */
+void archive_read(struct engine *engine, const struct archiver *archiver,
+                  const struct ha_member *primary);
+
+#endif

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: MIT */
+/* The load of a run. Part of the insides of a run, like engine_state.h, which includes this. */
+#ifndef ORDEAL_ORCHESTRATOR_ENGINE_LOAD_H
+#define ORDEAL_ORCHESTRATOR_ENGINE_LOAD_H
+
+#include "orchestrator/engine/injection.h"
+#include "orchestrator/scenario/probe.h"
+
+/* What one client node says about its load. */
+struct load_node {
+    const struct topology_node *node;
+    bool running, ended, complete;
+    int64_t workers;
+    int64_t told_ns; /* when it last told, on the orchestrator's clock */
+    int64_t now_ns, acked, p50_us, p99_us, last_ack_ns, blind_ms; /* of load.status */
+    double rate;
+    uint32_t timeline;
+    char writer[TOPOLOGY_NAME_MAX + 1];
+};
+
+struct load_sample {
+    int64_t at_ns, acked;
+};
+
+MUST_CHECK enum status load_begin(struct engine *engine, const char *primary, struct error *err);
+MUST_CHECK enum status load_baseline(struct engine *engine, struct error *err);
+MUST_CHECK enum status load_end(struct engine *engine, struct error *err);
+MUST_CHECK enum status load_drop(struct engine *engine, struct error *err);
+void load_notified(struct engine *engine, const struct topology_node *node, const char *method,
+                   const json_t *params);
+int64_t load_last_ack_ns(const struct engine *engine); /* orchestrator's clock, 0: none */
+int64_t load_acked_last_second(const struct engine *engine);
+double load_rate(const struct engine *engine);
+struct probe_view load_view(const struct engine *engine, const struct ha_state *state);
+/* The newest writer that the load or this state of the cluster knows of. */
+struct writer load_writer(const struct engine *engine, const struct ha_state *state);
+/* Does another node acknowledge writes now? A new timeline on the same node does not count. */
+bool load_left(const struct engine *engine, const struct writer *writer);
+/* A failover away from this writer is expected from here on; at first from the baseline's. */
+void load_expect_move(struct engine *engine, const struct writer *writer);
+/* The failover that was expected last has been seen. */
+bool load_moved(const struct engine *engine);
+/* The load runs and has had writes acknowledged, but none within the last second. */
+bool load_stalled(const struct engine *engine);
+
+#endif

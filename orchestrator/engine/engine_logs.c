@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/engine/engine_logs.h"
+
+#include <errno.h>
+#include <sys/stat.h>
+
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "orchestrator/engine/engine_state.h"
+
+enum { MARK_MS = 4000, COLLECT_MS = 12000, FETCH_MS = 30000 };
+
+static const char *const sources[] = {"postgresql", "patroni", "kernel"};
+
+enum { SOURCES = sizeof sources / sizeof sources[0] };
+
+static void journal_missing(struct engine *engine, const char *node, const char *source,
+                            const char *text)
+{
+    journal_event(engine->journal, "logs.missing",
+                  json_pack("{s:s, s:s, s:s}", "node", node, "source", source, "text", text));
+}
+
+/* For each source of each connected node, all at once; request i is of sources[i % SOURCES]. */
+static struct cluster_request *call_all(struct engine *engine, const char *method,
+                                        int64_t timeout_ms, size_t *ret_count)
+{
+    size_t nodes = engine->topology->node_count, count = 0;
+    struct cluster_request *requests =
+        arena_array(engine->arena, nodes * SOURCES, sizeof *requests);
+
+    for (size_t i = 0; i < nodes; i++) {
+        const char *node = engine->topology->nodes[i].name;
+        if (!cluster_connected(engine->cluster, node)) {
+            journal_missing(engine, node, "all", "the node's agent is not connected");
+            continue;
+        }
+        for (size_t j = 0; j < SOURCES; j++)
+            requests[count++] = (struct cluster_request){
+                .node = node,
+                .method = method,
+                .params = json_pack("{s:s, s:s}", "run", engine->run, "source", sources[j]),
+                .timeout_ms = timeout_ms};
+    }
+    cluster_call_all(engine->cluster, requests, count);
+    for (size_t i = 0; i < count; i++)
+        if (requests[i].status != STATUS_OK)
+            journal_missing(engine, requests[i].node, sources[i % SOURCES],
+                            requests[i].error.message);
+    *ret_count = count;
+    return requests;
+}
+
+void logs_begin(struct engine *engine)
+{
+    size_t count = 0;
+    struct cluster_request *requests = call_all(engine, "logs.mark", MARK_MS, &count);
+
+    for (size_t i = 0; i < count; i++)
+        json_decref(requests[i].result);
+}
+
+/* The name is built here: an agent does not choose what is written into the run directory. */
+static enum status fetch(struct engine *engine, const char *node, const char *source,
+                         int64_t deadline_ns, struct error *err)
+{
+    const char *folder = arena_printf(engine->arena, "%s/logs", engine->options->folder);
+
+    if (engine_hurried(engine) || deadline_passed(deadline_ns))
+        return error_set(err, STATUS_TIMEOUT,
+                         "fetching logs was interrupted or took more than %d s", FETCH_MS / 1000);
+    if (mkdir(folder, 0755) != 0 && errno != EEXIST)
+        return error_system(err, "creating %s", folder);
+    return collect_file(engine, node, arena_printf(engine->arena, "%s-%s.log", node, source),
+                        "logs", err);
+}
+
+void logs_fetch(struct engine *engine)
+{
+    size_t count = 0;
+    struct cluster_request *requests = call_all(engine, "logs.collect", COLLECT_MS, &count);
+    int64_t deadline_ns = deadline_in_ms(FETCH_MS);
+
+    for (size_t i = 0; i < count; i++) {
+        OWNED_JSON json_t *result = requests[i].result;
+        const char *node = requests[i].node, *source = sources[i % SOURCES];
+        struct error error = {0};
+
+        if (json_text(result, "file", NULL) != NULL &&
+            fetch(engine, node, source, deadline_ns, &error) != STATUS_OK)
+            journal_missing(engine, node, source, error.message);
+    }
+}

@@ -1,0 +1,293 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The method phase: steps start when their time comes, the HA manager is attended in between, stop
+ * conditions are watched, and the phase ends when every step has ended and an expected failover has
+ * been seen (or its deadline has passed), plus a time to settle.
+ */
+#include <inttypes.h>
+#include <string.h>
+
+#include "lib/base/owned.h"
+#include "lib/base/units.h"
+#include "lib/data/json.h"
+#include "orchestrator/engine/engine_state.h"
+
+enum {
+    ATTEND_MS = 50,
+    SURVEY_EVERY_MS = 1000,
+    SURVEY_MS = 2000,
+    STOP_EVERY_MS = 200,
+    UNDER_WAY_MS = 1000
+};
+
+/* ---- scheduling ---- */
+
+/* Instant at which a step may start; 0: not known yet. */
+static int64_t due_ns(const struct engine *engine, const struct step_run *run)
+{
+    const struct step *step = run->step;
+    const struct step_run *other = &engine->steps[step->reference];
+
+    if (step->timing == STEP_IN_TURN && run->index == 0)
+        return engine->method_ns;
+    if (step->timing == STEP_IN_TURN)
+        return engine->steps[run->index - 1].ended_ns;
+    if (step->timing == STEP_AT_START)
+        return engine->method_ns + step->offset_ms * NS_PER_MS;
+    if (step->timing == STEP_AFTER)
+        return other->ended_ns == 0 ? 0 : other->ended_ns + step->offset_ms * NS_PER_MS;
+    /* so long into its effect: what has to be prepared first is not in it */
+    int64_t from_ns =
+        step->offset_ms == 0 || (other->state == STEP_ENDED && other->effective_ns == 0)
+            ? other->started_ns
+            : other->effective_ns;
+    return from_ns == 0 ? 0 : from_ns + step->offset_ms * NS_PER_MS;
+}
+
+void steps_advance(struct engine *engine)
+{
+    for (size_t i = 0; i < engine->scenario->step_count; i++) {
+        struct step_run *run = &engine->steps[i];
+        int64_t due = run->state == STEP_IDLE ? due_ns(engine, run) : 0;
+
+        if (due == 0)
+            continue;
+        run->state = STEP_SCHEDULED;
+        run->due_ns = due;
+        run->timer = loop_at(cluster_loop(engine->cluster), due, step_begin, run);
+    }
+}
+
+static void make_steps(struct engine *engine)
+{
+    size_t count = engine->scenario->step_count;
+
+    engine->steps = arena_array(engine->arena, count + 1, sizeof *engine->steps);
+    for (size_t i = 0; i < count; i++)
+        engine->steps[i] =
+            (struct step_run){.engine = engine, .step = &engine->scenario->steps[i], .index = i};
+    engine->method_ns = deadline_in_ms(engine->options->delay_ms);
+    steps_advance(engine);
+}
+
+static bool all_ended(const struct engine *engine)
+{
+    for (size_t i = 0; i < engine->scenario->step_count; i++)
+        if (engine->steps[i].state != STEP_ENDED)
+            return false;
+    return true;
+}
+
+/* ---- watching ---- */
+
+static size_t count_bitten(const struct engine *engine)
+{
+    size_t count = 0;
+
+    for (const struct injection *injection = engine->injections; injection != NULL;
+         injection = injection->next)
+        count += injection->result != NULL || injection->booting;
+    return count;
+}
+
+static void on_survey(void *argument, const struct ha_state *state)
+{
+    struct engine *engine = argument;
+
+    engine->surveying = false;
+    engine_journal_members(engine, state, false);
+    archive_look(engine, state, engine->faults_before_survey);
+}
+
+static void survey_again(void *argument)
+{
+    struct engine *engine = argument;
+
+    if (engine->surveying)
+        return;
+    engine->surveying = true;
+    engine->faults_before_survey = count_bitten(engine);
+    survey_start(engine->cluster, engine->topology, SURVEY_MS, on_survey, engine);
+}
+
+static void stop_run(struct engine *engine, const struct probe_use *use, double value)
+{
+    struct error reason = {0};
+    char words[32];
+
+    error_set(&reason, STATUS_ABORTED, "stop condition: %s was not as it should be for %s",
+              use->probe->name, units_duration_text(use->false_for_ms, words, sizeof words));
+    journal_event(engine->journal, "stop-condition",
+                  json_pack("{s:s, s:s, s:o}", "probe", use->probe->name, "text", reason.message,
+                            "value", probe_json(value)));
+    cluster_abort(engine->cluster, &reason);
+}
+
+static void look_at_stops(void *argument)
+{
+    struct engine *engine = argument;
+    struct probe_view view = load_view(engine, NULL);
+    int64_t now_ns = clock_boot_ns();
+
+    for (size_t i = 0; i < engine->scenario->stop_count; i++) {
+        const struct probe_use *use = &engine->scenario->stops[i];
+        struct open_stop *stop = &engine->stops[i];
+        double value;
+
+        if (probe_holds(use, &view, &value))
+            stop->false_since_ns = 0;
+        else if (stop->false_since_ns == 0)
+            stop->false_since_ns = now_ns;
+        else if (now_ns - stop->false_since_ns >= use->false_for_ms * NS_PER_MS)
+            stop_run(engine, use, value);
+    }
+    view_draw(engine->view);
+}
+
+static void watch(struct engine *engine)
+{
+    struct loop *loop = cluster_loop(engine->cluster);
+
+    engine->stops =
+        arena_array(engine->arena, engine->scenario->stop_count + 1, sizeof *engine->stops);
+    engine->survey_timer = loop_every(loop, SURVEY_EVERY_MS, survey_again, engine);
+    engine->stop_timer = loop_every(loop, STOP_EVERY_MS, look_at_stops, engine);
+}
+
+static void unwatch(struct engine *engine)
+{
+    struct loop *loop = cluster_loop(engine->cluster);
+
+    loop_remove(loop, engine->survey_timer);
+    loop_remove(loop, engine->stop_timer);
+    for (size_t i = 0; i < engine->scenario->step_count; i++) {
+        loop_remove(loop, engine->steps[i].timer);
+        if (engine->steps[i].state != STEP_ENDED)
+            engine->steps[i].state = STEP_ENDED; /* callbacks that still come do nothing */
+    }
+}
+
+/* ---- the phase ---- */
+
+/* An error of the manager ends nothing: what it could not do now it may do later. */
+static enum status attend(struct engine *engine, char last[1024], struct error *err)
+{
+    struct error error = {0};
+    enum status status = engine->ha.driver->attend(&engine->ha, &error);
+
+    if (status == STATUS_ABORTED) {
+        *err = error;
+        return status;
+    }
+    if (status != STATUS_OK && strncmp(last, error.message, 1023) != 0) {
+        journal_note(engine->journal, "HA manager %s: %s", engine->ha.driver->name, error.message);
+        memcpy(last, error.message, 1024);
+    }
+    return STATUS_OK;
+}
+
+/* The last one that is expected is waited for, when something was injected that could cause it. */
+static bool failover_pending(const struct engine *engine)
+{
+    return scenario_expects_failover(engine->scenario) &&
+           count_bitten(engine) + engine->switchovers > 0 && !load_moved(engine);
+}
+
+static enum status turn(struct engine *engine, char last[1024], struct error *err)
+{
+    enum status status = attend(engine, last, err);
+
+    if (status == STATUS_OK)
+        status = engine_pause(engine, ATTEND_MS, err);
+    if (status == STATUS_OK && engine->failed.code != STATUS_OK) {
+        *err = engine->failed;
+        status = engine->failed.code;
+    }
+    if (status == STATUS_OK)
+        status = journal_failure(engine->journal, err);
+    return status;
+}
+
+static enum status turn_until(struct engine *engine, bool (*over)(const struct engine *engine),
+                              int64_t deadline_ns, struct error *err)
+{
+    char last[1024] = "";
+    enum status status = STATUS_OK;
+
+    while (status == STATUS_OK && !over(engine) && !deadline_passed(deadline_ns))
+        status = turn(engine, last, err);
+    return status;
+}
+
+/* writes: return. Acknowledgements that were under way at the fault do not count. */
+static bool return_pending(const struct engine *engine)
+{
+    for (size_t i = 0; i < engine->scenario->step_count; i++) {
+        const struct step_run *run = &engine->steps[i];
+
+        if (run->effective_ns != 0 && strcmp(run->step->expect_writes, "return") == 0 &&
+            load_last_ack_ns(engine) < run->effective_ns + UNDER_WAY_MS * NS_PER_MS)
+            return true;
+    }
+    return false;
+}
+
+static bool failover_done(const struct engine *engine)
+{
+    return !failover_pending(engine) && !return_pending(engine);
+}
+
+static bool never(const struct engine *engine)
+{
+    (void) engine;
+    return false;
+}
+
+/* After the last step; the time for which a step has waited for the failover itself counts. */
+static int64_t failover_deadline_ns(const struct engine *engine)
+{
+    int64_t from_ns = engine->method_ns;
+
+    for (size_t i = 0; i < engine->scenario->step_count; i++) {
+        const struct step_run *run = &engine->steps[i];
+        int64_t at_ns = run->step->until_failover ? run->effective_ns : run->ended_ns;
+
+        if (at_ns > from_ns)
+            from_ns = at_ns;
+    }
+    return from_ns + engine->limits.failover_ms * NS_PER_MS;
+}
+
+static enum status attend_steps(struct engine *engine, struct error *err)
+{
+    enum status status = turn_until(engine, all_ended, INT64_MAX, err);
+
+    if (status == STATUS_OK) {
+        view_until(engine->view, failover_deadline_ns(engine));
+        status = turn_until(engine, failover_done, failover_deadline_ns(engine), err);
+    }
+    if (status == STATUS_OK && failover_pending(engine))
+        journal_note(engine->journal, "the expected failover was not seen within %" PRId64 " ms",
+                     engine->limits.failover_ms);
+    if (status == STATUS_OK) {
+        view_until(engine->view, deadline_in_ms(engine->scenario->settle_ms));
+        status = turn_until(engine, never, deadline_in_ms(engine->scenario->settle_ms), err);
+    }
+    return status;
+}
+
+enum status method_run(struct engine *engine, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct ha_state state;
+    enum status status = engine_members(engine, arena, &state, err);
+
+    if (status != STATUS_OK)
+        return status;
+    engine_phase(engine, "method");
+    make_steps(engine);
+    watch(engine);
+    status = attend_steps(engine, err);
+    unwatch(engine);
+    return status;
+}

@@ -1,0 +1,249 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The recovery phase: every fault undone, every member back through the HA layer, which also
+ * switches on; then a while of load on the healthy cluster, and the end of the load.
+ */
+#include <inttypes.h>
+#include <string.h>
+
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "orchestrator/engine/engine_state.h"
+
+/* A brownout is over after 10 s of ordinary service: whoever sets it a bound has to see them. */
+enum { AFTER_LOAD_MS = 3000, BROWNOUT_LOAD_MS = 11000 };
+enum { CONNECT_MS = 60000, LOOK_MS = 200 };
+
+/* ---- nodes ---- */
+
+/*
+ * A node that this run took away is back with its fault's undo. One that is silent for another
+ * reason is powered on by whoever brings members back: a cluster's own manager may have fenced it,
+ * and it would come back as a second primary.
+ */
+static void power_on_silent(struct engine *engine)
+{
+    const struct topology *topology = engine->topology;
+    const struct topology_node *power = topology_first(topology, ROLE_POWER);
+
+    if (!ha_may(engine->ha.driver, HA_POWER_ON) || power == NULL || topology->power.on == NULL)
+        return;
+    for (size_t i = 0; i < topology->node_count; i++) {
+        const struct topology_node *node = &topology->nodes[i];
+        struct error error = {0};
+        json_t *params;
+
+        if (node == power || cluster_connected(engine->cluster, node->name))
+            continue;
+        params = json_pack("{s:s, s:s, s:s}", "run", engine->run, "node", node->name, "word", "on");
+        if (cluster_call(engine->cluster, power->name, "power", params, POWER_MS, NULL, &error) !=
+            STATUS_OK)
+            journal_note(engine->journal, "powering %s on: %s", node->name, error.message);
+    }
+}
+
+/* Leftovers of this run that the journal of the run does not know of. */
+static void recover_nodes(struct engine *engine)
+{
+    for (size_t i = 0; i < engine->topology->node_count; i++) {
+        const char *name = engine->topology->nodes[i].name;
+        json_t *result = NULL;
+        struct error error = {0};
+
+        if (!cluster_connected(engine->cluster, name))
+            continue;
+        if (cluster_call(engine->cluster, name, "recover", engine_params(engine), UNDO_MS, &result,
+                         &error) != STATUS_OK)
+            journal_note(engine->journal, "recover on %s: %s", name, error.message);
+        for (size_t j = 0; j < json_array_size(json_object_get(result, "failed")); j++) {
+            const json_t *failed = json_array_get(json_object_get(result, "failed"), j);
+
+            engine->clean = false;
+            journal_note(engine->journal, "fault %s on %s is not undone: %s",
+                         json_text(failed, "uid", "?"), name, json_text(failed, "message", ""));
+        }
+        json_decref(result);
+    }
+}
+
+/* ---- the cluster ---- */
+
+static json_t *missing_json(const struct ha_state *state, const struct error *why)
+{
+    json_t *missing = json_array();
+
+    if (state->primary_count != 1)
+        json_array_append_new(
+            missing, json_pack("{s:s, s:o}", "node", "cluster", "text",
+                               state->primary_count == 0
+                                   ? json_string("no node is primary")
+                                   : json_sprintf("%zu nodes are primary", state->primary_count)));
+    for (size_t i = 0; i < state->count; i++) {
+        const struct ha_member *member = &state->members[i];
+
+        if (member->primary || (member->running && member->streaming))
+            continue;
+        json_array_append_new(
+            missing, json_pack("{s:s, s:s}", "node", member->node->name, "text",
+                               member->problem != NULL ? member->problem : "does not stream"));
+    }
+    if (json_array_size(missing) == 0)
+        json_array_append_new(missing,
+                              json_pack("{s:s, s:s}", "node", "cluster", "text", why->message));
+    return missing;
+}
+
+static void keep_primary(struct engine *engine, const struct ha_state *state)
+{
+    if (state->primary == NULL)
+        return;
+    memset(engine->final_primary, 0, sizeof engine->final_primary);
+    memcpy(engine->final_primary, state->primary->name,
+           strnlen(state->primary->name, sizeof engine->final_primary - 1));
+}
+
+static void journal_recovered(struct engine *engine, int64_t began_ns, int64_t looked_ns)
+{
+    int64_t now_ns = clock_boot_ns();
+    json_int_t ms = (now_ns - began_ns) / NS_PER_MS;
+    json_int_t resolution_ms = (now_ns - looked_ns) / NS_PER_MS + LOOK_MS;
+
+    journal_event(engine->journal, "recovered",
+                  json_pack("{s:I, s:I}", "ms", ms, "resolution_ms", resolution_ms));
+}
+
+/* Both ends of a replication connection that is dead may still report it as streaming. */
+static bool is_recovered(const struct engine *engine, const struct ha_state *state,
+                         struct error *why)
+{
+    if (!ha_healthy(state, why) || !ha_caught_up(state, why))
+        return false;
+    if (engine->resumed || !load_stalled(engine))
+        return true;
+    error_set(why, STATUS_FAILED,
+              "no write through the endpoint is acknowledged, although %s is primary and its "
+              "standbys stream",
+              state->primary->name);
+    return false;
+}
+
+/* The driver says that it is done; the look that follows decides. `overdue`: why the driver gave
+ * up, which may be more than one look shows. */
+static enum status confirm(struct engine *engine, int64_t began_ns, int64_t deadline_ns,
+                           const struct error *overdue, struct error *err)
+{
+    for (;;) {
+        OWNED_ARENA struct arena *arena = arena_new();
+        struct ha_state state;
+        struct error why = {0};
+        int64_t looked_ns = clock_boot_ns();
+        enum status status = engine->ha.driver->state(&engine->ha, arena, &state, err);
+
+        if (status != STATUS_OK)
+            return status;
+        keep_primary(engine, &state);
+        bool recovered = is_recovered(engine, &state, &why);
+        if (recovered && overdue != NULL) {
+            why = *overdue;
+        } else if (recovered) {
+            engine_journal_members(engine, &state, true);
+            journal_recovered(engine, began_ns, looked_ns);
+            return STATUS_OK;
+        }
+        if (deadline_passed(deadline_ns)) {
+            engine_journal_members(engine, &state, true);
+            journal_event(engine->journal, "recovery.timeout",
+                          json_pack("{s:I, s:o, s:s, s:s}", "ms",
+                                    (json_int_t) ((clock_boot_ns() - began_ns) / NS_PER_MS),
+                                    "missing", missing_json(&state, &why), "text", why.message,
+                                    "whose", engine->ha.driver->whose));
+            return error_set(err, STATUS_TIMEOUT, "the cluster is not back: %s", why.message);
+        }
+        status = engine_pause(engine, LOOK_MS, err);
+        if (status != STATUS_OK)
+            return status;
+    }
+}
+
+static enum status recover_cluster(struct engine *engine, int64_t began_ns, struct error *err)
+{
+    int64_t deadline_ns = began_ns + engine->scenario->recovery_ms * NS_PER_MS;
+    struct error error = {0};
+
+    view_until(engine->view, deadline_ns);
+    enum status status =
+        engine->ha_begun ? engine->ha.driver->recover(&engine->ha, deadline_ns, &error) : STATUS_OK;
+    if (status != STATUS_OK)
+        journal_note(engine->journal, "HA manager %s: %s", engine->ha.driver->name, error.message);
+    bool overdue = status == STATUS_TIMEOUT && deadline_passed(deadline_ns);
+    return confirm(engine, began_ns, deadline_ns, overdue ? &error : NULL, err);
+}
+
+void recovery_reach_nodes(struct engine *engine)
+{
+    struct error error = {0};
+
+    power_on_silent(engine);
+    engine_leavable(engine, true);
+    if (cluster_wait_connected(engine->cluster, NULL, deadline_in_ms(CONNECT_MS), &error) !=
+        STATUS_OK)
+        journal_note(engine->journal, "%s", error.message);
+    engine_leavable(engine, false);
+}
+
+static void undo_everything(struct engine *engine)
+{
+    struct error error = {0};
+
+    if (injections_undo_all(engine, &error) != STATUS_OK)
+        engine->clean = false;
+    switchovers_end(engine);
+    recovery_reach_nodes(engine);
+    settings_end(engine);
+    recover_nodes(engine);
+}
+
+/* A run that was aborted measures nothing more on the cluster that is back. */
+static enum status load_the_recovered(struct engine *engine, struct error *err)
+{
+    const json_t *checks = engine->scenario->checks;
+    bool percentiles =
+        json_object_get(json_object_get(checks, "failover-time"), "brownout-max") != NULL ||
+        json_object_get(checks, "latency") != NULL;
+
+    if (!engine_completed(engine) || engine->load_count == 0 || !engine->loads[0].running)
+        return STATUS_OK;
+    enum status status = engine_pause(engine, percentiles ? BROWNOUT_LOAD_MS : AFTER_LOAD_MS, err);
+    journal_event(engine->journal, "calm.end", json_object());
+    return status;
+}
+
+/* After a second signal one look says whether the cluster is back. */
+static enum status come_back(struct engine *engine, int64_t began_ns, struct error *err)
+{
+    struct error error = {0};
+
+    engine_leavable(engine, true);
+    enum status status = recover_cluster(engine, began_ns, err);
+    if (status == STATUS_OK)
+        status = load_the_recovered(engine, err);
+    if (!engine_hurried(engine) &&
+        steady_state(engine, STEADY_AFTER, deadline_in_ms(STEADY_MS), &error) != STATUS_OK)
+        journal_note(engine->journal, "steady state: %s", error.message);
+    engine_leavable(engine, false);
+    return engine_hurried(engine) ? confirm(engine, began_ns, clock_boot_ns(), NULL, err) : status;
+}
+
+enum status recovery_run(struct engine *engine, struct error *err)
+{
+    int64_t began_ns = clock_boot_ns();
+    struct error error = {0};
+
+    engine_phase(engine, "recovery");
+    undo_everything(engine);
+    enum status status = come_back(engine, began_ns, err);
+    injections_end_boots(engine);
+    if (load_end(engine, &error) != STATUS_OK)
+        journal_note(engine->journal, "%s", error.message);
+    return status;
+}

@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Steady state: what the scenario calls healthy, asked before the method and after the recovery.
+ *
+ * No fault comes to a cluster that is not whole by then: what the run would find is the failure
+ * that was there already, and a second one beside it may cost what one alone never does.
+ */
+#include "lib/base/owned.h"
+#include "orchestrator/engine/engine_state.h"
+
+enum { LOOK_MS = 200 };
+
+static const char *const words[] = {[STEADY_BEFORE] = "before", [STEADY_AFTER] = "after"};
+
+static void journal_probes(struct engine *engine, enum steady_when when,
+                           const struct probe_view *view)
+{
+    for (size_t i = 0; i < engine->scenario->steady_count; i++) {
+        const struct probe_use *use = &engine->scenario->steady[i];
+        json_t *bound = json_object();
+        double value;
+        bool ok = probe_holds(use, view, &value);
+
+        if (use->has_least)
+            json_object_set_new(bound, "at-least", json_real(use->least));
+        if (use->has_most)
+            json_object_set_new(bound, "at-most", json_real(use->most));
+        journal_event(engine->journal, "steady-state",
+                      json_pack("{s:s, s:s, s:o, s:o, s:s, s:b}", "when", words[when], "probe",
+                                use->probe->name, "value", probe_json(value), "bound", bound,
+                                "unit", use->probe->unit, "ok", ok));
+    }
+}
+
+/* After the recovery the members have been waited for already, and are judged apart. */
+static enum status want_steady(const struct engine *engine, enum steady_when when,
+                               const struct ha_state *state, const struct probe_view *view,
+                               struct error *err)
+{
+    if (when == STEADY_BEFORE && !ha_healthy(state, err))
+        return STATUS_FAILED;
+    for (size_t i = 0; i < engine->scenario->steady_count; i++) {
+        const struct probe_use *use = &engine->scenario->steady[i];
+        double value;
+
+        if (!probe_holds(use, view, &value))
+            return probe_complain(use, value, err);
+    }
+    return STATUS_OK;
+}
+
+enum status steady_state(struct engine *engine, enum steady_when when, int64_t deadline_ns,
+                         struct error *err)
+{
+    bool told = false;
+
+    if (when == STEADY_AFTER && engine->scenario->steady_count == 0)
+        return STATUS_OK;
+    for (;;) {
+        OWNED_ARENA struct arena *arena = arena_new();
+        struct ha_state state = {0};
+        enum status status = engine->ha.driver->state(&engine->ha, arena, &state, err);
+        struct probe_view view = load_view(engine, &state);
+
+        if (status == STATUS_OK)
+            status = want_steady(engine, when, &state, &view, err);
+        if (status == STATUS_FAILED && !deadline_passed(deadline_ns)) {
+            struct error interrupted = {0};
+
+            if (!told)
+                journal_note(engine->journal, "waiting for a steady state: %s", err->message);
+            told = true;
+            if (engine_pause(engine, LOOK_MS, &interrupted) == STATUS_OK)
+                continue;
+            *err = interrupted;
+            status = interrupted.code;
+        }
+        journal_probes(engine, when, &view);
+        return status;
+    }
+}

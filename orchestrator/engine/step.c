@@ -1,0 +1,378 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * One step of a method: begins when its time has come, resolves its targets by a fresh look at the
+ * cluster, acts, ends. Everything runs in callbacks of the loop.
+ */
+#include <string.h>
+
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "orchestrator/engine/engine_state.h"
+#include "orchestrator/scenario/step_outlook.h"
+
+enum { SURVEY_MS = 1500, SURVEY_AGAIN_MS = 4000, SURVEYS_MAX = 4 };
+enum { TARGET_MS = 30000, TARGET_PAUSE_MS = 100 }; /* for a target that is still to come */
+
+static const char *fault_name(const struct step *step)
+{
+    static const char *const names[] = {
+        [STEP_POWER] = "power", [STEP_PAUSE] = "pause", [STEP_SWITCHOVER] = "switchover"};
+
+    return step->kind == STEP_FAULT ? step->fault->name : names[step->kind];
+}
+
+/* The step from whose start or end it counts, or NULL. */
+static const struct step_run *predecessor(const struct step_run *run)
+{
+    if (run->step->timing == STEP_IN_TURN)
+        return run->index > 0 ? &run->engine->steps[run->index - 1] : NULL;
+    return run->step->timing == STEP_AT_START ? NULL : &run->engine->steps[run->step->reference];
+}
+
+/* It waits for a step whose length the HA manager decides: no replay can pin it to an instant. */
+static bool is_relative(const struct step_run *run)
+{
+    const struct step_run *other = predecessor(run);
+
+    if (other == NULL)
+        return false;
+    bool open_ended = other->step->until_failover || other->step->kind == STEP_SWITCHOVER;
+    return (open_ended && run->step->timing != STEP_AT_STEP) || is_relative(other);
+}
+
+/*
+ * When it was to begin, from the start of the method: the same when the run is replayed. For a
+ * relative step that is the planned time, with every hold before it at its limit.
+ */
+static int64_t offset_ms(const struct step_run *run)
+{
+    const struct step_run *other = predecessor(run);
+
+    if (other == NULL || !is_relative(run))
+        return (run->due_ns - run->engine->method_ns) / NS_PER_MS;
+    int64_t length_ms =
+        run->step->timing == STEP_AT_STEP ? 0 : other->step->hold_ms + other->step->pause_ms;
+    return offset_ms(other) + length_ms + run->step->offset_ms;
+}
+
+/* What was resolved, before any of it is done. */
+static void schedule(const struct step_run *run, const char *node, const json_t *params)
+{
+    static const char *const actions[] = {[STEP_FAULT] = "inject",
+                                          [STEP_POWER] = "power",
+                                          [STEP_PAUSE] = "pause",
+                                          [STEP_SWITCHOVER] = "switchover"};
+    const struct step *step = run->step;
+    struct journal *journal = run->engine->journal;
+    OWNED_JSON json_t *none = json_object();
+
+    journal_schedule(journal, offset_ms(run), step->name, actions[step->kind],
+                     step->kind == STEP_FAULT   ? step->fault->name
+                     : step->kind == STEP_POWER ? "on"
+                                                : "-",
+                     node, params != NULL ? params : none);
+    if (step->kind == STEP_FAULT && step->fault->holds)
+        journal_schedule(journal, offset_ms(run) + step->hold_ms, step->name, "undo",
+                         step->fault->name, node, none);
+}
+
+static void schedule_all(const struct step_run *run, const struct target_nodes *nodes,
+                         const json_t *params)
+{
+    for (size_t i = 0; i < nodes->count; i++)
+        schedule(run, nodes->nodes[i]->name, params);
+}
+
+/* The step's own nodes, and those on which a fault of another step is active or on its way. */
+static const char *expected_writes(const struct step_run *run, const struct target_nodes *nodes,
+                                   const struct ha_state *state)
+{
+    const struct engine *engine = run->engine;
+    struct target_nodes taken = {.nodes =
+                                     arena_array(engine->arena, engine->topology->node_count + 1,
+                                                 sizeof(struct topology_node *))};
+
+    if (nodes == NULL)
+        return "any";
+    for (size_t i = 0; i < nodes->count; i++)
+        taken.nodes[taken.count++] = nodes->nodes[i];
+    bool certain = true;
+    for (const struct injection *other = engine->injections; other != NULL; other = other->next) {
+        if (other->over || target_includes(&taken, other->node))
+            continue;
+        taken.nodes[taken.count++] = other->node;
+        certain = certain && outlook_stops_replication(other->run->step);
+    }
+    const char *writes = outlook_writes(run->step, &engine->ha, state, &taken);
+    return !certain && strcmp(writes, "stall") == 0 ? "any" : writes;
+}
+
+/* `nodes`, `params` and `state` are NULL for a step that acts on no node. */
+static void journal_begin(struct step_run *run, const struct target_nodes *nodes,
+                          const json_t *params, const struct ha_state *state)
+{
+    json_t *targets = json_array();
+
+    for (size_t i = 0; nodes != NULL && i < nodes->count; i++)
+        json_array_append_new(targets, json_string(nodes->nodes[i]->name));
+    json_t *event =
+        json_pack("{s:s, s:s, s:I, s:o, s:o}", "step", run->step->name, "fault",
+                  fault_name(run->step), "offset_ms", (json_int_t) offset_ms(run), "targets",
+                  targets, "params", params != NULL ? json_deep_copy(params) : json_object());
+    if (is_relative(run))
+        json_object_set_new(event, "relative", json_true());
+    if (strcmp(run->step->expect_writes, "auto") == 0)
+        json_object_set_new(event, "expect",
+                            json_pack("{s:s}", "writes", expected_writes(run, nodes, state)));
+    journal_event(run->engine->journal, "step.start", event);
+}
+
+void step_ended(struct step_run *run)
+{
+    if (run->state == STEP_ENDED)
+        return;
+    run->state = STEP_ENDED;
+    run->ended_ns = clock_boot_ns();
+    journal_event(run->engine->journal, "step.end", json_pack("{s:s}", "step", run->step->name));
+    if (run->engine->failed.code == STATUS_OK) /* else nothing more is begun */
+        steps_advance(run->engine);
+}
+
+void step_skip(struct step_run *run, const char *node, const char *reason)
+{
+    struct engine *engine = run->engine;
+    bool optional = run->step->optional && !engine->options->strict;
+
+    engine->skipped = true;
+    journal_event(engine->journal, "step.skipped",
+                  json_pack("{s:s, s:s, s:s, s:b}", "step", run->step->name, "node", node, "reason",
+                            reason, "optional", optional));
+}
+
+static void fail_step(struct step_run *run, const struct error *error)
+{
+    struct error reason = *error;
+
+    error_context(&reason, "step %s", run->step->name);
+    engine_fail(run->engine, &reason);
+    step_ended(run);
+}
+
+/* ---- the predicted failover time ---- */
+
+/* With the manager's daemon hung, nothing restarts PostgreSQL: the node is as good as lost. */
+static bool manager_hangs(const struct engine *engine, const struct topology_node *node)
+{
+    for (const struct injection *other = engine->injections; other != NULL; other = other->next)
+        if (other->node == node && !other->over &&
+            outlook_failure(other->run->step, other->params, engine->topology, node) ==
+                FAILURE_MANAGER)
+            return true;
+    return false;
+}
+
+static void journal_prediction(const struct step_run *run, const struct target_nodes *nodes,
+                               const json_t *params, const struct ha_state *state)
+{
+    const struct engine *engine = run->engine;
+    struct ha_window window = {0};
+
+    if (engine->ha.driver->predict == NULL || !target_includes(nodes, state->primary))
+        return;
+    enum fault_failure failure =
+        outlook_failure(run->step, params, engine->topology, state->primary);
+    if (failure == FAILURE_POSTGRES && manager_hangs(engine, state->primary))
+        failure = FAILURE_NODE;
+    if (failure == FAILURE_OTHER || !engine->ha.driver->predict(&engine->ha, failure, &window))
+        return;
+    json_t *phases = json_array();
+    for (size_t i = 0; i < window.count; i++)
+        json_array_append_new(phases, json_pack("{s:s, s:I, s:I}", "name", window.phases[i].name,
+                                                "min_ms", (json_int_t) window.phases[i].min_ms,
+                                                "max_ms", (json_int_t) window.phases[i].max_ms));
+    journal_event(engine->journal, "ha.prediction",
+                  json_pack("{s:s, s:s, s:s, s:I, s:I, s:o}", "step", run->step->name, "node",
+                            state->primary->name, "failure", outlook_failure_name(failure),
+                            "min_ms", (json_int_t) window.min_ms, "max_ms",
+                            (json_int_t) window.max_ms, "phases", phases));
+}
+
+/* ---- faults and switchovers ---- */
+
+static void announce(struct step_run *run, const struct target_nodes *nodes, const json_t *params,
+                     const struct ha_state *state)
+{
+    run->writer = load_writer(run->engine, state);
+    journal_begin(run, nodes, params, state);
+    journal_prediction(run, nodes, params, state);
+    schedule_all(run, nodes, params);
+}
+
+static void inject_all(struct step_run *run, const struct target_nodes *nodes, const json_t *params,
+                       const struct ha_state *state)
+{
+    announce(run, nodes, params, state);
+    run->open = run->asking = nodes->count;
+    for (size_t i = 0; i < nodes->count; i++)
+        injection_start(run, nodes->nodes[i], target_without_self(params, nodes->nodes[i]), state);
+}
+
+static void switch_over(struct step_run *run, const struct target_nodes *nodes,
+                        const json_t *params, const struct ha_state *state)
+{
+    const char *to = json_string_value(json_array_get(json_object_get(params, "to"), 0));
+    struct error error = {0};
+
+    if (state->primary == NULL) {
+        error_set(&error, STATUS_FAILED, "%zu nodes are primary", state->primary_count);
+        fail_step(run, &error);
+        return;
+    }
+    announce(run, nodes, params, state);
+    if (switchover_start(run, to != NULL ? topology_node(run->engine->topology, to) : NULL, state,
+                         &error) != STATUS_OK)
+        fail_step(run, &error);
+}
+
+/* ---- power ---- */
+
+static void on_power(void *argument, enum status status, const json_t *result,
+                     const struct error *error)
+{
+    struct step_run *run = argument;
+
+    (void) result;
+    if (status != STATUS_OK)
+        engine_fail(run->engine, error);
+    if (--run->open == 0)
+        step_ended(run);
+}
+
+static void power_all(struct step_run *run, const struct target_nodes *nodes,
+                      const struct ha_state *state)
+{
+    struct engine *engine = run->engine;
+    const struct topology_node *power = topology_first(engine->topology, ROLE_POWER);
+
+    journal_begin(run, nodes, NULL, state);
+    if (!topology_has_power(engine->topology)) {
+        for (size_t i = 0; i < nodes->count; i++)
+            step_skip(run, nodes->nodes[i]->name, "the topology has no power driver");
+        step_ended(run);
+        return;
+    }
+    schedule_all(run, nodes, NULL);
+    run->open = nodes->count;
+    for (size_t i = 0; i < nodes->count; i++) {
+        json_t *params = json_pack("{s:s, s:s, s:s}", "run", engine->run, "node",
+                                   nodes->nodes[i]->name, "word", "on");
+
+        cluster_post(engine->cluster, power->name, "power", params, POWER_MS, on_power, run);
+    }
+}
+
+/* ---- beginning ---- */
+
+/* What it would have said may be the target. */
+static bool somebody_is_late(const struct ha_state *state)
+{
+    for (size_t i = 0; i < state->count; i++)
+        if (state->members[i].late)
+            return true;
+    return false;
+}
+
+bool step_may_wait(const struct ha_state *state, int64_t waited_ms)
+{
+    bool coming = state->primary == NULL;
+
+    for (size_t i = 0; i < state->count; i++)
+        coming = coming || ha_starting(&state->members[i]);
+    return coming && waited_ms < TARGET_MS;
+}
+
+static void on_survey(void *argument, const struct ha_state *state);
+
+static void survey_anew(void *argument)
+{
+    struct step_run *run = argument;
+
+    run->timer = 0;
+    if (run->state == STEP_RUNNING)
+        survey_start(run->engine->cluster, run->engine->topology, SURVEY_MS, on_survey, run);
+}
+
+static bool look_again(struct step_run *run, const struct ha_state *state)
+{
+    struct engine *engine = run->engine;
+
+    if (run->surveys < SURVEYS_MAX && somebody_is_late(state)) {
+        run->surveys++;
+        survey_start(engine->cluster, engine->topology, SURVEY_AGAIN_MS, on_survey, run);
+        return true;
+    }
+    if (!step_may_wait(state, (clock_boot_ns() - run->started_ns) / NS_PER_MS))
+        return false;
+    run->timer =
+        loop_at(cluster_loop(engine->cluster), deadline_in_ms(TARGET_PAUSE_MS), survey_anew, run);
+    return true;
+}
+
+static void on_survey(void *argument, const struct ha_state *state)
+{
+    struct step_run *run = argument;
+    struct engine *engine = run->engine;
+    struct target_scope scope = {
+        .topology = engine->topology, .state = state, .random = &engine->random};
+    OWNED_JSON json_t *params = NULL;
+    struct target_nodes nodes = {0};
+    struct error error = {0};
+
+    if (run->state != STEP_RUNNING)
+        return; /* the run was wound up meanwhile */
+    engine_journal_members(engine, state, false);
+    if (target_resolve(engine->arena, &run->step->target, &scope, &nodes, &error) != STATUS_OK ||
+        outlook_params(engine->arena, run->step, &scope, &nodes, &params, &error) != STATUS_OK) {
+        if (!look_again(run, state))
+            fail_step(run, &error);
+    } else if (run->step->kind == STEP_POWER) {
+        power_all(run, &nodes, state);
+    } else if (run->step->kind == STEP_SWITCHOVER) {
+        switch_over(run, &nodes, params, state);
+    } else {
+        inject_all(run, &nodes, params, state);
+    }
+}
+
+static void on_pause_over(void *argument)
+{
+    step_ended(argument);
+}
+
+void step_begin(void *argument)
+{
+    struct step_run *run = argument;
+    struct engine *engine = run->engine;
+    const char *lack = outlook_lack(run->step, engine->topology, engine->ha.driver);
+
+    run->state = STEP_RUNNING;
+    run->started_ns = clock_boot_ns();
+    if (run->step->kind == STEP_POWER || run->step->kind == STEP_PAUSE)
+        run->effective_ns = run->started_ns;
+    if (run->step->kind == STEP_PAUSE) {
+        OWNED_JSON json_t *params = json_pack("{s:I}", "for_ms", (json_int_t) run->step->pause_ms);
+
+        journal_begin(run, NULL, NULL, NULL);
+        schedule(run, "-", params);
+        run->timer = loop_at(cluster_loop(engine->cluster), deadline_in_ms(run->step->pause_ms),
+                             on_pause_over, run);
+    } else if (lack != NULL) {
+        journal_begin(run, NULL, NULL, NULL);
+        step_skip(run, "-", lack);
+        step_ended(run);
+    } else {
+        run->surveys = 1;
+        survey_start(engine->cluster, engine->topology, SURVEY_MS, on_survey, run);
+    }
+    steps_advance(engine);
+}

@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * A planned switchover, requested from the HA manager. It is journaled like a one-shot fault, so
+ * that the checks accept it as the cause of an outage and of a failover.
+ */
+#include <string.h>
+
+#include "lib/data/json.h"
+#include "orchestrator/engine/engine_state.h"
+
+struct switchover {
+    struct step_run *run;
+    const char *uid;
+    const struct topology_node *from;
+    int64_t offset_ns, requested_ns; /* of the client node's clock; on the orchestrator's */
+    bool answered;
+};
+
+static void journal_switchover(struct switchover *switchover, const struct topology_node *to,
+                               const char *state, const char *text)
+{
+    struct engine *engine = switchover->run->engine;
+    json_int_t f0_ns = switchover->requested_ns + switchover->offset_ns;
+    json_int_t f1_ns = clock_boot_ns() + switchover->offset_ns;
+
+    switchover->answered = true;
+    journal_event(engine->journal, "switchover",
+                  json_pack("{s:s, s:s, s:s, s:s, s:s?, s:s, s:I, s:I, s:b, s:{s:s, s:s}}", "uid",
+                            switchover->uid, "step", switchover->run->step->name, "fault",
+                            "switchover", "node", switchover->from->name, "to",
+                            to != NULL ? to->name : NULL, "clock", engine->loads[0].node->name,
+                            "f0_ns", f0_ns, "f1_ns", f1_ns, "holds", false, "effect", "state",
+                            state, "text", text));
+}
+
+static void on_switched(void *argument, const struct topology_node *to, const struct error *error)
+{
+    struct switchover *switchover = argument;
+    struct step_run *run = switchover->run;
+
+    if (switchover->answered)
+        return; /* the run has stopped waiting for it */
+    if (to != NULL) {
+        journal_switchover(switchover, to, "active",
+                           arena_printf(run->engine->arena, "%s is the leader", to->name));
+    } else if (error->code == STATUS_REFUSED) {
+        journal_switchover(switchover, NULL, "absent", error->message);
+        run->engine->switchovers--;
+    } else {
+        journal_switchover(switchover, NULL, "unknown", error->message);
+    }
+    step_ended(run);
+}
+
+enum status switchover_start(struct step_run *run, const struct topology_node *to,
+                             const struct ha_state *state, struct error *err)
+{
+    struct engine *engine = run->engine;
+    struct switchover *switchover = arena_alloc(engine->arena, sizeof *switchover);
+    int64_t error_ns;
+    enum status status = cluster_clock(engine->cluster, engine->loads[0].node->name,
+                                       &switchover->offset_ns, &error_ns, err);
+
+    if (status != STATUS_OK)
+        return status;
+    switchover->run = run;
+    switchover->from = state->primary;
+    switchover->uid = arena_printf(engine->arena, "%s-s%zu-0", engine->prefix, run->index + 1);
+    run->switchover = switchover;
+    engine->switchovers++;
+    step_journal_exposure(engine, switchover->uid, step_standbys_json(state));
+    if (strcmp(run->step->expect_failover, "yes") == 0)
+        load_expect_move(engine, &run->writer);
+    run->effective_ns = switchover->requested_ns = clock_boot_ns();
+    steps_advance(engine);
+    engine->ha.driver->switchover(&engine->ha, state->primary, to, on_switched, switchover);
+    return STATUS_OK;
+}
+
+static struct switchover *first_unanswered(const struct engine *engine)
+{
+    for (size_t i = 0; engine->steps != NULL && i < engine->scenario->step_count; i++)
+        if (engine->steps[i].switchover != NULL && !engine->steps[i].switchover->answered)
+            return engine->steps[i].switchover;
+    return NULL;
+}
+
+static bool all_answered(void *argument)
+{
+    return first_unanswered(argument) == NULL;
+}
+
+void switchovers_end(struct engine *engine)
+{
+    struct error error = {0};
+
+    if (all_answered(engine))
+        return;
+    engine_leavable(engine, true);
+    if (cluster_wait(engine->cluster, all_answered, engine,
+                     deadline_in_ms(engine->limits.failover_ms), &error) != STATUS_OK)
+        for (struct switchover *open; (open = first_unanswered(engine)) != NULL;)
+            journal_switchover(open, NULL, "unknown", "the run ended before the manager answered");
+    engine_leavable(engine, false);
+}

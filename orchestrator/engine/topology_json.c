@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/engine/topology_json.h"
+
+#include <stdlib.h>
+
+#include "lib/base/owned.h"
+
+static json_t *nodes_json(const struct topology *topology)
+{
+    json_t *nodes = json_array();
+
+    for (size_t i = 0; i < topology->node_count; i++) {
+        const struct topology_node *node = &topology->nodes[i];
+
+        json_array_append_new(nodes, json_pack("{s:s, s:s, s:s, s:s*, s:o}", "name", node->name,
+                                               "address", node->address, "zone", node->zone,
+                                               "application_name", node->application_name, "roles",
+                                               topology_role_names(node->roles)));
+    }
+    return nodes;
+}
+
+static json_t *endpoint_json(const struct topology *topology)
+{
+    json_t *hosts = json_array();
+
+    for (size_t i = 0; i < topology->endpoint.count; i++)
+        json_array_append_new(hosts, json_string(topology->endpoint.hosts[i]->name));
+    json_t *json = json_pack("{s:o, s:b}", "hosts", hosts, "managed", topology->endpoint.managed);
+    if (topology->endpoint.address != NULL) {
+        json_object_set_new(json, "address", json_string(topology->endpoint.address));
+        json_object_set_new(json, "port", json_integer(topology->endpoint.port));
+    }
+    return json;
+}
+
+/* Checks ask what Ordeal did itself under the manager, never for the manager's name. */
+static json_t *ha_json(const struct topology *topology, const struct ha_driver *driver)
+{
+    return json_pack("{s:s, s:s, s:b, s:I, s:b, s:b}", "manager", topology->ha.manager, "fence",
+                     topology->ha.fence, "allow_loss", topology->ha.allow_loss, "detect_ms",
+                     (json_int_t) topology->ha.detect_ms, "ordeal_repoints",
+                     ha_may(driver, HA_REPOINT), "uses_dcs", driver->uses_dcs);
+}
+
+json_t *topology_json(const struct topology *topology, const struct ha_driver *driver)
+{
+    OWNED_MEMORY char *path = realpath(topology->file, NULL);
+
+    return json_pack("{s:s, s:s, s:s, s:{s:I}, s:{s:s, s:I}, s:o, s:o, s:o}", "name",
+                     topology->name, "kind", topology->kind, "file",
+                     path != NULL ? path : topology->file, "database", "version",
+                     (json_int_t) topology->database.version, "promise", "durability",
+                     topology->promise.durability, "failover_ms",
+                     (json_int_t) topology->promise.failover_ms, "ha", ha_json(topology, driver),
+                     "endpoint", endpoint_json(topology), "nodes", nodes_json(topology));
+}

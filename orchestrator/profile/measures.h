@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The figures of a run by which servers are compared (docs/compare.md): how its workload was served
+ * before the method and in its pauses, how long a failover took, and what stresses of connections
+ * measured.
+ */
+#ifndef ORDEAL_ORCHESTRATOR_MEASURES_H
+#define ORDEAL_ORCHESTRATOR_MEASURES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "lib/base/arena.h"
+#include "lib/base/error.h"
+#include "orchestrator/profile/part.h"
+
+struct measure {
+    const char *name; /* "commit-p99", or of a step "storm.connections" */
+    const char *unit;
+    bool more_is_better;
+    double value; /* above 0 */
+};
+
+struct measures {
+    size_t count, room;
+    struct measure *items; /* each name once */
+};
+
+/* Of a run whose result.json was read. What was not measured, or was nothing, is not there. */
+MUST_CHECK enum status measures_read(struct arena *arena, const struct part *part,
+                                     struct measures *ret_measures, struct error *err);
+const struct measure *measures_find(const struct measures *measures, const char *name);
+
+#endif

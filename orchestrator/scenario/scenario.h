@@ -1,0 +1,138 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The model of a scenario file (schema ordeal/scenario-1) and of a profile (ordeal/profile-1);
+ * docs/scenarios.md. Everything that can be known without a cluster is checked
+ * when the file is read, and everything wrong is reported at once.
+ */
+#ifndef ORDEAL_ORCHESTRATOR_SCENARIO_H
+#define ORDEAL_ORCHESTRATOR_SCENARIO_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "faults/fault.h"
+#include "lib/data/yaml.h"
+#include "orchestrator/scenario/probe.h"
+#include "orchestrator/scenario/scenario_limits.h"
+#include "orchestrator/scenario/target.h"
+#include "topologies/topology.h"
+
+enum step_kind { STEP_FAULT, STEP_POWER, STEP_PAUSE, STEP_SWITCHOVER };
+enum step_timing {
+    STEP_IN_TURN,  /* after the step before has ended; the first at once */
+    STEP_AT_START, /* offset from the start of the method */
+    STEP_AT_STEP,  /* with another step, or so long after its fault was there */
+    STEP_AFTER     /* after another step has ended, or so long after that */
+};
+
+/* A parameter that names nodes (`peers`, or `to` of a switchover): resolved when the step starts.
+ */
+struct step_nodes {
+    const char *name;
+    struct target target;
+};
+
+struct step {
+    const char *name;
+    enum step_kind kind;
+    const struct fault *fault;
+    const struct yaml_node *at;
+    struct target target;
+    json_t *params; /* without those that name nodes */
+    size_t node_count;
+    struct step_nodes *nodes;
+    int64_t hold_ms;         /* for: */
+    int64_t pause_ms;        /* of a pause */
+    struct limit_use length; /* of either */
+    bool until_failover;     /* hold_ms is the longest hold */
+    int64_t settle_ms;       /* that its fault needs to take effect */
+    bool needs_manager;      /* only-if: manager */
+    enum step_timing timing;
+    size_t reference; /* index of the other step */
+    int64_t offset_ms;
+    const char *expect_failover; /* "yes", "no", "any" */
+    const char *expect_writes;   /* "continue", "stall", "may-stall", "return", "auto", "any" */
+    bool optional;
+};
+
+/* The checks whose `max` may be a named duration. */
+enum { LIMITED_CHECKS = 2 };
+extern const char *const scenario_limited_checks[LIMITED_CHECKS];
+
+struct scenario {
+    const char *file, *name, *title, *description;
+    bool has_seed;
+    int64_t seed;
+    int64_t repeat, spread_ms;
+    json_t *workload, *probes; /* as load.start takes them */
+    const char *rate_text;     /* as written */
+    int64_t baseline_ms, settle_ms, recovery_ms;
+    struct limit_use recovery, check_max[LIMITED_CHECKS];
+    bool manager_must; /* ha: { acts: no } */
+    bool optional;     /* the profile that it is part of goes on without it */
+    int64_t minimum_exposure;
+    bool has_minimum_exposure;
+    size_t steady_count, stop_count, step_count;
+    struct probe_use *steady, *stops;
+    struct step *steps;
+    json_t *checks; /* name -> parameters, complete */
+};
+
+struct profile {
+    const char *file, *name, *title;
+    size_t count;
+    struct scenario **scenarios;
+};
+
+/* A file is one or the other. */
+struct scenario_file {
+    struct scenario *scenario;
+    struct profile *profile;
+};
+
+/*
+ * `topology` may be NULL: then names of nodes and zones are not checked. Everything wrong is in
+ * `errors`, the status is STATUS_INVALID then. JSON values belong to the arena.
+ */
+MUST_CHECK enum status scenario_load(struct arena *arena, const char *path,
+                                     const struct topology *topology,
+                                     struct scenario_file *ret_file, struct yaml_errors *errors,
+                                     struct error *err);
+/*
+ * A copy as it runs on this cluster: named durations have their values (`settings` as for
+ * limits_of()), and steps whose `only-if` does not hold are left out.
+ */
+struct scenario *scenario_resolve(struct arena *arena, const struct scenario *written,
+                                  const struct topology *topology,
+                                  const struct ha_settings *settings);
+/* The longest time for which the step holds its fault. */
+int64_t scenario_hold_ms(const struct step *step, const struct limits *limits);
+/* "primary-kill" -> the shipped file; a path stays what it is. */
+const char *scenario_find(struct arena *arena, const char *name);
+/* The whole resolved scenario for the journal. */
+json_t *scenario_json(const struct scenario *scenario);
+/* Does any step expect a failover for certain? */
+bool scenario_expects_failover(const struct scenario *scenario);
+
+/*
+ * A scenario file that reads as the recorded one (what scenario_json() gave), without its method:
+ * for the replay of a run. New reference.
+ */
+json_t *scenario_file_json(const json_t *recorded);
+/* What a workload takes; its rate is a text in a file and a number when it is recorded. */
+extern const struct param scenario_workload_params[];
+
+/* Parts of the reader, one file each. */
+struct scenario_reading {
+    struct arena *arena;
+    struct yaml_errors *errors;
+    const struct topology *topology;
+    struct scenario *scenario;
+};
+void scenario_read_steps(struct scenario_reading *reading, const struct yaml_node *method);
+void scenario_read_checks(struct scenario_reading *reading, const struct yaml_node *checks);
+/* Let the arena own a JSON value. */
+json_t *scenario_own(struct arena *arena, json_t *json);
+
+#endif

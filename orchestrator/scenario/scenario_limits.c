@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/scenario/scenario_limits.h"
+
+#include <ctype.h>
+#include <string.h>
+
+#include "lib/base/units.h"
+#include "lib/data/param.h"
+
+enum {
+    PROMISE_MS = 30000,  /* where the topology promises no failover time */
+    CYCLE_MS = 1000,     /* where the manager's settings are unknown */
+    MARGIN_MS = 10000,   /* tells a late failover from none */
+    RECOVERY_MS = 60000, /* beside the time that the manager takes to notice a member */
+};
+
+static const char *const names[] = {"promise", "failover-limit", "recovery-limit", "manager-cycle",
+                                    NULL};
+
+static int64_t failover_ms(const struct topology *topology, const struct ha_settings *settings,
+                           int64_t promise_ms)
+{
+    if (settings == NULL && topology != NULL && ha_of(topology, false)->inspect != NULL)
+        return promise_ms;
+    if (settings == NULL || settings->failover_ms == 0)
+        return 2 * promise_ms;
+    return settings->failover_ms > promise_ms ? settings->failover_ms : promise_ms;
+}
+
+struct limits limits_of(const struct topology *topology, const struct ha_settings *settings)
+{
+    int64_t promise_ms = topology != NULL && topology->promise.failover_ms > 0
+                             ? topology->promise.failover_ms
+                             : PROMISE_MS;
+
+    return (struct limits){
+        .promise_ms = promise_ms,
+        .failover_ms = failover_ms(topology, settings, promise_ms) + MARGIN_MS,
+        .recovery_ms = RECOVERY_MS + (settings != NULL ? settings->rejoin_ms : 0),
+        .cycle_ms = settings != NULL && settings->cycle_ms > 0 ? settings->cycle_ms : CYCLE_MS};
+}
+
+int64_t limit_ms(const struct limits *limits, struct limit_use use, int64_t written_ms)
+{
+    const int64_t values[] = {[LIMIT_PROMISE] = limits->promise_ms,
+                              [LIMIT_FAILOVER] = limits->failover_ms,
+                              [LIMIT_RECOVERY] = limits->recovery_ms,
+                              [LIMIT_CYCLE] = limits->cycle_ms};
+
+    return use.name == LIMIT_NONE ? written_ms : values[use.name] + use.plus_ms;
+}
+
+/* "NAME" or "NAME + DURATION". */
+static enum status parse_named(struct arena *arena, const char *text, struct limit_use *use,
+                               struct error *err)
+{
+    const char *name = arena_strndup(arena, text, strcspn(text, " +"));
+    const char *rest = text + strlen(name);
+
+    for (size_t i = 0; names[i] != NULL; i++)
+        if (strcmp(names[i], name) == 0)
+            use->name = (enum limit_name)(LIMIT_PROMISE + i);
+    if (use->name == LIMIT_NONE)
+        return error_set(err, STATUS_INVALID,
+                         "%s is neither a duration such as 30s nor one of promise, "
+                         "failover-limit, recovery-limit and manager-cycle",
+                         name);
+    rest += strspn(rest, " ");
+    if (*rest == '\0')
+        return STATUS_OK;
+    if (*rest != '+')
+        return error_set(err, STATUS_INVALID, "only `+ DURATION` can follow %s", name);
+    rest++;
+    return units_duration(rest + strspn(rest, " "), &use->plus_ms, err);
+}
+
+/* A number gets the same messages as any other duration of the file. */
+static int64_t read_number(const struct yaml_node *node, const struct limit_field *field,
+                           struct yaml_errors *errors)
+{
+    const struct yaml_field fields[] = {{.name = field->key,
+                                         .type = YAML_DURATION,
+                                         .minimum = field->minimum_ms,
+                                         .maximum = field->maximum_ms},
+                                        {.type = YAML_END}};
+    struct yaml_node key = {
+        .kind = YAML_SCALAR, .line = node->line, .column = node->column, .text = field->key};
+    struct yaml_node value = *node, *keys = &key, *values = &value;
+    const struct yaml_node mapping = {.kind = YAML_MAPPING,
+                                      .line = node->line,
+                                      .column = node->column,
+                                      .count = 1,
+                                      .items = &values,
+                                      .keys = &keys};
+    int64_t ms = 0;
+
+    yaml_read(&mapping, fields, &ms, errors);
+    return ms;
+}
+
+int64_t limit_read(const struct yaml_node *node, const struct limit_field *field,
+                   const struct topology *topology, struct yaml_errors *errors,
+                   struct limit_use *ret_use)
+{
+    const struct limits limits = limits_of(topology, NULL);
+    struct limit_use use = {0};
+    struct error error = {0};
+    char most[32];
+
+    *ret_use = use;
+    if (node->kind != YAML_SCALAR || !isalpha((unsigned char) node->text[0]))
+        return read_number(node, field, errors);
+    if (parse_named(errors->arena, node->text, &use, &error) != STATUS_OK) {
+        yaml_complain(errors, node, "%s: %s", field->key, error.message);
+        return 0;
+    }
+    if (use.plus_ms > field->maximum_ms - limit_ms(&limits, (struct limit_use){use.name, 0}, 0)) {
+        yaml_complain(errors, node, "%s: %s is longer than %s", field->key, node->text,
+                      units_duration_text(field->maximum_ms, most, sizeof most));
+        return 0;
+    }
+    *ret_use = use;
+    return limit_ms(&limits, use, 0);
+}

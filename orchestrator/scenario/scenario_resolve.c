@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: MIT */
+/* A scenario as it runs on one cluster: named durations have values, `only-if` is decided. */
+#include <string.h>
+
+#include "orchestrator/scenario/scenario.h"
+
+enum { SETTLED_MS = 1000 }; /* room for the last observation of a fault that builds up */
+
+const char *const scenario_limited_checks[LIMITED_CHECKS] = {"recovery", "failover-time"};
+
+static void *copy_of(struct arena *arena, const void *items, size_t count, size_t size)
+{
+    void *copy = arena_array(arena, count + 1, size);
+
+    if (count > 0)
+        memcpy(copy, items, count * size);
+    return copy;
+}
+
+/* ---- only-if ---- */
+
+/* A step that waits for one that is left out counts from when that one would have begun. */
+static void bypass(const struct step *steps, size_t index, struct step *step)
+{
+    for (;;) {
+        size_t other = step->timing == STEP_IN_TURN ? index - 1 : step->reference;
+
+        if (step->timing == STEP_AT_START || (step->timing == STEP_IN_TURN && index == 0))
+            return;
+        if (!steps[other].needs_manager)
+            return;
+        step->offset_ms += steps[other].offset_ms;
+        step->timing = steps[other].timing;
+        step->reference = steps[other].reference;
+        if (step->timing == STEP_IN_TURN) {
+            step->timing = other == 0 ? STEP_AT_START : STEP_AFTER;
+            step->reference = other == 0 ? 0 : other - 1;
+        }
+    }
+}
+
+static void leave_out(struct arena *arena, const struct scenario *written,
+                      struct scenario *scenario)
+{
+    size_t *places = arena_array(arena, written->step_count + 1, sizeof *places);
+
+    scenario->step_count = 0;
+    for (size_t i = 0; i < written->step_count; i++) {
+        if (written->steps[i].needs_manager)
+            continue;
+        places[i] = scenario->step_count++;
+        scenario->steps[places[i]] = written->steps[i];
+        bypass(written->steps, i, &scenario->steps[places[i]]);
+    }
+    for (size_t i = 0; i < scenario->step_count; i++)
+        scenario->steps[i].reference = places[scenario->steps[i].reference];
+}
+
+/* ---- durations ---- */
+
+int64_t scenario_hold_ms(const struct step *step, const struct limits *limits)
+{
+    int64_t hold_ms = limit_ms(limits, step->length, step->hold_ms);
+
+    if (step->until_failover && hold_ms < step->settle_ms + SETTLED_MS)
+        return step->settle_ms + SETTLED_MS;
+    return hold_ms;
+}
+
+static void resolve_checks(struct arena *arena, const struct limits *limits,
+                           struct scenario *scenario)
+{
+    scenario->checks = scenario_own(arena, json_deep_copy(scenario->checks));
+    for (size_t i = 0; i < LIMITED_CHECKS; i++) {
+        json_t *params = json_object_get(scenario->checks, scenario_limited_checks[i]);
+
+        if (params != NULL && scenario->check_max[i].name != LIMIT_NONE)
+            json_object_set_new(params, "max",
+                                json_integer(limit_ms(limits, scenario->check_max[i], 0)));
+    }
+}
+
+struct scenario *scenario_resolve(struct arena *arena, const struct scenario *written,
+                                  const struct topology *topology,
+                                  const struct ha_settings *settings)
+{
+    const struct limits limits = limits_of(topology, settings);
+    struct scenario *scenario = copy_of(arena, written, 1, sizeof *written);
+
+    scenario->steps = copy_of(arena, written->steps, written->step_count, sizeof *written->steps);
+    scenario->stops = copy_of(arena, written->stops, written->stop_count, sizeof *written->stops);
+    if (ha_of(topology, written->manager_must)->process == NULL)
+        leave_out(arena, written, scenario);
+    for (size_t i = 0; i < scenario->step_count; i++) {
+        struct step *step = &scenario->steps[i];
+
+        if (step->kind == STEP_PAUSE)
+            step->pause_ms = limit_ms(&limits, step->length, step->pause_ms);
+        else
+            step->hold_ms = scenario_hold_ms(step, &limits);
+    }
+    for (size_t i = 0; i < scenario->stop_count; i++) {
+        struct probe_use *use = &scenario->stops[i];
+
+        use->false_for_ms = limit_ms(&limits, use->false_for, use->false_for_ms);
+    }
+    scenario->recovery_ms = limit_ms(&limits, scenario->recovery, scenario->recovery_ms);
+    resolve_checks(arena, &limits, scenario);
+    return scenario;
+}

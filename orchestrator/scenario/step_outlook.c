@@ -1,0 +1,288 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/scenario/step_outlook.h"
+
+#include <string.h>
+
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "orchestrator/scenario/plan.h"
+#include "topologies/ha/quorum.h"
+
+static size_t count_dcs_hosts(const struct topology *topology)
+{
+    size_t count = 0;
+
+    while (topology->ha.dcs != NULL && topology->ha.dcs[count] != NULL)
+        count++;
+    return count;
+}
+
+/* ---- what the topology lacks ---- */
+
+static const char *role_lack(const struct target *target, const struct topology *topology,
+                             bool peers)
+{
+    if (target_has_role(target, "proxy") && topology_first(topology, ROLE_PROXY) == NULL)
+        return "the topology has no node with the role proxy";
+    if (target_has_role(target, "client-or-proxy") && topology->endpoint.address != NULL &&
+        topology_first(topology, ROLE_PROXY) == NULL)
+        return "clients connect through an endpoint address, and no node has the role proxy";
+    if (!target_has_role(target, "dcs") || topology_first(topology, ROLE_DCS) != NULL)
+        return NULL;
+    if (!peers)
+        return "the topology has no node with the role dcs";
+    return count_dcs_hosts(topology) > 0
+               ? NULL
+               : "the topology has no node with the role dcs and no hosts under ha.dcs";
+}
+
+const char *outlook_lack(const struct step *step, const struct topology *topology,
+                         const struct ha_driver *driver)
+{
+    const char *lack = role_lack(&step->target, topology, false);
+
+    if (step->kind == STEP_SWITCHOVER && driver->switchover == NULL)
+        return "Ordeal cannot request a switchover from this HA manager";
+    for (size_t i = 0; lack == NULL && i < step->node_count; i++)
+        lack = role_lack(&step->nodes[i].target, topology, true);
+    return lack;
+}
+
+/* ---- loss of all data ---- */
+
+static bool erases(const struct step *step)
+{
+    return step->kind == STEP_FAULT && strcmp(step->fault->name, "node.erase") == 0;
+}
+
+/* Whoever is primary: tried with the first database node in that role. */
+static struct ha_state healthy_state(struct arena *arena, const struct topology *topology)
+{
+    struct ha_state state = {.primary = topology_first(topology, ROLE_DATABASE),
+                             .primary_count = 1,
+                             .members =
+                                 arena_array(arena, topology->node_count, sizeof *state.members)};
+
+    for (size_t i = 0; i < topology->node_count; i++) {
+        const struct topology_node *node = &topology->nodes[i];
+
+        if ((node->roles & ROLE_DATABASE) != 0)
+            state.members[state.count++] =
+                (struct ha_member){.node = node, .running = true, .primary = node == state.primary};
+    }
+    return state;
+}
+
+/* Steps that begin together leave no time for a rebuild between them. */
+static bool erase_all(struct arena *arena, const struct scenario *scenario,
+                      const struct topology *topology, const struct plan_span *spans,
+                      int64_t start_ms)
+{
+    const struct ha_state state = healthy_state(arena, topology);
+    bool *erased = arena_array(arena, state.count + 1, sizeof *erased);
+    uint64_t random = 0;
+    const struct target_scope scope = {.topology = topology, .state = &state, .random = &random};
+
+    for (size_t i = 0; i < scenario->step_count; i++) {
+        struct target_nodes nodes;
+        struct error ignored;
+
+        if (!erases(&scenario->steps[i]) || spans[i].start_ms != start_ms ||
+            target_resolve(arena, &scenario->steps[i].target, &scope, &nodes, &ignored) !=
+                STATUS_OK)
+            continue;
+        for (size_t j = 0; j < state.count; j++)
+            erased[j] = erased[j] || target_includes(&nodes, state.members[j].node);
+    }
+    for (size_t j = 0; j < state.count; j++)
+        if (!erased[j])
+            return false;
+    return true;
+}
+
+const char *outlook_unrecoverable(struct arena *arena, const struct scenario *scenario,
+                                  const struct topology *topology, const struct ha_driver *driver)
+{
+    struct plan_span *spans;
+    struct error ignored;
+
+    if ((ha_may(driver, HA_RESTORE) && topology->archive.tool != NULL) ||
+        plan_spans(arena, scenario, &spans, &ignored) != STATUS_OK)
+        return NULL;
+    for (size_t i = 0; i < scenario->step_count; i++) {
+        if (!erases(&scenario->steps[i]) ||
+            !erase_all(arena, scenario, topology, spans, spans[i].start_ms))
+            continue;
+        return arena_printf(
+            arena, "step %s destroys the data of every database node, and %s",
+            scenario->steps[i].name,
+            ha_may(driver, HA_RESTORE)
+                ? "the topology has no archive to restore from"
+                : arena_printf(arena, "under HA manager %s nothing restores it from an archive",
+                               driver->name));
+    }
+    return NULL;
+}
+
+/* ---- the kind of failure ---- */
+
+static enum fault_failure own_failure(const struct step *step, const json_t *params)
+{
+    if (step->kind == STEP_SWITCHOVER)
+        return FAILURE_SWITCHOVER;
+    return step->kind == STEP_FAULT && step->fault->failure != NULL ? step->fault->failure(params)
+                                                                    : FAILURE_OTHER;
+}
+
+bool outlook_resets(const struct step *step, const struct ha_settings *settings)
+{
+    enum fault_failure failure = own_failure(step, step->params);
+
+    return settings->watchdog_ms > 0 &&
+           (failure == FAILURE_HANG || failure == FAILURE_MANAGER ||
+            failure == FAILURE_MANAGER_EXIT) &&
+           !target_has_role(&step->target, "standby") &&
+           !target_has_role(&step->target, "sync-standby") &&
+           !target_has_role(&step->target, "spare-standby");
+}
+
+enum status outlook_params(struct arena *arena, const struct step *step,
+                           const struct target_scope *scope, const struct target_nodes *nodes,
+                           json_t **ret_params, struct error *err)
+{
+    OWNED_JSON json_t *params = step->params != NULL ? json_deep_copy(step->params) : json_object();
+
+    for (size_t i = 0; i < step->node_count; i++) {
+        json_t *names = NULL;
+        enum status status = target_peers(arena, &step->nodes[i].target, scope, nodes, &names, err);
+
+        if (status != STATUS_OK)
+            return error_context(err, "%s", step->nodes[i].name);
+        json_object_set_new(params, step->nodes[i].name, names);
+    }
+    *ret_params = json_incref(params);
+    return STATUS_OK;
+}
+
+static bool among(const json_t *names, const char *name)
+{
+    for (size_t i = 0; i < json_array_size(names); i++)
+        if (strcmp(json_string_value(json_array_get(names, i)), name) == 0)
+            return true;
+    return false;
+}
+
+/* A partition does not know the roles of its peers. FAILURE_OTHER: it is neither of the two. */
+static enum fault_failure partition_failure(const json_t *params, const struct topology *topology,
+                                            const struct topology_node *primary)
+{
+    const unsigned serving = ROLE_DATABASE | ROLE_CLIENT | ROLE_DCS | ROLE_PROXY;
+    const json_t *peers = json_object_get(params, "peers");
+    int64_t port = json_number(params, "port", 0);
+    size_t dcs = count_dcs_hosts(topology);
+    bool all_dcs = dcs == 0 || json_flag(params, "dcs-hosts", false);
+    bool all = all_dcs, only_dcs = true;
+
+    for (size_t i = 0; i < topology->node_count; i++) {
+        const struct topology_node *node = &topology->nodes[i];
+        bool cut = among(peers, node->name), is_dcs = (node->roles & ROLE_DCS) != 0;
+
+        if (node == primary || (node->roles & serving) == 0)
+            continue;
+        dcs += is_dcs;
+        all = all && cut;
+        all_dcs = all_dcs && (cut || !is_dcs);
+        only_dcs = only_dcs && (is_dcs || !cut);
+    }
+    if (all && port == 0)
+        return FAILURE_NODE;
+    return dcs > 0 && all_dcs && (port == 0 ? only_dcs : port == topology->ha.dcs_port)
+               ? FAILURE_DCS_LINK
+               : FAILURE_OTHER;
+}
+
+enum fault_failure outlook_failure(const struct step *step, const json_t *params,
+                                   const struct topology *topology,
+                                   const struct topology_node *primary)
+{
+    enum fault_failure failure = own_failure(step, params);
+
+    return failure == FAILURE_OTHER && json_object_get(params, "peers") != NULL
+               ? partition_failure(params, topology, primary)
+               : failure;
+}
+
+const char *outlook_failure_name(enum fault_failure failure)
+{
+    static const char *const names[] = {
+        [FAILURE_OTHER] = "other",       [FAILURE_NODE] = "node",
+        [FAILURE_POSTGRES] = "postgres", [FAILURE_HANG] = "hang",
+        [FAILURE_MANAGER] = "manager",   [FAILURE_MANAGER_EXIT] = "manager-exit",
+        [FAILURE_DCS_LINK] = "dcs-link", [FAILURE_SWITCHOVER] = "switchover"};
+
+    return names[failure];
+}
+
+/* ---- writes: auto ---- */
+
+/* Where the DCS shares the standbys' hosts, its quorum goes with them and the primary demotes. */
+static bool takes_dcs_quorum(const struct step *step, const struct ha *ha,
+                             const struct target_nodes *taken)
+{
+    size_t members = count_dcs_hosts(ha->topology), lost = 0;
+
+    if (!ha->driver->uses_dcs ||
+        (step->node_count == 0 && own_failure(step, step->params) != FAILURE_NODE))
+        return false;
+    for (size_t i = 0; i < ha->topology->node_count; i++) {
+        const struct topology_node *node = &ha->topology->nodes[i];
+
+        members += (node->roles & ROLE_DCS) != 0;
+        lost += (node->roles & ROLE_DCS) != 0 && target_includes(taken, node);
+    }
+    return lost > 0 && 2 * lost >= members;
+}
+
+bool outlook_stops_replication(const struct step *step)
+{
+    enum fault_failure failure = own_failure(step, step->params);
+
+    return failure == FAILURE_NODE || failure == FAILURE_POSTGRES || failure == FAILURE_HANG ||
+           step->node_count > 0;
+}
+
+const char *outlook_writes(const struct step *step, const struct ha *ha,
+                           const struct ha_state *state, const struct target_nodes *taken)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    size_t remaining = 0, synchronous = 0;
+    bool waits = false;
+    struct quorum_set set;
+    struct error ignored;
+
+    if (step->kind != STEP_FAULT || state->primary == NULL ||
+        quorum_parse(arena, state->sync_set, &set, &ignored) != STATUS_OK)
+        return "any";
+    for (size_t i = 0; i < taken->count; i++)
+        if (taken->nodes[i] == state->primary || (taken->nodes[i]->roles & ROLE_DATABASE) == 0)
+            return "any";
+    for (size_t i = 0; i < state->count; i++) {
+        const struct ha_member *member = &state->members[i];
+
+        /* under FIRST a potential standby takes over only once the primary misses this one */
+        waits = waits || (set.method == QUORUM_FIRST && member->sync &&
+                          target_includes(taken, member->node));
+        if (member->primary || target_includes(taken, member->node))
+            continue;
+        remaining++;
+        synchronous += member->streaming && quorum_names(&set, member->node->application_name);
+    }
+    if (synchronous >= set.k)
+        return waits || takes_dcs_quorum(step, ha, taken) ? "any" : "continue";
+    if (!outlook_stops_replication(step))
+        return "any";
+    /* a manager that owns the setting may lower its number, down to one */
+    size_t needed = ha_owns_setting(ha->driver, "synchronous_standby_names") ? 1 : set.k;
+    return remaining < needed && strcmp(ha->topology->promise.durability, "quorum") == 0 ? "stall"
+                                                                                         : "any";
+}

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * What a step will do to the cluster, known before it acts: what the topology lacks for it, which
+ * kind of failure it is to the HA manager, and whether writes should go on. Pure functions.
+ */
+#ifndef ORDEAL_ORCHESTRATOR_STEP_OUTLOOK_H
+#define ORDEAL_ORCHESTRATOR_STEP_OUTLOOK_H
+
+#include "orchestrator/scenario/scenario.h"
+
+/* Why this topology and driver cannot do the step, or NULL. A power driver is not looked at. */
+const char *outlook_lack(const struct step *step, const struct topology *topology,
+                         const struct ha_driver *driver);
+/* Why the cluster could not recover from the scenario, or NULL. */
+const char *outlook_unrecoverable(struct arena *arena, const struct scenario *scenario,
+                                  const struct topology *topology, const struct ha_driver *driver);
+/* May the step make the watchdog reset the primary's host? */
+bool outlook_resets(const struct step *step, const struct ha_settings *settings);
+
+/* The step's parameters with its lists of nodes resolved to names; the caller owns them. */
+MUST_CHECK enum status outlook_params(struct arena *arena, const struct step *step,
+                                      const struct target_scope *scope,
+                                      const struct target_nodes *nodes, json_t **ret_params,
+                                      struct error *err);
+/* What the step is to the HA manager when it hits this node as the primary. */
+enum fault_failure outlook_failure(const struct step *step, const json_t *params,
+                                   const struct topology *topology,
+                                   const struct topology_node *primary);
+const char *outlook_failure_name(enum fault_failure failure);
+/*
+ * `writes: auto`: "continue", "stall" or "any". `taken` are the nodes that the step acts on and
+ * those on which another fault is active.
+ */
+const char *outlook_writes(const struct step *step, const struct ha *ha,
+                           const struct ha_state *state, const struct target_nodes *taken);
+/* Does a standby stop confirming commits under this step's fault? */
+bool outlook_stops_replication(const struct step *step);
+
+#endif
