@@ -395,7 +395,8 @@ static const struct param params[] = {
 const struct check check_archive = {
     .name = "archive",
     .summary = "every segment and history file since the base backup is in the archive, and whole",
-    .negative_control = "tests/unit/test_check_archive.c: a_segment_that_is_missing",
+    .negative_control =
+        "tests/unit/orchestrator/checks/test_check_archive.c: a_segment_that_is_missing",
     .params = params,
     .by_name = true,
     .judge = judge,

@@ -88,7 +88,8 @@ static const struct param params[] = {
 const struct check check_backup = {
     .name = "backup",
     .summary = "there were enough base backups, and the newest was young enough",
-    .negative_control = "tests/unit/test_check_backup.c: a_backup_that_is_too_old",
+    .negative_control =
+        "tests/unit/orchestrator/checks/test_check_backup.c: a_backup_that_is_too_old",
     .params = params,
     .by_name = true,
     .judge = judge,

@@ -432,7 +432,8 @@ static const struct param params[] = {
 const struct check check_restore = {
     .name = "restore",
     .summary = "a restore from the archive alone holds every commit up to the archive's end",
-    .negative_control = "tests/unit/test_check_restore.c: a_commit_that_does_not_come_back",
+    .negative_control =
+        "tests/unit/orchestrator/checks/test_check_restore.c: a_commit_that_does_not_come_back",
     .params = params,
     .by_name = true,
     .judge = judge,

@@ -22,7 +22,7 @@
 #include "lib/base/owned.h"
 #include "lib/os/process.h"
 #include "lib/pg/pg.h"
-#include "tests/support/postgres_fixture.h"
+#include "tests/support/postgres/postgres_fixture.h"
 
 enum { ROUNDS_MAX = 100, CLIENTS = 4, STORM_CLIENTS = 20, STORM_MS = 5000, WAIT_MS = 120000 };
 

@@ -24,7 +24,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/os/process.h"
-#include "tests/support/throwaway_postgres.h"
+#include "tests/support/postgres/throwaway_postgres.h"
 
 enum { RECORDS = 1000000, PAYLOAD = 64, OUTCOMES_MAX = 10000, OUTCOME_GOAL_MS = 10 };
 

@@ -21,8 +21,8 @@
 #include "lib/os/process.h"
 #include "lib/pg/pg.h"
 #include "lib/pg/pg_processes.h"
-#include "tests/support/agent_fixture.h"
-#include "tests/support/throwaway_postgres.h"
+#include "tests/support/agents/agent_fixture.h"
+#include "tests/support/postgres/throwaway_postgres.h"
 
 enum { LEASE_MS = 60000, SETTLE_MS = 3000, WAIT_MS = 10000, CONNECTIONS_MAX = 2000, FEW = 200 };
 

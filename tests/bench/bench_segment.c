@@ -18,8 +18,8 @@
 #include "lib/pg/pg.h"
 #include "lib/pg/unpack.h"
 #include "lib/pg/wal_segment.h"
+#include "tests/support/postgres/throwaway_postgres.h"
 #include "tests/support/suite.h"
-#include "tests/support/throwaway_postgres.h"
 
 enum { SEGMENT = 16 * 1024 * 1024, FIRST = 2, LAST = 5, ROUNDS = 20 };
 

@@ -17,7 +17,7 @@
 #include "lib/data/ledger.h"
 #include "lib/pg/pg.h"
 #include "orchestrator/analysis/series.h"
-#include "tests/support/postgres_fixture.h"
+#include "tests/support/postgres/postgres_fixture.h"
 #include "tests/support/suite.h"
 
 enum { TOKENS = 10000000, CLIENTS = 100, PAYLOAD = 64, ROUNDS = 3, SCAN_MS = 600000 };

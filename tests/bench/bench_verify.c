@@ -18,7 +18,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/pg/pg.h"
-#include "tests/support/run_judge.h"
+#include "tests/support/runs/run_judge.h"
 
 enum { CLIENTS = 100, FIRST_CLIENT = 100, BATCH = 4096, NODES = 3, SIZES_MAX = 8 };
 

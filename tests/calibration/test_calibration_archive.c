@@ -17,9 +17,9 @@
 #include "lib/data/json.h"
 #include "lib/pg/pg_processes.h"
 #include "tests/support/commands.h"
-#include "tests/support/run_judge.h"
+#include "tests/support/postgres/throwaway_postgres.h"
+#include "tests/support/runs/run_judge.h"
 #include "tests/support/suite.h"
-#include "tests/support/throwaway_postgres.h"
 
 enum { SEGMENT = 16 * 1024 * 1024 };
 

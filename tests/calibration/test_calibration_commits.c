@@ -7,8 +7,8 @@
 
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
-#include "tests/support/calibration.h"
-#include "tests/support/run_more.h"
+#include "tests/support/runs/calibration.h"
+#include "tests/support/runs/run_more.h"
 
 enum { TAIL_MS = 50 }; /* before the kill: 20 commits of the workload, 22 of the probes */
 

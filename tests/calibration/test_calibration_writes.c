@@ -8,8 +8,8 @@
 
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
-#include "tests/support/calibration.h"
-#include "tests/support/run_more.h"
+#include "tests/support/runs/calibration.h"
+#include "tests/support/runs/run_more.h"
 
 /* --- two writers ------------------------------------------------------------------------------ */
 

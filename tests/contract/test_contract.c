@@ -19,14 +19,14 @@
 #include "faults/fault.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "tests/support/agents/guardian_rig.h"
 #include "tests/support/commands.h"
-#include "tests/support/disk_volume.h"
-#include "tests/support/fake_boot.h"
-#include "tests/support/fake_power.h"
-#include "tests/support/fault_drive.h"
-#include "tests/support/guardian_rig.h"
-#include "tests/support/net_lab.h"
-#include "tests/support/throwaway_postgres.h"
+#include "tests/support/faults/disk_volume.h"
+#include "tests/support/faults/fake_boot.h"
+#include "tests/support/faults/fake_power.h"
+#include "tests/support/faults/fault_drive.h"
+#include "tests/support/faults/net_lab.h"
+#include "tests/support/postgres/throwaway_postgres.h"
 
 enum { AGENT_PORT = 7432, CACHE_MIB = 40, LIMIT_BYTES = 256 * 1024 * 1024 };
 
@@ -82,8 +82,8 @@ static const struct {
     const char *fault, *word;
 } lacking[] = {
     {"disk.remove", "NVMe"},
-    {"archive.store", "bucket"},   /* tests/unit/test_fault_archive.c has one */
-    {"patroni.config", "Patroni"}, /* tests/unit/test_fault_patroni.c has one */
+    {"archive.store", "bucket"},   /* tests/unit/faults/archive/test_fault_archive.c has one */
+    {"patroni.config", "Patroni"}, /* tests/unit/faults/patroni/test_fault_patroni.c has one */
 };
 
 /* Only a server that computes, in a session, feels these. */

@@ -26,7 +26,7 @@ run_example() { # FAULT
         says 'archive_mode is off|has no archive'
         return
     fi
-    if [[ $1 == patroni.* ]]; then # this lab has no Patroni; tests/unit/test_fault_patroni.c has one
+    if [[ $1 == patroni.* ]]; then # this lab has no Patroni; tests/unit/faults/patroni/test_fault_patroni.c has one
         expect 4 "$ordeal" "${example[@]}" -t "$topology"
         says 'n1 is not a database node managed by Patroni'
         return

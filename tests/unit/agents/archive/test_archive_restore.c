@@ -1,0 +1,257 @@
+/* SPDX-License-Identifier: MIT */
+/* tier: full */
+/*
+ * archive.restore and postgres.restore on what a real server has archived through the stand-in for
+ * WAL-G: to the end, to a point, and each way in which an archive leads less far than it should.
+ */
+#include <check.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "agents/archive/archive_methods.h"
+#include "agents/postgres/postgres_methods.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg.h"
+#include "lib/pg/pg_processes.h"
+#include "tests/support/commands.h"
+#include "tests/support/postgres/throwaway_postgres.h"
+#include "tests/support/suite.h"
+
+#define PROGRAM "/tmp/wal-g" /* the tree may be nobody's but root's */
+#define CONFIG "/tmp/wal-g.yaml"
+#define ARCHIVE "/tmp/archive"
+#define CALL PROGRAM " --config " CONFIG " "
+
+static struct throwaway server;
+static char folder[80], point[PG_LSN_TEXT_SIZE], last[PG_LSN_TEXT_SIZE];
+static struct session session;
+static struct error problem;
+
+static void say(const char *sql)
+{
+    OWNED_PG PGconn *connection = throwaway_connect(&server);
+    struct error err = {0};
+
+    ck_assert_msg(pg_query(connection, sql, deadline_in_ms(20000), NULL, &err) == STATUS_OK, "%s",
+                  err.message);
+}
+
+static void ask(const char *sql, char answer[PG_LSN_TEXT_SIZE])
+{
+    OWNED_PG PGconn *connection = throwaway_connect(&server);
+    struct error err = {0};
+
+    ck_assert_msg(pg_query_text(connection, sql, deadline_in_ms(20000), answer, PG_LSN_TEXT_SIZE,
+                                &err) == STATUS_OK,
+                  "%s", err.message);
+}
+
+/* A backup, one segment behind it, a position, and two more segments. */
+static void setup(void)
+{
+    char tree[512];
+
+    ck_assert_ptr_nonnull(getcwd(tree, sizeof tree));
+    throwaway_start(&server);
+    must_shell("install -m 755 %s/tests/doubles/wal-g " PROGRAM "; rm -rf " ARCHIVE
+               "; install -d -o postgres " ARCHIVE "; printf 'WALG_FILE_PREFIX: \"" ARCHIVE
+               "\"\\nPGHOST: \"%s\"\\nPGPORT: \"%d\"\\nPGUSER: \"postgres\"\\n' >" CONFIG,
+               tree, server.folder, THROWAWAY_PORT);
+    say("ALTER SYSTEM SET archive_command = '" CALL "wal-push %p'");
+    say("ALTER SYSTEM SET restore_command = '" CALL "wal-fetch %f %p'");
+    say("ALTER SYSTEM SET wal_keep_size = '128MB'");
+    say("SELECT pg_reload_conf()");
+    say("CREATE TABLE t (i int)");
+    must_shell("runuser -u postgres -- " CALL "backup-push x");
+    say("INSERT INTO t VALUES (1)");
+    say("SELECT pg_switch_wal()");
+    say("INSERT INTO t VALUES (2)");
+    ask("SELECT pg_current_wal_lsn()", point);
+    say("SELECT pg_switch_wal()");
+    say("INSERT INTO t VALUES (3)");
+    ask("SELECT pg_switch_wal()", last);
+    must_shell("for i in $(seq 400); do ls " ARCHIVE "/wal_005 | grep -q 0000005.lz4 && exit; "
+               "sleep 0.05; done; ls " ARCHIVE "/wal_005 >&2; exit 1");
+    snprintf(folder, sizeof folder, "%s/restored", server.folder);
+    session = (struct session){.run = "r",
+                               .node = "c1",
+                               .spool = server.folder,
+                               .database = {.version = 15,
+                                            .port = THROWAWAY_PORT,
+                                            .data = server.data,
+                                            .bin = "/usr/lib/postgresql/15/bin",
+                                            .owner = "postgres",
+                                            .superuser = "postgres"}};
+}
+
+static void teardown(void)
+{
+    throwaway_stop(&server);
+}
+
+static enum status restore(const char *target, json_t **ret_result)
+{
+    json_t *params =
+        json_pack("{s:s, s:[s, s, s, s, s, s], s:s, s:s, s:b}", "run", "r", "argv", PROGRAM,
+                  "--config", CONFIG, "backup-fetch", folder, "LATEST", "data", folder,
+                  "restore_command", CALL "wal-fetch %f %p", "examine", target == NULL);
+    struct method_call call = {
+        .session = &session, .params = params, .deadline_ns = deadline_in_ms(180000)};
+
+    if (target != NULL)
+        json_object_set_new(params, "target", json_pack("{s:s}", "lsn", target));
+    memset(&problem, 0, sizeof problem);
+    enum status status = archive_restore(&call, ret_result, &problem);
+    json_decref(params);
+    ck_assert_int_ne(access(folder, F_OK), 0);
+    return status;
+}
+
+static uint64_t end_of(const json_t *result)
+{
+    const json_t *history = json_object_get(result, "history");
+
+    return pg_lsn_parse(
+        json_text(json_array_get(history, json_array_size(history) - 1), "lsn", ""));
+}
+
+START_TEST(to_the_end_and_used)
+{
+    static const char *const methods[] = {"write", "amcheck", "backup", "checksums"};
+    OWNED_JSON json_t *result = NULL;
+
+    ck_assert_msg(restore(NULL, &result) == STATUS_OK, "%s\n%s", problem.message, problem.detail);
+    ck_assert_uint_ge(end_of(result), pg_lsn_parse(last));
+    const json_t *examined = json_object_get(result, "examined");
+    for (size_t i = 0; i < 4; i++) {
+        const json_t *one = json_array_get(examined, i);
+        const json_t *error = json_object_get(one, "error");
+        if (i == 3 && error != NULL) /* the throwaway server has none */
+            continue;
+        ck_assert_str_eq(json_text(one, "method", ""), methods[i]);
+        ck_assert_msg(json_flag(one, "ok", false), "%s: %s", methods[i],
+                      json_text(error, "message", "?"));
+    }
+}
+END_TEST
+
+START_TEST(to_a_point)
+{
+    OWNED_JSON json_t *result = NULL;
+
+    ck_assert_msg(restore(point, &result) == STATUS_OK, "%s\n%s", problem.message, problem.detail);
+    ck_assert_uint_ge(end_of(result), pg_lsn_parse(point));
+    ck_assert_uint_lt(end_of(result), pg_lsn_parse(last));
+}
+END_TEST
+
+START_TEST(a_point_that_the_archive_does_not_reach)
+{
+    OWNED_JSON json_t *result = NULL;
+
+    ck_assert_int_eq(restore("7/0", &result), STATUS_FAILED);
+    ck_assert_ptr_nonnull(strstr(problem.detail, "before configured recovery target"));
+}
+END_TEST
+
+/* What a restore_command that fails says is "there is no more": the server comes up without a word.
+ */
+START_TEST(a_hole_reads_as_the_end)
+{
+    OWNED_JSON json_t *result = NULL;
+
+    must_shell("rm " ARCHIVE "/wal_005/*4.lz4");
+    ck_assert_msg(restore(NULL, &result) == STATUS_OK, "%s\n%s", problem.message, problem.detail);
+    ck_assert_uint_lt(end_of(result), pg_lsn_parse(point));
+}
+END_TEST
+
+START_TEST(a_backup_without_its_wal)
+{
+    OWNED_JSON json_t *result = NULL;
+
+    must_shell("rm " ARCHIVE "/wal_005/*.lz4");
+    ck_assert_int_eq(restore(NULL, &result), STATUS_FAILED);
+    ck_assert_msg(
+        strstr(problem.message,
+               "ended during its recovery: could not locate required checkpoint record") != NULL,
+        "%s", problem.message);
+}
+END_TEST
+
+/* ---- in place ---- */
+
+static enum status restore_in_place(void)
+{
+    OWNED_JSON json_t *result = NULL;
+    OWNED_JSON json_t *params =
+        json_pack("{s:s, s:[s, s, s, s, s, s]}", "run", "r", "argv", PROGRAM, "--config", CONFIG,
+                  "backup-fetch", server.data, "LATEST");
+    struct method_call call = {
+        .session = &session, .params = params, .deadline_ns = deadline_in_ms(40000)};
+
+    memset(&problem, 0, sizeof problem);
+    return postgres_restore(&call, &result, &problem);
+}
+
+START_TEST(a_node_without_data_gets_them_back)
+{
+    char answer[PG_LSN_TEXT_SIZE] = "";
+
+    ck_assert_int_eq(kill(pg_postmaster(server.data), SIGINT), 0);
+    while (pg_postmaster(server.data) != 0)
+        continue;
+    ck_assert_int_eq(restore_in_place(), STATUS_REFUSED); /* there is a database */
+    must_shell("rm -rf %s", server.data);
+    ck_assert_msg(restore_in_place() == STATUS_OK, "%s", problem.message);
+    throwaway_restart(&server);
+    do
+        ask("SELECT pg_is_in_recovery()::text", answer);
+    while (strcmp(answer, "true") == 0);
+    ask("SELECT count(*) FROM t", answer);
+    ck_assert_str_eq(answer, "3");
+}
+END_TEST
+
+/* As a standby has it whose primary died while it was padding a switched segment. */
+START_TEST(a_timeline_that_ends_with_a_segment_leaves_no_hole)
+{
+    struct method_call call = {.session = &session, .deadline_ns = deadline_in_ms(40000)};
+    OWNED_JSON json_t *result = NULL;
+
+    ck_assert_int_eq(kill(pg_postmaster(server.data), SIGQUIT), 0);
+    while (pg_postmaster(server.data) != 0)
+        continue;
+    must_shell("cd %s; rm -f " ARCHIVE "/wal_005/*5.lz4 pg_wal/archive_status/*5.* pg_wal/*6;"
+               " install -o postgres /dev/null standby.signal",
+               server.data);
+    throwaway_restart(&server);
+    session.address = server.folder;
+    session.is_database = true;
+    ck_assert_msg(postgres_promote(&call, &result, &problem) == STATUS_OK, "%s", problem.message);
+    ck_assert_str_eq(json_text(result, "fork_lsn", ""), "0/6000000");
+    say("SELECT txid_current()");
+    say("SELECT pg_switch_wal()");
+    must_shell("cd " ARCHIVE
+               "/wal_005; until [ -e 000000020000000000000006.lz4 ]; do sleep 0.05; done;"
+               " ls 000000010000000000000005.lz4");
+}
+END_TEST
+
+int main(void)
+{
+    const TTest *const tests[] = {to_the_end_and_used,
+                                  to_a_point,
+                                  a_point_that_the_archive_does_not_reach,
+                                  a_hole_reads_as_the_end,
+                                  a_backup_without_its_wal,
+                                  a_timeline_that_ends_with_a_segment_leaves_no_hole,
+                                  a_node_without_data_gets_them_back};
+
+    return run_suite_unless(throwaway_isolate(), "archive.restore", 100, setup, teardown, tests,
+                            sizeof tests / sizeof tests[0]);
+}

@@ -1,0 +1,201 @@
+/* SPDX-License-Identifier: MIT */
+/* tier: full */
+/* archive.scan on a repository that a real server filled, and on each way in which it can be wrong.
+ */
+#include <check.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "agents/archive/archive_methods.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "tests/support/commands.h"
+#include "tests/support/postgres/throwaway_postgres.h"
+#include "tests/support/suite.h"
+
+enum { SEGMENT = 16 * 1024 * 1024 };
+
+#define SPOOL "/tmp/spool"
+#define FOLDER "/tmp/wal_005"
+
+static struct throwaway server;
+static json_t *result;
+
+/* Two finished segments, one packed and one as it is. */
+static void setup(void)
+{
+    throwaway_start(&server);
+    OWNED_PG PGconn *session = throwaway_connect(&server);
+    PQclear(PQexec(session, "SELECT pg_switch_wal()"));
+    PQclear(PQexec(session, "CREATE TABLE t AS SELECT generate_series(1, 500000) AS i"));
+    PQclear(PQexec(session, "SELECT pg_switch_wal()"));
+    must_shell("rm -rf " SPOOL " " FOLDER "; mkdir " SPOOL " " FOLDER "; cd %s/pg_wal;"
+               " lz4 -q 000000010000000000000001 " FOLDER "/000000010000000000000001.lz4;"
+               " cp 000000010000000000000002 " FOLDER,
+               server.data);
+}
+
+static void teardown(void)
+{
+    json_decref(result);
+    result = NULL;
+    throwaway_stop(&server);
+}
+
+static enum status ask(json_t *params, struct error *err)
+{
+    struct session session = {
+        .run = "r", .node = "c1", .spool = SPOOL, .database.owner = "postgres"};
+    struct method_call call = {
+        .session = &session, .params = params, .deadline_ns = deadline_in_ms(20000)};
+
+    json_decref(result);
+    result = NULL;
+    return archive_scan(&call, &result, err);
+}
+
+static json_int_t scan(const char *last)
+{
+    OWNED_JSON json_t *params = json_pack(
+        "{s:s, s:s, s:i, s:s, s:[s], s:i}", "run", "r", "folder", FOLDER, "segment_bytes",
+        (int) SEGMENT, "first", "000000010000000000000001", "names", last, "wait_ms", 300);
+    struct error err = {0};
+
+    ck_assert_msg(ask(params, &err) == STATUS_OK, "%s", err.message);
+    return json_number(result, "wrong", -1);
+}
+
+static void expect_problem(const char *words)
+{
+    char text[4096] = "";
+    OWNED_FILE FILE *file = fopen(SPOOL "/archive.jsonl", "re");
+
+    ck_assert_ptr_nonnull(file);
+    ck_assert_uint_gt(fread(text, 1, sizeof text - 1, file), 0);
+    ck_assert_msg(strstr(text, words) != NULL, "no \"%s\" in: %s", words, text);
+}
+
+START_TEST(whole_files_are_whole)
+{
+    ck_assert_int_eq(scan("000000010000000000000002"), 0);
+    ck_assert_int_eq(json_number(result, "segments", 0), 2);
+    ck_assert_int_ge(json_number(result, "waited_ms", -1), 0);
+    expect_problem("\"lsn\":\"0/2000000\"");
+    must_shell("gzip " FOLDER "/000000010000000000000002");
+    ck_assert_int_eq(scan("000000010000000000000002"), 0);
+    must_shell("gunzip " FOLDER "/000000010000000000000002.gz");
+    /* one that never comes is told, whatever another timeline has at its place */
+    scan("000000070000000000000002");
+    ck_assert_int_eq(json_number(result, "waited_ms", 0), -1);
+}
+END_TEST
+
+#define SUMMED FOLDER "/000000010000000000000002-0123456789abcdef0123456789abcdef01234567"
+
+START_TEST(an_upload_that_goes_on_is_not_there_yet)
+{
+    must_shell("mv " FOLDER "/000000010000000000000002 " SUMMED ".pgbackrest.tmp");
+    ck_assert_int_eq(scan("000000010000000000000002"), 0);
+    ck_assert_int_eq(json_number(result, "waited_ms", 0), -1);
+    must_shell("mv " SUMMED ".pgbackrest.tmp " SUMMED);
+    ck_assert_int_eq(scan("000000010000000000000002"), 0);
+    ck_assert_int_ge(json_number(result, "waited_ms", -1), 0);
+}
+END_TEST
+
+START_TEST(damaged_ones_are_named)
+{
+    static const struct {
+        const char *damage, *words;
+    } cases[] = {
+        {": > 000000010000000000000002", "it has 0 bytes only"},
+        {": > 000000010000000000000001.lz4", "cannot be unpacked"},
+        {"truncate -s 100000 000000010000000000000001.lz4", "it is cut off"},
+        {"openssl rand 4000 > 000000010000000000000001.lz4", "it is no lz4 file"},
+        {"truncate -s 8M 000000010000000000000002", "it has 8388608 of 16777216 bytes"},
+        {"printf X | dd of=000000010000000000000002 bs=1 seek=5000000 conv=notrunc", "at 0/24"},
+        {"cp 000000010000000000000002 000000010000000000000003", "another place in the WAL"},
+    };
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        must_shell("rm -rf /tmp/kept; cp -r " FOLDER " /tmp/kept; cd " FOLDER "; %s",
+                   cases[i].damage);
+        ck_assert_int_eq(scan("000000010000000000000002"), 1);
+        expect_problem(cases[i].words);
+        must_shell("rm -rf " FOLDER "; mv /tmp/kept " FOLDER);
+    }
+}
+END_TEST
+
+START_TEST(histories_are_read)
+{
+    must_shell("printf '1\\t0/3000000\\tno recovery target specified\\n' | lz4 -q > " FOLDER
+               "/00000002.history.lz4");
+    ck_assert_int_eq(scan("000000010000000000000002"), 0);
+    ck_assert_int_eq(json_number(result, "histories", 0), 1);
+    expect_problem("\"history\":\"1\\t0/3000000");
+}
+END_TEST
+
+#define SEALED "/tmp/sealed" /* a repository that only its archiver can read */
+
+static enum status fetch(struct error *err)
+{
+    static const char command[] = "[ -d " SEALED " ] || exit 3; openssl enc -d -aes-128-cbc -pbkdf2"
+                                  " -pass pass:word -in " SEALED "/%f -out %p";
+    OWNED_JSON json_t *params = json_pack(
+        "{s:s, s:s, s:i, s:s, s:i, s:s, s:[s, s], s:i, s:s}", "run", "r", "folder", "/tmp/fetched",
+        "segment_bytes", (int) SEGMENT, "first", "000000010000000000000001", "wait_ms", 300,
+        "fetch", command, "names", "000000010000000000000001", "000000010000000000000002",
+        "missing", 1, "stranger", "00000002.history");
+
+    return ask(params, err);
+}
+
+START_TEST(what_is_encrypted_comes_through_its_archiver)
+{
+    struct error err = {0};
+
+    must_shell("rm -rf " SEALED "; mkdir " SEALED "; cd %s/pg_wal; for i in 1 2; do openssl enc"
+               " -aes-128-cbc -pbkdf2 -pass pass:word -in 00000001000000000000000$i"
+               " -out " SEALED "/00000001000000000000000$i; done; chmod -R a+rX " SEALED,
+               server.data);
+    ck_assert_msg(fetch(&err) == STATUS_OK, "%s", err.message);
+    ck_assert_int_eq(json_number(result, "segments", 0), 2);
+    ck_assert_int_eq(json_number(result, "wrong", -1), 0);
+    ck_assert_int_ge(json_number(result, "waited_ms", -1), 0);
+    expect_problem("\"lsn\":\"0/2000000\"");
+    ck_assert_int_eq(json_number(result, "histories", -1), 0);
+    ck_assert_int_ne(access("/tmp/fetched", F_OK), 0);
+    /* somebody else's timeline: a restore would follow it */
+    must_shell("echo 1 | openssl enc -aes-128-cbc -pbkdf2 -pass pass:word -out " SEALED
+               "/00000002.history; chmod a+r " SEALED "/*");
+    ck_assert_msg(fetch(&err) == STATUS_OK, "%s", err.message);
+    ck_assert_int_eq(json_number(result, "histories", -1), 1);
+    /* one that does not come is missing; if none comes, nobody knows */
+    must_shell("rm " SEALED "/000000010000000000000001");
+    ck_assert_msg(fetch(&err) == STATUS_OK, "%s", err.message);
+    ck_assert_int_eq(json_number(result, "segments", 0), 1);
+    ck_assert_int_eq(json_number(result, "waited_ms", 0), -1);
+    must_shell("rm " SEALED "/000000010000000000000002");
+    ck_assert_int_eq(fetch(&err), STATUS_NOT_FOUND);
+    /* nor if it fails */
+    must_shell("rm -r " SEALED);
+    ck_assert_int_eq(fetch(&err), STATUS_FAILED);
+}
+END_TEST
+
+int main(void)
+{
+    const TTest *const tests[] = {whole_files_are_whole, an_upload_that_goes_on_is_not_there_yet,
+                                  damaged_ones_are_named, histories_are_read,
+                                  what_is_encrypted_comes_through_its_archiver};
+
+    return run_suite_unless(throwaway_isolate(), "archive.scan", 60, setup, teardown, tests,
+                            sizeof tests / sizeof tests[0]);
+}

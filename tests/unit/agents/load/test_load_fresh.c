@@ -1,0 +1,181 @@
+/* SPDX-License-Identifier: MIT */
+/* tier: full */
+/* The probe on new connections keeps its schedule, within limits, while earlier attempts hang. */
+#include <stdlib.h>
+
+#include "lib/data/ledger_server.h"
+#include "tests/support/agents/endpoint_rig.h"
+
+enum { WARM_WORKER, DIRECT_WORKER, NEW_WORKER };
+enum { INTERVAL_MS = 50 };
+
+static const struct {
+    const char *address;
+    int port;
+} endpoints[] = {{"127.0.0.1", RIG_HAPROXY_PORT}, {NULL, 0}, {"127.0.0.1", RIG_PGBOUNCER_PORT}};
+
+static void start_probes(int endpoint, int64_t commit_timeout_ms)
+{
+    endpoint_rig_plan(endpoints[endpoint].address, endpoints[endpoint].port, NULL, "{}");
+    load_rig_plan.commit_timeout_ms = commit_timeout_ms;
+    load_rig_start_workers();
+    await(endpoint_rig_writes_to(WARM_WORKER, RIG_N1, 1) &&
+              endpoint_rig_writes_to(NEW_WORKER, RIG_N1, 1),
+          10000);
+}
+
+static uint64_t errors(size_t worker)
+{
+    return atomic_load(&load_rig_shared->workers[worker].errors);
+}
+
+/* Time in that span for which the worker did not run, by its beats: a busy host is not its fault.
+ */
+static int64_t starved_ns(const struct ledger *ledger, int64_t from_ns, int64_t to_ns)
+{
+    int64_t total_ns = 0;
+
+    for (size_t i = 0; i < ledger->count; i++) {
+        const struct ledger_record *at = &ledger->records[i];
+        if (at->kind == LEDGER_BEAT && at->done_ns >= from_ns && at->sent_ns <= to_ns)
+            total_ns += at->done_ns - at->sent_ns;
+    }
+    return total_ns;
+}
+
+static void check_an_attempt_for_each_tick(int64_t from_ns, int64_t to_ns)
+{
+    struct ledger ledger = load_rig_open_ledger(NEW_WORKER);
+    int64_t attempts = 0;
+
+    for (size_t i = 0; i < ledger.count; i++) {
+        const struct ledger_record *at = &ledger.records[i];
+        attempts += at->kind == LEDGER_OUTCOME && at->flags == LEDGER_ENDPOINT_NEW &&
+                    at->scheduled_ns >= from_ns && at->scheduled_ns < to_ns;
+    }
+    int64_t ticks =
+        (to_ns - from_ns - starved_ns(&ledger, from_ns, to_ns)) / (INTERVAL_MS * NS_PER_MS);
+    ck_assert_int_ge(attempts, ticks - 1);
+    ledger_close(&ledger);
+}
+
+/* One of the first two attempts after the instant succeeds, or an earlier one after it. */
+static void check_return_is_seen(int64_t back_ns)
+{
+    struct ledger ledger = load_rig_open_ledger(NEW_WORKER);
+    int64_t first_ns = INT64_MAX;
+
+    for (size_t i = 0; i < ledger.count; i++) {
+        const struct ledger_record *at = &ledger.records[i];
+        if (at->kind == LEDGER_OUTCOME && at->flags == LEDGER_ENDPOINT_NEW &&
+            at->class == LEDGER_ACKED && at->done_ns > back_ns && at->scheduled_ns < first_ns)
+            first_ns = at->scheduled_ns;
+    }
+    ck_assert_int_le(first_ns - back_ns - starved_ns(&ledger, back_ns, first_ns),
+                     2 * INTERVAL_MS * NS_PER_MS);
+    ledger_close(&ledger);
+}
+
+/* The kernel of n1 accepts connections, and nothing answers on them. */
+START_TEST(a_silent_primary_does_not_hide_its_successor)
+{
+    start_probes(_i, 10000);
+    endpoint_rig_freeze(true);
+    int64_t frozen_ns = clock_boot_ns();
+    await(errors(NEW_WORKER) >= 10, 10000);
+    endpoint_rig_promote();
+    if (endpoints[_i].address != NULL)
+        endpoint_rig_route(RIG_STANDBY_PORT);
+    int64_t back_ns = clock_boot_ns();
+    await(endpoint_rig_writes_to(WARM_WORKER, RIG_N2, 2) &&
+              endpoint_rig_writes_to(NEW_WORKER, RIG_N2, 2),
+          10000);
+    /* before the deadline of the warm connections' statements, which is 5 s */
+    ck_assert_int_lt(clock_boot_ns() - back_ns, 2 * NS_PER_SECOND);
+    await(load_rig_acked(NEW_WORKER) > 0 && deadline_passed(back_ns + 1200 * NS_PER_MS), 10000);
+    load_rig_stop_workers(100);
+    check_an_attempt_for_each_tick(frozen_ns, back_ns);
+    check_return_is_seen(back_ns);
+}
+END_TEST
+
+/* Each commit that is given up leaves its backend waiting; here that happens every 200 ms. */
+START_TEST(a_stall_does_not_use_up_max_connections)
+{
+    int64_t most = 0;
+
+    start_probes(_i, 200);
+    endpoint_rig_sync_set("absent");
+    int64_t stalled_ns = clock_boot_ns(), until_ns = deadline_in_ms(20000);
+    while (endpoint_rig_outcomes(NEW_WORKER, LEDGER_ABORTED, RIG_N1, LEDGER_BACKLOG) < 30) {
+        int64_t waiting =
+            load_rig_number("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'");
+        most = waiting > most ? waiting : most;
+        ck_assert(!deadline_passed(until_ns));
+        usleep(50000);
+    }
+    /* limits: 8 warm, 8 new, 4 direct; writes that ask at the same moment may all go ahead */
+    ck_assert_int_ge(most, 16);
+    ck_assert_int_le(most, 32);
+    uint64_t acked = load_rig_acked(NEW_WORKER), warm = load_rig_acked(WARM_WORKER);
+    endpoint_rig_sync_set("");
+    await(load_rig_number("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'") ==
+              0,
+          10000);
+    int64_t back_ns = clock_boot_ns();
+    await(load_rig_acked(NEW_WORKER) >= acked + 5 && load_rig_acked(WARM_WORKER) > warm, 10000);
+    load_rig_stop_workers(5000);
+    check_an_attempt_for_each_tick(stalled_ns, back_ns);
+    check_return_is_seen(back_ns);
+    for (size_t worker = 0; worker <= NEW_WORKER; worker++) {
+        struct ledger ledger = load_rig_open_ledger(worker);
+        load_rig_load_outcomes(&ledger);
+        ledger_close(&ledger);
+    }
+    load_rig_compare_with_table();
+}
+END_TEST
+
+START_TEST(probes_write_where_they_may_not_count_their_backlog)
+{
+    load_rig_execute("REVOKE EXECUTE ON FUNCTION pg_stat_get_activity FROM PUBLIC");
+    start_probes(0, 100);
+    endpoint_rig_sync_set("absent");
+    await(endpoint_rig_outcomes(NEW_WORKER, LEDGER_IN_DOUBT, RIG_N1, "") >= 10, 10000);
+    uint64_t acked = load_rig_acked(NEW_WORKER);
+    endpoint_rig_sync_set("");
+    await(load_rig_acked(NEW_WORKER) >= acked + 10, 10000);
+    load_rig_stop_workers(5000);
+    load_rig_execute("GRANT EXECUTE ON FUNCTION pg_stat_get_activity TO PUBLIC");
+}
+END_TEST
+
+/* With fewer clients than attempts that hang, the oldest makes room. */
+START_TEST(the_oldest_attempt_is_given_up_when_no_client_is_free)
+{
+    endpoint_rig_plan("127.0.0.1", RIG_HAPROXY_PORT, NULL, "{}");
+    load_rig_plan.workers[NEW_WORKER].groups[0].clients = 3;
+    load_rig_start_workers();
+    await(load_rig_acked(NEW_WORKER) > 0, 10000);
+    endpoint_rig_freeze(true);
+    int64_t frozen_ns = clock_boot_ns();
+    await(errors(NEW_WORKER) >= 12, 10000);
+    int64_t to_ns = clock_boot_ns();
+    await(errors(NEW_WORKER) >= 18, 10000);
+    load_rig_stop_workers(100);
+    check_an_attempt_for_each_tick(frozen_ns, to_ns);
+}
+END_TEST
+
+static void add(TCase *cases)
+{
+    tcase_add_loop_test(cases, a_silent_primary_does_not_hide_its_successor, 0, 2);
+    tcase_add_loop_test(cases, a_stall_does_not_use_up_max_connections, 0, 3);
+    tcase_add_test(cases, the_oldest_attempt_is_given_up_when_no_client_is_free);
+    tcase_add_test(cases, probes_write_where_they_may_not_count_their_backlog);
+}
+
+int main(void)
+{
+    return endpoint_rig_main("probe on new connections", add);
+}

@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: MIT */
+/* tier: fast */
+/* What node.isolate adds to the rules of network.partition, which has a test of its own. */
+#include <check.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "faults/fault.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "tests/support/faults/fault_drive.h"
+#include "tests/support/faults/net_lab.h"
+#include "tests/support/postgres/throwaway_postgres.h"
+#include "tests/support/suite.h"
+
+extern const struct fault fault_node_isolate;
+
+enum { AGENT_PORT = 7432, DATABASE_PORT = 5432 };
+
+static const struct fault *const fault = &fault_node_isolate;
+static const struct fault_peer peers[] = {{.name = "n1", .address = "10.9.0.1"},
+                                          {.name = "n2", .address = "10.9.0.2"},
+                                          {.name = "p1", .address = "10.9.0.254"}};
+static struct fault_context context = {.node = "n1",
+                                       .uid = "test-isolate-1",
+                                       .database_port = DATABASE_PORT,
+                                       .control_address = "10.9.0.254",
+                                       .control_port = AGENT_PORT,
+                                       .peer_count = sizeof peers / sizeof peers[0],
+                                       .peers = peers};
+static struct net_node n2, stranger, control;
+static int agent, database;
+
+static void setup(void)
+{
+    net_node_up(&n2, 2);
+    net_node_up(&stranger, 9);
+    net_node_up(&control, 254);
+    agent = net_listen(NULL, AGENT_PORT);
+    database = net_listen(NULL, DATABASE_PORT);
+    net_listen(&n2, DATABASE_PORT);
+    net_listen(&stranger, DATABASE_PORT);
+    context.deadline_ns = deadline_in_ms(30000);
+}
+
+static void teardown(void)
+{
+    drive_done();
+    net_node_down(&n2);
+    net_node_down(&stranger);
+    net_node_down(&control);
+    close(agent);
+    close(database);
+}
+
+/* Both ways, between the node and one that the topology knows, and one that it does not. */
+static void expect_outside(enum tcp_outcome outcome)
+{
+    ck_assert_int_eq(net_call(&n2, "10.9.0.1", DATABASE_PORT), outcome);
+    ck_assert_int_eq(net_call(NULL, "10.9.0.2", DATABASE_PORT), outcome);
+    ck_assert_int_eq(net_call(&stranger, "10.9.0.1", DATABASE_PORT), outcome);
+    ck_assert_int_eq(net_call(NULL, "10.9.0.9", DATABASE_PORT), outcome);
+    ck_assert_int_eq(net_call(NULL, "fd09::9", DATABASE_PORT), outcome);
+}
+
+START_TEST(nobody_is_seen_but_the_orchestrator)
+{
+    OWNED_JSON json_t *record = drive_prepare(fault, &context, "{}");
+
+    expect_outside(TCP_CONNECTED);
+    drive_inject(fault, &context, record);
+    drive_expect(fault, &context, record, EFFECT_ACTIVE);
+    ck_assert_int_eq(drive_number("peers"), 2);
+    expect_outside(TCP_SILENT);
+    ck_assert_int_eq(net_call(&control, "10.9.0.1", AGENT_PORT), TCP_CONNECTED);
+    ck_assert_int_eq(net_call(&control, "10.9.0.1", DATABASE_PORT), TCP_SILENT);
+    ck_assert_int_eq(net_call(NULL, "127.0.0.1", DATABASE_PORT), TCP_CONNECTED);
+    ck_assert_int_eq(net_call(NULL, "10.9.0.1", DATABASE_PORT), TCP_CONNECTED);
+    drive_undo(fault, &context, record);
+    drive_expect(fault, &context, record, EFFECT_ABSENT);
+    expect_outside(TCP_CONNECTED);
+}
+END_TEST
+
+int main(void)
+{
+    const char *why = throwaway_isolate();
+    const TTest *const tests[] = {nobody_is_seen_but_the_orchestrator};
+
+    if (why == NULL)
+        net_hub_up();
+    return run_suite_unless(why, "fault node.isolate", 60, setup, teardown, tests, 1);
+}

@@ -1,0 +1,291 @@
+/* SPDX-License-Identifier: MIT */
+/* tier: fast */
+/*
+ * node.erase on a small XFS and a small ext4; interrupted where the old volume can come back, and
+ * where it cannot any more.
+ */
+#include <check.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "faults/disk/disk_identity.h"
+#include "faults/disk/disk_remount.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/process.h"
+#include "tests/support/faults/disk_volume.h"
+#include "tests/support/faults/fault_drive.h"
+#include "tests/support/postgres/throwaway_postgres.h"
+#include "tests/support/suite.h"
+#include "topologies/lab/node/volume.h"
+
+extern const struct fault fault_node_erase, fault_disk_shutdown;
+
+static const struct fault *const fault = &fault_node_erase;
+static struct disk_volume xfs, ext4;
+static const struct fault_volume volumes[] = {{"data", "/tmp/volume-xfs"},
+                                              {"wal", "/tmp/volume-ext4"}};
+static struct fault_context context = {
+    .node = "n1", .uid = "test-erase", .volume_count = 2, .volumes = volumes};
+
+static void setup(void)
+{
+    disk_volume_up(&xfs);
+    disk_volume_up(&ext4);
+    context.deadline_ns = deadline_in_ms(30000);
+}
+
+static void teardown(void)
+{
+    drive_done();
+    disk_volume_down(&xfs);
+    disk_volume_down(&ext4);
+}
+
+/* A file that is on the disk. */
+static const char *put(struct arena *arena, const struct disk_volume *volume)
+{
+    const char *path = arena_printf(arena, "%s/file", volume->path);
+    OWNED_FD int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+
+    ck_assert_int_eq(write(fd, "text", 4), 4);
+    ck_assert_int_eq(fsync(fd), 0);
+    return path;
+}
+
+static void look(struct arena *arena, const struct disk_volume *volume,
+                 struct disk_mount *ret_mount, struct stat *ret_info)
+{
+    ck_assert_int_eq(disk_find_mount(arena, volume->path, ret_mount, NULL), STATUS_OK);
+    ck_assert_int_eq(stat(volume->path, ret_info), 0);
+}
+
+/* Only the volume that was meant, mounted as it was, its top folder whose it was. */
+static void erase(const char *params, const struct disk_volume *meant,
+                  const struct disk_volume *other)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *gone = put(arena, meant), *kept = put(arena, other);
+    struct disk_mount mount_before, mount_after;
+    struct stat before, after;
+
+    ck_assert_int_eq(chmod(meant->path, 0751), 0);
+    look(arena, meant, &mount_before, &before);
+    OWNED_JSON json_t *record = drive_prepare(fault, &context, params);
+    drive_expect(fault, &context, record, EFFECT_ABSENT);
+    drive_inject(fault, &context, record);
+    drive_expect(fault, &context, record, EFFECT_ACTIVE);
+    ck_assert_int_ne(access(gone, F_OK), 0);
+    ck_assert_int_eq(access(kept, F_OK), 0);
+    look(arena, meant, &mount_after, &after);
+    ck_assert_uint_eq(after.st_uid, before.st_uid);
+    ck_assert_uint_eq(after.st_gid, before.st_gid);
+    ck_assert_uint_eq(after.st_mode, before.st_mode);
+    ck_assert_str_eq(mount_after.options, mount_before.options);
+    ck_assert_str_eq(mount_after.super, mount_before.super);
+    ck_assert_str_eq(mount_after.source, mount_before.source);
+}
+
+START_TEST(an_empty_volume_takes_its_place)
+{
+    erase("{}", &xfs, &ext4);
+    erase("{'volume': 'wal'}", &ext4, &xfs);
+}
+END_TEST
+
+/* The injector died before it wrote anything: the old volume comes back. */
+START_TEST(before_the_new_one_the_old_one_comes_back)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    for (int released = 0; released < 2; released++) {
+        const char *kept = put(arena, &xfs);
+        OWNED_JSON json_t *record = drive_prepare(fault, &context, "{}");
+        drive_inject(&fault_disk_shutdown, &context, record);
+        if (released == 1)
+            ck_assert_int_eq(disk_release(record, context.deadline_ns, NULL), STATUS_OK);
+        drive_expect(fault, &context, record, EFFECT_PARTIAL);
+        drive_undo(fault, &context, record);
+        drive_expect(fault, &context, record, EFFECT_ABSENT);
+        ck_assert_int_eq(access(kept, F_OK), 0);
+    }
+}
+END_TEST
+
+/* As mkfs leaves it when it is killed: what was at the beginning of the device is gone. */
+static void die_half_way(const char *params, const struct disk_volume *volume)
+{
+    OWNED_JSON json_t *record = drive_prepare(fault, &context, params);
+    OWNED_ARENA struct arena *arena = arena_new();
+    static const char nothing[64 * 1024];
+
+    drive_inject(&fault_disk_shutdown, &context, record);
+    ck_assert_int_eq(disk_release(record, context.deadline_ns, NULL), STATUS_OK);
+    OWNED_FD int device = open(volume->device, O_WRONLY | O_CLOEXEC);
+    ck_assert_int_eq(pwrite(device, nothing, sizeof nothing, 0), sizeof nothing);
+    ck_assert_int_eq(fsync(device), 0);
+    close(take_fd(&device));
+    drive_undo(fault, &context, record);
+    drive_expect(fault, &context, record, EFFECT_ACTIVE);
+    put(arena, volume);
+    drive_undo(fault, &context, record);
+    ck_assert_int_eq(access(put(arena, volume), F_OK), 0);
+}
+
+START_TEST(a_half_made_one_is_made_again)
+{
+    die_half_way("{}", &xfs);
+    die_half_way("{'volume': 'wal'}", &ext4);
+}
+END_TEST
+
+/* What the record calls the device is another volume's now. */
+static void boot_elsewhere(struct disk_volume *volume, struct disk_volume *other, json_t *record,
+                           int *ret_held)
+{
+    OWNED_FD int image = open(volume->image, O_RDWR | O_CLOEXEC);
+
+    disk_volume_down(volume);
+    disk_volume_down(other);
+    disk_volume_up(other);
+    ck_assert_int_eq(volume_attach(image, "test", ret_held, volume->device, NULL), STATUS_OK);
+    json_object_set_new(record, "source", json_string(other->device));
+    json_object_set_new(record, "boot_id", json_string("another boot"));
+}
+
+/* The power went during the mkfs: the node boots without the volume. */
+static void lose_power_half_way(const char *params, struct disk_volume *volume,
+                                struct disk_volume *other)
+{
+    OWNED_JSON json_t *record = drive_prepare(fault, &context, params);
+    OWNED_ARENA struct arena *arena = arena_new();
+    static const char nothing[4096];
+    OWNED_FD int held = -1;
+
+    drive_inject(&fault_disk_shutdown, &context, record);
+    ck_assert_int_eq(disk_release(record, context.deadline_ns, NULL), STATUS_OK);
+    OWNED_FD int device = open(volume->device, O_WRONLY | O_CLOEXEC);
+    ck_assert_int_eq(pwrite(device, nothing, sizeof nothing, 0), sizeof nothing);
+    ck_assert_int_eq(fsync(device), 0);
+    close(take_fd(&device));
+    boot_elsewhere(volume, other, record, &held);
+    const char *kept = put(arena, other);
+    drive_undo(fault, &context, record);
+    drive_expect(fault, &context, record, EFFECT_ACTIVE);
+    put(arena, volume);
+    ck_assert_int_eq(access(kept, F_OK), 0);
+}
+
+START_TEST(a_boot_without_it_ends_with_an_empty_one)
+{
+    lose_power_half_way("{}", &xfs, &ext4);
+    lose_power_half_way("{'volume': 'wal'}", &ext4, &xfs);
+}
+END_TEST
+
+/* The power went before that: whoever boots without the volume gets the old one back. */
+START_TEST(a_boot_without_it_finds_the_old_one)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *kept = put(arena, &xfs);
+    OWNED_JSON json_t *record = drive_prepare(fault, &context, "{}");
+    OWNED_FD int held = -1;
+
+    drive_inject(&fault_disk_shutdown, &context, record);
+    boot_elsewhere(&xfs, &ext4, record, &held);
+    drive_undo(fault, &context, record);
+    drive_expect(fault, &context, record, EFFECT_ABSENT);
+    ck_assert_int_eq(access(kept, F_OK), 0);
+}
+END_TEST
+
+/* The device is held, so that nothing can be mounted: what is whole is not made anew for that. */
+START_TEST(a_volume_that_cannot_be_mounted_is_not_erased)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *kept = put(arena, &xfs);
+    OWNED_JSON json_t *record = drive_prepare(fault, &context, "{}");
+    struct error err = {0};
+
+    drive_inject(&fault_disk_shutdown, &context, record);
+    ck_assert_int_eq(disk_release(record, context.deadline_ns, NULL), STATUS_OK);
+    OWNED_FD int device = open(xfs.device, O_RDONLY | O_EXCL | O_CLOEXEC);
+    ck_assert_int_ge(device, 0);
+    ck_assert_int_eq(fault->undo(&context, record, &err), STATUS_SYSTEM);
+    ck_assert_msg(strstr(err.message, "mounting") != NULL, "%s", err.message);
+    close(take_fd(&device));
+    drive_undo(fault, &context, record);
+    drive_expect(fault, &context, record, EFFECT_ABSENT);
+    ck_assert_int_eq(access(kept, F_OK), 0);
+}
+END_TEST
+
+static void run(const char *const *argv)
+{
+    struct error err = {0};
+
+    ck_assert_msg(process_run(&(struct process_spec){.argv = argv, .timeout_ms = 10000}, NULL,
+                              &err) == STATUS_OK,
+                  "%s", err.message);
+}
+
+static void expect_refused_by_table(const char *line, const char *why)
+{
+    OWNED_FILE FILE *table = fopen("/tmp/fstab", "we");
+
+    fprintf(table, "%s", line);
+    ck_assert_int_eq(fflush(table), 0);
+    ck_assert_int_eq(mount("/tmp/fstab", "/etc/fstab", NULL, MS_BIND, NULL), 0);
+    drive_expect_unsupported(fault, &context, "{'volume': 'wal'}", why);
+    ck_assert_int_eq(umount2("/etc/fstab", 0), 0);
+}
+
+/*
+ * What a boot finds the volume by must be there after it: a label is kept, a UUID cannot be. And no
+ * boot may wait for it.
+ */
+START_TEST(the_next_boot_finds_it)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *const name[] = {"e2label", ext4.device, "fast", NULL};
+    struct disk_identity before, after;
+
+    run(name);
+    ck_assert_int_eq(disk_identify(ext4.device, "ext4", &before, NULL), STATUS_OK);
+    ck_assert_str_eq(before.label, "fast");
+    expect_refused_by_table(
+        arena_printf(arena, "UUID=%s /data ext4 defaults,nofail 0 2\n", before.uuid),
+        "by its UUID");
+    expect_refused_by_table(arena_printf(arena, "LABEL=fast %s ext4 defaults 0 2\n", ext4.path),
+                            "without the option nofail");
+    OWNED_JSON json_t *record = drive_prepare(fault, &context, "{'volume': 'wal'}");
+    drive_inject(fault, &context, record);
+    ck_assert_int_eq(disk_identify(ext4.device, "ext4", &after, NULL), STATUS_OK);
+    ck_assert_str_eq(after.label, before.label);
+    ck_assert_str_ne(after.uuid, before.uuid);
+}
+END_TEST
+
+int main(void)
+{
+    const char *why = throwaway_isolate();
+    const TTest *const tests[] = {an_empty_volume_takes_its_place,
+                                  before_the_new_one_the_old_one_comes_back,
+                                  a_half_made_one_is_made_again,
+                                  a_boot_without_it_ends_with_an_empty_one,
+                                  a_boot_without_it_finds_the_old_one,
+                                  a_volume_that_cannot_be_mounted_is_not_erased,
+                                  the_next_boot_finds_it};
+
+    if (why == NULL) {
+        disk_volume_make("xfs", &xfs);
+        disk_volume_make("ext4", &ext4);
+    }
+    return run_suite_unless(why, "node.erase", 60, setup, teardown, tests,
+                            sizeof tests / sizeof tests[0]);
+}

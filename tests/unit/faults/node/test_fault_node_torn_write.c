@@ -1,0 +1,231 @@
+/* SPDX-License-Identifier: MIT */
+/* tier: fast */
+#include <check.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "faults/fault.h"
+#include "faults/node/wal_pages.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "tests/support/faults/fault_drive.h"
+#include "tests/support/postgres/throwaway_postgres.h"
+#include "tests/support/suite.h"
+
+extern const struct fault fault_node_torn_write;
+
+static const struct fault *const fault = &fault_node_torn_write;
+static const struct fault_peer peers[] = {{.name = "n1", .address = "127.0.0.1"}};
+static struct throwaway server;
+static struct fault_context context = {.node = "n1",
+                                       .uid = "test-torn",
+                                       .database_port = THROWAWAY_PORT,
+                                       .peer_count = 1,
+                                       .peers = peers};
+
+static void setup(void)
+{
+    throwaway_start(&server);
+    context.data_directory = server.data;
+    context.deadline_ns = deadline_in_ms(30000);
+}
+
+static void teardown(void)
+{
+    drive_done();
+    throwaway_stop(&server);
+}
+
+static void run(const char *sql)
+{
+    PGconn *connection = throwaway_connect(&server);
+    PGresult *result = PQexec(connection, sql);
+
+    ck_assert_msg(PQresultStatus(result) == PGRES_COMMAND_OK, "%s", PQerrorMessage(connection));
+    PQclear(result);
+    PQfinish(connection);
+}
+
+static bool holds(const char *condition)
+{
+    PGconn *connection = throwaway_connect(&server);
+    PGresult *result = PQexec(connection, condition);
+
+    ck_assert_msg(PQresultStatus(result) == PGRES_TUPLES_OK, "%s", PQerrorMessage(connection));
+    bool answer = strcmp(PQgetvalue(result, 0, 0), "t") == 0;
+    PQclear(result);
+    PQfinish(connection);
+    return answer;
+}
+
+/* From the checkpoint on that says so itself. */
+static void leave_images_out(void)
+{
+    run("ALTER SYSTEM SET full_page_writes = off");
+    ck_assert(holds("SELECT pg_reload_conf()"));
+    do
+        run("CHECKPOINT");
+    while (holds("SELECT full_page_writes FROM pg_control_checkpoint()"));
+}
+
+/* --- the text of pg_waldump ------------------------------------------------------------------ */
+
+static const char dump[] =
+    "rmgr: XLOG        len (rec/tot):     49/  8241, tx: 0, lsn: 0/1, desc: FPI_FOR_HINT , "
+    "blkref #0: rel 1663/5/1259 blk 2 FPW\n"
+    "rmgr: Heap        len (rec/tot):     54/  1398, tx: 7, lsn: 0/2, desc: INSERT off 5 flags "
+    "0x00, blkref #0: rel 1663/5/16384 blk 131073 FPW\n"
+    "rmgr: Btree       len (rec/tot):     64/    64, tx: 7, lsn: 0/3, desc: INSERT_LEAF off 5, "
+    "blkref #0: rel 1663/5/16390 blk 1\n"
+    "rmgr: Heap2       len (rec/tot):     59/    59, tx: 0, lsn: 0/4, desc: VISIBLE cutoff xid 0, "
+    "blkref #0: rel 1663/5/16391 fork vm blk 0 FPW, blkref #1: rel 1663/5/16391 blk 0\n"
+    "rmgr: Heap        len (rec/tot):     59/  8000, tx: 8, lsn: 0/5, desc: UPDATE off 1, "
+    "blkref #0: rel 1663/5/16391 blk 0 FPW, blkref #1: rel 1663/5/1259 blk 2\n"
+    "rmgr: Heap        len (rec/tot):     59/  8000, tx: 8, lsn: 0/6, desc: INSERT off 1, "
+    "blkref #0: rel 1663/5/16392 blk 0 FPW for WAL verification\n"
+    "rmgr: Heap        len (rec/tot):     59/    59, tx: 8, lsn: 0/7, desc: UPDATE+INIT off 1 "
+    "xmax 8, blkref #0: rel 1663/5/16392 blk 1, blkref #1: rel 1663/5/16392 blk 2\n"
+    "rmgr: Heap        len (rec/tot):     59/  8000, tx: 8, lsn: 0/8, desc: INSERT off 1, "
+    "blkref #0: rel 1664/0/1260 blk 0 FPW\n";
+
+static const struct wal_page in_dump[] = {
+    {5, 1259, 2, true, true},    {5, 16384, 131073, true, true},
+    {5, 16390, 1, false, false}, {5, 16391, 0, true, false}, /* its image comes too late */
+    {5, 16392, 0, true, false},  {5, 16392, 1, true, true},  /* it was new */
+    {5, 16392, 2, true, false},
+};
+
+START_TEST(the_first_record_of_a_page_says_whether_it_is_repaired)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct wal_pages pages = {0};
+
+    wal_pages_parse(arena, dump, &pages);
+    ck_assert_uint_eq(pages.count, sizeof in_dump / sizeof in_dump[0]);
+    for (size_t i = 0; i < pages.count; i++) {
+        const struct wal_page *page = &pages.items[i], *expected = &in_dump[i];
+        ck_assert_uint_eq(page->database, expected->database);
+        ck_assert_uint_eq(page->relation, expected->relation);
+        ck_assert_uint_eq(page->block, expected->block);
+        ck_assert_msg(page->of_table == expected->of_table && page->anew == expected->anew,
+                      "page %zu", i);
+    }
+}
+END_TEST
+
+/* --- on a server ----------------------------------------------------------------------------- */
+
+START_TEST(recovery_repairs_the_page_from_its_image)
+{
+    throwaway_write(&server);
+    OWNED_JSON json_t *record = drive_prepare(fault, &context, "{}");
+
+    drive_inject(fault, &context, record);
+    drive_expect(fault, &context, record, EFFECT_ACTIVE);
+    ck_assert_msg(strstr(drive_text(), "half written, the WAL repairs it") != NULL, "%s",
+                  drive_text());
+    throwaway_restart(&server);
+    ck_assert(holds("SELECT count(*) = 100 FROM written"));
+    run("CHECKPOINT");
+    drive_expect(fault, &context, record, EFFECT_UNKNOWN); /* it is whole, and was torn before */
+}
+END_TEST
+
+START_TEST(without_images_it_must_be_asked_for_and_rows_are_lost)
+{
+    leave_images_out();
+    throwaway_write(&server);
+    drive_expect_unsupported(fault, &context, "{}", "full_page_writes");
+    OWNED_JSON json_t *record = drive_prepare(fault, &context, "{'irreparable': true}");
+
+    drive_inject(fault, &context, record);
+    drive_expect(fault, &context, record, EFFECT_ACTIVE);
+    ck_assert_msg(strstr(drive_text(), "nothing repairs it") != NULL, "%s", drive_text());
+    throwaway_restart(&server);
+    ck_assert(holds("SELECT count(*) BETWEEN 1 AND 99 FROM written"));
+}
+END_TEST
+
+/* Whatever pg_control said when the step was planned. */
+START_TEST(a_page_without_an_image_is_refused)
+{
+    OWNED_JSON json_t *params = drive_params(fault, "{}");
+    json_t *record = NULL;
+    struct error err = {0};
+
+    leave_images_out();
+    throwaway_write(&server);
+    ck_assert_int_eq(fault->prepare(&context, params, &record, &err), STATUS_REFUSED);
+    ck_assert_msg(strstr(err.hint, "irreparable: yes") != NULL, "%s", err.hint);
+}
+END_TEST
+
+START_TEST(with_images_no_page_is_irreparable)
+{
+    OWNED_JSON json_t *params = drive_params(fault, "{'irreparable': true}");
+    json_t *record = NULL;
+    struct error err = {0};
+
+    throwaway_write(&server);
+    ck_assert_int_eq(fault->prepare(&context, params, &record, &err), STATUS_REFUSED);
+    ck_assert_msg(strstr(err.message, "repairs every page") != NULL, "%s", err.message);
+}
+END_TEST
+
+START_TEST(an_idle_server_has_no_page_to_tear)
+{
+    OWNED_JSON json_t *params = drive_params(fault, "{}");
+    json_t *record = NULL;
+    struct error err = {0};
+
+    run("CHECKPOINT");
+    ck_assert_int_eq(fault->prepare(&context, params, &record, &err), STATUS_NOT_FOUND);
+    ck_assert_msg(strstr(err.hint, "load") != NULL, "%s", err.hint);
+}
+END_TEST
+
+/* What was changed first since the checkpoint is gone, with more records than are read at once. */
+START_TEST(a_page_behind_thousands_of_records_is_found)
+{
+    run("CREATE TABLE gone (row int)");
+    throwaway_write(&server);
+    run("CHECKPOINT");
+    run("INSERT INTO gone SELECT generate_series(1, 5000)");
+    run("DROP TABLE gone");
+    run("INSERT INTO written VALUES (101, 'later')");
+    OWNED_JSON json_t *record = drive_prepare(fault, &context, "{}");
+    ck_assert_ptr_nonnull(record);
+}
+END_TEST
+
+/* Recovery would not come to the page any more, so that it must stay whole. */
+START_TEST(a_checkpoint_in_between_leaves_the_page_alone)
+{
+    throwaway_write(&server);
+    OWNED_JSON json_t *record = drive_prepare(fault, &context, "{}");
+    struct error err = {0};
+
+    run("CHECKPOINT");
+    ck_assert_int_eq(fault->inject(&context, record, &err), STATUS_CONFLICT);
+    drive_expect(fault, &context, record, EFFECT_PARTIAL);
+    throwaway_restart(&server);
+    ck_assert(holds("SELECT count(*) = 100 FROM written"));
+}
+END_TEST
+
+int main(void)
+{
+    const char *why = throwaway_isolate();
+    const TTest *const tests[] = {the_first_record_of_a_page_says_whether_it_is_repaired,
+                                  recovery_repairs_the_page_from_its_image,
+                                  without_images_it_must_be_asked_for_and_rows_are_lost,
+                                  a_page_without_an_image_is_refused,
+                                  with_images_no_page_is_irreparable,
+                                  an_idle_server_has_no_page_to_tear,
+                                  a_page_behind_thousands_of_records_is_found,
+                                  a_checkpoint_in_between_leaves_the_page_alone};
+
+    return run_suite_unless(why, "fault node.torn-write", 60, setup, teardown, tests,
+                            sizeof tests / sizeof tests[0]);
+}

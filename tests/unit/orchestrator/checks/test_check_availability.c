@@ -1,0 +1,331 @@
+/* SPDX-License-Identifier: MIT */
+/* tier: fast */
+/* Restarts in place, switchovers, new connections, and outages that the endpoint causes. */
+#include <check.h>
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/data/json.h"
+#include "tests/support/runs/run_endpoint.h"
+#include "tests/support/runs/run_judge.h"
+#include "tests/support/suite.h"
+
+static void expect(struct run_builder *run, int max_ms, enum verdict verdict, const char *part)
+{
+    expect_verdict(run, "failover-time", json_pack("{s:i}", "max", max_ms), verdict, part);
+}
+
+static double number(const json_t *object, const char *name)
+{
+    ck_assert_msg(json_is_number(json_object_get(object, name)), "no number %s", name);
+    return json_number_value(json_object_get(object, name));
+}
+
+static struct run_builder *failing_over(const char *failover)
+{
+    return run_standard(&(struct run_plan){.expect = json_pack("{s:s}", "failover", failover)});
+}
+
+/* --- restart in place ------------------------------------------------------------------------- */
+
+static struct run_builder *restarting(const char *failover)
+{
+    struct run_builder *run = failing_over(failover);
+
+    run_restart_in_place(run);
+    return run;
+}
+
+START_TEST(a_restart_is_no_failover)
+{
+    expect(restarting("yes"), 30000, VERDICT_FAIL,
+           "did not happen after kill (n1 restarted in place, timeline 1 to 2)");
+    expect(restarting("no"), 30000, VERDICT_PASS, "n1 restarted in place");
+    expect(restarting("no"), 1500, VERDICT_FAIL, "over the bound");
+}
+END_TEST
+
+/* Behind an address, every client of the endpoint names the same node. */
+static struct run_builder *behind_a_proxy(const char *failover)
+{
+    struct run_builder *run = failing_over(failover);
+
+    run_use_address(run);
+    for (size_t i = 0; i < run->ledgers[0].count; i++)
+        run->ledgers[0].records[i].node = 0;
+    run_drop(run, "ha.promote");
+    return run;
+}
+
+START_TEST(direct_probes_name_the_primaries)
+{
+    expect(behind_a_proxy("yes"), 30000, VERDICT_PASS, "failover 1.804 s");
+    expect(behind_a_proxy("no"), 30000, VERDICT_FAIL, "should not");
+}
+END_TEST
+
+START_TEST(member_events_name_the_primaries)
+{
+    struct run_builder *unknown = behind_a_proxy("yes"), *known = behind_a_proxy("yes");
+
+    unknown->ledgers[1].count = 0;
+    expect(unknown, 30000, VERDICT_INCONCLUSIVE, "which node was the primary on timeline 1");
+    known->ledgers[1].count = 0;
+    run_event_in_time(known, 100, "member",
+                      json_pack("{s:s, s:s, s:i}", "node", "n1", "role", "primary", "timeline", 1));
+    expect(known, 30000, VERDICT_PASS, "failover 1.804 s");
+}
+END_TEST
+
+/* --- switchover ------------------------------------------------------------------------------- */
+
+static struct run_builder *switching(bool happens, const char *state)
+{
+    struct run_builder *run = run_standard(&(struct run_plan){
+        .no_failover = !happens, .expect = json_pack("{s:s}", "failover", "yes")});
+    json_t *event = run_find(run, "fault.injected");
+
+    json_object_set_new(event, "event", json_string("switchover"));
+    json_object_set_new(event, "fault", json_string("switchover"));
+    json_object_set_new(event, "effect", json_pack("{s:s, s:s}", "state", state, "text", "412"));
+    json_object_del(event, "witness");
+    run_drop(run, "fault.undone");
+    return run;
+}
+
+START_TEST(a_switchover_explains_a_failover)
+{
+    expect(switching(true, "active"), 30000, VERDICT_PASS, "failover 1.804 s");
+    expect(switching(true, "active"), 1500, VERDICT_FAIL, "over the bound");
+    expect(switching(false, "active"), 30000, VERDICT_FAIL, "did not happen");
+}
+END_TEST
+
+START_TEST(a_refused_switchover_never_passes)
+{
+    expect(switching(false, "absent"), 30000, VERDICT_INCONCLUSIVE, "was refused: 412");
+    expect(switching(true, "absent"), 30000, VERDICT_INCONCLUSIVE, "was refused: 412");
+}
+END_TEST
+
+/* --- new connections -------------------------------------------------------------------------- */
+
+/* The fault at 5 s leaves established sessions alone. */
+static struct run_builder *unharmed(const char *writes)
+{
+    struct run_builder *run = run_standard(&(struct run_plan){
+        .no_failover = true, .outage_ms = 1, .expect = json_pack("{s:s}", "writes", writes)});
+
+    run_pace_new_probe(run);
+    return run;
+}
+
+static struct run_builder *refusing(const char *writes, int64_t for_ms, int64_t took_ms)
+{
+    struct run_builder *run = unharmed(writes);
+
+    run_fail(run,
+             &(struct run_failure){
+                 .from_ms = 5100, .until_ms = 5100 + for_ms, .only_new = true, .took_ms = took_ms});
+    return run;
+}
+
+START_TEST(no_new_connections_is_an_outage)
+{
+    struct run_builder *run = refusing("any", 4000, 0);
+    struct judged judged = run_judge(run, "failover-time", NULL);
+    const json_t *details = judged.result.details;
+
+    ck_assert_msg(judged.result.verdict == VERDICT_PASS, "%s", judged.result.text);
+    ck_assert_double_eq_tol(number(details, "outage_ms"), 4050, 1);
+    ck_assert_double_eq_tol(number(details, "resolution_ms"), 100, 1);
+    ck_assert_double_eq_tol(number(json_object_get(details, "new_connections"), "outage_ms"), 4050,
+                            1);
+    ck_assert_double_lt(number(details, "established_outage_ms"), 15);
+    ck_assert(json_is_false(json_object_get(details, "below_resolution")));
+    judged_free(&judged);
+    run_free(run);
+    expect(refusing("any", 4000, 0), 3000, VERDICT_FAIL,
+           "new connections were unavailable for 4.050 s");
+    expect(refusing("any", 4000, 1000), 3000, VERDICT_FAIL, "new connections were unavailable");
+    expect(refusing("any", 4000, 0), 4000, VERDICT_INCONCLUSIVE, "possibly over the bound");
+}
+END_TEST
+
+START_TEST(sampling_alone_does_not_change_the_headline)
+{
+    struct run_builder *run = failing_over("yes");
+
+    run_pace_new_probe(run);
+    expect(run, 30000, VERDICT_PASS, "write outage 1.807 s \u00b1 0.005 s, failover");
+}
+END_TEST
+
+START_TEST(new_connections_never_return)
+{
+    expect(refusing("any", 5000, 0), 3000, VERDICT_FAIL, "unavailable for at least 4.8");
+    expect(refusing("any", 5000, 0), 30000, VERDICT_INCONCLUSIVE, "until the load ended");
+}
+END_TEST
+
+START_TEST(continue_covers_new_connections)
+{
+    expect(refusing("continue", 1500, 0), 30000, VERDICT_FAIL, "`writes: continue` allows");
+    expect(refusing("continue", 800, 0), 30000, VERDICT_PASS, NULL);
+}
+END_TEST
+
+START_TEST(slow_handshakes_are_a_warning)
+{
+    struct run_builder *run = refusing("continue", 1500, 1000);
+    struct judged judged = run_judge(run, "failover-time", NULL);
+
+    ck_assert_msg(judged.result.verdict == VERDICT_PASS, "%s", judged.result.text);
+    ck_assert_uint_eq(json_array_size(json_object_get(judged.result.details, "warnings")), 1);
+    judged_free(&judged);
+    run_free(run);
+    expect(refusing("continue", 3000, 1000), 30000, VERDICT_FAIL, "`writes: continue` allows");
+}
+END_TEST
+
+START_TEST(a_probe_that_did_not_try_proves_nothing)
+{
+    struct run_builder *run = unharmed("any");
+
+    run_skip(run, RUN_NEW_PROBE, 5100, 9100);
+    expect(run, 3000, VERDICT_INCONCLUSIVE, "possibly over the bound");
+}
+END_TEST
+
+START_TEST(new_connections_may_be_only_reported)
+{
+    struct run_builder *run = refusing("continue", 4000, 0);
+    struct judged judged =
+        run_judge(run, "failover-time", json_pack("{s:s}", "new-connections", "reported"));
+    const json_t *details = judged.result.details;
+
+    ck_assert_msg(judged.result.verdict == VERDICT_PASS, "%s", judged.result.text);
+    ck_assert_double_lt(number(details, "outage_ms"), 15);
+    ck_assert_double_eq_tol(number(json_object_get(details, "new_connections"), "outage_ms"), 4050,
+                            1);
+    judged_free(&judged);
+    run_free(run);
+}
+END_TEST
+
+static struct run_builder *exhausted(void)
+{
+    struct run_builder *run = refusing("continue", 4000, 0);
+
+    json_object_set_new(run_find(run, "fault.injected"), "fault",
+                        json_string("postgres.connections"));
+    return run;
+}
+
+START_TEST(older_runs_that_exhaust_connections_keep_their_verdict)
+{
+    struct run_builder *recent = exhausted();
+
+    expect(exhausted(), 30000, VERDICT_PASS, NULL);
+    run_event_in_time(recent, 100, "limits", json_pack("{s:i}", "failover_ms", 30000));
+    expect(recent, 30000, VERDICT_FAIL, "new connections were unavailable");
+}
+END_TEST
+
+/* --- the endpoint as the cause ---------------------------------------------------------------- */
+
+static struct run_builder *through(struct run_builder *run, struct run_failure failure)
+{
+    run_use_address(run);
+    failure.until_ms = RUN_END_MS;
+    run_fail(run, &failure);
+    return run;
+}
+
+START_TEST(the_proxy_is_down)
+{
+    struct run_failure down = {.from_ms = 5000};
+    const char *cause = "writes through the endpoint proxy:5000 failed while n1 accepted direct";
+
+    expect(through(unharmed("any"), down), 3000, VERDICT_FAIL, cause);
+    expect(through(unharmed("any"), down), 30000, VERDICT_INCONCLUSIVE, cause);
+    down.from_ms = 0;
+    expect(through(unharmed("any"), down), 3000, VERDICT_FAIL, cause);
+    expect(through(unharmed("any"), down), 30000, VERDICT_INCONCLUSIVE, cause);
+}
+END_TEST
+
+START_TEST(the_proxy_is_not_blamed_when_no_node_takes_writes)
+{
+    struct run_builder *run = run_standard(&(struct run_plan){.never_back = true});
+
+    run_use_address(run);
+    struct judged judged = run_judge(run, "failover-time", json_pack("{s:i}", "max", 3000));
+    ck_assert_int_eq(judged.result.verdict, VERDICT_FAIL);
+    ck_assert_ptr_null(strstr(judged.result.text, "proxy"));
+    judged_free(&judged);
+    run_free(run);
+}
+END_TEST
+
+START_TEST(the_proxy_leads_to_a_read_only_server)
+{
+    struct run_failure wrong = {.from_ms = 5000, .sqlstate = "25006"};
+
+    expect(through(failing_over("yes"), wrong), 3000, VERDICT_FAIL,
+           "the endpoint proxy:5000 kept sending clients to the old primary n1 (read-only, "
+           "SQLSTATE 25006) while n2 accepted direct writes for 3.2 s");
+    wrong.node = 2;
+    expect(through(failing_over("yes"), wrong), 3000, VERDICT_FAIL, "to the standby n3");
+}
+END_TEST
+
+/* It goes on acknowledging, so the clients of the endpoint never see a gap. */
+static struct run_builder *stuck_on_the_old_primary(void)
+{
+    struct run_builder *run = run_standard(&(struct run_plan){.outage_ms = 1});
+
+    run_use_address(run);
+    for (size_t i = 0; i < run->ledgers[0].count; i++) {
+        run->ledgers[0].records[i].node = 0;
+        run->ledgers[0].records[i].timeline = 1;
+    }
+    return run;
+}
+
+START_TEST(the_proxy_leads_to_an_old_primary_that_takes_writes)
+{
+    const char *cause = "kept sending clients to the old primary n1 while n2 accepted";
+
+    expect(stuck_on_the_old_primary(), 3000, VERDICT_FAIL, cause);
+    expect(stuck_on_the_old_primary(), 30000, VERDICT_INCONCLUSIVE, cause);
+}
+END_TEST
+
+START_TEST(the_proxy_leaves_the_old_primary_too_late)
+{
+    struct run_builder *run = run_standard(&(struct run_plan){.outage_ms = 1});
+
+    run_use_address(run);
+    for (size_t i = 0; i < run->ledgers[0].count; i++) {
+        struct ledger_record *record = &run->ledgers[0].records[i];
+        if (record->kind == LEDGER_OUTCOME && record->done_ns < run_client_ns(9000)) {
+            record->node = 0;
+            record->timeline = 1;
+        }
+    }
+    expect(run, 3000, VERDICT_FAIL, "over the bound: the endpoint proxy:5000 kept sending clients");
+}
+END_TEST
+
+TEST_MAIN("check failover-time, availability", 60, NULL, NULL,
+          the_proxy_leaves_the_old_primary_too_late, a_restart_is_no_failover,
+          direct_probes_name_the_primaries, member_events_name_the_primaries,
+          a_switchover_explains_a_failover, a_refused_switchover_never_passes,
+          no_new_connections_is_an_outage, sampling_alone_does_not_change_the_headline,
+          new_connections_never_return, continue_covers_new_connections,
+          slow_handshakes_are_a_warning, a_probe_that_did_not_try_proves_nothing,
+          new_connections_may_be_only_reported,
+          older_runs_that_exhaust_connections_keep_their_verdict, the_proxy_is_down,
+          the_proxy_is_not_blamed_when_no_node_takes_writes, the_proxy_leads_to_a_read_only_server,
+          the_proxy_leads_to_an_old_primary_that_takes_writes)

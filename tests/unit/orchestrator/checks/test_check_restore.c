@@ -1,0 +1,302 @@
+/* SPDX-License-Identifier: MIT */
+/* tier: fast */
+/* What a restore from the archive alone must bring back: all that was acknowledged before its end.
+ */
+#include <check.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg.h"
+#include "tests/support/runs/run_judge.h"
+#include "tests/support/suite.h"
+
+enum { SEGMENT = 16 * 1024 * 1024, END_MS = 9000, LATER_MS = 9300 };
+
+static struct run_builder *run;
+static bool torn; /* half of one more transaction has come back */
+
+static void setup(void)
+{
+    run = run_standard(&(struct run_plan){0});
+}
+
+/* The archive ends at the position that the server had then. */
+static void restored(int64_t end_ms)
+{
+    char lsn[PG_LSN_TEXT_SIZE];
+
+    pg_lsn_text(run_lsn(end_ms), lsn);
+    run_event_in_time(run, 11900, "restore",
+                      json_pack("{s:s, s:s, s:i, s:[{s:i, s:s}], s:i, s:i, s:i, s:s}", "node", "c1",
+                                "file", "present-restore.tokens", "timeline", 3, "history",
+                                "timeline", 2, "lsn", lsn, "fetch_ms", 300, "recovery_ms", 1700,
+                                "segment_bytes", SEGMENT, "archived_lsn", lsn));
+}
+
+/* As the final primary's set, with the workload's tokens up to that instant, but for one. */
+static void write_set(int64_t until_ms, uint32_t without_client, uint64_t without)
+{
+    char from[192], to[192], line[256];
+    uint64_t tokens = 0;
+
+    snprintf(from, sizeof from, "%s/ledger/present-n2.tokens", run->folder);
+    snprintf(to, sizeof to, "%s/ledger/present-restore.tokens", run->folder);
+    OWNED_FILE FILE *source = fopen(from, "re"), *target = fopen(to, "we");
+    ck_assert(source != NULL && target != NULL);
+    ck_assert_ptr_nonnull(fgets(line, sizeof line, source));
+    fputs(line, target);
+    while (fgets(line, sizeof line, source) != NULL) {
+        uint32_t client;
+        uint64_t first, last;
+        if (sscanf(line, "range %" SCNu32 " %" SCNu64 " %" SCNu64, &client, &first, &last) != 3 ||
+            client > RUN_WORKLOAD)
+            continue;
+        uint64_t end = run_last_before(run, client, LEDGER_ACKED, until_ms);
+        last = last < end ? last : end;
+        if (first > last)
+            continue;
+        tokens += last - first + 1;
+        if (client == without_client && first <= without && without <= last) {
+            fprintf(target, "range %" PRIu32 " %" PRIu64 " %" PRIu64 "\n", client, first,
+                    without - 1);
+            first = without + 1;
+            tokens--;
+        }
+        fprintf(target, "range %" PRIu32 " %" PRIu64 " %" PRIu64 "\n", client, first, last);
+    }
+    if (torn)
+        fprintf(target, "odd %d 900000 rows=1 of=2 bad=0\n", RUN_WORKLOAD);
+    fprintf(target, "end tokens=%" PRIu64 "\n", tokens + torn);
+}
+
+static void expect(int64_t until_ms, uint32_t client, uint64_t without, enum verdict verdict,
+                   const char *part)
+{
+    run_write(run);
+    write_set(until_ms, client, without);
+    expect_verdict(run, "restore", json_object(), verdict, part);
+}
+
+START_TEST(all_up_to_the_end_came_back)
+{
+    restored(END_MS);
+    expect(END_MS, 0, 0, VERDICT_PASS, "came back in 2.0 s; the last 1.0 s of them");
+}
+END_TEST
+
+/* One of the middle: nothing but the archive can have lost it. */
+START_TEST(a_commit_that_does_not_come_back)
+{
+    uint64_t token = run_last_before(run, 2, LEDGER_ACKED, 8000);
+
+    restored(END_MS);
+    expect(END_MS, 2, token, VERDICT_FAIL, "1 acknowledged commits from before the end");
+}
+END_TEST
+
+/* The recovery went further, and all that came later is missing. */
+START_TEST(a_set_that_ends_before_the_archive)
+{
+    restored(LATER_MS);
+    expect(END_MS, 0, 0, VERDICT_FAIL, "did not come back, first of client");
+}
+END_TEST
+
+START_TEST(a_restore_that_failed_is_a_failure)
+{
+    run_event_in_time(run, 11900, "restore",
+                      json_pack("{s:s, s:{s:s, s:s}}", "node", "c1", "error", "code", "failed",
+                                "message", "no backup"));
+    expect(END_MS, 0, 0, VERDICT_FAIL, "no backup");
+}
+END_TEST
+
+START_TEST(one_that_could_not_be_tried_shows_nothing)
+{
+    run_event_in_time(run, 11900, "restore",
+                      json_pack("{s:s, s:{s:s, s:s}}", "node", "c1", "error", "code", "unreachable",
+                                "message", "c1 does not answer"));
+    expect(END_MS, 0, 0, VERDICT_INCONCLUSIVE, "c1 does not answer");
+}
+END_TEST
+
+static void with_server_at(uint64_t bytes_later)
+{
+    char lsn[PG_LSN_TEXT_SIZE];
+
+    restored(END_MS);
+    pg_lsn_text(run_lsn(END_MS) + bytes_later, lsn);
+    json_object_set_new(run_find(run, "restore"), "server_lsn", json_string(lsn));
+}
+
+static void with_all_archived(uint64_t bytes_later)
+{
+    with_server_at(bytes_later);
+    json_t *event = run_find(run, "restore");
+    json_object_set(event, "archived_lsn", json_object_get(event, "server_lsn"));
+}
+
+/* One segment is enough, which would otherwise pass for what is not archived yet. */
+START_TEST(a_restore_that_opens_short)
+{
+    with_all_archived(SEGMENT);
+    expect(END_MS, 0, 0, VERDICT_FAIL, "opened short, without an error");
+}
+END_TEST
+
+START_TEST(one_that_opens_before_the_run_began)
+{
+    with_all_archived(SEGMENT);
+    json_object_del(run_find(run, "restore"), "file");
+    expect(END_MS, 0, 0, VERDICT_FAIL, "opened short, without an error");
+}
+END_TEST
+
+START_TEST(a_last_record_may_go_on_behind_the_archive)
+{
+    with_all_archived(40);
+    expect(END_MS, 0, 0, VERDICT_PASS, "came back in");
+}
+END_TEST
+
+START_TEST(one_that_ends_within_the_last_segment)
+{
+    with_all_archived(SEGMENT - 1);
+    expect(END_MS, 0, 0, VERDICT_FAIL, "from before the end of the archive did not");
+}
+END_TEST
+
+START_TEST(nobody_knows_how_far_the_archive_should_go)
+{
+    restored(END_MS);
+    json_object_del(run_find(run, "restore"), "archived_lsn");
+    expect(END_MS, 0, 0, VERDICT_INCONCLUSIVE, "did not say how far");
+}
+END_TEST
+
+START_TEST(a_store_that_was_not_slow)
+{
+    restored(END_MS);
+    json_object_set_new(run_find(run, "restore"), "slowed_bytes", json_integer(0));
+    expect(END_MS, 0, 0, VERDICT_INCONCLUSIVE, "was to be slow");
+}
+END_TEST
+
+START_TEST(a_restore_that_takes_too_long)
+{
+    restored(END_MS);
+    run_write(run);
+    write_set(END_MS, 0, 0);
+    expect_verdict(run, "restore", json_pack("{s:i}", "max", 1900), VERDICT_FAIL,
+                   "took 2.0 s, bound 1.9 s");
+}
+END_TEST
+
+/* Among the last ones it would pass for one that is not archived yet. */
+START_TEST(half_a_transaction_that_comes_back)
+{
+    restored(END_MS);
+    torn = true;
+    expect(END_MS, 0, 0, VERDICT_FAIL, "1 transactions came back torn");
+}
+END_TEST
+
+/* The server knows of its backlog. */
+START_TEST(a_recovery_that_ends_segments_too_early)
+{
+    with_server_at(3 * SEGMENT);
+    expect(END_MS, 0, 0, VERDICT_INCONCLUSIVE, "the archive is behind");
+}
+END_TEST
+
+START_TEST(a_recovery_that_lacks_the_segment_under_way)
+{
+    with_server_at(SEGMENT - 1);
+    expect(END_MS, 0, 0, VERDICT_PASS, "came back in");
+}
+END_TEST
+
+static void to_the_point_of(int64_t ms)
+{
+    char lsn[PG_LSN_TEXT_SIZE];
+
+    pg_lsn_text(run_lsn(ms), lsn);
+    json_object_set_new(run_find(run, "restore"), "target",
+                        json_pack("{s:s, s:s}", "lsn", lsn, "at", lsn));
+}
+
+START_TEST(a_point_that_was_reached)
+{
+    restored(END_MS);
+    to_the_point_of(END_MS - 100);
+    expect(END_MS, 0, 0, VERDICT_PASS, "none from behind it");
+}
+END_TEST
+
+START_TEST(a_recovery_that_ends_before_its_point)
+{
+    restored(END_MS);
+    to_the_point_of(LATER_MS);
+    expect(END_MS, 0, 0, VERDICT_FAIL, "before the point");
+}
+END_TEST
+
+/* It says that it ended earlier than it did. */
+START_TEST(commits_from_behind_the_end)
+{
+    restored(END_MS);
+    expect(LATER_MS, 0, 0, VERDICT_FAIL, "came back from behind the position");
+}
+END_TEST
+
+static void examined(json_t *list)
+{
+    restored(END_MS);
+    json_object_set_new(run_find(run, "restore"), "examined", list);
+}
+
+START_TEST(a_restored_server_that_is_damaged)
+{
+    examined(json_pack("[{s:s, s:b, s:i, s:[]}, {s:s, s:b, s:i, s:[s]}]", "method", "amcheck", "ok",
+                       1, "count", 7, "problems", "method", "checksums", "ok", 0, "count", 900,
+                       "problems", "16384 block 3"));
+    expect(END_MS, 0, 0, VERDICT_FAIL, "damaged: 16384 block 3");
+}
+END_TEST
+
+START_TEST(an_examination_that_could_not_be_made_is_told)
+{
+    examined(json_pack("[{s:s, s:{s:s, s:s}}]", "method", "backup", "error", "code", "refused",
+                       "message", "no room"));
+    expect(END_MS, 0, 0, VERDICT_PASS, "came back in");
+}
+END_TEST
+
+START_TEST(an_archive_that_ends_before_the_run_shows_nothing)
+{
+    run_event_in_time(run, 11900, "restore", json_pack("{s:s}", "node", "c1"));
+    expect(END_MS, 0, 0, VERDICT_INCONCLUSIVE, "ends before the run began");
+}
+END_TEST
+
+START_TEST(without_a_restore_nothing_is_known)
+{
+    expect(END_MS, 0, 0, VERDICT_INCONCLUSIVE, "nothing was restored");
+}
+END_TEST
+
+TEST_MAIN("check restore", 20, setup, NULL, all_up_to_the_end_came_back,
+          a_commit_that_does_not_come_back, a_restore_that_opens_short,
+          one_that_ends_within_the_last_segment, one_that_opens_before_the_run_began,
+          a_last_record_may_go_on_behind_the_archive, nobody_knows_how_far_the_archive_should_go,
+          a_store_that_was_not_slow, a_restore_that_takes_too_long,
+          half_a_transaction_that_comes_back, a_set_that_ends_before_the_archive,
+          a_restore_that_failed_is_a_failure, one_that_could_not_be_tried_shows_nothing,
+          a_recovery_that_ends_segments_too_early, a_recovery_that_lacks_the_segment_under_way,
+          a_point_that_was_reached, a_recovery_that_ends_before_its_point,
+          commits_from_behind_the_end, a_restored_server_that_is_damaged,
+          an_examination_that_could_not_be_made_is_told,
+          an_archive_that_ends_before_the_run_shows_nothing, without_a_restore_nothing_is_known)

@@ -1,0 +1,221 @@
+/* SPDX-License-Identifier: MIT */
+/* tier: fast */
+/* What every HA driver must keep, and the Patroni driver's requests during a run. */
+#include "tests/unit/topologies/ha/ha_post.h"
+#include "tests/unit/topologies/ha/ha_scene.h"
+#include "tests/unit/topologies/ha/patroni_answers.h"
+
+static struct error err;
+
+static void setup(void)
+{
+    setup_scene();
+    scene_topology.endpoint.managed = false;
+    fake_route = "n1";
+    ck_assert_int_eq(loop_new(&fake_loop, &err), STATUS_OK);
+}
+
+static void teardown(void)
+{
+    loop_free(fake_loop);
+}
+
+/* ---- every driver ---- */
+
+static void check_descriptor(const struct ha_driver *driver)
+{
+    ck_assert_msg(driver->summary != NULL && driver->whose != NULL, "%s", driver->name);
+    ck_assert_msg(driver->begin != NULL && driver->state != NULL && driver->attend != NULL &&
+                      driver->recover != NULL && driver->end != NULL,
+                  "%s lacks a required function", driver->name);
+    ck_assert_msg((driver->resume != NULL) == (driver->ordeal_may != 0),
+                  "%s: exactly the drivers that act can resume", driver->name);
+    ck_assert_msg(driver->predict == NULL || driver->inspect != NULL,
+                  "%s predicts without settings", driver->name);
+    ck_assert_msg(driver->process == NULL || driver->ordeal_may == 0,
+                  "%s: Ordeal would act beside the manager's daemon", driver->name);
+    ck_assert_msg(!ha_may(driver, HA_RESTORE) || ha_may(driver, HA_STOP_SERVER),
+                  "%s restores, but may not start a server", driver->name);
+    ck_assert(driver->api_port >= 0 && driver->api_port <= UINT16_MAX);
+}
+
+START_TEST(every_driver_is_complete)
+{
+    size_t count = 0;
+
+    for (const char *const *name = ha_names(); *name != NULL; name++, count++) {
+        const struct ha_driver *driver = ha_find(*name);
+
+        ck_assert_ptr_nonnull(driver);
+        assert_contains(ha_names_text(), *name);
+        for (const char *const *other = ha_names(); other != name; other++)
+            ck_assert_str_ne(*other, *name);
+        check_descriptor(driver);
+        scene_topology.ha.manager = *name;
+        ck_assert_ptr_eq(ha_of(&scene_topology, false), driver);
+        ck_assert_uint_eq(ha_of(&scene_topology, true)->ordeal_may, 0);
+        ck_assert(driver->ordeal_may != 0 || ha_of(&scene_topology, true) == driver);
+    }
+    ck_assert_uint_ge(count, 3);
+}
+END_TEST
+
+/* A change of one of these must always count as residue. */
+START_TEST(no_driver_owns_what_faults_change)
+{
+    static const char *const settings[] = {"fsync",           "synchronous_commit", "work_mem",
+                                           "max_connections", "archive_command",    "autovacuum"};
+
+    for (const char *const *name = ha_names(); *name != NULL; name++)
+        for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)
+            ck_assert_msg(!ha_owns_setting(ha_find(*name), settings[i]), "%s owns %s", *name,
+                          settings[i]);
+}
+END_TEST
+
+START_TEST(patroni_owns_what_it_writes_at_a_demotion)
+{
+    static const char *const settings[] = {"recovery_target",          "recovery_target_lsn",
+                                           "recovery_target_name",     "recovery_target_time",
+                                           "recovery_target_timeline", "recovery_target_xid",
+                                           "primary_conninfo",         "primary_slot_name"};
+
+    for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++) {
+        ck_assert_msg(ha_owns_setting(ha_find("patroni"), settings[i]), "%s", settings[i]);
+        ck_assert_msg(!ha_owns_setting(ha_find("observe"), settings[i]), "%s", settings[i]);
+    }
+}
+END_TEST
+
+START_TEST(a_driver_without_permissions_changes_nothing)
+{
+    for (const char *const *name = ha_names(); *name != NULL; name++) {
+        if (ha_find(*name)->ordeal_may != 0)
+            continue;
+        model_healthy();
+        begin(*name);
+        crash_server("n1");
+        attend_for(5000);
+        ck_assert_int_eq(scene.driver->recover(&scene, deadline_in_ms(3000), &err), STATUS_TIMEOUT);
+        assert_contains(err.message, "no node is primary");
+        assert_contains(err.hint, scene.driver->whose);
+        ck_assert_str_eq(buffer_text(&fake_calls), "");
+        end_scene();
+    }
+}
+END_TEST
+
+/* ---- Patroni ---- */
+
+static void pass_time(int64_t ms)
+{
+    fake_now_ns += ms * NS_PER_MS;
+    ck_assert_int_eq(loop_turn(fake_loop, 0, &err), STATUS_OK);
+}
+
+static void answer_roles(const char *n1, const char *n2, const char *n3)
+{
+    ck_assert_pstr_eq(json_text(fake_post.params, "path", NULL), "/cluster");
+    fake_post_answer(json_pack("{s:i, s:o}", "status", 200, "body", cluster_answer(n1, n2, n3)));
+}
+
+START_TEST(the_leader_lock_is_followed_while_writes_stall)
+{
+    begin("patroni");
+    pass_time(1000);
+    ck_assert_ptr_null(fake_post.method);
+    crash_server("n1");
+    pass_time(500);
+    ck_assert_pstr_eq(fake_post.node, "n2");
+    answer_roles("leader", "replica", "replica");
+    ck_assert_uint_eq(scene_event_count, 0);
+    for (int i = 0; i < 2; i++) {
+        pass_time(200);
+        answer_roles("replica", "replica", "replica");
+    }
+    ck_assert_uint_eq(scene_event_count, 1);
+    ck_assert_str_eq(told("ha.expire")->node, "n1");
+    pass_time(200);
+    answer_roles("replica", "replica", "leader");
+    ck_assert_uint_eq(scene_event_count, 2);
+    ck_assert_str_eq(told("ha.elect")->node, "n3");
+    ck_assert_int_eq(json_number(told("ha.elect")->details, "resolution_ms", 0), 200);
+    end_scene();
+}
+END_TEST
+
+START_TEST(no_answer_is_no_expired_lock)
+{
+    begin("patroni");
+    crash_server("n1");
+    pass_time(500);
+    fake_post_answer(NULL);
+    pass_time(200);
+    ck_assert_pstr_eq(fake_post.node, "n3");
+    fake_post_answer(quoted_json("{'status':503,'body':{}}"));
+    pass_time(200);
+    ck_assert_pstr_eq(fake_post.node, "n2");
+    pass_time(1000); /* one request at a time */
+    scene.driver->end(&scene);
+    answer_roles("replica", "leader", "replica"); /* after the end */
+    pass_time(1000);
+    ck_assert_ptr_null(fake_post.method);
+    ck_assert_uint_eq(scene_event_count, 0);
+}
+END_TEST
+
+static void on_switched(void *argument, const struct topology_node *to, const struct error *error)
+{
+    ck_assert((to == NULL) != (error == NULL));
+    *(const struct topology_node **) argument = to;
+    err = error != NULL ? *error : (struct error){0};
+}
+
+START_TEST(a_switchover_waits_longer_than_patroni_does)
+{
+    const struct ha_driver *driver = ha_find("patroni");
+    OWNED_JSON json_t *values = quoted_json("{'loop_wait':30}");
+    const struct topology_node *to = NULL;
+
+    scene.settings.values = values;
+    driver->switchover(&scene, &model_nodes[0], &model_nodes[1], on_switched, &to);
+    ck_assert_pstr_eq(fake_post.method, "ha.switchover");
+    ck_assert_str_eq(json_text(fake_post.params, "leader", ""), "n1");
+    ck_assert_str_eq(json_text(fake_post.params, "candidate", ""), "n2");
+    ck_assert_int_gt(json_number(fake_post.params, "timeout_ms", 0), 60000);
+    ck_assert_int_gt(fake_post.timeout_ms, json_number(fake_post.params, "timeout_ms", 0));
+    fake_post_answer(json_pack("{s:i, s:s}", "status", 200, "body",
+                               "Switched over to \"n3\" instead of \"n2\""));
+    ck_assert_ptr_eq(to, &model_nodes[2]);
+    driver->switchover(&scene, &model_nodes[2], NULL, on_switched, &to);
+    ck_assert_ptr_null(json_object_get(fake_post.params, "candidate"));
+    fake_post_answer(NULL);
+    ck_assert_ptr_null(to);
+    ck_assert_int_eq(err.code, STATUS_TIMEOUT);
+}
+END_TEST
+
+/* The model's agents answer ha.request with nothing. */
+START_TEST(a_patroni_that_gives_no_answer_is_refused_and_not_healthy)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct ha_state state;
+    struct ha_window window;
+
+    scene.driver = ha_find("patroni");
+    ck_assert_int_eq(ha_inspect(&scene, arena, &err), STATUS_REFUSED);
+    assert_contains(err.message, "the state of Patroni on n1 is unknown");
+    ck_assert(!scene.driver->predict(&scene, FAILURE_NODE, &window));
+    ck_assert_int_eq(scene.driver->state(&scene, arena, &state, &err), STATUS_OK);
+    ck_assert(!ha_healthy(&state, &err));
+    assert_contains(err.message, "n1: Patroni gives no view of the cluster");
+    buffer_done(&fake_calls);
+}
+END_TEST
+
+TEST_MAIN("ha_drivers", 20, setup, teardown, every_driver_is_complete,
+          no_driver_owns_what_faults_change, patroni_owns_what_it_writes_at_a_demotion,
+          a_driver_without_permissions_changes_nothing,
+          the_leader_lock_is_followed_while_writes_stall, no_answer_is_no_expired_lock,
+          a_switchover_waits_longer_than_patroni_does,
+          a_patroni_that_gives_no_answer_is_refused_and_not_healthy)
