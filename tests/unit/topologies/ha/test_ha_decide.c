@@ -3,7 +3,7 @@
 /* Every decision of the runbook as a function of what is seen and remembered. */
 #include "lib/base/owned.h"
 #include "tests/unit/topologies/ha/ha_scene.h"
-#include "topologies/ha/decide.h"
+#include "topologies/ha/manual/decide.h"
 
 static struct arena *arena;
 static struct memory memory;

@@ -3,8 +3,8 @@
 /* What Patroni's answers to GET /cluster and POST /switchover mean. */
 #include "tests/support/suite.h"
 #include "tests/unit/topologies/ha/patroni_answers.h"
-#include "topologies/ha/patroni_calls.h"
-#include "topologies/ha/patroni_cluster.h"
+#include "topologies/ha/patroni/patroni_calls.h"
+#include "topologies/ha/patroni/patroni_cluster.h"
 
 static struct topology_node nodes[] = {
     {.name = "host-1", .application_name = "n1", .roles = ROLE_DATABASE},

@@ -7,7 +7,7 @@
 #include "lib/os/process.h"
 #include "tests/support/suite.h"
 #include "tests/unit/topologies/ha/patroni_answers.h"
-#include "topologies/ha/patroni_config.h"
+#include "topologies/ha/patroni/patroni_config.h"
 
 #define PYTHON "/var/cache/ordeal/patroni/bin/python"
 #define LAB "'loop_wait':5,'retry_timeout':5,'synchronous_mode':'quorum'"

@@ -8,7 +8,7 @@
 #include "tests/support/commands.h"
 #include "tests/support/suite.h"
 #include "tests/unit/topologies/ha/patroni_answers.h"
-#include "topologies/ha/patroni_config.h"
+#include "topologies/ha/patroni/patroni_config.h"
 #include "topologies/lab/ops/topology_file.h"
 #include "topologies/lab/services/etcd.h"
 #include "topologies/lab/services/haproxy.h"

@@ -6,7 +6,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/pg/pg.h"
-#include "topologies/ha/runbook.h"
+#include "topologies/ha/manual/runbook.h"
 
 enum {
     PROBE_TIMEOUT_MS = 2000,

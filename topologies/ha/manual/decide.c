@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "topologies/ha/decide.h"
+#include "topologies/ha/manual/decide.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -7,7 +7,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
-#include "topologies/ha/runbook.h"
+#include "topologies/ha/manual/runbook.h"
 
 static const char *const stages[] = {
     [STAGE_CALM] = "calm", [STAGE_PROMOTING] = "promoting", [STAGE_OPENING] = "opening"};

@@ -10,7 +10,7 @@
 #ifndef ORDEAL_TOPOLOGIES_HA_RUNBOOK_H
 #define ORDEAL_TOPOLOGIES_HA_RUNBOOK_H
 
-#include "topologies/ha/decide.h"
+#include "topologies/ha/manual/decide.h"
 
 enum stage {
     STAGE_CALM,      /* the remembered primary is the primary, or nothing was done about it yet */

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "lib/data/json.h"
-#include "topologies/ha/decide.h"
+#include "topologies/ha/manual/decide.h"
 
 enum { START_TRIES = 2, POINT_TRIES = 3 };
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "lib/pg/slot_name.h"
-#include "topologies/topology_reading.h"
+#include "topologies/file/topology_reading.h"
 
 enum { AGENT_PORT = 7432, HOST_NAME_LENGTH = 253 };
 

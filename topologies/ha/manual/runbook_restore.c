@@ -10,7 +10,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "topologies/archive/archiver.h"
-#include "topologies/ha/runbook.h"
+#include "topologies/ha/manual/runbook.h"
 
 enum { LOOK_MS = 200, ANSWER_MARGIN_MS = 1000 };
 

@@ -9,7 +9,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "topologies/ha/runbook.h"
+#include "topologies/ha/manual/runbook.h"
 
 enum {
     PASS_MS = 200,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "topologies/ha/memory.h"
+#include "topologies/ha/manual/memory.h"
 
 #include <stdio.h>
 #include <string.h>

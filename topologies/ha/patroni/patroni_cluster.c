@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "topologies/ha/patroni_cluster.h"
+#include "topologies/ha/patroni/patroni_cluster.h"
 
 #include <string.h>
 

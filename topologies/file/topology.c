@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "topologies/archive/archiver.h"
-#include "topologies/topology_reading.h"
+#include "topologies/file/topology_reading.h"
 
 enum { NAME_MAX_LENGTH = 32 };
 enum { MINUTE_MS = 60000, BACKUP_MS = 10 * MINUTE_MS, RESTORE_MS = 30 * MINUTE_MS };

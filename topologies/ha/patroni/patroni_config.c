@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "topologies/ha/patroni_config.h"
+#include "topologies/ha/patroni/patroni_config.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

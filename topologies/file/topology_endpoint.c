@@ -2,7 +2,7 @@
 /* The section `endpoint` of a topology file: a list of database nodes, or one address. */
 #include <string.h>
 
-#include "topologies/topology_reading.h"
+#include "topologies/file/topology_reading.h"
 
 struct endpoint_section {
     const char *const *hosts;

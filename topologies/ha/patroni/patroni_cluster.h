@@ -3,7 +3,7 @@
 #ifndef ORDEAL_TOPOLOGIES_HA_PATRONI_CLUSTER_H
 #define ORDEAL_TOPOLOGIES_HA_PATRONI_CLUSTER_H
 
-#include "topologies/ha/patroni_config.h"
+#include "topologies/ha/patroni/patroni_config.h"
 
 /* The name of the member that holds the leader lock, or NULL. */
 const char *patroni_leader(const json_t *cluster);

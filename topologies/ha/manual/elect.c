@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "topologies/ha/elect.h"
+#include "topologies/ha/manual/elect.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -9,7 +9,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/os/process.h"
-#include "topologies/ha/runbook.h"
+#include "topologies/ha/manual/runbook.h"
 
 enum {
     FENCE_TIMEOUT_MS = 5000,

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-#include "topologies/ha/patroni_lock.h"
+#include "topologies/ha/patroni/patroni_lock.h"
 
 #include <stdlib.h>
 
 #include "lib/base/clock.h"
-#include "topologies/ha/patroni_calls.h"
-#include "topologies/ha/patroni_cluster.h"
+#include "topologies/ha/patroni/patroni_calls.h"
+#include "topologies/ha/patroni/patroni_cluster.h"
 #include "topologies/ha/watch.h"
 
 enum { POLL_MS = 200 };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "topologies/ha/patroni_calls.h"
+#include "topologies/ha/patroni/patroni_calls.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "lib/base/owned.h"
-#include "topologies/ha/runbook.h"
+#include "topologies/ha/manual/runbook.h"
 
 enum { CALL_MS = 10000, ANSWER_MARGIN_MS = 1000 };
 

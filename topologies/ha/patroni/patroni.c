@@ -7,9 +7,9 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "topologies/ha/patroni_calls.h"
-#include "topologies/ha/patroni_cluster.h"
-#include "topologies/ha/patroni_lock.h"
+#include "topologies/ha/patroni/patroni_calls.h"
+#include "topologies/ha/patroni/patroni_cluster.h"
+#include "topologies/ha/patroni/patroni_lock.h"
 #include "topologies/ha/watch.h"
 
 enum { WATCHDOG_ASK_MS = 5000, SAFETY_MARGIN_S = 5 /* Patroni's default */ };

@@ -2,8 +2,8 @@
 /* The section `ha` of a topology file. */
 #include <string.h>
 
+#include "topologies/file/topology_reading.h"
 #include "topologies/ha/ha.h"
-#include "topologies/topology_reading.h"
 
 enum { DETECT_MS = 1000, ETCD_PORT = 2379 };
 

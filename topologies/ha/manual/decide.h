@@ -6,7 +6,7 @@
 #ifndef ORDEAL_TOPOLOGIES_HA_DECIDE_H
 #define ORDEAL_TOPOLOGIES_HA_DECIDE_H
 
-#include "topologies/ha/elect.h"
+#include "topologies/ha/manual/elect.h"
 
 enum decision {
     DECIDE_WAIT,     /* a failover would not help, or not yet */

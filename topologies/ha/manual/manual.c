@@ -12,7 +12,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/pg/slot_name.h"
-#include "topologies/ha/runbook.h"
+#include "topologies/ha/manual/runbook.h"
 
 enum {
     PRIMARY_TIMEOUT_MS = 5000, /* begin: until a primary that answers late has done so, */

@@ -5,7 +5,7 @@
 #ifndef ORDEAL_TOPOLOGIES_HA_ELECT_H
 #define ORDEAL_TOPOLOGIES_HA_ELECT_H
 
-#include "topologies/ha/memory.h"
+#include "topologies/ha/manual/memory.h"
 #include "topologies/ha/quorum.h"
 
 struct candidate {

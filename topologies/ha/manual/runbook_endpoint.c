@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "topologies/ha/runbook.h"
+#include "topologies/ha/manual/runbook.h"
 
 enum { ROUTE_TIMEOUT_MS = 2000 };
 
