@@ -8,8 +8,8 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/cli/command.h"
-#include "orchestrator/engine/together.h"
 #include "orchestrator/scenario/owners.h"
+#include "orchestrator/scenario/together.h"
 
 enum {
     SUPPORTED_MS = 5000,

@@ -13,7 +13,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/cli/command.h"
 #include "orchestrator/engine/engine_state.h"
-#include "orchestrator/engine/topology_json.h"
+#include "orchestrator/record/topology_json.h"
 #include "orchestrator/scenario/owners.h"
 
 enum { CONNECT_MS = 15000, RESUME_MS = 3000 };

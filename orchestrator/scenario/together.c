@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "orchestrator/engine/together.h"
+#include "orchestrator/scenario/together.h"
 
 #include "lib/base/clock.h"
 

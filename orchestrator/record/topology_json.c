@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "orchestrator/engine/topology_json.h"
+#include "orchestrator/record/topology_json.h"
 
 #include <stdlib.h>
 
