@@ -11,7 +11,7 @@
 
 #include "agents/core/guardian_client.h"
 #include "agents/core/method.h"
-#include "agents/server.h"
+#include "agents/core/options.h"
 #include "lib/base/clock.h"
 #include "lib/os/process.h"
 #include "lib/rpc/rpc.h"

@@ -75,46 +75,6 @@ const char *const *invocation_rest(const struct invocation *invocation)
     return invocation->rest;
 }
 
-const char *program_folder(void)
-{
-    static char folder[PATH_MAX];
-
-    if (folder[0] == '\0') {
-        ssize_t length = readlink("/proc/self/exe", folder, sizeof folder - 1);
-        if (length <= 0)
-            return ".";
-        folder[length] = '\0';
-        char *slash = strrchr(folder, '/');
-        if (slash != NULL && slash != folder)
-            *slash = '\0';
-    }
-    return folder;
-}
-
-static int exit_code_of(enum status status)
-{
-    switch (status) {
-    case STATUS_USAGE:
-        return EXIT_USAGE;
-    case STATUS_ABORTED:
-        return EXIT_ABORTED;
-    case STATUS_INTERNAL:
-        return EXIT_INTERNAL;
-    default: /* nothing was changed, or it was put back */
-        return EXIT_REFUSED;
-    }
-}
-
-int command_fail(const struct error *err)
-{
-    fprintf(stderr, "ordeal: %s\n", err->message);
-    if (err->detail[0] != '\0')
-        fprintf(stderr, "  detail: %s\n", err->detail);
-    if (err->hint[0] != '\0')
-        fprintf(stderr, "  hint: %s\n", err->hint);
-    return exit_code_of(err->code);
-}
-
 /* --- parsing --------------------------------------------------------------------------------- */
 
 /* How many words of argv the name takes; 0 when it is not this command. */

@@ -11,18 +11,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "lib/base/error.h"
-
-enum exit_code {
-    EXIT_PASS = 0,
-    EXIT_FAIL = 1,
-    EXIT_INCONCLUSIVE = 2,
-    EXIT_ABORTED = 3,
-    EXIT_REFUSED = 4,
-    EXIT_NOT_RECOVERED = 5,
-    EXIT_USAGE = 64,
-    EXIT_INTERNAL = 70
-};
+#include "orchestrator/base/exit_code.h"
 
 struct command_option {
     const char *name;  /* long name without dashes; NULL ends the table */
@@ -53,11 +42,7 @@ const char *invocation_repeated(const struct invocation *invocation, const char 
                                 size_t index);
 /* Everything after "--", NULL-terminated; NULL when there was none. */
 const char *const *invocation_rest(const struct invocation *invocation);
-/* Folder of this program (for ordeald, topologies, scenarios), and name it was called by. */
-const char *program_folder(void);
 
-/* Print the error (and hint) to stderr and give the exit code for its status. */
-int command_fail(const struct error *err);
 /* The whole program: parse argv and run. */
 int command_main(int argc, char **argv);
 

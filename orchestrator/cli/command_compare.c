@@ -6,6 +6,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
 #include "lib/data/json.h"
+#include "orchestrator/base/directories.h"
 #include "orchestrator/cli/files.h"
 #include "orchestrator/compare/comparison.h"
 

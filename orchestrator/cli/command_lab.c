@@ -9,6 +9,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "orchestrator/base/directories.h"
 #include "orchestrator/cli/command.h"
 #include "topologies/lab/lab.h"
 

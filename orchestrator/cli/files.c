@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/cli/files.h"
 
-#include <dirent.h>
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "faults/common/setting_list.h"
@@ -83,98 +80,6 @@ enum status files_scenario(struct arena *arena, const char *name, const struct t
         scenario_load(arena, scenario_find(arena, name), topology, ret_file, &errors, err);
 
     files_complain(&errors);
-    return status;
-}
-
-/* ---- run directories ---- */
-
-static enum status make_parents(struct arena *arena, const char *path, struct error *err)
-{
-    char *copy = arena_strdup(arena, path);
-
-    for (char *slash = strchr(copy + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
-        *slash = '\0';
-        if (mkdir(copy, 0755) != 0 && errno != EEXIST)
-            return error_system(err, "creating %s", copy);
-        *slash = '/';
-    }
-    return STATUS_OK;
-}
-
-static enum status want_empty(const char *path, struct error *err)
-{
-    OWNED_DIR DIR *folder = opendir(path);
-    const struct dirent *entry;
-
-    if (folder == NULL)
-        return error_system(err, "opening %s", path);
-    while ((entry = readdir(folder)) != NULL) {
-        if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
-            continue;
-        error_set(err, STATUS_REFUSED, "the run directory %s is not empty", path);
-        error_hint(err, "Name another one with -o: what a run found is never overwritten.");
-        return STATUS_REFUSED;
-    }
-    return STATUS_OK;
-}
-
-static const char *default_folder(struct arena *arena, const char *name)
-{
-    char wall[WALL_TEXT_SIZE];
-
-    clock_wall_text(clock_wall_ns(), wall);
-    return arena_printf(arena, "runs/%.4s%.2s%.2sT%.2s%.2s%.2s-%s", wall, wall + 5, wall + 8,
-                        wall + 11, wall + 14, wall + 17, name);
-}
-
-/* Two runs in one second get a number each. */
-static enum status make_unique(struct arena *arena, const char *path, const char **ret_path,
-                               struct error *err)
-{
-    const char *candidate = path;
-
-    for (int i = 2; i < 100; i++) {
-        if (mkdir(candidate, 0755) == 0) {
-            *ret_path = candidate;
-            return STATUS_OK;
-        }
-        if (errno != EEXIST)
-            break;
-        candidate = arena_printf(arena, "%s-%d", path, i);
-    }
-    return error_system(err, "creating %s", candidate);
-}
-
-enum status files_outer_folder(struct arena *arena, const char *wanted, const char *name,
-                               const char **ret_folder, struct error *err)
-{
-    const char *path = wanted != NULL ? wanted : default_folder(arena, name);
-    enum status status = make_parents(arena, path, err);
-
-    if (status != STATUS_OK)
-        return status;
-    if (wanted == NULL)
-        return make_unique(arena, path, ret_folder, err);
-    if (mkdir(path, 0755) != 0 && errno != EEXIST)
-        return error_system(err, "creating %s", path);
-    *ret_folder = path;
-    return want_empty(path, err);
-}
-
-enum status files_run_folder(struct arena *arena, const char *wanted, const char *name,
-                             const char **ret_folder, struct error *err)
-{
-    static const char *const inner[] = {"ledger", "nodes", "samples"};
-    const char *folder = NULL;
-    enum status status = files_outer_folder(arena, wanted, name, &folder, err);
-
-    for (size_t i = 0; status == STATUS_OK && i < sizeof inner / sizeof inner[0]; i++) {
-        const char *path = arena_printf(arena, "%s/%s", folder, inner[i]);
-        if (mkdir(path, 0755) != 0)
-            status = error_system(err, "creating %s", path);
-    }
-    if (status == STATUS_OK)
-        *ret_folder = folder;
     return status;
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * What commands share: the topology that is meant, scenario files with all their errors, run
- * directories, and a connection for a command that is not a run.
+ * What commands share: the topology that is meant, scenario files with all their errors,
+ * and a connection for a command that is not a run.
  */
 #ifndef ORDEAL_ORCHESTRATOR_FILES_H
 #define ORDEAL_ORCHESTRATOR_FILES_H
@@ -26,15 +26,6 @@ MUST_CHECK enum status files_topology_of(struct arena *arena, const struct invoc
 MUST_CHECK enum status files_scenario(struct arena *arena, const char *name,
                                       const struct topology *topology,
                                       struct scenario_file *ret_file, struct error *err);
-/*
- * Make a run directory with its folders: `wanted` (refused when it is not empty), or
- * runs/TIME-NAME. A part of a profile or of repeats lies in the `wanted` of the whole.
- */
-MUST_CHECK enum status files_run_folder(struct arena *arena, const char *wanted, const char *name,
-                                        const char **ret_folder, struct error *err);
-/* The same without the folders of a run: what repeats and profiles put theirs into. */
-MUST_CHECK enum status files_outer_folder(struct arena *arena, const char *wanted, const char *name,
-                                          const char **ret_folder, struct error *err);
 /* Sessions with every node under a run id of its own ("recover-1a2b3c"), or with those that answer.
  */
 MUST_CHECK enum status files_connect(struct arena *arena, const struct topology *topology,

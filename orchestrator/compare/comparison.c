@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "orchestrator/cli/command.h"
+#include "orchestrator/base/exit_code.h"
 
 static const char *const letters[SERVERS] = {"A", "B"};
 

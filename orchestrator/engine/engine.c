@@ -11,7 +11,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/version.h"
 #include "lib/data/json.h"
-#include "orchestrator/cli/command.h"
+#include "orchestrator/base/exit_code.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/record/topology_json.h"
 #include "orchestrator/scenario/owners.h"

@@ -10,7 +10,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "orchestrator/cli/command.h"
+#include "orchestrator/base/exit_code.h"
 #include "orchestrator/engine/engine_logs.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/reports/report.h"

@@ -8,7 +8,8 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "orchestrator/cli/files.h"
+#include "orchestrator/base/directories.h"
+#include "orchestrator/base/exit_code.h"
 #include "orchestrator/reports/cells.h"
 
 enum { WIDTH = 100, INDENT = 4 };

@@ -7,7 +7,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
-#include "orchestrator/cli/command.h"
+#include "orchestrator/base/exit_code.h"
 #include "orchestrator/reports/report.h"
 #include "orchestrator/residue/residue.h"
 

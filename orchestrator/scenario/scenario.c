@@ -9,7 +9,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "orchestrator/cli/command.h"
+#include "orchestrator/base/directories.h"
 #include "orchestrator/scenario/plan.h"
 
 enum {

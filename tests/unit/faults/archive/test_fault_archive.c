@@ -77,7 +77,7 @@ static void find_programs(void)
 
     ck_assert_int_gt(readlink("/proc/self/exe", self, sizeof self - 1), 0);
     snprintf(programs, sizeof programs, "%s", dirname(self));
-    must_shell("ln -sf ../../ordeal-s3 %s/ordeal-s3", programs);
+    must_shell("ln -sf ../../../../ordeal-s3 %s/ordeal-s3", programs);
 }
 
 static void start_store(void)

@@ -490,7 +490,7 @@ static void start_cluster(void)
     char self[PATH_MAX] = "";
 
     ck_assert_int_gt(readlink("/proc/self/exe", self, sizeof self - 1), 0);
-    must_shell("ln -sf ../../ordeal-http %s/ordeal-http", dirname(self));
+    must_shell("ln -sf ../../../../ordeal-http %s/ordeal-http", dirname(self));
     OWNED_MEMORY char *script = realpath("tests/support/patroni_pair", NULL);
     ck_assert_ptr_nonnull(script);
     must_shell("cp %s " PAIR "; " PAIR "up", script);
