@@ -25,6 +25,7 @@
 #include <sys/types.h>
 
 #include "faults/cluster.h"
+#include "faults/metric.h"
 #include "lib/base/error.h"
 #include "lib/data/param.h"
 
@@ -126,6 +127,8 @@ struct fault {
     const char *excludes; /* group: two active faults of one group on one target are refused */
     const char *secret;   /* member of its record that may hold one, and so stays on the node */
     const struct param *params;
+    const char *limitation; /* what it does not model, for the report of every run that uses it */
+    const struct fault_metrics *metrics; /* NULL: reports show none */
 
     /* Pure: what param tables cannot say. Optional. */
     enum status (*validate)(const json_t *params, struct error *err);

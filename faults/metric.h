@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: MIT */
+/* What a fault measures, as reports and comparisons show it. Lists end with a zeroed item. */
+#ifndef ORDEAL_FAULTS_METRIC_H
+#define ORDEAL_FAULTS_METRIC_H
+
+#include <stdbool.h>
+
+struct fault_metric {
+    const char *key;   /* in the numbers of its observation; "a.b" is member b of object a */
+    const char *label; /* "member reads" */
+    const char *unit;  /* "1/s", "MiB", "ms"; "" for a count */
+    double scale;      /* the observed number times this is the value in that unit */
+    int decimals;
+    bool zero_is_unknown;
+    /* Its name in `ordeal compare-servers`, or NULL. The summary of a run shows these metrics. */
+    const char *compared_as;
+    bool higher_is_better;
+};
+
+/* Reports also list the object `errors` of the numbers, which has a count for each error. */
+struct fault_metrics {
+    const char *const *params; /* the parameters that tell its steps apart; ends with NULL */
+    const struct fault_metric *totals;
+    const char *series; /* key of an array of objects, each with a `phase`; or NULL */
+    const struct fault_metric *columns; /* of the series */
+};
+
+#endif
