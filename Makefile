@@ -1,21 +1,22 @@
 # SPDX-License-Identifier: MIT
 #
-# make            build/ordeal, build/ordeald, build/ordeal-guardian and the helpers build/ordeal-*
-# make demo       install what is missing, build, lab up, profile smoke, show the report
-# make check      install what is missing, build, run the tests of tier fast, lint the changed files
-#                 T=PATTERN: only the matching tests, of either tier; SAN=address,undefined: with sanitizers
-# make check-full every test with all of its cases, and lint of all files
-# make lint       static checks of all files; tests/lint/run --changed checks the changed ones
-# make bench      timings, apart from the tests
-# make mutate     each mutant of the checks must fail some test
-# make vm         tests of control groups and of a pulled disk in an emulated machine with cgroup version 2
-# make soak N=20  healthy clusters over and over, and every calibration on a living one
-# make deps       install the packages below, and where Go is, the server for S3
-# make patroni    install Patroni, etcd and HAProxy for the Patroni lab, once
-# make postgresql-17   fetch PostgreSQL 17 for topologies/lab-quorum-17.yaml, once
-# make s3         build the server for S3 of topologies/lab-archive-s3.yaml, once; needs Go
+# make                build/ordeal, build/ordeald, build/ordeal-guardian and the helpers build/ordeal-*
+# make demo           install missing packages, build, start a lab, run the smoke profile, show the report
+# make check          install missing packages, build, run the fast tests, lint the changed files
+# make check-full     run every test with all of its cases, lint all files
+# make lint           lint all files (tests/lint/run --changed lints only the changed files)
+# make bench          run the benchmarks
+# make mutate         run the mutation tests: every mutant of the checks must fail a test
+# make vm             test cgroups and disk removal in a virtual machine with cgroup v2
+# make soak N=20      test healthy clusters N times, and run every calibration on a live cluster
+# make deps           install the packages listed below and, if Go is installed, the S3 server
+# make patroni        install Patroni, etcd and HAProxy for the Patroni lab
+# make postgresql-17  download PostgreSQL 17 for topologies/lab-quorum-17.yaml
+# make s3             build the S3 server for topologies/lab-archive-s3.yaml; requires Go
 #
-# A variant (SAN=..., the kill points of tests) has a build folder of its own.
+# T=PATTERN               with check or check-full: run only the matching tests, fast or not
+# SAN=address,undefined   build with these sanitizers, in a separate build directory
+# V=1                     print the full build commands; make -s prints nothing
 
 # Everything that comes from outside, in one place: packages of Debian 12 (bookworm), by name.
 DEBIAN_RELEASE := bookworm
@@ -66,6 +67,11 @@ MODULE_CFLAGS = $(shell pkg-config --cflags $(MODULES) 2>/dev/null)
 MODULE_LIBS = $(shell pkg-config --libs $(MODULES)) -lm
 CHECK_LIBS = $(shell pkg-config --libs check)
 
+# $(call step,TOOL,FILE) in front of a command prints "TOOL FILE" instead of the command.
+SILENT := $(findstring s,$(firstword -$(MAKEFLAGS)))
+step = $(if $(SILENT)$(filter 1,$(V)),,@echo '$(1) $(2)';)
+LINK = $(call step,LD,$@)$(CC) $(LDFLAGS)
+
 # The files that match a pattern in some directories, at any depth.
 below = $(sort $(foreach entry,$(wildcard $(1:=/*)),$(call below,$(entry),$(2)) $(filter $(2),$(entry))))
 objects = $(patsubst %.c,$(BUILD)/%.o,$(call below,$(1),%.c))
@@ -104,51 +110,51 @@ all: $(PROGRAMS)
 
 $(BUILD)/%.o: %.c
 	@mkdir -p $(@D)
-	$(CC) $(CPPFLAGS) $(MODULE_CFLAGS) $(CFLAGS) -MMD -MP -c $< -o $@
+	$(call step,CC,$<)$(CC) $(CPPFLAGS) $(MODULE_CFLAGS) $(CFLAGS) -MMD -MP -c $< -o $@
 
 $(ARCHIVE): $(OBJECTS)
 	@rm -f $@
-	$(AR) rcs $@ $^
+	$(call step,AR,$@)$(AR) rcs $@ $^
 
 $(BUILD)/ordeal: $(BUILD)/orchestrator/ordeal.o $(ARCHIVE)
-	$(CC) $(LDFLAGS) $^ $(MODULE_LIBS) -o $@
+	$(LINK) $^ $(MODULE_LIBS) -o $@
 
 $(BUILD)/ordeald: $(BUILD)/agents/ordeald.o $(ARCHIVE)
-	$(CC) $(LDFLAGS) $^ $(MODULE_LIBS) -o $@
+	$(LINK) $^ $(MODULE_LIBS) -o $@
 
 $(BUILD)/ordeal-guardian: $(GUARDIAN_SOURCES:%.c=$(BUILD)/%.o)
-	$(CC) $(LDFLAGS) $^ -o $@
+	$(LINK) $^ -o $@
 
 # the only ones that speak HTTP, and so the only ones with libcurl and all that it needs
 $(BUILD)/ordeal-redfish: $(REDFISH_OBJECTS) $(ARCHIVE)
-	$(CC) $(LDFLAGS) $^ $(MODULE_LIBS) $(shell pkg-config --libs libcurl) -o $@
+	$(LINK) $^ $(MODULE_LIBS) $(shell pkg-config --libs libcurl) -o $@
 
 $(BUILD)/ordeal-http: $(HTTP_OBJECTS) $(ARCHIVE)
-	$(CC) $(LDFLAGS) $^ $(MODULE_LIBS) $(shell pkg-config --libs libcurl) -o $@
+	$(LINK) $^ $(MODULE_LIBS) $(shell pkg-config --libs libcurl) -o $@
 
 $(BUILD)/topologies/archive/s3/%.o: CPPFLAGS += $(shell pkg-config --cflags libxml-2.0)
 
 $(BUILD)/ordeal-s3: $(S3_OBJECTS) $(ARCHIVE)
-	$(CC) $(LDFLAGS) $^ $(MODULE_LIBS) $(shell pkg-config --libs libcurl libxml-2.0) -o $@
+	$(LINK) $^ $(MODULE_LIBS) $(shell pkg-config --libs libcurl libxml-2.0) -o $@
 
 $(KILL)/%.o: %.c
 	@mkdir -p $(@D)
-	$(CC) $(CPPFLAGS) -DORDEAL_KILL_POINTS $(MODULE_CFLAGS) $(CFLAGS) -MMD -MP -c $< -o $@
+	$(call step,CC,$< (kill points))$(CC) $(CPPFLAGS) -DORDEAL_KILL_POINTS $(MODULE_CFLAGS) $(CFLAGS) -MMD -MP -c $< -o $@
 
 $(KILL)/libordeal.a: $(call kill_objects,$(SOURCES))
 	@rm -f $@
-	$(AR) rcs $@ $^
+	$(call step,AR,$@)$(AR) rcs $@ $^
 
 $(KILL)/ordeald: $(BUILD)/agents/ordeald.o $(KILL)/libordeal.a
-	$(CC) $(LDFLAGS) $^ $(MODULE_LIBS) -o $@
+	$(LINK) $^ $(MODULE_LIBS) -o $@
 
 $(KILL)/ordeal-guardian: $(call kill_objects,$(GUARDIAN_SOURCES))
-	$(CC) $(LDFLAGS) $^ -o $@
+	$(LINK) $^ -o $@
 
 # These have no points. Programs look for each other in their own directory.
 $(addprefix $(KILL)/,ordeal $(HELPERS)): $(KILL)/%: $(BUILD)/%
 	@mkdir -p $(@D)
-	cp $< $@
+	$(call step,CP,$@)cp $< $@
 
 # Test programs are many and compute little: optimising and linking them would be most of the build.
 $(UNIT_TESTS:=.o): OPTIMISE := -Og
@@ -156,15 +162,15 @@ $(UNIT_TESTS): private LDFLAGS += $(if $(shell command -v ld.gold),-fuse-ld=gold
 
 $(BUILD)/tests/%: $(BUILD)/tests/%.o $(TEST_HELPERS) $(ARCHIVE)
 	@mkdir -p $(@D)
-	$(CC) $(LDFLAGS) $^ $(CHECK_LIBS) $(MODULE_LIBS) -o $@
+	$(LINK) $^ $(CHECK_LIBS) $(MODULE_LIBS) -o $@
 
 $(BUILD)/tests/kill/kill_table: $(call objects,tests/kill) $(ARCHIVE)
-	$(CC) $(LDFLAGS) $^ $(MODULE_LIBS) -o $@
+	$(LINK) $^ $(MODULE_LIBS) -o $@
 
 # Tools that test scripts call; no suite of Check is linked.
 $(TEST_TOOLS): %: %.o $(ARCHIVE)
 	@mkdir -p $(@D)
-	$(CC) $(LDFLAGS) $^ $(MODULE_LIBS) -o $@
+	$(LINK) $^ $(MODULE_LIBS) -o $@
 
 # What a sanitizer reports in any of them reaches tests/run.
 ifneq ($(SAN),)
