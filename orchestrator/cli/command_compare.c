@@ -21,6 +21,7 @@ struct comparing {
     struct engine_options a, *b;    /* one of b for each */
     const char *folder;
     size_t wished, most; /* rounds */
+    size_t runs;         /* started so far */
 };
 
 /* ---- what is compared ---- */
@@ -75,6 +76,7 @@ static enum status load_server(struct comparing *comparing, int server,
         *ret_options =
             (struct engine_options){.topology = topology,
                                     .scenario = file.scenario,
+                                    .verbose = invocation_flag(invocation, "verbose"),
                                     .production = invocation_flag(invocation, "production")};
     return status;
 }
@@ -174,13 +176,14 @@ static const char *folder_of(const struct comparing *comparing, size_t index, si
 static enum status run_on(struct comparing *comparing, size_t index, size_t variant,
                           struct part *part, struct measures *measures, struct error *err)
 {
-    const struct engine_options *options =
-        variant == 0 ? &comparing->a : &comparing->b[variant - 1];
+    struct engine_options options = variant == 0 ? comparing->a : comparing->b[variant - 1];
     struct engine_result result = {0};
     OWNED_JSON json_t *json = NULL;
-    enum status status = part_run(comparing->arena, options, folder_of(comparing, index, variant),
-                                  part, &result, err);
 
+    options.position = ++comparing->runs;
+    options.count = (comparing->wished + 1) * (comparing->count + 1); /* with the warm-up round */
+    enum status status = part_run(comparing->arena, &options, folder_of(comparing, index, variant),
+                                  part, &result, err);
     if (status != STATUS_OK)
         return status;
     part_read(comparing->arena, part, &json);
@@ -357,6 +360,7 @@ static const struct command_option options[] = {
     {.name = "seed", .value = "N", .help = "of every choice; else the scenario's, else drawn"},
     {.name = "production", .help = "nodes that their owners call production may be used, too"},
     {.name = "json", .help = "one JSON object on stdout instead of the table"},
+    OPTION_VERBOSE,
     {.name = NULL},
 };
 

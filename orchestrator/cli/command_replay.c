@@ -104,6 +104,7 @@ static enum status run_pinned(struct replaying *replaying, int *ret_exit_code, s
                                      .production =
                                          invocation_flag(replaying->invocation, "production"),
                                      .replays = replays,
+                                     .verbose = invocation_flag(replaying->invocation, "verbose"),
                                      .json = invocation_flag(replaying->invocation, "json")};
     struct engine_result result = {0};
 
@@ -159,6 +160,7 @@ static const struct command_option options[] = {
     {.name = "follow-roles", .help = "the primary of today in the place of the one of then"},
     {.name = "production", .help = "nodes that their owners call production may be used, too"},
     {.name = "json", .help = "one JSON object on stdout instead of the summary"},
+    OPTION_VERBOSE,
     {.name = NULL},
 };
 

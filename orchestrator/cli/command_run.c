@@ -18,6 +18,7 @@ struct running {
     struct arena *arena;
     const struct topology *topology;
     bool json;
+    size_t position, count; /* of the current run among several */
 };
 
 /* ---- one ---- */
@@ -30,7 +31,10 @@ static enum status options_of(const struct running *running, const struct scenar
                                 .scenario = scenario,
                                 .strict = invocation_flag(running->invocation, "strict"),
                                 .production = invocation_flag(running->invocation, "production"),
-                                .json = running->json};
+                                .json = running->json,
+                                .verbose = invocation_flag(running->invocation, "verbose"),
+                                .position = running->position,
+                                .count = running->count};
     enum status status = files_settings(running->invocation, 0, &ret_options->settings, err);
 
     if (status == STATUS_OK && invocation_repeated(running->invocation, "set", 1) != NULL)
@@ -105,8 +109,9 @@ static enum status run_part(struct running *running, const struct scenario *scen
 {
     struct engine_options options;
     struct engine_result result = {0};
-    enum status status = options_of(running, scenario, &options, err);
 
+    running->position++;
+    enum status status = options_of(running, scenario, &options, err);
     options.delay_ms = delay_ms;
     if (status == STATUS_OK)
         status = part_run(running->arena, &options, folder, part, &result, err);
@@ -183,6 +188,7 @@ static enum status run_repeats(struct running *running, const struct scenario *s
     if (status != STATUS_OK)
         return status;
     fprintf(stderr, "run directory %s\n", folder);
+    running->count = (size_t) times;
     for (int64_t i = 0; status == STATUS_OK && i < times; i++) {
         const char *inner = arena_printf(running->arena, "%s/%02" PRId64, folder, i + 1);
 
@@ -215,6 +221,7 @@ static enum status run_profile(struct running *running, const struct profile *pr
     if (status != STATUS_OK)
         return status;
     fprintf(stderr, "run directory %s\n", folder);
+    running->count = profile->count;
     for (size_t i = 0; i < profile->count; i++) {
         const char *inner =
             arena_printf(running->arena, "%s/%02zu-%s", folder, i + 1, profile->scenarios[i]->name);
@@ -301,6 +308,7 @@ static const struct command_option options[] = {
     {.name = "strict", .help = "optional steps and scenarios that are skipped count"},
     {.name = "production", .help = "nodes that their owners call production may be used, too"},
     {.name = "json", .help = "one JSON object on stdout instead of the summary"},
+    OPTION_VERBOSE,
     {.name = NULL},
 };
 

@@ -238,7 +238,8 @@ static enum status want_dead(struct arena *arena, const struct topology *topolog
 static enum status recover_run(struct arena *arena, const struct invocation *invocation,
                                int *ret_exit_code, struct error *err)
 {
-    struct engine_options options = {.folder = invocation_argument(invocation, 0)};
+    struct engine_options options = {.folder = invocation_argument(invocation, 0),
+                                     .verbose = invocation_flag(invocation, "verbose")};
     struct record *record = NULL;
     struct topology *topology = NULL;
     enum status status = record_load(arena, options.folder, &record, err);
@@ -289,6 +290,7 @@ static const struct command_option recover_options[] = {
     {.name = "topology", .letter = 't', .value = "FILE", .help = "the lab that is up, without"},
     {.name = "accept",
      .help = "take the nodes as they are now: what they were before is forgotten"},
+    OPTION_VERBOSE,
     {.name = NULL},
 };
 

@@ -10,6 +10,31 @@
 #include "orchestrator/scenario/scenario.h"
 #include "topologies/cluster/cluster.h"
 
+/* Options that several commands share, for their tables. */
+#define OPTION_TOPOLOGY                                                                            \
+    {                                                                                              \
+        .name = "topology", .letter = 't', .value = "FILE",                                        \
+        .help = "topology file (default: the running lab)"                                         \
+    }
+#define OPTION_OUTPUT                                                                              \
+    {                                                                                              \
+        .name = "output", .letter = 'o', .value = "DIR",                                           \
+        .help = "run directory, which must be empty (default: a new one in runs/)"                 \
+    }
+#define OPTION_SEED                                                                                \
+    {                                                                                              \
+        .name = "seed", .value = "N",                                                              \
+        .help = "seed for random choices (default: the scenario's seed, or a random one)"          \
+    }
+#define OPTION_PRODUCTION                                                                          \
+    {                                                                                              \
+        .name = "production", .help = "also use nodes whose policy marks them as production"       \
+    }
+#define OPTION_VERBOSE                                                                             \
+    {                                                                                              \
+        .name = "verbose", .letter = 'v', .help = "print the full event log and more detail"       \
+    }
+
 /* Print every error to stderr. */
 void files_complain(const struct yaml_errors *errors);
 /* -t, or the lab that is up if there is exactly one. Errors of the file are printed here. */

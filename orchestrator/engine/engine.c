@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <signal.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,16 +15,28 @@
 #include "orchestrator/base/exit_code.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/record/topology_json.h"
-#include "orchestrator/scenario/owners.h"
 
 enum { CONNECT_MS = 15000, RESUME_MS = 3000 };
+/* Allowed for what no plan gives a length: preflight, failover, recovery and checks. */
+enum { UNPLANNED_MS = 10000 };
 
 /* ---- small things ---- */
 
 void engine_phase(struct engine *engine, const char *phase)
 {
     journal_event(engine->journal, "phase", json_pack("{s:s}", "phase", phase));
-    view_until(engine->view, 0);
+}
+
+void engine_routine_note(struct engine *engine, const char *format, ...)
+{
+    char text[1024];
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    progress_next_is_routine(engine->progress);
+    journal_note(engine->journal, "%s", text);
 }
 
 static bool never(void *argument)
@@ -116,7 +129,7 @@ static void on_connection(void *argument, const struct topology_node *node, bool
     struct engine *engine = argument;
 
     if (connected) {
-        journal_note(engine->journal, "connected to %s", node->name);
+        engine_routine_note(engine, "connected to %s", node->name);
         samples_connected(engine, node);
         injections_connected(engine, node);
     } else {
@@ -157,6 +170,14 @@ static void on_ha_event(void *argument, const char *event, const char *node, jso
 static int64_t on_last_ack(void *argument)
 {
     return load_last_ack_ns(argument);
+}
+
+static void on_progress_tick(void *argument)
+{
+    struct engine *engine = argument;
+    struct writes writes = load_writes(engine);
+
+    progress_tick(engine->progress, clock_boot_ns(), &writes);
 }
 
 /* The first reason stands. */
@@ -281,7 +302,12 @@ struct engine *engine_new(const struct engine_options *options)
     engine->halted = json_object();
     engine->outcome = "completed";
     engine->clean = true;
-    engine->view = view_for_stderr();
+    engine->progress =
+        progress_new(stderr, &(struct progress_options){.scenario = engine->scenario->name,
+                                                        .directory = options->folder,
+                                                        .position = options->position,
+                                                        .count = options->count,
+                                                        .verbose = options->verbose});
     engine->ha = (struct ha){.driver = ha_of(engine->topology, engine->scenario->manager_must),
                              .topology = engine->topology,
                              .event = on_ha_event,
@@ -308,7 +334,7 @@ void engine_free(struct engine *engine)
     json_decref(engine->fingerprints);
     json_decref(engine->halted);
     journal_close(engine->journal);
-    view_free(engine->view);
+    progress_free(engine->progress);
     arena_free(engine->arena);
 }
 
@@ -330,6 +356,8 @@ enum status engine_connect(struct engine *engine, struct error *err)
     loop_on_signal(cluster_loop(engine->cluster), SIGINT, on_signal, engine);
     loop_on_signal(cluster_loop(engine->cluster), SIGTERM, on_signal, engine);
     loop_on_signal(cluster_loop(engine->cluster), SIGHUP, on_signal, engine);
+    if (progress_is_live(engine->progress))
+        loop_every(cluster_loop(engine->cluster), PROGRESS_TICK_MS, on_progress_tick, engine);
     engine->ha.cluster = engine->cluster;
     return cluster_wait_connected(engine->cluster, NULL, deadline_in_ms(patience_ms), err);
 }
@@ -348,9 +376,16 @@ static bool clocks_known(void *argument)
     return true;
 }
 
+static void expect_duration(struct engine *engine)
+{
+    progress_expect(engine->progress, engine->scenario->baseline_ms + method_planned_ms(engine) +
+                                          recovery_load_ms(engine->scenario) + UNPLANNED_MS);
+}
+
 /* Before anything is changed. Every failure here is a refusal, not an abort. */
 static enum status begin(struct engine *engine, struct error *err)
 {
+    expect_duration(engine);
     engine_phase(engine, "preflight");
     enum status status = fit_topology(engine, err);
 
@@ -358,7 +393,7 @@ static enum status begin(struct engine *engine, struct error *err)
         return status;
     status = engine_connect(engine, err);
     if (status != STATUS_OK) {
-        preflight_find(engine, "refuse", "connect", NULL, err->message, err->hint);
+        preflight_refuse(engine, "connect", NULL, err->hint, "%s", err->message);
         return status;
     }
     status = cluster_wait(engine->cluster, clocks_known, engine, deadline_in_ms(CONNECT_MS), err);
@@ -386,6 +421,7 @@ static enum status hold_back(struct engine *engine, struct error *err)
 
 static enum status work(struct engine *engine, struct error *err)
 {
+    expect_duration(engine); /* again: the preflight has resolved the named durations */
     engine_phase(engine, "prepare");
     samples_begin(engine);
     enum status status = settings_begin(engine, err);
@@ -473,7 +509,7 @@ static enum status run_blocked(const struct engine_options *options,
 {
     struct engine *engine = engine_new(options);
     enum status status =
-        journal_open(options->folder, view_event, engine->view, &engine->journal, err);
+        journal_open(options->folder, progress_event, engine->progress, &engine->journal, err);
 
     if (status != STATUS_OK) {
         engine_free(engine);
@@ -483,8 +519,6 @@ static enum status run_blocked(const struct engine_options *options,
     conduct(engine);
     journal_close(engine->journal);
     engine->journal = NULL;
-    view_free(engine->view);
-    engine->view = NULL;
     int exit_code = engine_report(engine);
     *ret_result = (struct engine_result){.exit_code = exit_code,
                                          .outcome = engine->outcome,

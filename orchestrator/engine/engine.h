@@ -17,13 +17,15 @@ struct engine_options {
     const struct scenario *scenario;
     const char *folder; /* run directory, made by the caller and empty */
     uint64_t seed;
-    const char *settings;  /* of PostgreSQL, "work_mem=64kB; jit=off", for the run; NULL: none */
-    int64_t delay_ms;      /* before the method's first step: spreads repeats */
-    bool strict;           /* optional steps count */
-    bool production;       /* production nodes may be used */
-    const json_t *replays; /* of event run.start: the run that is replayed; NULL: none */
-    bool json;             /* the report goes to stdout as one object */
-    bool quiet;            /* no report on stdout: a part of a profile or of repeats */
+    const char *settings;   /* of PostgreSQL, "work_mem=64kB; jit=off", for the run; NULL: none */
+    int64_t delay_ms;       /* before the method's first step: spreads repeats */
+    bool strict;            /* optional steps count */
+    bool production;        /* production nodes may be used */
+    const json_t *replays;  /* of event run.start: the run that is replayed; NULL: none */
+    bool json;              /* the report goes to stdout as one object */
+    bool quiet;             /* no report on stdout: a part of a profile or of repeats */
+    bool verbose;           /* the whole event log goes to stderr */
+    size_t position, count; /* among several runs, from 1; count 0: a single run */
 };
 
 /* How a run ended. */

@@ -66,8 +66,8 @@ void archive_announce(struct engine *engine, const char *what, const char *node,
 {
     char duration[32];
 
-    journal_note(engine->journal, "%s %s, within %s", what, node,
-                 units_duration_text(within_ms, duration, sizeof duration));
+    engine_routine_note(engine, "%s %s, within %s", what, node,
+                        units_duration_text(within_ms, duration, sizeof duration));
 }
 
 enum status archive_ask(struct engine *engine, const char *node, json_t *argv, int64_t timeout_ms,

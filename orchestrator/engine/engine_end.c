@@ -113,6 +113,7 @@ void engine_close(struct engine *engine)
     if (engine->changed && engine->clean && journal_failure(engine->journal, &error) != STATUS_OK)
         engine_outcome(engine, "aborted", &error);
     journal_end(engine);
+    progress_end(engine->progress);
     journal_leave_loop(engine->journal);
     cluster_free(engine->cluster);
     engine->cluster = NULL;
@@ -162,10 +163,12 @@ int engine_report(const struct engine *engine)
     struct error error = {0};
     int exit_code = code_of(engine);
 
-    if (engine->reason.message[0] != '\0') {
+    /* a refusal by the preflight has been printed with its hint already */
+    if (engine->reason.message[0] != '\0' &&
+        strcmp(engine->reason.message, engine->refusal.message) != 0) {
         fprintf(stderr, "ordeal: %s: %s\n", engine->outcome, engine->reason.message);
         if (engine->reason.hint[0] != '\0')
-            fprintf(stderr, "  %s\n", engine->reason.hint);
+            fprintf(stderr, "  hint: %s\n", engine->reason.hint);
     }
     int stdout_fd = engine->options->quiet ? silence_stdout() : -1;
     enum status status =

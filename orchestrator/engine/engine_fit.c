@@ -7,38 +7,13 @@
 #include "lib/base/units.h"
 #include "lib/data/json.h"
 #include "orchestrator/engine/engine_state.h"
-#include "orchestrator/scenario/owners.h"
 #include "orchestrator/scenario/step_outlook.h"
-
-struct fitting {
-    struct engine *engine;
-    struct error first; /* every refusal is journaled; the first one is the reason */
-};
-
-static void refuse(struct fitting *fitting, const char *finding, const char *node, const char *text,
-                   const char *hint)
-{
-    preflight_find(fitting->engine, "refuse", finding, node, text, hint);
-    if (fitting->first.code != STATUS_OK)
-        return;
-    error_set(&fitting->first, STATUS_REFUSED, "%s%s%s", node != NULL ? node : "",
-              node != NULL ? ": " : "", text);
-    error_hint(&fitting->first, "%s", hint);
-}
-
-static enum status conclude(const struct fitting *fitting, struct error *err)
-{
-    if (fitting->first.code != STATUS_OK)
-        *err = fitting->first;
-    return fitting->first.code;
-}
 
 /* ---- before the preflight ---- */
 
 /* An optional step is skipped when its time comes, as long as something else is done at all. */
-static void refuse_lacks(struct fitting *fitting)
+static void refuse_lacks(struct engine *engine)
 {
-    struct engine *engine = fitting->engine;
     const struct scenario *scenario = engine->scenario;
     bool rest = false;
 
@@ -51,61 +26,46 @@ static void refuse_lacks(struct fitting *fitting)
         const char *lack = outlook_lack(step, engine->topology, engine->ha.driver);
 
         if (lack != NULL && !(step->optional && rest))
-            refuse(fitting, step->kind == STEP_SWITCHOVER ? "no-switchover" : "no-role", NULL,
-                   arena_printf(engine->arena, "step %s: %s", step->name, lack),
-                   "Use a topology that has what the step needs, or leave the step out.");
+            preflight_refuse(engine, step->kind == STEP_SWITCHOVER ? "no-switchover" : "no-role",
+                             NULL,
+                             "Use a topology that has what the step needs, or remove the step.",
+                             "step %s: %s", step->name, lack);
     }
 }
 
 enum status fit_topology(struct engine *engine, struct error *err)
 {
-    struct fitting fitting = {.engine = engine};
     const char *loss =
         outlook_unrecoverable(engine->arena, engine->scenario, engine->topology, engine->ha.driver);
 
     if (loss != NULL)
-        refuse(&fitting, "no-restore", NULL, loss,
-               "The scenario needs an archive and an HA driver under which Ordeal restores it.");
-    refuse_lacks(&fitting);
+        preflight_refuse(
+            engine, "no-restore", NULL,
+            "This scenario needs an archive, and an HA driver that lets Ordeal restore from it.",
+            "%s", loss);
+    refuse_lacks(engine);
     engine->unrecoverable = loss != NULL;
-    engine->refused_lack = fitting.first.code != STATUS_OK;
-    return conclude(&fitting, err);
+    engine->refused_lack = engine->refusals > 0;
+    return preflight_outcome(engine, err);
 }
 
 /* ---- after the preflight ---- */
 
-static void on_hold_refused(void *argument, const struct owner_refusal *refusal)
-{
-    struct fitting *fitting = argument;
-    const struct step *step = refusal->step;
-    const char *text = step == NULL ? refusal->text
-                                    : arena_printf(fitting->engine->arena, "step %s may hit it: %s",
-                                                   step->name, refusal->text);
-
-    if (step != NULL && step->optional)
-        preflight_find(fitting->engine, "warn", "not-permitted", refusal->node, text, NULL);
-    else
-        refuse(fitting, "not-permitted", refusal->node, text, refusal->hint);
-}
-
 static void on_reset_refused(void *argument, const struct owner_refusal *refusal)
 {
-    struct fitting *fitting = argument;
-    struct engine *engine = fitting->engine;
+    struct engine *engine = argument;
     char after[32];
 
     if (refusal->step == NULL) {
-        on_hold_refused(argument, refusal);
+        preflight_not_permitted(argument, refusal);
         return;
     }
-    refuse(fitting, "watchdog", refusal->node,
-           arena_printf(engine->arena,
-                        "step %s may make the watchdog reset this host within %s, so its policy "
-                        "must allow node.reboot: %s",
-                        refusal->step->name,
-                        units_duration_text(engine->ha.settings.watchdog_ms, after, sizeof after),
-                        refusal->text),
-           refusal->hint);
+    preflight_refuse(engine, "watchdog", refusal->node, refusal->hint,
+                     "step %s may make the watchdog reset this host within %s, so its policy "
+                     "must allow node.reboot: %s",
+                     refusal->step->name,
+                     units_duration_text(engine->ha.settings.watchdog_ms, after, sizeof after),
+                     refusal->text);
 }
 
 static struct scenario no_steps(const struct engine *engine)
@@ -115,23 +75,21 @@ static struct scenario no_steps(const struct engine *engine)
 }
 
 /* The preflight asked for the shortest holds that the manager's settings could lead to. */
-static void ask_longer_holds(struct fitting *fitting, const struct scenario *asked)
+static void ask_longer_holds(struct engine *engine, const struct scenario *asked)
 {
-    struct engine *engine = fitting->engine;
     struct scenario longer = no_steps(engine);
 
     for (size_t i = 0; i < asked->step_count; i++)
         if (engine->scenario->steps[i].hold_ms > asked->steps[i].hold_ms)
             longer.steps[longer.step_count++] = engine->scenario->steps[i];
     if (longer.step_count > 0)
-        owners_ask(engine->arena, engine->cluster, engine->topology, &longer, on_hold_refused,
-                   fitting);
+        owners_ask(engine->arena, engine->cluster, engine->topology, &longer,
+                   preflight_not_permitted, engine);
 }
 
 /* Each database node that such a step may hit is asked as if the step rebooted it. */
-static void ask_resets(struct fitting *fitting)
+static void ask_resets(struct engine *engine)
 {
-    struct engine *engine = fitting->engine;
     const struct topology *topology = engine->topology;
     struct scenario resets = no_steps(engine);
 
@@ -153,7 +111,7 @@ static void ask_resets(struct fitting *fitting)
                               .target = {.nodes = nodes}};
     }
     if (resets.step_count > 0)
-        owners_ask(engine->arena, engine->cluster, topology, &resets, on_reset_refused, fitting);
+        owners_ask(engine->arena, engine->cluster, topology, &resets, on_reset_refused, engine);
 }
 
 /* Whoever reads the run later finds the resolved values where the scenario is recorded. */
@@ -174,7 +132,6 @@ static enum status record_limits(struct engine *engine, const struct scenario *r
 
 enum status fit_settings(struct engine *engine, struct error *err)
 {
-    struct fitting fitting = {.engine = engine};
     const struct scenario *before = engine->scenario;
 
     engine->limits = limits_of(engine->topology, &engine->ha.settings);
@@ -183,7 +140,7 @@ enum status fit_settings(struct engine *engine, struct error *err)
     enum status status = record_limits(engine, before, err);
     if (status != STATUS_OK)
         return status;
-    ask_longer_holds(&fitting, before);
-    ask_resets(&fitting);
-    return conclude(&fitting, err);
+    ask_longer_holds(engine, before);
+    ask_resets(engine);
+    return preflight_outcome(engine, err);
 }

@@ -73,7 +73,6 @@ static void take_status(struct engine *engine, struct load_node *load, const jso
     engine->writer = load_writer(engine, NULL);
     engine->moved = load_moved(engine);
     keep_sample(engine);
-    view_load(engine->view, load_rate(engine), worst_p99_us(engine));
 }
 
 static void take_end(struct engine *engine, struct load_node *load, const json_t *params)
@@ -175,6 +174,20 @@ bool load_stalled(const struct engine *engine)
                               now_ns - load->told_ns < OF_LATE_MS * NS_PER_MS);
     }
     return running && last_ns != 0 && now_ns - last_ns >= STALLED_MS * NS_PER_MS;
+}
+
+struct writes load_writes(const struct engine *engine)
+{
+    if (engine->load_count == 0 || !engine->loads[0].running || engine->stopping || engine->resumed)
+        return (struct writes){.state = WRITES_NO_WORKLOAD};
+    struct probe_view view = load_view(engine, NULL);
+    if (view.rate < 0)
+        return (struct writes){.state = WRITES_UNKNOWN};
+    if (load_last_ack_ns(engine) == 0)
+        return (struct writes){.state = WRITES_AWAITED};
+    if (view.silent_ms >= STALLED_MS)
+        return (struct writes){.state = WRITES_UNAVAILABLE, .unavailable_ms = view.silent_ms};
+    return (struct writes){.state = WRITES_AVAILABLE, .rate = view.rate};
 }
 
 /* ---- who takes the writes ---- */
@@ -402,7 +415,6 @@ enum status load_baseline(struct engine *engine, struct error *err)
         return status;
     int64_t from_ns = engine->loads[0].now_ns;
     int64_t acked = acked_total(engine);
-    view_until(engine->view, deadline_in_ms(engine->scenario->baseline_ms));
     status = engine_pause(engine, engine->scenario->baseline_ms, err);
     if (status != STATUS_OK)
         return status;
@@ -453,6 +465,7 @@ enum status load_end(struct engine *engine, struct error *err)
 
     if (engine->load_count == 0 || !engine->loads[0].running)
         return STATUS_OK;
+    engine->stopping = true;
     enum status status = on_each_load(engine, "load.stop", stop_params, err);
     if (status == STATUS_OK)
         status = cluster_wait(engine->cluster, all_ended, engine,

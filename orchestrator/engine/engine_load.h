@@ -4,6 +4,7 @@
 #define ORDEAL_ORCHESTRATOR_ENGINE_LOAD_H
 
 #include "orchestrator/engine/injection.h"
+#include "orchestrator/progress/status_line.h"
 #include "orchestrator/scenario/probe.h"
 
 /* What one client node says about its load. */
@@ -32,6 +33,8 @@ int64_t load_last_ack_ns(const struct engine *engine); /* orchestrator's clock, 
 int64_t load_acked_last_second(const struct engine *engine);
 double load_rate(const struct engine *engine);
 struct probe_view load_view(const struct engine *engine, const struct ha_state *state);
+/* For the status line. */
+struct writes load_writes(const struct engine *engine);
 /* The newest writer that the load or this state of the cluster knows of. */
 struct writer load_writer(const struct engine *engine, const struct ha_state *state);
 /* Does another node acknowledge writes now? A new timeline on the same node does not count. */

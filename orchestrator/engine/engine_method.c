@@ -11,6 +11,7 @@
 #include "lib/base/units.h"
 #include "lib/data/json.h"
 #include "orchestrator/engine/engine_state.h"
+#include "orchestrator/scenario/plan.h"
 
 enum {
     ATTEND_MS = 50,
@@ -141,7 +142,6 @@ static void look_at_stops(void *argument)
         else if (now_ns - stop->false_since_ns >= use->false_for_ms * NS_PER_MS)
             stop_run(engine, use, value);
     }
-    view_draw(engine->view);
 }
 
 static void watch(struct engine *engine)
@@ -263,17 +263,32 @@ static enum status attend_steps(struct engine *engine, struct error *err)
     enum status status = turn_until(engine, all_ended, INT64_MAX, err);
 
     if (status == STATUS_OK) {
-        view_until(engine->view, failover_deadline_ns(engine));
+        progress_activity(engine->progress, "waiting for failover");
         status = turn_until(engine, failover_done, failover_deadline_ns(engine), err);
     }
     if (status == STATUS_OK && failover_pending(engine))
         journal_note(engine->journal, "the expected failover was not seen within %" PRId64 " ms",
                      engine->limits.failover_ms);
     if (status == STATUS_OK) {
-        view_until(engine->view, deadline_in_ms(engine->scenario->settle_ms));
+        progress_activity(engine->progress, "settling");
         status = turn_until(engine, never, deadline_in_ms(engine->scenario->settle_ms), err);
     }
     return status;
+}
+
+int64_t method_planned_ms(const struct engine *engine)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct scenario *scenario = engine->scenario;
+    struct plan_span *spans;
+    int64_t end_ms = 0;
+
+    if (plan_spans(arena, scenario, &spans, NULL) != STATUS_OK)
+        return 0; /* the preflight refuses such a scenario */
+    for (size_t i = 0; i < scenario->step_count; i++)
+        if (spans[i].end_ms > end_ms)
+            end_ms = spans[i].end_ms;
+    return engine->options->delay_ms + end_ms + scenario->settle_ms;
 }
 
 enum status method_run(struct engine *engine, struct error *err)

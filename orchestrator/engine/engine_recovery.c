@@ -170,7 +170,6 @@ static enum status recover_cluster(struct engine *engine, int64_t began_ns, stru
     int64_t deadline_ns = began_ns + engine->scenario->recovery_ms * NS_PER_MS;
     struct error error = {0};
 
-    view_until(engine->view, deadline_ns);
     enum status status =
         engine->ha_begun ? engine->ha.driver->recover(&engine->ha, deadline_ns, &error) : STATUS_OK;
     if (status != STATUS_OK)
@@ -203,17 +202,22 @@ static void undo_everything(struct engine *engine)
     recover_nodes(engine);
 }
 
-/* A run that was aborted measures nothing more on the cluster that is back. */
-static enum status load_the_recovered(struct engine *engine, struct error *err)
+int64_t recovery_load_ms(const struct scenario *scenario)
 {
-    const json_t *checks = engine->scenario->checks;
+    const json_t *checks = scenario->checks;
     bool percentiles =
         json_object_get(json_object_get(checks, "failover-time"), "brownout-max") != NULL ||
         json_object_get(checks, "latency") != NULL;
 
+    return percentiles ? BROWNOUT_LOAD_MS : AFTER_LOAD_MS;
+}
+
+/* A run that was aborted measures nothing more on the cluster that is back. */
+static enum status load_the_recovered(struct engine *engine, struct error *err)
+{
     if (!engine_completed(engine) || engine->load_count == 0 || !engine->loads[0].running)
         return STATUS_OK;
-    enum status status = engine_pause(engine, percentiles ? BROWNOUT_LOAD_MS : AFTER_LOAD_MS, err);
+    enum status status = engine_pause(engine, recovery_load_ms(engine->scenario), err);
     journal_event(engine->journal, "calm.end", json_object());
     return status;
 }

@@ -38,7 +38,7 @@ static void warn_of_unaudited(struct engine *engine, const char *node, const jso
     const char *other = json_text(fingerprint, "unaudited", NULL);
 
     if (other != NULL)
-        preflight_find(engine, "warn", "unaudited", node,
+        preflight_warn(engine, "unaudited", node,
                        arena_printf(engine->arena,
                                     "run %s ended without %s confirmed as it was before", other,
                                     node),

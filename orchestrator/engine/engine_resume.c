@@ -255,8 +255,8 @@ static enum status resume_recorded(const struct engine_options *options,
     own.seed = (uint64_t) json_number(record->start, "seed", 0);
     own.production = json_flag(record->start, "production", false);
     struct engine *engine = engine_new(&own);
-    enum status status = journal_reopen(own.folder, json_number(last, "seq", 0), view_event,
-                                        engine->view, &engine->journal, err);
+    enum status status = journal_reopen(own.folder, json_number(last, "seq", 0), progress_event,
+                                        engine->progress, &engine->journal, err);
     if (status != STATUS_OK) {
         engine_free(engine);
         return status;

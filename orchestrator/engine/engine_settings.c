@@ -109,7 +109,7 @@ enum status settings_check(struct engine *engine, struct error *err)
     }
     if (status == STATUS_OK)
         return STATUS_OK;
-    preflight_find(engine, "refuse", "settings", node, err->message, err->hint);
+    preflight_refuse(engine, "settings", node, err->hint, "%s", err->message);
     return error_context(err, node != NULL ? "--set, %s" : "--set", node);
 }
 

@@ -11,8 +11,9 @@
 #include "orchestrator/engine/engine_archive.h"
 #include "orchestrator/engine/engine_load.h"
 #include "orchestrator/engine/injection.h"
-#include "orchestrator/progress/view.h"
+#include "orchestrator/progress/progress.h"
 #include "orchestrator/record/journal.h"
+#include "orchestrator/scenario/owners.h"
 #include "orchestrator/scenario/survey.h"
 #include "topologies/cluster/cluster.h"
 #include "topologies/ha/ha.h"
@@ -34,7 +35,7 @@ struct engine {
     char run[80], prefix[16];
     uint64_t random;
     struct journal *journal;
-    struct view *view;
+    struct progress *progress;
     struct cluster *cluster;
     struct ha ha;
     bool ha_begun;
@@ -45,6 +46,7 @@ struct engine {
     size_t sample_count;
     json_t *ledgers; /* what the client nodes said of each at its end */
     bool prepared;   /* the workload's tables exist */
+    bool stopping;   /* the workload has been told to stop */
     bool sampling;   /* samplers are wanted on every node */
 
     struct step_run *steps;
@@ -64,16 +66,18 @@ struct engine {
     json_t *fingerprints; /* before, per node */
     json_t *halted;       /* names of nodes whose lever was pulled during the run */
     const char *outcome;
-    struct error reason; /* why refused or aborted */
-    int signals;         /* that asked for an end: after the second nothing but undoing goes on */
-    bool resumed;        /* the end of a run whose orchestrator died: its clocks are not ours */
-    bool winding_up;     /* undoing has begun: nothing stops it any more */
-    bool leavable;       /* a part of the winding up that undoes nothing */
-    bool changed;        /* something on a node was changed */
-    bool clean;          /* every node confirmed */
-    bool refused_lack;   /* only for what the topology or its HA driver lacks */
-    bool unrecoverable;  /* refused because the cluster could not recover from the scenario */
-    bool skipped;        /* a step, because a node cannot do it */
+    struct error reason;  /* why refused or aborted */
+    struct error refusal; /* the first finding of the preflight that refuses the run */
+    size_t refusals;
+    int signals;        /* that asked for an end: after the second nothing but undoing goes on */
+    bool resumed;       /* the end of a run whose orchestrator died: its clocks are not ours */
+    bool winding_up;    /* undoing has begun: nothing stops it any more */
+    bool leavable;      /* a part of the winding up that undoes nothing */
+    bool changed;       /* something on a node was changed */
+    bool clean;         /* every node confirmed */
+    bool refused_lack;  /* only for what the topology or its HA driver lacks */
+    bool unrecoverable; /* refused because the cluster could not recover from the scenario */
+    bool skipped;       /* a step, because a node cannot do it */
     char final_primary[TOPOLOGY_NAME_MAX + 1];
     size_t faults_before_survey;
     struct engine_archive archive;
@@ -89,6 +93,8 @@ void engine_outcome(struct engine *engine, const char *outcome, const struct err
  * no step that a node supports. */
 bool engine_unsupported(const struct engine *engine, int exit_code);
 void engine_phase(struct engine *engine, const char *phase);
+/* A note that reports no problem, so that only --verbose shows it. */
+void engine_routine_note(struct engine *engine, const char *format, ...) PRINTF_LIKE(2, 3);
 /* Turn the loop for so long; STATUS_ABORTED as every blocking call. */
 MUST_CHECK enum status engine_pause(struct engine *engine, int64_t ms, struct error *err);
 /* {"run": ...}, for methods that change a node. */
@@ -120,11 +126,14 @@ MUST_CHECK enum status fit_topology(struct engine *engine, struct error *err);
 MUST_CHECK enum status fit_settings(struct engine *engine, struct error *err);
 
 /* ---- engine_method.c ---- */
+int64_t method_planned_ms(const struct engine *engine);
 MUST_CHECK enum status method_run(struct engine *engine, struct error *err);
 void steps_advance(struct engine *engine); /* schedule what has become due */
 
 /* ---- engine_recovery.c ---- */
 MUST_CHECK enum status recovery_run(struct engine *engine, struct error *err);
+/* How long the workload goes on after the cluster has recovered. */
+int64_t recovery_load_ms(const struct scenario *scenario);
 void recovery_reach_nodes(struct engine *engine); /* powered on where they are silent */
 
 /* ---- engine_steady.c ---- */
@@ -165,8 +174,14 @@ void residue_after(struct engine *engine);
 
 /* ---- preflight.c ---- */
 MUST_CHECK enum status preflight_run(struct engine *engine, struct error *err);
-/* One finding for the journal; STATUS_REFUSED when the level is "refuse". */
-void preflight_find(struct engine *engine, const char *level, const char *finding, const char *node,
-                    const char *text, const char *hint);
+/* Findings for the journal. `node` and `hint` may be NULL. */
+void preflight_warn(struct engine *engine, const char *finding, const char *node, const char *text,
+                    const char *hint);
+void preflight_refuse(struct engine *engine, const char *finding, const char *node,
+                      const char *hint, const char *format, ...) PRINTF_LIKE(5, 6);
+/* STATUS_REFUSED with the first refusal, if there has been one. */
+MUST_CHECK enum status preflight_outcome(const struct engine *engine, struct error *err);
+/* For owners_ask(); `argument` is the engine. An optional step only causes a warning. */
+void preflight_not_permitted(void *argument, const struct owner_refusal *refusal);
 
 #endif

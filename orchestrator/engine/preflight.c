@@ -14,7 +14,6 @@
 #include "lib/data/json.h"
 #include "lib/os/process.h"
 #include "orchestrator/engine/engine_state.h"
-#include "orchestrator/scenario/owners.h"
 #include "orchestrator/scenario/plan.h"
 
 enum {
@@ -127,8 +126,8 @@ enum status preflight_schema(const json_t *schema, const char *database, struct 
 
 /* ---- findings ---- */
 
-void preflight_find(struct engine *engine, const char *level, const char *finding, const char *node,
-                    const char *text, const char *hint)
+static void journal_finding(struct engine *engine, const char *level, const char *finding,
+                            const char *node, const char *text, const char *hint)
 {
     json_t *event = json_pack("{s:s, s:s, s:s}", "level", level, "finding", finding, "text", text);
 
@@ -139,39 +138,45 @@ void preflight_find(struct engine *engine, const char *level, const char *findin
     journal_event(engine->journal, "preflight", event);
 }
 
-/* All findings are told; the first refusal is the reason. */
-struct looking {
-    struct engine *engine;
-    struct arena *arena;
-    struct ha_state state;
-    size_t refusals, refusals_lack;
-    struct error first;
-};
-
-static void refuse(struct looking *looking, const char *finding, const char *node, const char *hint,
-                   const char *format, ...) PRINTF_LIKE(5, 6);
-
-static void refuse(struct looking *looking, const char *finding, const char *node, const char *hint,
-                   const char *format, ...)
+void preflight_warn(struct engine *engine, const char *finding, const char *node, const char *text,
+                    const char *hint)
 {
-    char text[900];
+    journal_finding(engine, "warn", finding, node, text, hint);
+}
+
+void preflight_refuse(struct engine *engine, const char *finding, const char *node,
+                      const char *hint, const char *format, ...)
+{
+    char text[sizeof engine->refusal.message];
     va_list args;
 
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    preflight_find(looking->engine, "refuse", finding, node, text, hint);
-    if (looking->refusals++ > 0)
+    journal_finding(engine, "refuse", finding, node, text, hint);
+    if (engine->refusals++ > 0)
         return;
-    error_set(&looking->first, STATUS_REFUSED, "%s%s%s", node != NULL ? node : "",
+    error_set(&engine->refusal, STATUS_REFUSED, "%s%s%s", node != NULL ? node : "",
               node != NULL ? ": " : "", text);
-    error_hint(&looking->first, "%s", hint);
+    error_hint(&engine->refusal, "%s", hint != NULL ? hint : "");
 }
 
-static void warn(struct looking *looking, const char *finding, const char *node, const char *text)
+enum status preflight_outcome(const struct engine *engine, struct error *err)
 {
-    preflight_find(looking->engine, "warn", finding, node, text, NULL);
+    if (engine->refusals == 0)
+        return STATUS_OK;
+    *err = engine->refusal;
+    if (engine->refusals > 1)
+        error_detail(err, "the preflight found %zu problems", engine->refusals);
+    return STATUS_REFUSED;
 }
+
+struct looking {
+    struct engine *engine;
+    struct arena *arena;
+    struct ha_state state;
+    size_t refusals_lack;
+};
 
 /* ---- what the topology lacks for this scenario ---- */
 
@@ -193,11 +198,11 @@ static void look_at_power(struct looking *looking)
         if (!plan_needs_power(step) || (step->optional && rest))
             continue;
         looking->refusals_lack++;
-        refuse(looking, "no-power", NULL,
-               "Give the topology a power section and a node with the role power.",
-               "step %s needs a power driver (%s)%s", step->name,
-               step->kind == STEP_POWER ? "power" : step->fault->name,
-               step->optional ? ", and without it the scenario does nothing" : "");
+        preflight_refuse(looking->engine, "no-power", NULL,
+                         "Give the topology a power section and a node with the role power.",
+                         "step %s needs a power driver (%s)%s", step->name,
+                         step->kind == STEP_POWER ? "power" : step->fault->name,
+                         step->optional ? ", and without it the scenario does nothing" : "");
     }
 }
 
@@ -212,8 +217,9 @@ static void look_at_archive(struct looking *looking)
             json_object_get(engine->scenario->checks, checks[i]) == NULL)
             continue;
         looking->refusals_lack++;
-        refuse(looking, "no-archive", NULL, "Give the topology an archive section.",
-               "the check %s needs an archive", checks[i]);
+        preflight_refuse(looking->engine, "no-archive", NULL,
+                         "Give the topology an archive section.", "the check %s needs an archive",
+                         checks[i]);
     }
 }
 
@@ -224,13 +230,13 @@ static void look_at_restore(struct looking *looking)
     if (json_object_get(check, "rate") != NULL &&
         looking->engine->topology->archive.files != NULL) {
         looking->refusals_lack++;
-        refuse(looking, "no-archive", NULL, "Take rate out of the check restore.",
-               "only a store in S3 can be made slow, and this archive is a folder");
+        preflight_refuse(looking->engine, "no-archive", NULL, "Take rate out of the check restore.",
+                         "only a store in S3 can be made slow, and this archive is a folder");
     }
     if (strcmp(json_text(check, "from", ""), "latest") == 0 &&
         strcmp(json_text(check, "at", "end"), "end") != 0)
-        refuse(looking, "restore-point", NULL, "Say from: own, or at: end.",
-               "the latest base backup may be younger than the point to restore to");
+        preflight_refuse(looking->engine, "restore-point", NULL, "Say from: own, or at: end.",
+                         "the latest base backup may be younger than the point to restore to");
 }
 
 static void look_at_archive_zone(struct looking *looking)
@@ -242,10 +248,11 @@ static void look_at_archive_zone(struct looking *looking)
         const struct topology_node *node = &topology->nodes[i];
         if ((node->roles & ROLE_DATABASE) != 0 && node->zone != NULL &&
             strcmp(node->zone, zone) == 0)
-            warn(looking, "archive-zone", node->name,
-                 arena_printf(looking->arena,
-                              "the archive is in its zone %s, too: one failure may take both",
-                              zone));
+            preflight_warn(
+                looking->engine, "archive-zone", node->name,
+                arena_printf(looking->arena,
+                             "the archive is in its zone %s, too: one failure may take both", zone),
+                NULL);
     }
 }
 
@@ -254,10 +261,10 @@ static void look_at_manager(struct looking *looking)
     const struct engine *engine = looking->engine;
 
     if (!ha_may(engine->ha.driver, HA_ROUTE) && engine->topology->endpoint.managed)
-        refuse(looking, "routing", NULL,
-               "Say routing: hosts in the topology, or use a manager that acts.",
-               "endpoint routing is left to the HA manager, and '%s' changes nothing",
-               engine->ha.driver->name);
+        preflight_refuse(looking->engine, "routing", NULL,
+                         "Say routing: hosts in the topology, or use a manager that acts.",
+                         "endpoint routing is left to the HA manager, and '%s' changes nothing",
+                         engine->ha.driver->name);
 }
 
 static void journal_settings(struct engine *engine)
@@ -283,11 +290,12 @@ static enum status inspect_manager(struct looking *looking, struct error *err)
     if (status == STATUS_ABORTED)
         return error_set(err, status, "%s", why.message);
     if (status != STATUS_OK)
-        refuse(looking, "manager", NULL, why.hint, "%s", why.message);
+        preflight_refuse(looking->engine, "manager", NULL, why.hint, "%s", why.message);
     if (settings->values != NULL)
         journal_settings(engine);
     if (settings->durability_advice != NULL)
-        warn(looking, "manager-durability", NULL, settings->durability_advice);
+        preflight_warn(looking->engine, "manager-durability", NULL, settings->durability_advice,
+                       NULL);
     return STATUS_OK;
 }
 
@@ -296,14 +304,17 @@ static void look_at_roles(struct looking *looking)
     const struct topology *topology = looking->engine->topology;
 
     if (topology_first(topology, ROLE_CLIENT) == NULL)
-        refuse(looking, "no-client", NULL, "Give a node outside the cluster the role client.",
-               "the topology has no node with the role client to write from");
+        preflight_refuse(looking->engine, "no-client", NULL,
+                         "Give a node outside the cluster the role client.",
+                         "the topology has no node with the role client to write from");
     if (strcmp(topology->ha.fence, "none") == 0 && !looking->engine->ha.driver->uses_dcs)
-        warn(looking, "no-fence", NULL,
-             "the topology declares no way to fence: a deposed primary stays unfenced");
+        preflight_warn(looking->engine, "no-fence", NULL,
+                       "the topology declares no way to fence: a deposed primary stays unfenced",
+                       NULL);
     if (!needs_standby(topology->promise.durability))
-        warn(looking, "promise", NULL,
-             "the topology promises less than a quorum: lost commits are counted, not judged");
+        preflight_warn(
+            looking->engine, "promise", NULL,
+            "the topology promises less than a quorum: lost commits are counted, not judged", NULL);
 }
 
 /* ---- leftovers of another run ---- */
@@ -322,14 +333,15 @@ static void look_at_leftovers(struct looking *looking)
         const json_t *faults = json_object_get(requests[i].result, "faults");
 
         if (requests[i].status != STATUS_OK)
-            refuse(looking, "unreachable", requests[i].node, requests[i].error.hint, "%s",
-                   requests[i].error.message);
+            preflight_refuse(looking->engine, "unreachable", requests[i].node,
+                             requests[i].error.hint, "%s", requests[i].error.message);
         for (size_t j = 0; j < json_array_size(faults); j++) {
             const json_t *fault = json_array_get(faults, j);
 
-            refuse(looking, "open-fault", requests[i].node, "Undo it first: ordeal recover.",
-                   "fault %s (%s) of run %s is still open", json_text(fault, "fault", "?"),
-                   json_text(fault, "uid", "?"), json_text(fault, "run", "?"));
+            preflight_refuse(
+                looking->engine, "open-fault", requests[i].node, "Undo it first: ordeal recover.",
+                "fault %s (%s) of run %s is still open", json_text(fault, "fault", "?"),
+                json_text(fault, "uid", "?"), json_text(fault, "run", "?"));
         }
         json_decref(requests[i].result);
     }
@@ -338,26 +350,18 @@ static void look_at_leftovers(struct looking *looking)
 /* ---- what the owners of the nodes allow ---- */
 
 /* An optional step is skipped when its time comes. */
-static void on_refused(void *argument, const struct owner_refusal *refusal)
+void preflight_not_permitted(void *argument, const struct owner_refusal *refusal)
 {
-    struct looking *looking = argument;
+    struct engine *engine = argument;
     const struct step *step = refusal->step;
     const char *text = step == NULL ? refusal->text
-                                    : arena_printf(looking->arena, "step %s may hit it: %s",
+                                    : arena_printf(engine->arena, "step %s may hit it: %s",
                                                    step->name, refusal->text);
 
     if (step != NULL && step->optional)
-        warn(looking, "not-permitted", refusal->node, text);
+        preflight_warn(engine, "not-permitted", refusal->node, text, NULL);
     else
-        refuse(looking, "not-permitted", refusal->node, refusal->hint, "%s", text);
-}
-
-static void look_at_owners(struct looking *looking)
-{
-    const struct engine *engine = looking->engine;
-
-    owners_ask(looking->arena, engine->cluster, engine->topology, engine->scenario, on_refused,
-               looking);
+        preflight_refuse(engine, "not-permitted", refusal->node, refusal->hint, "%s", text);
 }
 
 /* ---- the cluster ---- */
@@ -380,10 +384,12 @@ static void look_at_pause(struct looking *looking)
     enum status status = process_run(
         &(struct process_spec){.argv = script, .timeout_ms = PAUSED_MS}, &result, &problem);
     if (status == STATUS_OK)
-        refuse(looking, "paused", NULL, "Resume the HA manager.", "the HA manager is paused");
+        preflight_refuse(looking->engine, "paused", NULL, "Resume the HA manager.",
+                         "the HA manager is paused");
     else if (result.exit_code != 1)
-        refuse(looking, "paused", NULL, "Let it exit with 0 when the manager is paused, else 1.",
-               "whether the HA manager is paused is not known: %s", problem.message);
+        preflight_refuse(looking->engine, "paused", NULL,
+                         "Let it exit with 0 when the manager is paused, else 1.",
+                         "whether the HA manager is paused is not known: %s", problem.message);
 }
 
 static enum status look_at_cluster(struct looking *looking, struct error *err)
@@ -400,16 +406,17 @@ static enum status look_at_cluster(struct looking *looking, struct error *err)
         const struct ha_member *member = &looking->state.members[i];
 
         if (!member->running)
-            refuse(looking, "postgres-down", member->node->name,
-                   "Start PostgreSQL there, or repair it, and try again.", "%s",
-                   problem_of(member));
+            preflight_refuse(looking->engine, "postgres-down", member->node->name,
+                             "Start PostgreSQL there, or repair it, and try again.", "%s",
+                             problem_of(member));
     }
     look_at_pause(looking);
     if (!ha_healthy(&looking->state, &why))
-        refuse(looking, "unhealthy", NULL,
-               "Repair the cluster first: a run tells nothing about a cluster that was broken "
-               "before.",
-               "%s", why.message);
+        preflight_refuse(
+            looking->engine, "unhealthy", NULL,
+            "Repair the cluster first: a run tells nothing about a cluster that was broken "
+            "before.",
+            "%s", why.message);
     if (looking->state.primary != NULL)
         snprintf(engine->first_writer, sizeof engine->first_writer, "%s",
                  looking->state.primary->name);
@@ -426,12 +433,12 @@ static void want_setting(struct looking *looking, const char *node, const json_t
     if (strcmp(value, "on") == 0)
         return;
     if (value[0] == '\0')
-        warn(looking, name, node, "the setting could not be read");
+        preflight_warn(looking->engine, name, node, "the setting could not be read", NULL);
     else if (must)
-        refuse(looking, name, node, "Switch it on and restart PostgreSQL.", "%s = %s: %s", name,
-               value, text);
+        preflight_refuse(looking->engine, name, node, "Switch it on and restart PostgreSQL.",
+                         "%s = %s: %s", name, value, text);
     else
-        warn(looking, name, node, text);
+        preflight_warn(looking->engine, name, node, text, NULL);
 }
 
 static void look_at_own_setting(struct looking *looking, const char *node, const json_t *own)
@@ -442,10 +449,10 @@ static void look_at_own_setting(struct looking *looking, const char *node, const
     const char *scope = json_text(own, "scope", "?"), *name = json_text(own, "name", "?");
 
     if (strcmp(setting, "synchronous_commit") == 0 && preflight_weaker(value, promise))
-        refuse(looking, "own-synchronous-commit", node,
-               "Reset it: its commits are acknowledged below the promise.",
-               "%s %s sets synchronous_commit = %s, weaker than the promise %s", scope, name, value,
-               promise);
+        preflight_refuse(looking->engine, "own-synchronous-commit", node,
+                         "Reset it: its commits are acknowledged below the promise.",
+                         "%s %s sets synchronous_commit = %s, weaker than the promise %s", scope,
+                         name, value, promise);
 }
 
 static void look_at_durability(struct looking *looking, const char *node, const json_t *answer)
@@ -458,12 +465,12 @@ static void look_at_durability(struct looking *looking, const char *node, const 
     struct error error = {0};
 
     if (preflight_weaker(commit, promise))
-        refuse(looking, "synchronous-commit", node, "Set it to on.",
-               "synchronous_commit = %s is weaker than the promise %s", commit, promise);
+        preflight_refuse(looking->engine, "synchronous-commit", node, "Set it to on.",
+                         "synchronous_commit = %s is weaker than the promise %s", commit, promise);
     if (preflight_sync_set(json_text(settings, "synchronous_standby_names", ""), promise, &error) !=
         STATUS_OK)
-        refuse(looking, "sync-set", node, "Name each standby once.", "%s%s%s", error.message,
-               advice != NULL ? "; " : "", advice != NULL ? advice : "");
+        preflight_refuse(looking->engine, "sync-set", node, "Name each standby once.", "%s%s%s",
+                         error.message, advice != NULL ? "; " : "", advice != NULL ? advice : "");
     for (size_t i = 0; i < json_array_size(own); i++)
         look_at_own_setting(looking, node, json_array_get(own, i));
 }
@@ -474,7 +481,7 @@ static void look_at_schema(struct looking *looking, const char *node, const json
     struct error error = {0};
 
     if (preflight_schema(json_object_get(answer, "leftover"), database, &error) != STATUS_OK)
-        refuse(looking, "schema", node, error.hint, "%s", error.message);
+        preflight_refuse(looking->engine, "schema", node, error.hint, "%s", error.message);
 }
 
 static void look_at_volumes(struct looking *looking, const char *node, const json_t *answer)
@@ -489,12 +496,13 @@ static void look_at_volumes(struct looking *looking, const char *node, const jso
         int64_t total = json_number(volume, "total_bytes", 0);
 
         if (free_bytes * 100 < total * FREE_PERCENT_MIN)
-            refuse(looking, "disk", node, "Make room on the volume.",
-                   "%s has %" PRId64 " MiB free of %" PRId64 " MiB, less than %d %%", path,
-                   free_bytes / MIB, total / MIB, FREE_PERCENT_MIN);
+            preflight_refuse(looking->engine, "disk", node, "Make room on the volume.",
+                             "%s has %" PRId64 " MiB free of %" PRId64 " MiB, less than %d %%",
+                             path, free_bytes / MIB, total / MIB, FREE_PERCENT_MIN);
         else if (free_bytes < data_bytes)
-            warn(looking, "disk-rebuild", node,
-                 "the volume has less room than the data: a rebuild cannot keep the old copy");
+            preflight_warn(
+                looking->engine, "disk-rebuild", node,
+                "the volume has less room than the data: a rebuild cannot keep the old copy", NULL);
     }
 }
 
@@ -506,10 +514,10 @@ static void look_at_logins(struct looking *looking, const char *node, const json
         const json_t *login = json_array_get(logins, i);
 
         if (!json_flag(login, "ok", false))
-            refuse(looking, "login", node,
-                   "Check the password file on that node, pg_hba.conf and the role.",
-                   "user %s does not get in: %s", json_text(login, "user", "?"),
-                   json_text(login, "error", "no reason given"));
+            preflight_refuse(looking->engine, "login", node,
+                             "Check the password file on that node, pg_hba.conf and the role.",
+                             "user %s does not get in: %s", json_text(login, "user", "?"),
+                             json_text(login, "error", "no reason given"));
     }
 }
 
@@ -519,11 +527,12 @@ static void look_at_delay(struct looking *looking, const char *node, const json_
     int64_t delay_ms = strtoll(json_text(settings, "recovery_min_apply_delay", "0"), NULL, 10);
 
     if (delay_ms > 0)
-        warn(looking, "apply-delay", node,
-             arena_printf(looking->arena,
-                          "recovery_min_apply_delay = %" PRId64
-                          " ms: its rows are old, and its promotion waits for them",
-                          delay_ms));
+        preflight_warn(looking->engine, "apply-delay", node,
+                       arena_printf(looking->arena,
+                                    "recovery_min_apply_delay = %" PRId64
+                                    " ms: its rows are old, and its promotion waits for them",
+                                    delay_ms),
+                       NULL);
 }
 
 static void look_at_answer(struct looking *looking, const struct ha_member *member,
@@ -563,8 +572,8 @@ static void look_at_settings(struct looking *looking)
         if (requests[i].status == STATUS_OK)
             look_at_answer(looking, &looking->state.members[i], requests[i].result);
         else if (looking->state.members[i].running)
-            refuse(looking, "settings", requests[i].node, requests[i].error.hint, "%s",
-                   requests[i].error.message);
+            preflight_refuse(looking->engine, "settings", requests[i].node, requests[i].error.hint,
+                             "%s", requests[i].error.message);
         json_decref(requests[i].result);
     }
 }
@@ -580,9 +589,10 @@ static void look_at_folder(struct looking *looking)
         return;
     int64_t free_mib = (int64_t) info.f_bavail * (int64_t) info.f_frsize / MIB;
     if (free_mib < LOCAL_MIB_MIN)
-        refuse(looking, "run-directory", NULL, "Make room, or choose another place with -o.",
-               "the run directory's file system has %" PRId64 " MiB free, %d are needed", free_mib,
-               LOCAL_MIB_MIN);
+        preflight_refuse(looking->engine, "run-directory", NULL,
+                         "Make room, or choose another place with -o.",
+                         "the run directory's file system has %" PRId64 " MiB free, %d are needed",
+                         free_mib, LOCAL_MIB_MIN);
 }
 
 /* ---- the plan on this cluster ---- */
@@ -601,8 +611,8 @@ static void look_at_plan(struct looking *looking)
         plan_text(looking->arena, engine->scenario, engine->topology, &looking->state,
                   engine->options->seed, &text, &error) == STATUS_OK)
         return;
-    refuse(looking, "plan", NULL, "`ordeal plan` shows what each step would act on.", "%s",
-           error.message);
+    preflight_refuse(looking->engine, "plan", NULL,
+                     "`ordeal plan` shows what each step would act on.", "%s", error.message);
 }
 
 enum status preflight_run(struct engine *engine, struct error *err)
@@ -621,17 +631,15 @@ enum status preflight_run(struct engine *engine, struct error *err)
     if (status != STATUS_OK)
         return status;
     look_at_leftovers(&looking);
-    look_at_owners(&looking);
+    owners_ask(arena, engine->cluster, engine->topology, engine->scenario, preflight_not_permitted,
+               engine);
     status = look_at_cluster(&looking, err);
     if (status != STATUS_OK)
         return status;
     look_at_plan(&looking);
     look_at_settings(&looking);
-    if (looking.refusals == 0)
+    if (engine->refusals == 0)
         return journal_failure(engine->journal, err);
-    *err = looking.first;
-    engine->refused_lack = looking.refusals == looking.refusals_lack;
-    if (looking.refusals > 1)
-        error_detail(err, "%zu findings in all", looking.refusals);
-    return STATUS_REFUSED;
+    engine->refused_lack = engine->refusals == looking.refusals_lack;
+    return preflight_outcome(engine, err);
 }

@@ -44,7 +44,6 @@ enum status part_run(struct arena *arena, const struct engine_options *options, 
     if (status != STATUS_OK)
         return status;
     part->name = options->scenario->name;
-    fprintf(stderr, "\n== %s: %s\n", part->name, part->folder);
     own.folder = part->folder;
     own.quiet = true;
     status = engine_run(&own, ret_result, err);

@@ -171,13 +171,14 @@ static void setup(void)
     topology.control.key = test_pki_path("control.key");
     strcpy(folder, "/tmp/ordeal-engine-XXXXXX");
     ck_assert_ptr_nonnull(mkdtemp(folder));
-    engine = (struct engine){.options = &options,
-                             .topology = &topology,
-                             .scenario = &scenario,
-                             .arena = arena_new(),
-                             .run = "r-1",
-                             .prefix = "e",
-                             .view = view_for_stderr()};
+    engine = (struct engine){
+        .options = &options,
+        .topology = &topology,
+        .scenario = &scenario,
+        .arena = arena_new(),
+        .run = "r-1",
+        .prefix = "e",
+        .progress = progress_new(stderr, &(struct progress_options){.scenario = "test"})};
     ck_assert_msg(journal_open(folder, on_event, NULL, &engine.journal, &err) == STATUS_OK, "%s",
                   err.message);
     ck_assert_msg(cluster_new(&topology, &own, &engine.cluster, &err) == STATUS_OK, "%s",
@@ -196,7 +197,7 @@ static void teardown(void)
         json_decref(each->standbys);
     }
     journal_close(engine.journal);
-    view_free(engine.view);
+    progress_free(engine.progress);
     arena_free(engine.arena);
     snprintf(path, sizeof path, "%s/journal.ndjson", folder);
     unlink(path);

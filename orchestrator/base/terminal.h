@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: MIT */
+/* What the terminal behind a file descriptor can show. */
+#ifndef ORDEAL_ORCHESTRATOR_BASE_TERMINAL_H
+#define ORDEAL_ORCHESTRATOR_BASE_TERMINAL_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+/* It is a terminal, and TERM is set to something other than "dumb". */
+bool terminal_can_redraw(int fd);
+/* As terminal_can_redraw(), and NO_COLOR is unset or empty. */
+bool terminal_has_color(int fd);
+/* In columns; `fallback` when it is no terminal or does not report a size. */
+size_t terminal_width(int fd, size_t fallback);
+
+#endif

@@ -1,0 +1,212 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/progress/progress.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "orchestrator/base/terminal.h"
+#include "orchestrator/progress/event_line.h"
+
+enum {
+    NAME_SIZE = 160,
+    LINE_BYTES = 16384,
+    DEFAULT_WIDTH = 80,
+    MARGIN = 3 /* keeps the cursor, and the echo of ^C, from wrapping to the next line */
+};
+
+struct progress {
+    FILE *stream;
+    struct progress_options options;
+    enum event_level least; /* of the events that get a line */
+    bool live, color, drawn;
+    bool heading_due, routine;
+    char run[NAME_SIZE], phase[NAME_SIZE];
+    const char *activity;
+    json_t *steps; /* the running steps as keys, oldest first */
+    bool started;
+    int64_t started_ns, now_ns, expected_ms;
+    struct writes writes;
+};
+
+struct progress *progress_new(FILE *stream, const struct progress_options *options)
+{
+    struct progress *progress = malloc(sizeof *progress);
+    bool live = terminal_can_redraw(fileno(stream));
+
+    if (progress == NULL)
+        abort(); /* lib/base/arena.h says why */
+    *progress = (struct progress){.stream = stream,
+                                  .options = *options,
+                                  .least = live ? EVENT_PROBLEM : EVENT_MILESTONE,
+                                  .live = live,
+                                  .color = terminal_has_color(fileno(stream)),
+                                  .heading_due = options->count > 0,
+                                  .steps = json_object()};
+    if (options->verbose)
+        progress->least = EVENT_DETAIL;
+    if (options->count > 0)
+        snprintf(progress->run, sizeof progress->run, "%zu/%zu %s", options->position,
+                 options->count, options->scenario);
+    else
+        snprintf(progress->run, sizeof progress->run, "%s", options->scenario);
+    return progress;
+}
+
+/* ---- the status line ---- */
+
+static void write_activity(const struct progress *progress, struct buffer *text)
+{
+    const char *name, *separator = json_object_size(progress->steps) > 1 ? "steps " : "step ";
+    json_t *ignored;
+
+    if (json_object_size(progress->steps) == 0)
+        buffer_puts(text, progress->activity != NULL ? progress->activity : progress->phase);
+    json_object_foreach(progress->steps, name, ignored)
+    {
+        buffer_printf(text, "%s%s", separator, name);
+        separator = ", ";
+    }
+}
+
+static void draw(struct progress *progress)
+{
+    OWNED_BUFFER struct buffer activity = BUFFER(1024), line = BUFFER(LINE_BYTES);
+
+    if (!progress->live || progress->phase[0] == '\0')
+        return;
+    write_activity(progress, &activity);
+    struct status_line status = {.run = progress->run,
+                                 .activity = buffer_text(&activity),
+                                 .elapsed_ms =
+                                     (progress->now_ns - progress->started_ns) / NS_PER_MS,
+                                 .expected_ms = progress->expected_ms,
+                                 .writes = progress->writes};
+    size_t width = terminal_width(fileno(progress->stream), DEFAULT_WIDTH);
+    status_line_write(&status, width > MARGIN ? width - MARGIN : 0, &line);
+    fprintf(progress->stream, "\r\033[K%s%s%s", progress->color ? "\033[1m" : "",
+            buffer_text(&line), progress->color ? "\033[0m" : "");
+    fflush(progress->stream);
+    progress->drawn = true;
+}
+
+static void erase(struct progress *progress)
+{
+    if (progress->drawn)
+        fputs("\r\033[K", progress->stream);
+    progress->drawn = false;
+}
+
+void progress_expect(struct progress *progress, int64_t expected_ms)
+{
+    progress->expected_ms = expected_ms;
+}
+
+void progress_activity(struct progress *progress, const char *activity)
+{
+    progress->activity = activity;
+}
+
+bool progress_is_live(const struct progress *progress)
+{
+    return progress->live;
+}
+
+void progress_tick(struct progress *progress, int64_t now_ns, const struct writes *writes)
+{
+    progress->now_ns = now_ns;
+    progress->writes = *writes;
+    draw(progress);
+}
+
+void progress_end(struct progress *progress)
+{
+    erase(progress);
+    fflush(progress->stream);
+    progress->live = false;
+}
+
+void progress_free(struct progress *progress)
+{
+    if (progress == NULL)
+        return;
+    progress_end(progress);
+    json_decref(progress->steps);
+    free(progress);
+}
+
+/* ---- events ---- */
+
+/* Text from a node may contain control characters, which must not reach the terminal. */
+static void put_line(const char *prefix, const char *text, struct buffer *lines)
+{
+    buffer_puts(lines, prefix);
+    for (; *text != '\0'; text++)
+        buffer_append(lines, (unsigned char) *text < ' ' || *text == '\177' ? " " : text, 1);
+    buffer_puts(lines, "\n");
+}
+
+/* One of several runs is named before its first line. */
+static void print_event(struct progress *progress, const char *text, const char *hint)
+{
+    OWNED_BUFFER struct buffer lines = BUFFER((size_t) 2 * LINE_BYTES);
+    char elapsed[32];
+
+    if (progress->heading_due)
+        buffer_printf(&lines, "\n== %s: %s\n", progress->run, progress->options.directory);
+    progress->heading_due = false;
+    snprintf(elapsed, sizeof elapsed, "%8.3f  ",
+             (double) (progress->now_ns - progress->started_ns) / NS_PER_SECOND);
+    put_line(elapsed, text, &lines);
+    if (hint != NULL)
+        put_line("          hint: ", hint, &lines);
+    erase(progress);
+    fputs(buffer_text(&lines), progress->stream);
+    fflush(progress->stream);
+}
+
+/* Returns whether the event changes the phase or the running steps. */
+static bool follow(struct progress *progress, const json_t *event)
+{
+    const char *name = json_text(event, "event", ""), *step = json_text(event, "step", "?");
+
+    if (strcmp(name, "phase") == 0) {
+        snprintf(progress->phase, sizeof progress->phase, "%s", json_text(event, "phase", "?"));
+        progress->activity = NULL;
+        json_object_clear(progress->steps); /* an aborted run does not end its steps */
+    } else if (strcmp(name, "step.start") == 0) {
+        json_object_set_new(progress->steps, step, json_true());
+    } else if (strcmp(name, "step.end") == 0) {
+        json_object_del(progress->steps, step);
+    } else {
+        return false;
+    }
+    return true;
+}
+
+void progress_next_is_routine(struct progress *progress)
+{
+    progress->routine = true;
+}
+
+void progress_event(void *argument, const json_t *event)
+{
+    struct progress *progress = argument;
+    OWNED_BUFFER struct buffer line = BUFFER(LINE_BYTES);
+    enum event_level level = event_line(event, &line);
+
+    if (progress->routine && level > EVENT_DETAIL)
+        level = EVENT_DETAIL;
+    progress->routine = false;
+    progress->now_ns = json_number(event, "t", progress->now_ns);
+    if (!progress->started)
+        progress->started_ns = progress->now_ns;
+    progress->started = true;
+    bool changed = follow(progress, event);
+    if (level >= progress->least)
+        print_event(progress, buffer_text(&line), json_text(event, "hint", NULL));
+    if (changed || !progress->drawn)
+        draw(progress);
+}
