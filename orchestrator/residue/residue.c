@@ -163,8 +163,9 @@ static void compare_class(const struct residue_class *class,
         compare_sections(class, &item, found);
     else if (json_is_object(before) && !database) /* of PostgreSQL its own section says why */
         json_array_append_new(
-            found, unknown(class->name,
-                           arena_printf(arena, "%s cannot be read any more", class->name), NULL));
+            found,
+            unknown(class->name,
+                    arena_printf(arena, "could not read %s after the run", class->name), NULL));
 }
 
 json_t *residue_differences(const struct residue_question *question)
@@ -196,7 +197,8 @@ json_t *residue_unknown(const char *why)
     json_t *found = json_array();
 
     json_array_append_new(
-        found, unknown("node", arena_printf(arena, "nothing is known of it: %s", why), NULL));
+        found,
+        unknown("node", arena_printf(arena, "could not check for leftovers: %s", why), NULL));
     return found;
 }
 
@@ -253,10 +255,10 @@ const char *residue_text(struct arena *arena, const json_t *difference)
         return arena_printf(arena, "%s: %s", what,
                             json_flag(difference, "ours", false)
                                 ? "left by Ordeal"
-                                : "was not there before; by whom is not known");
+                                : "new since the start of the run, origin unknown");
     if (strcmp(change, "removed") == 0)
-        return arena_printf(arena, "%s: was there before (%s)", what,
+        return arena_printf(arena, "%s: removed (was %s)", what,
                             json_text(difference, "before", "?"));
-    return arena_printf(arena, "%s: was %s, is %s", what, json_text(difference, "before", "?"),
-                        json_text(difference, "after", "?"));
+    return arena_printf(arena, "%s: changed from %s to %s", what,
+                        json_text(difference, "before", "?"), json_text(difference, "after", "?"));
 }

@@ -55,7 +55,7 @@ static json_t *compare(struct residue_audit *audit, const struct cluster_request
     if (request->status != STATUS_OK)
         return residue_unknown(request->error.message);
     if (audit->must_know && question.before == NULL)
-        return residue_unknown("nobody looked at it before the run");
+        return residue_unknown("the node was not fingerprinted before the run");
     if (audit->taken != NULL)
         audit->taken(audit->argument, request->node, request->result);
     audit->told = audit->told || residue_tells_cluster(request->result);
@@ -105,7 +105,7 @@ static void want_cluster(struct residue_audit *audit)
 
     if (audit->told || first == NULL || cluster_before(audit) == NULL)
         return;
-    OWNED_JSON json_t *unknown = residue_unknown("no server tells of the cluster as its primary");
+    OWNED_JSON json_t *unknown = residue_unknown("no primary reported the cluster-wide state");
     json_array_extend(audit->found[index], unknown);
     audit->clean[index] = false;
 }

@@ -164,7 +164,7 @@ static const char *volume_remedy(const struct residue_item *item)
 
 static const char *group_what(const struct residue_item *item)
 {
-    return arena_printf(item->arena, "control group %s", item->key);
+    return arena_printf(item->arena, "cgroup %s", item->key);
 }
 
 /* The nearest group around it that is not ours, where what is inside came from. */
@@ -195,7 +195,7 @@ static const char *group_remedy(const struct residue_item *item)
 
 static const char *frozen_what(const struct residue_item *item)
 {
-    return arena_printf(item->arena, "frozen control group %s", item->key);
+    return arena_printf(item->arena, "frozen cgroup %s", item->key);
 }
 
 static const char *frozen_remedy(const struct residue_item *item)

@@ -13,10 +13,10 @@ const char *residue_patroni_unknown(struct arena *arena, const struct residue_qu
     const char *before = json_text(question->cluster_before, "patroni_unknown", NULL);
 
     if (now != NULL)
-        return arena_printf(arena, "Patroni's dynamic configuration cannot be read: %s", now);
+        return arena_printf(arena, "could not read Patroni's dynamic configuration: %s", now);
     if (before != NULL && json_object_get(question->after, SECTION) != NULL)
         return arena_printf(
-            arena, "Patroni's dynamic configuration could not be read before the run: %s", before);
+            arena, "could not read Patroni's dynamic configuration before the run: %s", before);
     return NULL;
 }
 

@@ -20,7 +20,7 @@ static bool server_natural(const struct residue_item *item)
 
 static const char *server_what(const struct residue_item *item)
 {
-    return arena_printf(item->arena, "PostgreSQL, of which nothing is known (%s)",
+    return arena_printf(item->arena, "could not check PostgreSQL (%s)",
                         residue_member(item, "answer"));
 }
 
@@ -144,7 +144,7 @@ static bool setting_natural(const struct residue_item *item)
 
 static const char *setting_what(const struct residue_item *item)
 {
-    return arena_printf(item->arena, "setting %s in force", item->key);
+    return arena_printf(item->arena, "setting %s in effect", item->key);
 }
 
 static const char *setting_remedy(const struct residue_item *item)
@@ -208,7 +208,7 @@ static const char *slot_what(const struct residue_item *item)
                         item->after == NULL                        ? ""
                         : json_flag(item->after, "_active", false) ? ", active"
                                                                    : ", inactive",
-                        kept == NULL ? "" : ", keeps WAL from ", kept == NULL ? "" : kept);
+                        kept == NULL ? "" : ", retains WAL from ", kept == NULL ? "" : kept);
 }
 
 static const char *slot_remedy(const struct residue_item *item)
@@ -232,7 +232,7 @@ static const char *slot_remedy(const struct residue_item *item)
 
 static const char *replay_what(const struct residue_item *item)
 {
-    return arena_strdup(item->arena, "paused replay");
+    return arena_strdup(item->arena, "paused WAL replay");
 }
 
 static const char *replay_remedy(const struct residue_item *item)
@@ -254,7 +254,7 @@ static bool receiver_ours(const struct residue_item *item)
 
 static const char *receiver_what(const struct residue_item *item)
 {
-    return arena_strdup(item->arena, "replication switched off (primary_conninfo is empty)");
+    return arena_strdup(item->arena, "replication disabled (primary_conninfo is empty)");
 }
 
 /* Whom it should follow is not known here, and that one needs a slot for it. */

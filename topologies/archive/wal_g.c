@@ -68,10 +68,11 @@ static void read_integrity(const json_t *integrity, json_t *complaints)
         const char *first = json_text(range, "start_segment", "?");
         const char *last = json_text(range, "end_segment", "?");
         if (strcmp(json_text(range, "status", ""), "MISSING_LOST") == 0)
-            json_array_append_new(complaints,
-                                  json_pack("{s:o, s:s, s:s}", "text",
-                                            json_sprintf("%s to %s are lost", first, last), "first",
-                                            first, "last", last));
+            json_array_append_new(
+                complaints,
+                json_pack("{s:o, s:s, s:s}", "text",
+                          json_sprintf("WAL segments %s to %s are missing", first, last), "first",
+                          first, "last", last));
     }
 }
 
@@ -88,10 +89,11 @@ static enum status read_verify(const char *text, json_t *complaints, struct erro
     if (strcmp(json_text(timeline, "status", ""), "FAILURE") == 0)
         json_array_append_new(
             complaints,
-            json_pack("{s:o}", "text",
-                      json_sprintf("it has timeline %lld, and the server is on %lld",
-                                   (long long) json_number(found, "highest_storage_timeline_id", 0),
-                                   (long long) json_number(found, "current_timeline_id", 0))));
+            json_pack(
+                "{s:o}", "text",
+                json_sprintf("the archive has timeline %lld, but the server is on timeline %lld",
+                             (long long) json_number(found, "highest_storage_timeline_id", 0),
+                             (long long) json_number(found, "current_timeline_id", 0))));
     return STATUS_OK;
 }
 

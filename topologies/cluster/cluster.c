@@ -66,7 +66,7 @@ enum status cluster_clock(const struct cluster *cluster, const char *node, int64
     const struct link *link = cluster_link(cluster, node);
 
     if (link == NULL || !link->clock_known)
-        return error_set(err, STATUS_NOT_FOUND, "no estimate of the clock of %s", node);
+        return error_set(err, STATUS_NOT_FOUND, "no clock offset is known for %s", node);
     *ret_offset_ns = link->offset_ns;
     *ret_error_ns = aged_error_ns(link, clock_boot_ns());
     return STATUS_OK;
@@ -194,9 +194,10 @@ static enum status check_hello(struct link *link, const json_t *result, struct e
     const char *boot_id = json_text(result, "boot_id", "");
 
     if (strcmp(node, link->node->name) != 0)
-        return error_set(err, STATUS_PROTOCOL, "the agent there calls itself \"%s\"", node);
+        return error_set(err, STATUS_PROTOCOL,
+                         "the agent at this address identifies itself as \"%s\"", node);
     if (json_number(result, "protocol", 0) != RPC_PROTOCOL) {
-        error_set(err, STATUS_PROTOCOL, "the agent speaks protocol %" PRId64 ", not %d",
+        error_set(err, STATUS_PROTOCOL, "the agent uses protocol version %" PRId64 ", expected %d",
                   json_number(result, "protocol", 0), RPC_PROTOCOL);
         error_hint(err, "Install the same version of ordeal and ordeald.");
         return STATUS_PROTOCOL;
@@ -296,7 +297,7 @@ void link_lost(struct link *link, const struct error *reason)
 enum status cluster_enter_network(const struct cluster *cluster, struct error *err)
 {
     if (cluster->network >= 0 && setns(cluster->network, CLONE_NEWNET) != 0)
-        return error_system(err, "entering the network namespace %s",
+        return error_system(err, "could not enter network namespace %s",
                             cluster->topology->control.network_namespace);
     return STATUS_OK;
 }
@@ -304,7 +305,7 @@ enum status cluster_enter_network(const struct cluster *cluster, struct error *e
 enum status cluster_leave_network(const struct cluster *cluster, struct error *err)
 {
     if (cluster->network >= 0 && setns(cluster->own_network, CLONE_NEWNET) != 0)
-        return error_system(err, "returning to our network namespace");
+        return error_system(err, "could not return to the original network namespace");
     return STATUS_OK;
 }
 
@@ -352,13 +353,14 @@ static enum status open_namespaces(struct cluster *cluster, struct error *err)
         return STATUS_OK;
     cluster->network = open(path, O_RDONLY | O_CLOEXEC);
     if (cluster->network < 0) {
-        enum status status = error_system(err, "opening the network namespace %s", path);
-        error_hint(err, "Is the lab up? Its namespace goes with it.");
+        enum status status = error_system(err, "could not open network namespace %s", path);
+        error_hint(err,
+                   "The namespace exists only while the lab is up. Check \"ordeal lab status\".");
         return status;
     }
     cluster->own_network = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
     if (cluster->own_network < 0)
-        return error_system(err, "opening /proc/self/ns/net");
+        return error_system(err, "could not open /proc/self/ns/net");
     return STATUS_OK;
 }
 
@@ -482,7 +484,7 @@ void cluster_free(struct cluster *cluster)
     if (cluster == NULL)
         return;
     close_sessions(cluster);
-    error_set(&over, STATUS_ABORTED, "the cluster's connections are closed");
+    error_set(&over, STATUS_ABORTED, "the connections to the cluster are closed");
     cluster->options.events = (struct cluster_events){0};
     for (size_t i = 0; i < cluster->count; i++)
         link_fail_requests(&cluster->links[i], &over);
@@ -570,9 +572,9 @@ static enum status say_missing(const struct connect_wait *wait, struct error *er
     enum status code = is_final(first->reason.code) ? first->reason.code : STATUS_UNREACHABLE;
     error_set(err, code, "no session with %s", buffer_text(&text));
     error_hint(err, "%s",
-               first->reason.hint[0] != '\0'
-                   ? first->reason.hint
-                   : "Is ordeald running there, and does the topology file name its address?");
+               first->reason.hint[0] != '\0' ? first->reason.hint
+                                             : "Check that ordeald is running on the node and that "
+                                               "the topology file has its address.");
     return code;
 }
 

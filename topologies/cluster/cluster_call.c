@@ -202,7 +202,7 @@ bool link_answer(struct link *link, const json_t *message)
 static enum status may_block(const struct cluster *cluster, struct error *err)
 {
     if (cluster->turning)
-        return error_set(err, STATUS_INTERNAL, "a callback of the loop called a blocking function");
+        return error_set(err, STATUS_INTERNAL, "an event loop callback called a blocking function");
     if (!cluster->aborted || cluster->shielded)
         return STATUS_OK;
     if (err != NULL)
@@ -225,7 +225,7 @@ enum status cluster_wait(struct cluster *cluster, bool (*done)(void *argument), 
 
     while (status == STATUS_OK && !done(argument)) {
         if (deadline_passed(deadline_ns))
-            return error_set(err, STATUS_TIMEOUT, "the deadline passed");
+            return error_set(err, STATUS_TIMEOUT, "timed out");
         status = turn(cluster, deadline_ns, err);
         if (status == STATUS_OK)
             status = may_block(cluster, err);

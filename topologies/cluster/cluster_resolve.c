@@ -68,7 +68,7 @@ static void set_node(struct link *link, struct topology_node *node,
         node->address = lookup->addresses[0];
         return;
     }
-    error_set(&link->unresolved, STATUS_UNREACHABLE, "cannot resolve host name %s: %s",
+    error_set(&link->unresolved, STATUS_UNREACHABLE, "could not resolve host name %s: %s",
               lookup->host, lookup->problem);
     error_hint(&link->unresolved, "%s", resolve_hint);
     link->reason = link->unresolved;
@@ -88,7 +88,8 @@ static const char *const *dcs_addresses(struct cluster *cluster, const struct ho
         if (lookups[i].count > 0)
             continue;
         error_set(&cluster->misaddressed, STATUS_UNREACHABLE,
-                  "ha.dcs: cannot resolve host name %s: %s", lookups[i].host, lookups[i].problem);
+                  "ha.dcs: could not resolve host name %s: %s", lookups[i].host,
+                  lookups[i].problem);
         error_hint(&cluster->misaddressed, "%s", resolve_hint);
     }
     return addresses;

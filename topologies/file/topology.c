@@ -204,7 +204,7 @@ static void want_program(struct loading *loading, const struct yaml_node *sectio
 {
     if (argv != NULL && (argv[0] == NULL || argv[0][0] == '\0'))
         yaml_complain(loading->errors, yaml_get(section, key),
-                      "%s: a program and its arguments are expected, one list item each", key);
+                      "%s: expected a list with the program and its arguments, one item each", key);
 }
 
 static void read_service(struct loading *loading, const struct yaml_node *section)
@@ -264,8 +264,8 @@ static void check_places(struct loading *loading, const struct yaml_node *nodes)
                           node->name);
         if ((node->roles & ROLE_POWER) != 0)
             yaml_complain(loading->errors, nodes->items[i],
-                          "%s has the roles database and power: nobody would switch it on again; "
-                          "give the role power to a node outside the cluster",
+                          "%s has the roles database and power: it could not power itself on "
+                          "again; give the role power to a node outside the cluster",
                           node->name);
     }
 }
@@ -278,12 +278,13 @@ static void check_whole(struct loading *loading, const struct yaml_node *root)
     bool serves = topology_first(topology, ROLE_DATABASE) != NULL;
 
     if (serves && topology->database.version == 0 && yaml_get(root, "database") == NULL)
-        yaml_complain(loading->errors, root, "missing key database: nodes have the role database");
+        yaml_complain(loading->errors, root,
+                      "missing key database, which is required when a node has the role database");
     if (!serves && topology->node_count > 0)
         yaml_complain(loading->errors, nodes, "no node has the role database");
     if (topology->power.off != NULL && topology_first(topology, ROLE_POWER) == NULL)
         yaml_complain(loading->errors, yaml_get(root, "power"),
-                      "power is configured, but no node has the role power to do it");
+                      "power is configured, but no node has the role power");
     check_places(loading, nodes);
     topology_check_ha(loading, root);
 }
@@ -291,8 +292,8 @@ static void check_whole(struct loading *loading, const struct yaml_node *root)
 static void check_schema(struct loading *loading, const struct yaml_node *root, const char *schema)
 {
     if (schema != NULL && strcmp(schema, schema_name) != 0)
-        yaml_complain(loading->errors, yaml_get(root, "schema"),
-                      "schema %s is not known here, expected %s", schema, schema_name);
+        yaml_complain(loading->errors, yaml_get(root, "schema"), "unknown schema %s, expected %s",
+                      schema, schema_name);
 }
 
 /* Programs and their files are called by path: no shell looks for them. */
@@ -313,7 +314,8 @@ static void read_archive(struct loading *loading, const struct yaml_node *sectio
 
     if (topology->archive.tool != NULL && archiver_find(topology->archive.tool) == NULL)
         yaml_complain(loading->errors, yaml_get(section, "tool"),
-                      "unknown tool %s, known are: wal-g, pgbackrest", topology->archive.tool);
+                      "unknown tool %s, expected one of: wal-g, pgbackrest",
+                      topology->archive.tool);
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++)
         if (paths[i].path != NULL && paths[i].path[0] != '/')
             yaml_complain(loading->errors, yaml_get(section, paths[i].key),

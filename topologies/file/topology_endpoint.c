@@ -37,7 +37,7 @@ static void complain_node(struct loading *loading, const struct yaml_node *at, c
     if (near != NULL)
         yaml_complain(loading->errors, at, "unknown node %s, did you mean %s?", name, near);
     else
-        yaml_complain(loading->errors, at, "unknown node %s: it is not in the list nodes", name);
+        yaml_complain(loading->errors, at, "unknown node %s: it is not listed under nodes", name);
 }
 
 static const struct topology_node *read_host(struct loading *loading, const struct yaml_node *at,
@@ -81,7 +81,7 @@ static void read_address(struct loading *loading, const struct yaml_node *sectio
     struct topology *topology = loading->topology;
 
     refuse_keys(loading, section, (const char *[]){"hosts", "routing", NULL},
-                "has no meaning beside address: give either a list of hosts or one address");
+                "cannot be combined with address: give either a list of hosts or one address");
     if (endpoint->check_interval_ms == 0)
         refuse_keys(loading, section, (const char *[]){"fast-interval", "rise", NULL},
                     "needs the key check-interval");

@@ -56,7 +56,7 @@ static void refuse_api_keys(struct loading *loading, const struct yaml_node *sec
         if (field->offset >= offsetof(struct ha_section, api) &&
             yaml_get(section, field->name) != NULL)
             yaml_complain(loading->errors, yaml_get(section, field->name),
-                          "%s describes a REST API, and the HA manager %s has none", field->name,
+                          "%s configures a REST API, but the HA manager %s has none", field->name,
                           manager);
 }
 
@@ -131,7 +131,7 @@ static void check_manager(struct loading *loading, const struct yaml_node *at)
                       "unknown HA manager %s, did you mean %s?", name, near);
     else
         yaml_complain(loading->errors, yaml_get(at, "manager"),
-                      "unknown HA manager %s, known are: %s", name, ha_names_text());
+                      "unknown HA manager %s, expected one of: %s", name, ha_names_text());
 }
 
 /* What a manager that acts, or one that does not, needs of the rest of the file. */
@@ -151,14 +151,13 @@ void topology_check_ha(struct loading *loading, const struct yaml_node *root)
         return;
     if (!ha_may(driver, HA_ROUTE) && topology->endpoint.managed)
         yaml_complain(loading->errors, yaml_get(root, "endpoint"),
-                      "routing: manager needs an HA manager that acts, and %s changes nothing; "
-                      "say routing: hosts: clients then try the hosts in turn for one that takes "
-                      "writes",
+                      "routing: manager is not supported with the HA manager %s; use routing: "
+                      "hosts, so that clients try each host until one accepts writes",
                       driver->name);
     if (ha_may(driver, HA_STOP_SERVER) && strcmp(topology->ha.fence, "control") == 0 &&
         !topology->ha.management_network)
-        yaml_complain(loading->errors, at,
-                      "fence: control needs management-network: yes, the word that agents are "
-                      "reached on a network of their own; without it nobody is fenced, and so "
-                      "nobody promoted");
+        yaml_complain(
+            loading->errors, at,
+            "fence: control needs management-network: yes, which declares that the agents are "
+            "reached over a separate network; without it no node can be fenced or promoted");
 }

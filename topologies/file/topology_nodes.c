@@ -66,9 +66,9 @@ static unsigned read_role(struct loading *loading, const struct yaml_node *at, c
     if (near != NULL)
         yaml_complain(loading->errors, at, "unknown role %s, did you mean %s?", name, near);
     else
-        yaml_complain(loading->errors, at,
-                      "unknown role %s, known are: database, client, power, dcs, proxy, archive",
-                      name);
+        yaml_complain(
+            loading->errors, at,
+            "unknown role %s, expected one of: database, client, power, dcs, proxy, archive", name);
     return 0;
 }
 
@@ -169,8 +169,9 @@ static void refuse_twins(struct loading *loading, const struct yaml_node *list,
 {
     for (size_t i = 0; i < index; i++) {
         if (strcasecmp(nodes[i].name, nodes[index].name) == 0 && *nodes[i].name != '\0')
-            yaml_complain(loading->errors, list->items[index], "node %s is there already, line %d",
-                          nodes[i].name, list->items[i]->line);
+            yaml_complain(loading->errors, list->items[index],
+                          "node %s is already defined on line %d", nodes[i].name,
+                          list->items[i]->line);
         else if (strcmp(slot_name_of(loading->arena, nodes[i].application_name),
                         slot_name_of(loading->arena, nodes[index].application_name)) == 0 &&
                  *nodes[i].name != '\0')

@@ -103,7 +103,7 @@ static uint64_t position_of(const json_t *state, bool primary)
 static const char *hindrance_of(const json_t *state)
 {
     return json_number(state, "restoring_ms", 0) >= RESTORE_HANGS_MS
-               ? ", and waits for its restore_command"
+               ? ", waiting for restore_command"
                : "";
 }
 
@@ -113,9 +113,10 @@ static const char *problem_of(struct arena *arena, const json_t *state, bool acc
 
     if (accepting)
         return NULL;
-    const char *what = !json_flag(state, "data_exists", true) ? "its data folder is gone"
-                       : json_flag(state, "running", false) ? "PostgreSQL runs but does not answer"
-                                                            : "PostgreSQL is down";
+    const char *what = !json_flag(state, "data_exists", true) ? "data directory is missing"
+                       : json_flag(state, "running", false)
+                           ? "PostgreSQL is running but not responding"
+                           : "PostgreSQL is down";
     what = arena_printf(arena, "%s%s", what, hindrance_of(state));
     return error[0] == '\0' ? what : arena_printf(arena, "%s (%s)", what, error);
 }
@@ -146,8 +147,8 @@ static void take_answer(struct arena *arena, struct cluster_request *request,
     json_decref(request->result);
     member->late = request->status == STATUS_TIMEOUT;
     member->problem =
-        arena_printf(arena, "its agent does not answer (%s)",
-                     request->status == STATUS_OK ? "no state" : request->error.message);
+        arena_printf(arena, "agent is not responding (%s)",
+                     request->status == STATUS_OK ? "no state reported" : request->error.message);
 }
 
 static size_t count_databases(const struct topology *topology)
@@ -180,7 +181,7 @@ static enum status ask_all(struct ha *ha, struct arena *arena, struct ha_state *
 
     for (size_t i = 0; i < state->count; i++) {
         struct ha_member *member = &state->members[i];
-        member->problem = "its agent is not connected";
+        member->problem = "agent is not connected";
         if (!cluster_connected(ha->cluster, member->node->name))
             continue;
         requests[count] = (struct cluster_request){
@@ -322,8 +323,8 @@ static void miss_name(struct buffer *missing, const char *name, const struct ha_
         buffer_printf(&names, "%s%s", index == 0 ? "" : ", ", json_text(item, "name", "?"));
     }
     miss(missing, name,
-         "is not among the standbys that stream from %s (their application_name: %s; it must be "
-         "the node's name, or the node's application-name in the topology)",
+         "not among the standbys streaming from %s (application_name of those: %s; it must match "
+         "the node's name or its application-name in the topology)",
          primary->node->name, names.length > 0 ? buffer_text(&names) : "none is connected");
 }
 
@@ -336,15 +337,15 @@ static void look_at_standby(const struct ha_member *member, const struct ha_memb
     if (!member->reachable || !member->running)
         miss(missing, name, "%s", member->problem);
     else if (!member->streaming)
-        miss(missing, name, "does not stream (walreceiver: %s)%s",
+        miss(missing, name, "not streaming (walreceiver: %s)%s",
              json_text(receiver, "status", "none"), hindrance_of(member->state));
     else if (member->timeline != primary->timeline)
-        miss(missing, name, "is on timeline %u, the primary %s on %u", member->timeline,
-             primary->node->name, primary->timeline);
+        miss(missing, name, "on timeline %u, but the primary %s is on timeline %u",
+             member->timeline, primary->node->name, primary->timeline);
     else if (!connected_to(primary, member->node->application_name))
         miss_name(missing, name, primary);
     else if (json_flag(member->state, "replay_paused", false))
-        miss(missing, name, "its replay is paused (pg_wal_replay_resume() ends that)");
+        miss(missing, name, "WAL replay is paused (resume it with pg_wal_replay_resume())");
 }
 
 static void look_at_sync_set(const struct ha_state *state, const struct ha_member *primary,
@@ -362,7 +363,7 @@ static void look_at_sync_set(const struct ha_state *state, const struct ha_membe
     for (size_t i = 0; i < state->count; i++)
         connected += state->members[i].sync;
     if (connected < set.k)
-        miss(missing, primary->node->name, "its commits wait for %zu of '%s', %zu connected", set.k,
+        miss(missing, primary->node->name, "commits wait for %zu of '%s', %zu connected", set.k,
              state->sync_set, connected);
 }
 
@@ -371,7 +372,7 @@ static void look_for_primary(const struct ha_state *state, struct buffer *missin
     if (state->primary_count > 1) {
         for (size_t i = 0; i < state->count; i++)
             if (state->members[i].primary)
-                miss(missing, state->members[i].node->name, "is one of %zu primaries (timeline %u)",
+                miss(missing, state->members[i].node->name, "one of %zu primaries (timeline %u)",
                      state->primary_count, state->members[i].timeline);
         return;
     }
@@ -415,7 +416,7 @@ bool ha_caught_up(const struct ha_state *state, struct error *why)
     const struct ha_member *primary = member_of(state, state->primary);
 
     if (primary == NULL) {
-        error_set(why, STATUS_FAILED, "no member is the primary");
+        error_set(why, STATUS_FAILED, "no node is primary");
         return false;
     }
     for (size_t i = 0; i < state->count; i++) {

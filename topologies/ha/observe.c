@@ -29,9 +29,10 @@ static void observe_end(struct ha *ha)
 
 const struct ha_driver ha_observe = {
     .name = "observe",
-    .summary = "looks and times only: the cluster's own manager must act",
+    .summary =
+        "Ordeal only observes and measures; the cluster's own HA manager performs the failover",
     .owned_settings = (const char *const[]){"synchronous_standby_names", NULL},
-    .whose = "what manages this cluster, or its operator (ha: observe changes nothing)",
+    .whose = "the cluster's HA manager or its administrator (ha: observe changes nothing)",
     .begin = observe_begin,
     .state = ha_ask,
     .attend = observe_attend,

@@ -235,7 +235,7 @@ enum status quorum_parse(struct arena *arena, const char *setting, struct quorum
         if (status != STATUS_OK)
             return status;
         if (scanner.token.kind != TOKEN_END)
-            return refuse(&scanner, scanner.token.column, "text after the end");
+            return refuse(&scanner, scanner.token.column, "unexpected text after the list");
     }
     *ret_set = set;
     return STATUS_OK;

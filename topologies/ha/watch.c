@@ -46,10 +46,9 @@ enum status watch_begin(struct ha *ha, struct watch **ret_watch, struct error *e
     struct ha_state state;
 
     if (ha->topology->endpoint.managed) {
-        error_set(err, STATUS_INVALID,
-                  "endpoint routing is left to the HA manager, and '%s' changes nothing",
+        error_set(err, STATUS_INVALID, "routing: manager is not supported with the HA manager '%s'",
                   ha->driver->name);
-        error_hint(err, "Say routing: hosts, or use a manager that acts.");
+        error_hint(err, "Use routing: hosts, or the HA manager manual.");
         return STATUS_INVALID;
     }
     enum status status = ha_ask(ha, arena, &state, err);
@@ -93,10 +92,10 @@ static void note_writes(struct ha *ha, struct watch *watch, int64_t ack_ns, int6
     if (stopped && !watch->stopped && !watch->promoted)
         watch_report(ha, "ha.detect", node,
                      json_pack("{s:I, s:s}", "quiet_ms", (json_int_t) quiet_ms, "text",
-                               "the writers are without acknowledgements"));
+                               "client writes are not being acknowledged"));
     if (watch->promoted && ack_ns > watch->ack_ns) {
         watch_report(ha, "ha.route", node,
-                     json_pack("{s:s}", "text", "the writers are acknowledged again"));
+                     json_pack("{s:s}", "text", "client writes are acknowledged again"));
         watch->promoted = false;
     }
     watch->stopped = stopped;
@@ -123,7 +122,7 @@ static void note_primary(struct ha *ha, struct watch *watch, const struct ha_sta
                      member->node->name,
                      json_pack("{s:I, s:s, s:I, s:s}", "timeline", (json_int_t) member->timeline,
                                "fork_lsn", ha_fork_lsn(member), "resolution_ms",
-                               (json_int_t) since_ms, "text", "seen as the primary"));
+                               (json_int_t) since_ms, "text", "observed as primary"));
         watch->primary = member->node;
         watch->timeline = member->timeline;
         watch->promoted = watch->unsynced = true;
@@ -158,7 +157,7 @@ static void note_members(struct ha *ha, struct watch *watch, const struct ha_sta
         watch_report(ha, "ha.rejoin", member->node->name,
                      json_pack("{s:s, s:I, s:I, s:s}", "how", "streaming", "timeline",
                                (json_int_t) member->timeline, "resolution_ms",
-                               (json_int_t) since_ms, "text", "seen to stream again"));
+                               (json_int_t) since_ms, "text", "observed streaming again"));
     }
     take_places(watch, state);
 }
@@ -255,7 +254,7 @@ enum status watch_recover(struct ha *ha, struct watch *watch, int64_t deadline_n
             return STATUS_OK;
         if (deadline_passed(deadline_ns)) {
             error_set(err, STATUS_TIMEOUT, "not recovered: %s", why.message);
-            error_hint(err, "To repair that is the work of %s.", ha->driver->whose);
+            error_hint(err, "Recovery is the responsibility of %s.", ha->driver->whose);
             return STATUS_TIMEOUT;
         }
         status = cluster_wait(ha->cluster, never, NULL, deadline_in_ms(RECOVERY_LOOK_MS), err);

@@ -19,7 +19,7 @@ enum status files_owner(const char *user, struct file_owner *ret_owner, struct e
     const struct passwd *entry = getpwnam(user);
 
     if (entry == NULL)
-        return error_set(err, STATUS_NOT_FOUND, "no user %s on this host", user);
+        return error_set(err, STATUS_NOT_FOUND, "user %s does not exist on this host", user);
     *ret_owner = (struct file_owner){.uid = entry->pw_uid, .gid = entry->pw_gid};
     return STATUS_OK;
 }
@@ -28,7 +28,7 @@ enum status files_folder(const char *path, mode_t mode, struct file_owner owner,
 {
     if ((mkdir(path, mode) < 0 && errno != EEXIST) || chown(path, owner.uid, owner.gid) < 0 ||
         chmod(path, mode) < 0)
-        return error_system(err, "cannot make folder %s", path);
+        return error_system(err, "could not create directory %s", path);
     return STATUS_OK;
 }
 
@@ -37,7 +37,7 @@ static enum status write_all(int fd, const char *path, const char *text, struct 
     size_t length = strlen(text);
 
     if (write(fd, text, length) != (ssize_t) length)
-        return error_system(err, "cannot write %s", path);
+        return error_system(err, "could not write %s", path);
     return STATUS_OK;
 }
 
@@ -47,7 +47,7 @@ enum status files_write(const char *path, const char *text, mode_t mode, struct 
     OWNED_FD int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
 
     if (fd < 0 || fchown(fd, owner.uid, owner.gid) < 0 || fchmod(fd, mode) < 0)
-        return error_system(err, "cannot create %s", path);
+        return error_system(err, "could not create %s", path);
     return write_all(fd, path, text, err);
 }
 
@@ -56,7 +56,7 @@ enum status files_append(const char *path, const char *text, struct error *err)
     OWNED_FD int fd = open(path, O_WRONLY | O_APPEND | O_CLOEXEC | O_NOFOLLOW);
 
     if (fd < 0)
-        return error_system(err, "cannot open %s", path);
+        return error_system(err, "could not open %s", path);
     return write_all(fd, path, text, err);
 }
 
@@ -74,7 +74,7 @@ enum status files_copy(const char *from, const char *to, mode_t mode, struct fil
             buffer_append(&text, chunk, (size_t) length);
     }
     if (length < 0)
-        return error_system(err, "cannot read %s", from);
+        return error_system(err, "could not read %s", from);
     if (text.overflow)
         return error_set(err, STATUS_INVALID, "%s is larger than %d bytes", from, FILE_SIZE_MAX);
     return files_write(to, buffer_text(&text), mode, owner, err);

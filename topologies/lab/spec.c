@@ -152,7 +152,7 @@ struct lab_settings lab_read_settings(struct arena *arena, const struct yaml_nod
         if (name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_.")] != '\0')
             yaml_complain(errors, mapping->keys[i], "\"%s\" is not a setting of %s", name, program);
         if (mapping->items[i]->kind != YAML_SCALAR || strchr(mapping->items[i]->text, '\n') != NULL)
-            yaml_complain(errors, mapping->items[i], "%s must be one value", name);
+            yaml_complain(errors, mapping->items[i], "%s must be a single value", name);
         settings.names[i] = name;
         settings.values[i] = mapping->items[i]->text;
     }
@@ -167,7 +167,8 @@ static void read_pooler(struct arena *arena, const struct yaml_node *section, st
 
     yaml_read(section, pooler_fields, &pooler, errors);
     if (pooler.port == spec->port)
-        yaml_complain(errors, section, "port %d is PostgreSQL's: the pooler needs another one",
+        yaml_complain(errors, section,
+                      "port %d is used by PostgreSQL: the pooler needs a different port",
                       (int) pooler.port);
     spec->pooler.port = pooler.port;
     spec->pooler.settings = lab_read_settings(arena, pooler.settings, "PgBouncer", errors);
@@ -230,7 +231,7 @@ static void read_archive(const struct yaml_node *section, struct lab_spec *spec,
         spec->archive.archiver = archiver_find(archive.tool);
     if (archive.tool != NULL && !spec->archive.any && spec->archive.archiver == NULL)
         yaml_complain(errors, yaml_get(section, "tool"),
-                      "unknown tool %s, known are: auto, wal-g, pgbackrest", archive.tool);
+                      "unknown tool %s, expected one of: auto, wal-g, pgbackrest", archive.tool);
     if (archive.program != NULL && archive.program[0] != '/')
         yaml_complain(errors, yaml_get(section, "program"),
                       "program must be an absolute path, not %s", archive.program);
@@ -258,12 +259,13 @@ static unsigned read_roles(const struct yaml_node *at, const char *const *names,
         if (role == 0)
             yaml_complain(
                 errors, at,
-                "unknown role %s, a lab has: database, client, power, archive, dcs, proxy",
+                "unknown role %s, expected one of: database, client, power, archive, dcs, proxy",
                 names[i]);
         found |= role;
     }
     if ((found & ROLE_POWER) != 0 && found != ROLE_POWER)
-        yaml_complain(errors, at, "the power node is outside of the nodes: it has no other role");
+        yaml_complain(errors, at,
+                      "the power node cannot have another role: it runs outside the other nodes");
     return found;
 }
 
@@ -274,22 +276,23 @@ static void check_volumes(const struct yaml_node *at, const struct lab_node *nod
         if (node->system_bytes > 0 || node->memory_bytes > 0 || node->swap_bytes >= 0 ||
             node->cpu_percent > 0 || node->boot_clock_offset_ms > 0 || node->link_rate > 0)
             yaml_complain(errors, at,
-                          "the power node has no volumes, no limits and the host's clocks: it is "
-                          "the lab's own supervisor");
+                          "the power node cannot have volumes, limits or a clock offset: it is the "
+                          "lab's supervisor");
         return;
     }
     /* The agent is outside of every limit, and a client node runs nothing else. */
     if ((node->roles & ROLE_DATABASE) == 0 &&
         (node->memory_bytes > 0 || node->swap_bytes >= 0 || node->cpu_percent > 0))
         yaml_complain(errors, at,
-                      "node %s is no database node: memory, swap and cpu limit PostgreSQL only",
+                      "node %s is not a database node: memory, swap and cpu limit PostgreSQL only",
                       node->name);
     if (node->system_bytes == 0)
         yaml_complain(errors, at, "node %s needs volumes: {system: SIZE}", node->name);
     if ((node->roles & ROLE_DATABASE) != 0 && node->data_bytes == 0)
         yaml_complain(errors, at, "node %s needs volumes: {system: SIZE, data: SIZE}", node->name);
     if ((node->roles & ROLE_DATABASE) == 0 && node->wal_bytes > 0)
-        yaml_complain(errors, at, "node %s is no database node: it has no WAL", node->name);
+        yaml_complain(errors, at, "node %s is not a database node: it cannot have a WAL volume",
+                      node->name);
 }
 
 static void read_node(const struct yaml_node *at, struct lab_node *node, struct yaml_errors *errors)
@@ -340,14 +343,14 @@ static void check_whole(const struct yaml_node *list, const struct lab_spec *spe
         power += (spec->nodes[i].roles & ROLE_POWER) != 0;
         for (size_t j = 0; j < i; j++)
             if (strcmp(spec->nodes[i].name, spec->nodes[j].name) == 0)
-                yaml_complain(errors, list->items[i], "node %s is there already",
+                yaml_complain(errors, list->items[i], "node %s is already defined",
                               spec->nodes[i].name);
     }
     if (databases < 2 || databases > FIRST_OTHER - FIRST_DATABASE)
-        yaml_complain(errors, list, "a lab has 2 to %d database nodes, not %d",
+        yaml_complain(errors, list, "a lab needs 2 to %d database nodes, not %d",
                       FIRST_OTHER - FIRST_DATABASE, databases);
     if (power != 1)
-        yaml_complain(errors, list, "a lab has one power node, not %d", power);
+        yaml_complain(errors, list, "a lab needs exactly one power node, not %d", power);
     if (spec->archive.s3 && archives != 1)
         yaml_complain(errors, list,
                       "an archive with storage: s3 needs one node with role archive, not %d",
@@ -381,8 +384,8 @@ static void read_root(struct arena *arena, const struct yaml_node *root, const c
 
     yaml_read(root, section_fields, &sections, errors);
     if (sections.schema != NULL && strcmp(sections.schema, "ordeal/lab-1") != 0)
-        yaml_complain(errors, yaml_get(root, "schema"),
-                      "schema is %s, but a lab file has ordeal/lab-1", sections.schema);
+        yaml_complain(errors, yaml_get(root, "schema"), "unknown schema %s, expected ordeal/lab-1",
+                      sections.schema);
     if (sections.name != NULL && !good_name(sections.name, LAB_NAME_MAX))
         yaml_complain(errors, yaml_get(root, "name"),
                       "name must have 1 to %d of the characters a-z, 0-9 and -", LAB_NAME_MAX);

@@ -35,7 +35,7 @@ enum status lab_check_manager(const char *manager, struct error *err)
 {
     if (manager == NULL || ha_find(manager) != NULL)
         return STATUS_OK;
-    return error_set(err, STATUS_USAGE, "unknown HA manager %s, known are: %s", manager,
+    return error_set(err, STATUS_USAGE, "unknown HA manager %s, expected one of: %s", manager,
                      ha_names_text());
 }
 
@@ -73,7 +73,8 @@ static void place_services(const struct yaml_node *nodes, struct lab_spec *spec,
     if (lab_count(spec, ROLE_PROXY) == 0 && client != NULL)
         spec->nodes[client - spec->nodes].roles |= ROLE_PROXY;
     if (lab_count(spec, ROLE_PROXY) != 1)
-        yaml_complain(errors, nodes, "a lab with Patroni has one node with the role proxy, not %zu",
+        yaml_complain(errors, nodes,
+                      "a lab with Patroni needs exactly one node with the role proxy, not %zu",
                       lab_count(spec, ROLE_PROXY));
 }
 
@@ -86,14 +87,14 @@ static void refuse_idle_keys(const struct yaml_node *section, struct yaml_errors
 
     for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
         if (yaml_get(section, keys[i]) != NULL)
-            yaml_complain(errors, yaml_get(section, keys[i]), "%s has no meaning with Patroni",
+            yaml_complain(errors, yaml_get(section, keys[i]), "%s cannot be used with Patroni",
                           keys[i]);
     for (size_t i = 0; settings != NULL && settings->kind == YAML_MAPPING && i < settings->count;
          i++)
         if (strchr(settings->keys[i]->text, '.') != NULL)
             yaml_complain(errors, settings->keys[i],
-                          "%s: only top-level settings of Patroni can be given here; "
-                          "PostgreSQL's belong under database",
+                          "%s: only top-level Patroni settings are allowed here; PostgreSQL "
+                          "settings belong under database",
                           settings->keys[i]->text);
 }
 
@@ -125,9 +126,9 @@ void lab_read_ha(struct arena *arena, const struct yaml_node *root, const char *
             place_services(yaml_get(root, "nodes"), spec, errors);
     } else if (spec->ha.watchdog || read.settings != NULL ||
                lab_count(spec, ROLE_DCS) + lab_count(spec, ROLE_PROXY) > 0) {
-        yaml_complain(errors, section != NULL ? section : root,
-                      "watchdog, settings and the roles dcs and proxy are for Patroni, and the "
-                      "manager is %s",
-                      spec->ha.manager);
+        yaml_complain(
+            errors, section != NULL ? section : root,
+            "watchdog, settings and the roles dcs and proxy need Patroni, but the manager is %s",
+            spec->ha.manager);
     }
 }

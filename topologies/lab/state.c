@@ -30,7 +30,7 @@ static enum status make_folder(const char *path, mode_t mode, struct error *err)
 {
     if (mkdir(path, mode) == 0 || errno == EEXIST)
         return STATUS_OK;
-    return error_system(err, "cannot create %s", path);
+    return error_system(err, "could not create %s", path);
 }
 
 /* True when the descriptor is what the path names now, not a folder that was removed meanwhile. */
@@ -53,11 +53,12 @@ enum status state_create(const char *name, int *ret_lock, struct error *err)
     if (status != STATUS_OK)
         return status;
     if (mkdir(path, 0700) < 0)
-        return errno == EEXIST ? error_set(err, STATUS_EXISTS, "there is a lab %s already", name)
-                               : error_system(err, "cannot create %s", path);
+        return errno == EEXIST ? error_set(err, STATUS_EXISTS, "lab %s already exists", name)
+                               : error_system(err, "could not create %s", path);
     OWNED_FD int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0 || flock(fd, LOCK_EX | LOCK_NB) < 0 || !is_current(fd, path))
-        return error_set(err, STATUS_CONFLICT, "another process took %s down in this moment", path);
+        return error_set(err, STATUS_CONFLICT,
+                         "another process removed %s while it was being created", path);
     *ret_lock = take_fd(&fd);
     return STATUS_OK;
 }
@@ -71,9 +72,9 @@ enum status state_lock(const char *name, int64_t deadline_ns, int *ret_lock, str
         OWNED_FD int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
         if (fd < 0 && errno == ENOENT)
-            return error_set(err, STATUS_NOT_FOUND, "there is no lab %s", name);
+            return error_set(err, STATUS_NOT_FOUND, "lab %s does not exist", name);
         if (fd < 0)
-            return error_system(err, "cannot open %s", path);
+            return error_system(err, "could not open %s", path);
         if (flock(fd, LOCK_EX | LOCK_NB) == 0 && is_current(fd, path)) {
             *ret_lock = take_fd(&fd);
             return STATUS_OK;
@@ -82,8 +83,8 @@ enum status state_lock(const char *name, int64_t deadline_ns, int *ret_lock, str
             break;
         poll(NULL, 0, POLL_MS);
     }
-    error_set(err, STATUS_CONFLICT, "another command brings lab %s up or down", name);
-    error_hint(err, "Wait for it, or end it first.");
+    error_set(err, STATUS_CONFLICT, "another command is starting or removing lab %s", name);
+    error_hint(err, "Wait for that command to finish, or stop it first.");
     return STATUS_CONFLICT;
 }
 
@@ -102,7 +103,7 @@ enum status state_remove(const char *name, struct error *err)
 
     if (nftw(path, remove_entry, OPEN_MAX_FTW, FTW_DEPTH | FTW_PHYS | FTW_MOUNT) < 0 &&
         errno != ENOENT)
-        return error_system(err, "cannot remove %s", path);
+        return error_system(err, "could not remove %s", path);
     /* Parents that still hold something stay: that is what rmdir() is for. */
     if (rmdir(LAB_ROOT) == 0)
         rmdir("/var/lib/ordeal");
@@ -132,7 +133,7 @@ static enum status parse(const json_t *json, struct lab_state *ret_state, struct
                                    "boot_id", &boot_id, "started_ns", &started_ns, "nodes", &nodes);
 
     if (status == STATUS_OK && version != 1)
-        status = error_set(err, STATUS_INVALID, "lab.json has version %d, known is 1", version);
+        status = error_set(err, STATUS_INVALID, "lab.json has version %d, expected 1", version);
     if (status != STATUS_OK)
         return status;
     ret_state->supervisor = (struct process_id){.pid = pid, .start_ticks = (uint64_t) ticks};

@@ -62,7 +62,7 @@ static enum status make_folders(struct arena *arena, const char *folder, const c
     for (const char *slash = strchr(name, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
         const char *path = arena_printf(arena, "%s/%.*s", folder, (int) (slash - name), name);
         if (mkdir(path, 0700) != 0 && errno != EEXIST)
-            return error_system(err, "creating %s", path);
+            return error_system(err, "could not create %s", path);
     }
     return STATUS_OK;
 }
@@ -73,10 +73,10 @@ static enum status get_into(const struct s3_place *place, const char *name, cons
     FILE *file = fopen(path, "we");
 
     if (file == NULL)
-        return error_system(err, "creating %s", path);
+        return error_system(err, "could not create %s", path);
     enum status status = s3_get(place, name, file, err);
     if (fclose(file) != 0 && status == STATUS_OK)
-        status = error_system(err, "writing %s", path);
+        status = error_system(err, "could not write %s", path);
     return status;
 }
 
@@ -95,7 +95,7 @@ static enum status copy_one(const struct s3_place *place, const struct s3_object
     if (status == STATUS_OK)
         status = get_into(place, object->name, part, err);
     if (status == STATUS_OK && rename(part, path) != 0)
-        status = error_system(err, "renaming %s", part);
+        status = error_system(err, "could not rename %s", part);
     return status;
 }
 
@@ -106,7 +106,7 @@ static enum status copy(struct call *call, struct error *err)
     size_t count = 0;
 
     if (strlen(from) != WAL_NAME_SIZE - 1)
-        return error_set(err, STATUS_INVALID, "%s is no segment", from);
+        return error_set(err, STATUS_INVALID, "%s is not a WAL segment name", from);
     const char *begin = arena_printf(call->arena, "%s/", below);
     enum status status = s3_list(call->arena, &call->place, begin, &objects, &count, err);
     for (size_t i = 0; i < count && status == STATUS_OK; i++)
@@ -164,7 +164,7 @@ static enum status put(struct call *call, struct error *err)
     OWNED_FILE FILE *file = fopen(path, "re");
 
     return file != NULL ? s3_put(&call->place, call->arguments[0], file, err)
-                        : error_system(err, "reading %s", path);
+                        : error_system(err, "could not read %s", path);
 }
 
 static enum status duplicate(struct call *call, struct error *err)
@@ -185,8 +185,8 @@ static enum status reach(struct call *call, struct error *err)
     const char *port = strrchr(place->host, ':');
 
     if (place->detour[0] != '\0')
-        return error_set(err, STATUS_UNSUPPORTED, "the store is reached through %s already",
-                         place->detour);
+        return error_set(err, STATUS_UNSUPPORTED,
+                         "the object storage is already accessed through %s", place->detour);
     const struct archive_use use = {.host = place->host, .port = call->arguments[0]};
     json_t *answer = json_pack("{s:i, s:b, s:s*, s:s, s:b}", "port",
                                port != NULL ? (int) strtol(port + 1, NULL, 10)
@@ -197,7 +197,7 @@ static enum status reach(struct call *call, struct error *err)
                                "through_tls", call->archiver->through_tls);
 
     if (answer == NULL)
-        return error_set(err, STATUS_INVALID, "the archiver's settings are no text");
+        return error_set(err, STATUS_INVALID, "the archiver's settings are not valid UTF-8");
     json_dumpf(answer, stdout, JSON_COMPACT);
     json_decref(answer);
     return STATUS_OK;

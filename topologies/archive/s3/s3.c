@@ -95,7 +95,7 @@ static enum status refused(const char *url, long code, const struct buffer *answ
                      code == 403   ? STATUS_REFUSED
                      : code == 404 ? STATUS_NOT_FOUND
                                    : STATUS_FAILED,
-                     "%s answered %ld%s%.200s", url, code, message != NULL ? ": " : "",
+                     "%s returned HTTP status %ld%s%.200s", url, code, message != NULL ? ": " : "",
                      message != NULL ? message : "");
 }
 
@@ -162,7 +162,7 @@ static enum status ask(const struct s3_place *place, const struct request *reque
     if (request->header != NULL && headers != NULL)
         curl_slist_append(headers, request->header);
     if (curl == NULL || headers == NULL)
-        return error_set(err, STATUS_INTERNAL, "no memory for a request");
+        return error_set(err, STATUS_INTERNAL, "out of memory for an S3 request");
     set_method(curl, request);
     curl_easy_setopt(curl, CURLOPT_SOCKOPTFUNCTION, take_socket);
     curl_easy_setopt(curl, CURLOPT_CLOSESOCKETFUNCTION, close_socket);
@@ -226,7 +226,7 @@ static enum status take_page(struct listing *listing, const struct buffer *answe
 
     *next = NULL;
     if (root == NULL || strcmp((const char *) root->name, "ListBucketResult") != 0)
-        return error_set(err, STATUS_PROTOCOL, "%s does not answer as S3 does",
+        return error_set(err, STATUS_PROTOCOL, "%s did not return an S3 bucket listing",
                          listing->place->url);
     for (const xmlNode *child = root->children; child != NULL; child = child->next)
         if (child->type == XML_ELEMENT_NODE && strcmp((const char *) child->name, "Contents") == 0)

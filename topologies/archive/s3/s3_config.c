@@ -52,7 +52,7 @@ static enum status read_one(const char *path, const char *name, char *value, siz
 
     value[0] = '\0';
     if (file == NULL)
-        return error_system(err, "reading %s", path);
+        return error_system(err, "could not read %s", path);
     while (name != NULL && fgets(line, sizeof line, file) != NULL) {
         char *at = line + strspn(line, blank);
         size_t end = strcspn(at, ":=");
@@ -69,7 +69,7 @@ static enum status read_one(const char *path, const char *name, char *value, siz
     explicit_bzero(line, sizeof line);
     if (of_cluster && sections.several)
         return error_set(err, STATUS_UNSUPPORTED,
-                         "%s has several clusters, and %s is not the same for all", path, name);
+                         "%s configures several clusters and sets %s per cluster", path, name);
     return STATUS_OK;
 }
 
@@ -130,7 +130,7 @@ enum status s3_require_key(const struct archiver *archiver, const char *path,
 {
     if (place->key[0] != '\0' && place->secret[0] != '\0')
         return STATUS_OK;
-    return error_set(err, STATUS_UNSUPPORTED, "%s has no %s or no %s", path, archiver->s3.key,
+    return error_set(err, STATUS_UNSUPPORTED, "%s must set both %s and %s", path, archiver->s3.key,
                      archiver->s3.secret);
 }
 
@@ -157,7 +157,7 @@ enum status s3_read_config(struct arena *arena, const struct archiver *archiver,
     if (status != STATUS_OK)
         return status;
     if (where[0] == '\0')
-        return error_set(err, STATUS_UNSUPPORTED, "%s has no %s", path, names->bucket);
+        return error_set(err, STATUS_UNSUPPORTED, "%s does not set %s", path, names->bucket);
     if (ret_place->region[0] == '\0')
         ret_place->region = "us-east-1";
     if (ret_place->ca[0] == '\0')

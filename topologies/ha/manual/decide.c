@@ -114,24 +114,27 @@ static void rule_replacement(const struct memory *memory, const struct ha_state 
 
     elect_best(memory, state, NULL, true, &election);
     if (election.chosen == NULL || (!election.safe && !facts->allow_loss))
-        rule(ruling, DECIDE_WAIT, primary, "the primary runs %s, and replacing it is not safe: %s",
-             has_room(primary) ? "without its quorum" : "and has no room for data",
+        rule(ruling, DECIDE_WAIT, primary,
+             "the primary is running %s, but a failover is not safe: %s",
+             has_room(primary) ? "without its quorum" : "without free space for data",
              election.reason);
     else if (!has_room(primary) && !has_room(election.chosen))
-        rule(ruling, DECIDE_WAIT, primary, "neither the primary nor %s has room for data",
+        rule(ruling, DECIDE_WAIT, primary, "neither the primary nor %s has free space for data",
              election.chosen->node->name);
     else if (!has_room(primary))
-        rule(ruling, DECIDE_FAIL_OVER, primary, "the primary runs and has no room for data");
-    else if (!takes_data(primary))
         rule(ruling, DECIDE_FAIL_OVER, primary,
-             "the primary runs and the disk of its data hangs: %lld sessions wait for a write",
-             (long long) json_number(primary->state, "hung_writes", 0));
+             "the primary is running but has no free space for data");
+    else if (!takes_data(primary))
+        rule(
+            ruling, DECIDE_FAIL_OVER, primary,
+            "the primary is running but its data disk hangs: %lld sessions are waiting for a write",
+            (long long) json_number(primary->state, "hung_writes", 0));
     else if (waits_for_itself(facts))
         rule(ruling, DECIDE_FAIL_OVER, primary,
-             "the primary runs and cannot write: a commit waits for %s", facts->event);
+             "the primary is running but cannot write: a commit is waiting for %s", facts->event);
     else
         rule(ruling, DECIDE_FAIL_OVER, primary,
-             "the primary runs and is cut off: a commit was not acknowledged by its quorum");
+             "the primary is running but cut off: its quorum did not acknowledge a commit");
 }
 
 /*
@@ -151,17 +154,18 @@ static void rule_accepting(const struct memory *memory, const struct ha_state *s
     }
     if (able < k) {
         rule(ruling, DECIDE_WAIT, primary,
-             "the primary is well and waits for its quorum: %zu of %zu standbys are there", able,
-             k);
+             "the primary is healthy and waiting for its quorum: %zu of %zu required standbys are "
+             "available",
+             able, k);
         return;
     }
     if (facts->probe == PROBE_NONE) {
-        rule(ruling, DECIDE_PROBE, primary, "does the primary reach its quorum");
+        rule(ruling, DECIDE_PROBE, primary, "checking whether the primary reaches its quorum");
         return;
     }
     if (facts->probe == PROBE_ACKNOWLEDGED && has_room(primary) && takes_data(primary)) {
         rule(ruling, DECIDE_WAIT, primary,
-             "the primary commits with its quorum; a failover would not bring the writers back");
+             "the primary can commit with its quorum; a failover would not restore client writes");
         return;
     }
     rule_replacement(memory, state, facts, primary, ruling);
@@ -182,23 +186,25 @@ void decide_failover(const struct memory *memory, const struct ha_state *state,
 
     if (deposed != NULL)
         rule(ret_ruling, DECIDE_FENCE, deposed,
-             "it is a primary on timeline %u, and was replaced by %s on timeline %u",
+             "the former primary is still running on timeline %u, although %s replaced it on "
+             "timeline %u",
              deposed->timeline, memory->primary->name, memory->timeline);
     else if (foreign != NULL)
         rule(ret_ruling, DECIDE_REFUSE, foreign,
-             "%s is primary on timeline %u, which the runbook did not make (it knows %s on %u)",
+             "%s is primary on timeline %u, but Ordeal did not promote it (expected %s on timeline "
+             "%u)",
              foreign->node->name, foreign->timeline, memory->primary->name, memory->timeline);
     else if (facts->writes_again)
-        rule(ret_ruling, DECIDE_WAIT, primary, "the clients write again");
+        rule(ret_ruling, DECIDE_WAIT, primary, "client writes have resumed");
     else if (primary->primary)
         rule_accepting(memory, state, facts, primary, ret_ruling);
     else if (ha_starting(primary) && facts->starting_ms < grace_ms)
         rule(ret_ruling, DECIDE_WAIT, primary,
-             "the primary's server is up and %s; it is given %lld ms",
-             is_recovering(primary) ? "recovers" : "does not answer", (long long) grace_ms);
+             "the primary is running but %s; waiting up to %lld ms",
+             is_recovering(primary) ? "in crash recovery" : "not responding", (long long) grace_ms);
     else
         rule_failover(memory, state, facts, primary,
                       primary->problem != NULL ? primary->problem
-                                               : "it is a standby that nobody told to be one",
+                                               : "the primary has unexpectedly become a standby",
                       ret_ruling);
 }

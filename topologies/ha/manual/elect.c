@@ -60,15 +60,17 @@ static void explain(struct election *election, const char *setting, const struct
 
     if (set->method == QUORUM_NONE)
         snprintf(text, size,
-                 "a sync set in force was empty: commits were acknowledged "
-                 "without waiting for a standby");
+                 "synchronous_standby_names was empty: commits were acknowledged without waiting "
+                 "for a standby");
     else if (set->wildcard)
-        snprintf(text, size, "the sync set '%s' has a wildcard: nobody knows who acknowledged",
+        snprintf(text, size,
+                 "synchronous_standby_names '%s' has a wildcard: the standbys that acknowledged "
+                 "commits are unknown",
                  setting);
     else
         snprintf(text, size,
-                 "%zu of '%s' heard, %zu needed: %zu of %zu acknowledge a commit, and those that "
-                 "are missing, erased or rebuilt may be the ones that did",
+                 "%zu of '%s' available, %zu needed: %zu of %zu standbys acknowledge a commit, so "
+                 "a missing, erased or rebuilt standby may have held the only copy",
                  election->heard, setting, election->needed, set->k, members);
 }
 

@@ -180,9 +180,9 @@ enum status runbook_judge_commit(const struct runbook *runbook, const json_t *re
     if (json_number(result, "ack_ns", 0) <= 0)
         return error_set(err, STATUS_FAILED, "the commit was not acknowledged");
     if (runbook_needs_standby(runbook) && !json_flag(result, "waited", false))
-        return error_set(err, STATUS_FAILED,
-                         "the commit was acknowledged and nothing shows that it waited for a "
-                         "standby");
+        return error_set(
+            err, STATUS_FAILED,
+            "the commit was acknowledged, but there is no evidence that it waited for a standby");
     return STATUS_OK;
 }
 
@@ -226,8 +226,7 @@ static enum status gather_votes(struct runbook *runbook, struct error *err)
         if (status != STATUS_OK || memory_complete(&runbook->memory, &state, &missing))
             return status;
         if (deadline_passed(deadline_ns))
-            return error_set(err, STATUS_TIMEOUT,
-                             "%s was not seen to hold everything that %s wrote within %d ms",
+            return error_set(err, STATUS_TIMEOUT, "%s did not catch up with %s within %d ms",
                              missing, runbook->memory.primary->name, VOTES_TIMEOUT_MS);
         status = runbook_pause(runbook, VOTE_LOOK_MS, err);
         if (status != STATUS_OK)
@@ -256,7 +255,8 @@ static enum status ask_for_primary(struct ha *ha, struct arena *arena, struct ha
         if (status != STATUS_OK || ret_state->primary != NULL)
             return status;
         if (ret_state->primary_count > 0 || deadline_passed(deadline_ns))
-            return error_set(err, STATUS_REFUSED, "%zu of %zu database nodes are primary, not one",
+            return error_set(err, STATUS_REFUSED,
+                             "%zu of %zu database nodes are primary, expected exactly one",
                              ret_state->primary_count, ret_state->count);
         status = cluster_wait(ha->cluster, never, NULL, deadline_in_ms(VOTE_LOOK_MS), err);
         if (status != STATUS_TIMEOUT)
@@ -276,7 +276,7 @@ static enum status manual_begin(struct ha *ha, struct error *err)
     status = start(runbook, &state, err);
     if (status != STATUS_OK) {
         free_runbook(runbook);
-        return error_context(err, "manual failover");
+        return error_context(err, "built-in failover (ha: manual)");
     }
     ha->private_state = runbook;
     return STATUS_OK;
@@ -347,8 +347,8 @@ static enum status attend_calm(struct runbook *runbook, struct error *err)
     if (deposed == NULL)
         return STATUS_OK;
     runbook_care(runbook, deposed->node)->patient.deposed = true;
-    return runbook_fence_and_tell(runbook, deposed->node, "it came back as a second primary",
-                                  &fencing, err);
+    return runbook_fence_and_tell(
+        runbook, deposed->node, "the former primary came back as a second primary", &fencing, err);
 }
 
 static void tell_detect(struct runbook *runbook, const struct ha_state *state, int64_t quiet)
@@ -359,7 +359,7 @@ static void tell_detect(struct runbook *runbook, const struct ha_state *state, i
         return;
     runbook->alarmed = true;
     runbook_tell(runbook, "ha.detect", primary->node->name, json_pack("{s:I}", "quiet_ms", quiet),
-                 "no acknowledged write for %lld ms; the primary: %s", (long long) quiet,
+                 "no write acknowledged for %lld ms; primary: %s", (long long) quiet,
                  primary->problem != NULL ? primary->problem : "accepts connections");
 }
 
@@ -407,9 +407,10 @@ static void manual_end(struct ha *ha)
 
 const struct ha_driver ha_manual = {
     .name = "manual",
-    .summary = "the operator's runbook: fence, elect by quorum arithmetic, promote, rejoin",
+    .summary =
+        "Ordeal's built-in failover: fences, elects a standby by quorum, promotes and rejoins",
     .ordeal_may = HA_ROUTE | HA_POWER_ON | HA_STOP_SERVER | HA_REPOINT | HA_RESTORE,
-    .whose = "Ordeal's runbook (ha: manual)",
+    .whose = "Ordeal's built-in failover (ha: manual)",
     .begin = manual_begin,
     .resume = manual_resume,
     .state = ha_ask,

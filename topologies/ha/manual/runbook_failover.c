@@ -78,7 +78,7 @@ static enum status stop_receivers(struct runbook *runbook, const struct ha_state
         json_decref(requests[i].result);
         stopped[of[i]] = requests[i].status == STATUS_OK;
         if (requests[i].status != STATUS_OK && status == STATUS_OK)
-            status = hold(runbook, requests[i].node, "its walreceiver was not stopped",
+            status = hold(runbook, requests[i].node, "could not stop the walreceiver",
                           &requests[i].error, err);
     }
     return status;
@@ -147,7 +147,7 @@ static void tell_election(struct runbook *runbook, const struct election *electi
 
     pg_lsn_text(election->chosen->lsn, lsn);
     runbook_tell(runbook, "ha.elect", election->chosen->node->name, election_details(election),
-                 "highest of %zu at timeline %u, %s%s%s", election->count,
+                 "most advanced of %zu candidates, at timeline %u, %s%s%s", election->count,
                  election->chosen->timeline, lsn,
                  election->safe ? "" : "; acknowledged commits may be lost: ", election->reason);
 }
@@ -169,12 +169,12 @@ static enum status check_own_set(const struct runbook *runbook, const struct ha_
         return status;
     if (set.method == QUORUM_NONE)
         return error_set(err, STATUS_REFUSED,
-                         "synchronous_standby_names of %s is empty: it would acknowledge without "
-                         "a standby",
+                         "synchronous_standby_names is empty on %s: it would acknowledge commits "
+                         "without a standby",
                          chosen->node->name);
     if (!set.wildcard && quorum_size(&set, chosen->node->application_name) < set.k)
         return error_set(err, STATUS_REFUSED,
-                         "synchronous_standby_names of %s is '%s': too few others in it",
+                         "synchronous_standby_names on %s is '%s', which lists too few other nodes",
                          chosen->node->name, setting);
     return STATUS_OK;
 }
@@ -214,7 +214,7 @@ static enum status promote(struct runbook *runbook, struct arena *arena, struct 
     json_t *params = runbook_timed_params(runbook, PROMOTE_TIMEOUT_MS);
     if (cluster_call(runbook->ha->cluster, runbook->chosen->name, "postgres.promote", params,
                      PROMOTE_TIMEOUT_MS + ANSWER_MARGIN_MS, &result, &problem) != STATUS_OK)
-        return hold(runbook, runbook->chosen->name, "its promotion", &problem, err);
+        return hold(runbook, runbook->chosen->name, "promotion failed", &problem, err);
     tell_promoted(runbook, json_number(result, "timeline", 0), json_text(result, "fork_lsn", ""));
     return remember_promoted(runbook, arena, err);
 }
@@ -281,7 +281,8 @@ static enum status take_requests(struct runbook *runbook, struct cluster_request
             json_decref(requests[i].result);
         if (requests[i].status != STATUS_OK && status == STATUS_OK)
             status = hold(runbook, requests[i].node,
-                          i == 0 ? "no commit with its quorum yet" : "it does not follow yet",
+                          i == 0 ? "no commit acknowledged by the quorum yet"
+                                 : "not following the new primary yet",
                           &requests[i].error, err);
     }
     return status;
@@ -298,7 +299,7 @@ static enum status tell_followers(struct runbook *runbook, struct error *err)
     for (size_t i = 0; i < state.count; i++)
         if (state.members[i].streaming && state.members[i].timeline == runbook->memory.timeline)
             runbook_tell(runbook, "ha.rejoin", state.members[i].node->name,
-                         json_pack("{s:s}", "how", "streaming"), "streams from %s",
+                         json_pack("{s:s}", "how", "streaming"), "streaming from %s",
                          runbook->memory.primary->name);
     return STATUS_OK;
 }
@@ -315,7 +316,7 @@ static enum status open_after_commit(struct runbook *runbook, json_t *commit, st
     runbook_tell(runbook, "ha.route", primary->name,
                  json_pack("{s:b, s:I}", "waited", json_flag(commit, "waited", false), "ack_ns",
                            (json_int_t) json_number(commit, "ack_ns", 0)),
-                 "the endpoint is open on it, after a commit waited for its quorum");
+                 "the endpoint now routes to this node; synchronous commit verified");
     return tell_followers(runbook, err);
 }
 
@@ -331,7 +332,8 @@ static enum status open_new_primary(struct runbook *runbook, const struct ha_sta
     if (cluster_call(runbook->ha->cluster, primary, "postgres.slots",
                      slot_params(runbook, state->arena), SLOTS_TIMEOUT_MS + ANSWER_MARGIN_MS, NULL,
                      &problem) != STATUS_OK)
-        return hold(runbook, primary, "slots for the standbys", &problem, err);
+        return hold(runbook, primary, "could not create replication slots for the standbys",
+                    &problem, err);
     size_t count = commit_and_point(runbook, state, requests);
     enum status status = take_requests(runbook, requests, count, &commit, err);
     if (status != STATUS_OK || commit == NULL)
@@ -374,7 +376,7 @@ static enum status elect_and_promote(struct runbook *runbook, const bool *stoppe
         return status;
     elect_best(&runbook->memory, &state, stopped, fenced, &election);
     if (!settled)
-        return refuse(runbook, old, "the standbys' positions still move");
+        return refuse(runbook, old, "the WAL positions of the standbys are still changing");
     if (election.chosen == NULL || (!election.safe && !runbook->ha->topology->ha.allow_loss))
         return refuse(runbook, old, election.reason);
     if (check_own_set(runbook, election.chosen, arena, &problem) != STATUS_OK)
@@ -392,7 +394,7 @@ enum status runbook_fail_over(struct runbook *runbook, const struct ha_state *st
 
     enum status status = runbook_close_endpoint(runbook, &problem);
     if (status != STATUS_OK)
-        status = hold(runbook, primary->node->name, "the endpoint was not closed", &problem, err);
+        status = hold(runbook, primary->node->name, "could not close the endpoint", &problem, err);
     if (status == STATUS_OK)
         status = runbook_fence_and_tell(runbook, primary->node, why, &fencing, err);
     if (status != STATUS_OK)
@@ -418,7 +420,7 @@ enum status runbook_fail_over_further(struct runbook *runbook, const struct ha_s
             status = promote(runbook, state->arena, err);
         else
             return refuse(runbook, chosen->node->name,
-                          "its promotion was asked for, and it is not known whether it happened");
+                          "promotion was requested, but its outcome is unknown");
     }
     if (status != STATUS_OK || runbook->stage != STAGE_OPENING)
         return status;
@@ -463,7 +465,7 @@ static enum status wait_or_reopen(struct runbook *runbook, const struct facts *f
         return STATUS_OK;
     if (runbook_open_endpoint(runbook, node, &problem) != STATUS_OK)
         return hold(runbook, node->name, "the endpoint stays closed", &problem, err);
-    runbook_tell(runbook, "ha.route", node->name, NULL, "the endpoint is open on it again");
+    runbook_tell(runbook, "ha.route", node->name, NULL, "the endpoint routes to this node again");
     return STATUS_OK;
 }
 

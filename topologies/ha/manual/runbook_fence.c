@@ -27,9 +27,7 @@ static enum status fence_by_control(struct runbook *runbook, const struct topolo
     const struct topology *topology = runbook->ha->topology;
 
     if (!topology->ha.management_network)
-        return error_set(err, STATUS_REFUSED,
-                         "the topology does not say that the control connection is a management "
-                         "network");
+        return error_set(err, STATUS_REFUSED, "the topology does not set management-network: yes");
     return cluster_call(runbook->ha->cluster, node->name, "postgres.fence",
                         runbook_timed_params(runbook, FENCE_TIMEOUT_MS),
                         FENCE_TIMEOUT_MS + ANSWER_MARGIN_MS, NULL, err);
@@ -133,10 +131,10 @@ static enum status await_script(struct runbook *runbook, const char *const *argv
     if (status != STATUS_OK)
         return status;
     if (WIFSIGNALED(outcome))
-        return error_set(err, STATUS_FAILED, "fence script %s was ended by signal %d", argv[0],
+        return error_set(err, STATUS_FAILED, "fence script %s was terminated by signal %d", argv[0],
                          WTERMSIG(outcome));
     if (WEXITSTATUS(outcome) != 0)
-        return error_set(err, STATUS_FAILED, "fence script %s exited with %d", argv[0],
+        return error_set(err, STATUS_FAILED, "fence script %s exited with code %d", argv[0],
                          WEXITSTATUS(outcome));
     return STATUS_OK;
 }
@@ -215,7 +213,7 @@ enum status runbook_fence(struct runbook *runbook, const struct topology_node *n
     enum status status = STATUS_OK;
 
     if (declared == NULL || strcmp(declared, "none") == 0) {
-        snprintf(fencing.text, sizeof fencing.text, "unfenced: the topology says fence: none");
+        snprintf(fencing.text, sizeof fencing.text, "unfenced: the topology sets fence: none");
     } else {
         status = try_path(runbook, node, declared, &fencing, err);
         if (status == STATUS_OK && falls_back_to_power(runbook, node, &fencing))

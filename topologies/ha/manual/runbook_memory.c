@@ -69,11 +69,11 @@ static enum status heed_primary(struct runbook *runbook, const struct ha_state *
         return STATUS_OK;
     if (primary->timeline < runbook->memory.timeline) {
         error_set(err, STATUS_REFUSED,
-                  "%s is the only primary, on timeline %u, and had been replaced by %s on timeline "
-                  "%u: nothing is done to either",
+                  "%s is the only primary, on timeline %u, but was replaced by %s on timeline %u: "
+                  "both nodes are left unchanged",
                   primary->node->name, primary->timeline, runbook->memory.primary->name,
                   runbook->memory.timeline);
-        error_hint(err, "Stop the one that is not to stay, and recover the run again.");
+        error_hint(err, "Stop the node that must not be primary, then recover the run again.");
         return STATUS_REFUSED;
     }
     if (runbook->stage == STAGE_PROMOTING && primary->node != runbook->chosen) {
@@ -91,8 +91,9 @@ enum status runbook_recall(struct runbook *runbook, const struct ha_state *state
     runbook->knowledge = arena_new();
     if (!memory_recall(&runbook->memory, runbook->knowledge, state, told) ||
         !recall_stage(runbook, state, told))
-        return error_set(err, STATUS_INVALID,
-                         "the journal tells of a primary that is no database node here");
+        return error_set(
+            err, STATUS_INVALID,
+            "the journal names a primary that is not a database node of this topology");
     for (size_t i = 0; i < json_array_size(deposed); i++) {
         const char *name = json_string_value(json_array_get(deposed, i));
         const struct ha_member *member = memory_member_named(state, name == NULL ? "" : name);

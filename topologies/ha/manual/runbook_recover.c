@@ -134,7 +134,7 @@ static enum status do_rebuild(const struct step *step, struct error *err)
         patient->last == REPAIR_REBUILD)
         return copy_from_primary(step, "postgres.rebuild", NULL, err);
     runbook_tell(runbook, "ha.restore", step->node->name, NULL,
-                 "it is built anew from the last backup in the archive");
+                 "rebuilding from the latest backup in the archive");
     return copy_from_primary(step, "postgres.rebuild", runbook_fetch(runbook), err);
 }
 
@@ -166,8 +166,9 @@ static void note_follows(struct runbook *runbook, struct care *care)
     if (care->patient.last == REPAIR_NOTHING)
         return;
     runbook_tell(runbook, "ha.rejoin", care->patient.node->name,
-                 json_pack("{s:s}", "how", how[care->patient.last]), "follows %s again, by %s",
-                 runbook->memory.primary->name, repair_name(care->patient.last));
+                 json_pack("{s:s}", "how", how[care->patient.last]),
+                 "following %s again (method: %s)", runbook->memory.primary->name,
+                 repair_name(care->patient.last));
     care->patient.last = REPAIR_NOTHING;
     care->patient.failed = 0;
     care->problem[0] = '\0';
@@ -259,7 +260,8 @@ static enum status settle_primary(struct runbook *runbook, const struct ha_state
         return runbook_restore(runbook, deadline_ns, err);
     if (deposed != NULL) {
         runbook_care(runbook, deposed->node)->patient.deposed = true;
-        return runbook_fence_and_tell(runbook, deposed->node, "it was replaced and came back",
+        return runbook_fence_and_tell(runbook, deposed->node,
+                                      "the former primary came back after it was replaced",
                                       &fencing, err);
     }
     if (runbook->stage != STAGE_CALM)
@@ -275,7 +277,7 @@ static enum status settle_primary(struct runbook *runbook, const struct ha_state
         runbook_tell(
             runbook, "ha.promote", primary->node->name,
             json_pack("{s:I, s:b}", "timeline", (json_int_t) primary->timeline, "allow_loss", 1),
-            "it was promoted by somebody else, without the runbook's arithmetic");
+            "promoted outside Ordeal, without its quorum check");
         runbook_remember(runbook, state, primary);
     }
     return STATUS_OK;
@@ -342,8 +344,8 @@ static enum status tidy_slots(struct runbook *runbook, const struct ha_state *st
             return status;
         }
         if (status != STATUS_OK)
-            runbook_tell_once(runbook, "ha.wait", member->node->name, NULL, "its slots: %s",
-                              problem.message);
+            runbook_tell_once(runbook, "ha.wait", member->node->name, NULL,
+                              "could not update replication slots: %s", problem.message);
     }
     return STATUS_OK;
 }
@@ -369,7 +371,8 @@ static enum status open_on_primary(struct runbook *runbook, struct error *err)
         return status;
     }
     if (status == STATUS_OK)
-        runbook_tell(runbook, "ha.route", primary->name, NULL, "the endpoint is open on it");
+        runbook_tell(runbook, "ha.route", primary->name, NULL,
+                     "the endpoint now routes to this node");
     else
         runbook_tell_once(runbook, "ha.wait", primary->name, NULL, "the endpoint stays closed: %s",
                           problem.message);
@@ -422,8 +425,9 @@ static enum status pass(struct runbook *runbook, int64_t deadline_ns, bool *ret_
 static enum status give_up(struct runbook *runbook, const struct error *why, struct error *err)
 {
     error_set(err, STATUS_TIMEOUT, "not recovered: %s",
-              why->message[0] == '\0' ? "the endpoint is not open, or slots are wrong"
-                                      : why->message);
+              why->message[0] == '\0'
+                  ? "the endpoint is not open, or replication slots are missing or stale"
+                  : why->message);
     for (size_t i = 0; i < runbook->care_count; i++)
         if (runbook->cares[i].problem[0] != '\0')
             error_detail(err, "%s", runbook->cares[i].problem);

@@ -97,7 +97,8 @@ static enum status await_primary(struct runbook *runbook, const struct topology_
             return STATUS_OK;
         }
         if (status == STATUS_OK && deadline_passed(deadline_ns))
-            return error_set(err, STATUS_TIMEOUT, "%s still reads the archive", node->name);
+            return error_set(err, STATUS_TIMEOUT, "%s is still replaying WAL from the archive",
+                             node->name);
         if (status == STATUS_OK)
             status = runbook_pause(runbook, LOOK_MS, err);
         if (status != STATUS_OK)
@@ -110,8 +111,9 @@ enum status runbook_restore(struct runbook *runbook, int64_t deadline_ns, struct
     const struct topology_node *node = runbook->memory.primary;
     struct error problem = {0};
 
-    runbook_tell_once(runbook, "ha.restore", node->name, NULL,
-                      "no member has its data any more: the last backup comes from the archive");
+    runbook_tell_once(
+        runbook, "ha.restore", node->name, NULL,
+        "all database nodes have lost their data: restoring the latest backup from the archive");
     runbook->stage = STAGE_CALM; /* whoever was about to be promoted has nothing, either */
     enum status status = fetch(runbook, deadline_ns, &problem);
     if (status == STATUS_OK)

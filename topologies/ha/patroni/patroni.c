@@ -44,8 +44,8 @@ static enum status get_from_all(struct ha *ha, struct arena *arena, const char *
             continue;
         status = error_set(err, STATUS_REFUSED, "the state of Patroni on %s is unknown: %s",
                            answer->node->name, answer->problem);
-        error_hint(err, "Patroni must run there and reach its DCS. The keys port, tls and ca under "
-                        "ha in the topology say how its REST API is reached.");
+        error_hint(err, "Patroni must be running on that node and able to reach its DCS. Check the "
+                        "REST API settings ha.port, ha.tls and ha.ca in the topology.");
     }
     return status;
 }
@@ -93,7 +93,8 @@ static enum status find_watchdog(struct ha *ha, const json_t *cluster, int64_t t
     }
     if (cluster_call(ha->cluster, leader->name, "ha.watchdog", NULL, WATCHDOG_ASK_MS, &result,
                      err) != STATUS_OK)
-        return error_context(err, "whether Patroni on %s has a watchdog is unknown", leader->name);
+        return error_context(err, "could not determine whether Patroni on %s has a watchdog",
+                             leader->name);
     if (json_text(result, "device", NULL) != NULL)
         ha->settings.watchdog_ms = (ttl - SAFETY_MARGIN_S) * 1000;
     return STATUS_OK;
@@ -123,7 +124,8 @@ static enum status patroni_inspect(struct ha *ha, struct arena *arena, struct er
     const char *version =
         json_text(json_object_get(members.items[0].body, "patroni"), "version", NULL);
     if (version == NULL)
-        return error_set(err, STATUS_REFUSED, "the REST API on %s reports no version of Patroni",
+        return error_set(err, STATUS_REFUSED,
+                         "the REST API on %s does not report a Patroni version",
                          members.items[0].node->name);
     const struct patroni_config config = patroni_config_read(configs.items[0].body, version);
     keep_settings(ha, arena, &config, version);
@@ -162,7 +164,7 @@ static enum status patroni_state(struct ha *ha, struct arena *arena, struct ha_s
         ret_state->manager_problem =
             answer->body != NULL
                 ? patroni_problem(arena, answer->body, &config, ret_state)
-                : arena_printf(arena, "%s: Patroni gives no view of the cluster (%s)",
+                : arena_printf(arena, "%s: could not get the cluster state from Patroni (%s)",
                                answer->node->name, answer->problem);
     }
     return status;
@@ -224,7 +226,7 @@ static const char *const owned_settings[] = {"synchronous_standby_names",
 
 const struct ha_driver ha_patroni = {
     .name = "patroni",
-    .summary = "Patroni acts; Ordeal reads its settings and asks it for switchovers",
+    .summary = "Patroni performs the failover; Ordeal reads its settings and requests switchovers",
     .whose = "Patroni",
     .process = "patroni",
     .api_port = 8008,

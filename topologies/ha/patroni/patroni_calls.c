@@ -37,8 +37,8 @@ static void take_answer(struct arena *arena, const char *path, struct cluster_re
     }
     answer->body = body_of(request->result);
     if (answer->body == NULL)
-        answer->problem = arena_printf(arena, "GET %s gave HTTP status %d and no JSON object", path,
-                                       (int) json_number(request->result, "status", 0));
+        answer->problem = arena_printf(arena, "GET %s returned HTTP status %d and no JSON object",
+                                       path, (int) json_number(request->result, "status", 0));
 }
 
 enum status patroni_ask_all(struct ha *ha, struct arena *arena, const char *path,
@@ -58,7 +58,7 @@ enum status patroni_ask_all(struct ha *ha, struct arena *arena, const char *path
         struct patroni_reply *answer = &answers.items[answers.count++];
         answer->node = node;
         if (!cluster_connected(ha->cluster, node->name)) {
-            answer->problem = "its agent is not connected";
+            answer->problem = "agent is not connected";
             continue;
         }
         requests[count] = (struct cluster_request){.node = node->name,

@@ -54,9 +54,9 @@ static enum status refuse_node(const json_t *cluster, const struct topology_node
                       json_text(json_array_get(members, i), "name", "?"));
     error_set(err, STATUS_REFUSED, "Patroni has no member %s; its members are: %s",
               node->application_name, buffer_text(&names));
-    error_hint(err,
-               "Start Patroni on %s, or give that node the member's name as its application-name.",
-               node->name);
+    error_hint(
+        err, "Start Patroni on %s, or set that node's application-name to its Patroni member name.",
+        node->name);
     return STATUS_REFUSED;
 }
 
@@ -77,7 +77,7 @@ enum status patroni_match_members(const json_t *cluster, const struct topology *
         if ((node != NULL && (node->roles & ROLE_DATABASE) != 0) || !may_lead(member))
             continue;
         error_set(err, STATUS_REFUSED,
-                  "Patroni may promote its member %s, which is no database node of the topology",
+                  "Patroni may promote its member %s, which is not a database node of the topology",
                   name);
         error_hint(err, "Add it to the topology, or give it the tag nofailover.");
         return STATUS_REFUSED;

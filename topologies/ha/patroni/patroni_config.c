@@ -212,9 +212,9 @@ static const char *remedy(struct arena *arena, const struct patroni_config *conf
         if (worst_ms(&faster, topology) <= topology->promise.failover_ms)
             return arena_printf(arena,
                                 "set ttl to %" PRId64 ", loop_wait to %" PRId64
-                                " and retry_timeout to %" PRId64 ", or promise more time",
+                                " and retry_timeout to %" PRId64 ", or raise promise.failover",
                                 faster.ttl, faster.loop_wait, faster.retry_timeout);
-    return "promise more time, since Patroni accepts no ttl below 20";
+    return "raise promise.failover, since Patroni accepts no ttl below 20";
 }
 
 static const char *failover_advice(struct arena *arena, const struct patroni_config *config,
@@ -226,7 +226,7 @@ static const char *failover_advice(struct arena *arena, const struct patroni_con
         return NULL;
     return arena_printf(arena,
                         "with ttl %" PRId64 " and loop_wait %" PRId64
-                        " a lost node can stop writes for %.1f s, and the promise is %g s: %s",
+                        " a lost node can stop writes for %.1f s, but the promise is %g s: %s",
                         config->ttl, config->loop_wait, (double) node_ms / SECOND_MS,
                         (double) promise_ms / SECOND_MS, remedy(arena, config, topology));
 }

@@ -35,13 +35,13 @@ static void note_holder(struct patroni_lock *lock, const json_t *cluster)
         name != NULL ? topology_member(lock->ha->topology, name) : NULL;
 
     if (holder != lock->holder && !lock->vacant) {
-        report(lock, "ha.expire", "it no longer holds the leader lock");
+        report(lock, "ha.expire", "no longer holds the leader lock");
         lock->vacant = true;
     }
     if (holder != NULL && lock->vacant) {
         lock->holder = holder;
         lock->vacant = false;
-        report(lock, "ha.elect", "it holds the leader lock");
+        report(lock, "ha.elect", "holds the leader lock");
     }
     lock->seen_ns = clock_boot_ns();
 }

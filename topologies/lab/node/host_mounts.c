@@ -39,7 +39,7 @@ enum status host_mounts_drop(const char *const *needed, struct error *err)
         if (!comes_and_goes(point) || is_needed(point, needed))
             continue;
         if (umount2(point, MNT_DETACH) < 0 && errno != EINVAL && errno != ENOENT) /* gone by now */
-            status = error_system(err, "cannot leave the host's mount %s behind", point);
+            status = error_system(err, "could not detach host mount %s from the lab", point);
     }
     return status;
 }

@@ -63,15 +63,15 @@ static enum status await_go(const struct node_boot *boot, struct error *err)
 
     if (poll(&fd, 1, GO_TIMEOUT_MS) != 1 || recv(boot->channel, text, sizeof(text) - 1, 0) <= 0 ||
         strcmp(text, "go") != 0)
-        return error_set(err, STATUS_TIMEOUT, "the supervisor did not give node %s its link",
-                         boot->node->name);
+        return error_set(err, STATUS_TIMEOUT,
+                         "the supervisor did not connect node %s to the network", boot->node->name);
     return STATUS_OK;
 }
 
 static enum status set_name(const struct node_boot *boot, struct error *err)
 {
     if (sethostname(boot->node->name, strlen(boot->node->name)) < 0)
-        return error_system(err, "cannot set the host name %s", boot->node->name);
+        return error_system(err, "could not set the host name %s", boot->node->name);
     return STATUS_OK;
 }
 
@@ -93,7 +93,7 @@ static enum status advance_pids(const struct node_boot *boot, struct error *err)
 
     snprintf(text, sizeof(text), "%lld", (long long) (1 + boot->boot_count % PID_STEPS) * PID_STEP);
     if (fd < 0 || write(fd, text, strlen(text)) < 0)
-        return error_system(err, "cannot advance ns_last_pid");
+        return error_system(err, "could not advance ns_last_pid");
     return STATUS_OK;
 }
 
@@ -110,11 +110,11 @@ static enum status set_clocks(const struct node_boot *boot, struct error *err)
     if (boot->node->boot_clock_offset_ms == 0)
         return STATUS_OK;
     if (unshare(CLONE_NEWTIME) < 0)
-        return error_system(err, "cannot create a time namespace");
+        return error_system(err, "could not create a time namespace");
     OWNED_FD int fd = open("/proc/self/timens_offsets", O_WRONLY | O_CLOEXEC);
     snprintf(text, sizeof(text), "monotonic %lld %lld\nboottime %lld %lld\n", s, ns, s, ns);
     if (fd < 0 || write(fd, text, strlen(text)) < 0)
-        return error_system(err, "cannot set the clocks of node %s", boot->node->name);
+        return error_system(err, "could not set the clocks of node %s", boot->node->name);
     return STATUS_OK;
 }
 
@@ -126,7 +126,7 @@ static enum status open_log(const struct node_boot *boot, struct error *err)
 
     (void) boot;
     if (fd < 0 || dup2(fd, 1) < 0 || dup2(fd, 2) < 0)
-        return error_system(err, "cannot open " NODE_SYSTEM "/node.log");
+        return error_system(err, "could not open " NODE_SYSTEM "/node.log");
     return STATUS_OK;
 }
 
@@ -137,7 +137,7 @@ static enum status (*const boot_steps[])(const struct node_boot *boot, struct er
 static void tell(const struct node_boot *boot, const char *text)
 {
     if (send(boot->channel, text, strlen(text), MSG_NOSIGNAL) < 0)
-        log_line(LOG_WARNING, "cannot tell the supervisor: %s", text);
+        log_line(LOG_WARNING, "could not send a message to the supervisor: %s", text);
 }
 
 static enum status boot_node(const struct node_boot *boot, pid_t host_pid, struct error *err)
@@ -199,7 +199,7 @@ static enum status read_environment(struct arena *arena, const char *path,
     OWNED_FILE FILE *file = fopen(path, "re");
 
     if (file == NULL)
-        return error_system(err, "opening %s", path);
+        return error_system(err, "could not open %s", path);
     for (size_t i = 0; i < LINES_MAX && fgets(line, sizeof line, file) != NULL; i++)
         lines[i] = arena_strndup(arena, line, strcspn(line, "\n"));
     *ret_environment = lines;
@@ -231,7 +231,7 @@ static void start_service(void *argument)
 
 static void service_ended(struct service *service, int wait_status)
 {
-    log_line(LOG_WARNING, "%s ended with wait status 0x%x and is started again", service->is.name,
+    log_line(LOG_WARNING, "%s exited with wait status 0x%x, restarting it", service->is.name,
              (unsigned) wait_status);
     close(service->process.pidfd);
     service->process = (struct process){.pidfd = -1};

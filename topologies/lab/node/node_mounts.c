@@ -31,12 +31,13 @@ static enum status hold_archive(const struct node_boot *boot, struct held *held,
 
     held->archiver = open(folder[0] != '\0' ? folder : "/", O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (held->archiver < 0)
-        return error_system(err, "cannot open the folder of %s", program);
+        return error_system(err, "could not open the directory of %s", program);
     if (boot->spec->archive.s3)
         return STATUS_OK;
     const char *files = lab_path(arena, boot->spec->name, "archive");
     held->archive = open_tree(AT_FDCWD, files, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
-    return held->archive >= 0 ? STATUS_OK : error_system(err, "cannot open the archive %s", files);
+    return held->archive >= 0 ? STATUS_OK
+                              : error_system(err, "could not open the archive %s", files);
 }
 
 /* Everything that lies in folders that are about to be covered. */
@@ -56,14 +57,15 @@ static enum status hold(const struct node_boot *boot, struct held *held, struct 
         return status;
     held->programs = open(programs, O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (held->programs < 0)
-        return error_system(err, "cannot open %s", programs);
+        return error_system(err, "could not open %s", programs);
     if (boot->spec->archive.archiver != NULL &&
         (status = hold_archive(boot, held, err)) != STATUS_OK)
         return status;
     /* A copy of these mounts stays writable: the agent works with control groups. */
     held->cgroups =
         open_tree(AT_FDCWD, "/sys/fs/cgroup", OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_RECURSIVE);
-    return held->cgroups >= 0 ? STATUS_OK : error_system(err, "cannot copy /sys/fs/cgroup");
+    return held->cgroups >= 0 ? STATUS_OK
+                              : error_system(err, "could not clone the mount /sys/fs/cgroup");
 }
 
 /*
@@ -77,7 +79,7 @@ static enum status root_read_only(struct error *err)
     if (mount_setattr(AT_FDCWD, "/", AT_RECURSIVE, &read_only, sizeof(read_only)) == 0)
         return STATUS_OK;
     if (errno != ENOSYS || mount(NULL, "/", NULL, MS_REMOUNT | MS_BIND | MS_RDONLY, NULL) < 0)
-        return error_system(err, "cannot make the root file system read only");
+        return error_system(err, "could not make the root file system read-only");
     return STATUS_OK;
 }
 
@@ -99,7 +101,7 @@ static enum status mount_own(struct error *err)
     for (size_t i = 0; i < sizeof(own_mounts) / sizeof(own_mounts[0]); i++)
         if (mount(own_mounts[i].type, own_mounts[i].where, own_mounts[i].type, own_mounts[i].flags,
                   own_mounts[i].options) < 0)
-            return error_system(err, "cannot mount %s on %s", own_mounts[i].type,
+            return error_system(err, "could not mount %s on %s", own_mounts[i].type,
                                 own_mounts[i].where);
     return STATUS_OK;
 }
@@ -110,9 +112,9 @@ static enum status make_run(struct error *err)
 
     if (mkdir("/run/ordeal", 0755) < 0 || mkdir(NODE_PROGRAMS, 0755) < 0 ||
         mkdir("/run/postgresql", 02775) < 0)
-        return error_system(err, "cannot fill /run");
+        return error_system(err, "could not create directories in /run");
     if (postgres != NULL && chown("/run/postgresql", postgres->pw_uid, postgres->pw_gid) < 0)
-        return error_system(err, "cannot give /run/postgresql to postgres");
+        return error_system(err, "could not change the owner of /run/postgresql to postgres");
     return STATUS_OK;
 }
 
@@ -122,7 +124,7 @@ static enum status bind_folder(int folder, const char *where, struct error *err)
 
     snprintf(path, sizeof(path), "/proc/self/fd/%d", folder);
     if (mount(path, where, NULL, MS_BIND, NULL) < 0)
-        return error_system(err, "cannot bind programs to %s", where);
+        return error_system(err, "could not bind-mount the programs on %s", where);
     return STATUS_OK;
 }
 
@@ -130,11 +132,11 @@ static enum status mount_archive(const struct held *held, struct error *err)
 {
     if (held->archive >= 0 &&
         move_mount(held->archive, "", AT_FDCWD, NODE_ARCHIVE, MOVE_MOUNT_F_EMPTY_PATH) < 0)
-        return error_system(err, "cannot mount the archive on " NODE_ARCHIVE);
+        return error_system(err, "could not mount the archive on " NODE_ARCHIVE);
     if (held->archiver < 0)
         return STATUS_OK;
     if (mkdir(NODE_ARCHIVER, 0755) < 0)
-        return error_system(err, "creating the folder " NODE_ARCHIVER);
+        return error_system(err, "could not create directory " NODE_ARCHIVER);
     return bind_folder(held->archiver, NODE_ARCHIVER, err);
 }
 
@@ -146,7 +148,7 @@ static enum status copy_line(const char *from, const char *to, struct error *err
     ssize_t length = source < 0 || target < 0 ? -1 : read(source, text, sizeof(text));
 
     if (length <= 0 || write(target, text, (size_t) length) != length)
-        return error_system(err, "cannot copy %s to %s", from, to);
+        return error_system(err, "could not copy %s to %s", from, to);
     return STATUS_OK;
 }
 
@@ -161,14 +163,14 @@ static enum status fresh_boot_id(struct error *err)
         return status;
     if (mount(own, shown, NULL, MS_BIND, NULL) < 0 ||
         mount(NULL, shown, NULL, MS_REMOUNT | MS_BIND | MS_RDONLY, NULL) < 0)
-        return error_system(err, "cannot bind a boot id of its own");
+        return error_system(err, "could not bind-mount the node's boot ID");
     return STATUS_OK;
 }
 
 static enum status mount_cgroups(int cgroups, struct error *err)
 {
     if (move_mount(cgroups, "", AT_FDCWD, "/sys/fs/cgroup", MOVE_MOUNT_F_EMPTY_PATH) < 0)
-        return error_system(err, "cannot mount /sys/fs/cgroup");
+        return error_system(err, "could not mount /sys/fs/cgroup");
     return STATUS_OK;
 }
 

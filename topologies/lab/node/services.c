@@ -47,9 +47,9 @@ size_t lab_services(struct arena *arena, const struct lab_spec *lab, const struc
                           lab_cgroup(arena, lab->name, node->name, "pooler"));
     if (lab_makes_backups(lab, node))
         *next++ =
-            service("the schedule of base backups", lab_backups_argv(arena, lab), "postgres", NULL);
+            service("the base backup schedule", lab_backups_argv(arena, lab), "postgres", NULL);
     if (lab_has_store(lab, node)) {
-        *next = service("the store", lab_store_argv(arena, lab), NULL, NULL);
+        *next = service("the object storage server", lab_store_argv(arena, lab), NULL, NULL);
         next++->environment = STORE_ENVIRONMENT;
     }
     if ((node->roles & ROLE_DCS) != 0)

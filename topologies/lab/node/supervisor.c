@@ -47,7 +47,7 @@ static enum status tie_to_parent(int ready, struct error *err)
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     poll(&fd, 1, 0);
     if ((fd.revents & POLLERR) != 0)
-        return error_set(err, STATUS_ABORTED, "the one who started the supervisor is gone");
+        return error_set(err, STATUS_ABORTED, "the process that started the supervisor has exited");
     return STATUS_OK;
 }
 
@@ -61,25 +61,25 @@ static enum status leave_caller(const char *lab, int *ready, struct error *err)
 
     if (log < 0 || null < 0 || dup2(null, 0) < 0 || dup2(log, 1) < 0 || dup2(log, 2) < 0 ||
         dup3(*ready, 3, O_CLOEXEC) < 0)
-        return error_system(err, "cannot open %s", path);
+        return error_system(err, "could not open %s", path);
     *ready = 3;
     close_range(4, ~0U, 0);
     setsid();
     clearenv();
     setenv("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", 1);
     setenv("LC_ALL", "C.UTF-8", 1);
-    return chdir("/") == 0 ? STATUS_OK : error_system(err, "cannot change to /");
+    return chdir("/") == 0 ? STATUS_OK : error_system(err, "could not change directory to /");
 }
 
 static enum status own_mounts(struct supervisor *supervisor, struct error *err)
 {
     supervisor->host_proc = open("/proc", O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (supervisor->host_proc < 0)
-        return error_system(err, "cannot open /proc");
+        return error_system(err, "could not open /proc");
     if (mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0)
-        return error_system(err, "cannot make the mounts private");
+        return error_system(err, "could not make the mounts private");
     if (mount("proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL) < 0)
-        return error_system(err, "cannot mount /proc");
+        return error_system(err, "could not mount /proc");
     const char *const needed[] = {LAB_ROOT, supervisor->programs->agent, NULL};
     return host_mounts_drop(needed, err);
 }
@@ -97,7 +97,7 @@ static enum status make_folder(const struct supervisor *supervisor, const struct
     if (status != STATUS_OK || node->roles == ROLE_POWER || !lab_in_memory(supervisor->spec))
         return status;
     if (mount("tmpfs", path, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, "mode=0700,size=100%") < 0)
-        return error_system(err, "cannot mount a tmpfs on %s", path);
+        return error_system(err, "could not mount a tmpfs on %s", path);
     return STATUS_OK;
 }
 
@@ -158,7 +158,7 @@ static void reaped(struct supervisor *supervisor, pid_t pid, int wait_status)
             return;
     if (pid != supervisor->power_agent.pid)
         return; /* an orphan of somebody */
-    log_line(LOG_WARNING, "the power agent ended with wait status 0x%x and is started again",
+    log_line(LOG_WARNING, "the power agent exited with wait status 0x%x, restarting it",
              (unsigned) wait_status);
     close(supervisor->power_agent.pidfd);
     supervisor->power_agent = (struct process){.pidfd = -1};
@@ -195,7 +195,7 @@ static enum status come_up(struct supervisor *supervisor, struct start *start, s
             cgroup_join(lab_cgroup(supervisor->arena, lab, supervisor->power_node->name, "agent"),
                         getpid(), err);
     if (status == STATUS_OK && sethostname(lab, strlen(lab)) < 0)
-        status = error_system(err, "cannot set the host name %s", lab);
+        status = error_system(err, "could not set the host name %s", lab);
     if (status == STATUS_OK)
         status = switch_create(supervisor->power_node->address, err);
     if (status == STATUS_OK)
@@ -225,7 +225,7 @@ static int supervisor_main(void *argument)
     if (write(start->ready, &err, sizeof(err)) != (ssize_t) sizeof(err) || status != STATUS_OK)
         return 1;
     close(start->ready);
-    log_line(LOG_INFO, "the switch of lab %s is up", start->spec->name);
+    log_line(LOG_INFO, "the network switch of lab %s is up", start->spec->name);
     status = loop_run(supervisor.loop, &err);
     if (status != STATUS_OK)
         log_error(&err);
@@ -238,9 +238,9 @@ static enum status await_ready(int fd, struct error *err)
     struct error reported = {0};
 
     if (poll(&poll_fd, 1, READY_TIMEOUT_MS) == 0)
-        return error_set(err, STATUS_TIMEOUT, "the lab's supervisor does not come up");
+        return error_set(err, STATUS_TIMEOUT, "the lab's supervisor did not start in time");
     if (read(fd, &reported, sizeof(reported)) != (ssize_t) sizeof(reported))
-        return error_set(err, STATUS_FAILED, "the lab's supervisor died at once");
+        return error_set(err, STATUS_FAILED, "the lab's supervisor exited during startup");
     if (reported.code != STATUS_OK && err != NULL)
         *err = reported;
     return reported.code;
@@ -252,7 +252,7 @@ enum status supervisor_start(const struct lab_spec *spec, const struct lab_progr
     int ends[2];
 
     if (pipe2(ends, O_CLOEXEC) < 0)
-        return error_system(err, "cannot make a pipe");
+        return error_system(err, "could not create a pipe");
     struct start start = {.spec = spec, .programs = programs, .ready = ends[1]};
     struct process process = {.pidfd = -1};
     OWNED_FD int ready = ends[0];

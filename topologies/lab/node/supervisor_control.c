@@ -42,7 +42,7 @@ static void send_line(int client, json_t *json)
     /* One write: an answer is far shorter than a socket's buffer. */
     if (text == NULL || send(client, text, strlen(text), MSG_NOSIGNAL) < 0 ||
         send(client, "\n", 1, MSG_NOSIGNAL) < 0)
-        log_line(LOG_WARNING, "the one who asked is gone");
+        log_line(LOG_WARNING, "could not send the answer: the client has disconnected");
     close(client);
 }
 
@@ -106,7 +106,7 @@ static struct slot *slot_of(struct supervisor *supervisor, const json_t *request
     struct error err = {0};
 
     if (slot == NULL) {
-        error_set(&err, STATUS_NOT_FOUND, "lab %s has no node \"%s\" with power of its own",
+        error_set(&err, STATUS_NOT_FOUND, "lab %s has no node \"%s\" that can be powered on or off",
                   supervisor->spec->name, node);
         control_refuse(client, &err);
     }
@@ -126,7 +126,7 @@ static void on_power(struct supervisor *supervisor, const json_t *request, int c
     } else if (strcmp(word, "off") == 0 || strcmp(word, "cut") == 0) {
         slot_stop(slot, strcmp(word, "cut") == 0, json_number(request, "at_ns", 0), client);
     } else {
-        error_set(&err, STATUS_USAGE, "power has the words off, cut and on, not \"%s\"", word);
+        error_set(&err, STATUS_USAGE, "unknown power action \"%s\", expected off, cut or on", word);
         control_refuse(client, &err);
     }
 }
@@ -189,7 +189,7 @@ static void dispatch(struct supervisor *supervisor, const char *text, size_t len
             requests[i].call(supervisor, request, client);
             return;
         }
-    error_set(&err, STATUS_PROTOCOL, "the supervisor knows no request \"%s\"", name);
+    error_set(&err, STATUS_PROTOCOL, "unknown supervisor request \"%s\"", name);
     control_refuse(client, &err);
 }
 
@@ -236,7 +236,7 @@ static enum status make_address(const char *lab, struct sockaddr_un *ret_address
 
     *ret_address = (struct sockaddr_un){.sun_family = AF_UNIX};
     if (strlen(path) >= sizeof(ret_address->sun_path))
-        return error_set(err, STATUS_INVALID, "%s is too long for a socket", path);
+        return error_set(err, STATUS_INVALID, "socket path %s is too long", path);
     memcpy(ret_address->sun_path, path, strlen(path) + 1);
     return STATUS_OK;
 }
@@ -251,7 +251,7 @@ enum status control_listen(struct supervisor *supervisor, struct error *err)
     OWNED_FD int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0 || bind(fd, (struct sockaddr *) &address, sizeof(address)) < 0 ||
         chmod(address.sun_path, 0600) < 0 || listen(fd, BACKLOG) < 0)
-        return error_system(err, "cannot listen on %s", address.sun_path);
+        return error_system(err, "could not listen on %s", address.sun_path);
     supervisor->listener = take_fd(&fd);
     loop_watch(supervisor->loop, supervisor->listener, POLLIN, on_listener, supervisor);
     return STATUS_OK;
@@ -268,11 +268,12 @@ static enum status dial(const char *lab, int *ret_fd, struct error *err)
         return status;
     OWNED_FD int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0)
-        return error_system(err, "cannot make a socket");
+        return error_system(err, "could not create a socket");
     if (connect(fd, (struct sockaddr *) &address, sizeof(address)) < 0) {
         error_set(err, STATUS_NOT_FOUND, "lab %s is not up", lab);
-        error_hint(err, "\"ordeal lab up\" brings a lab up; \"ordeal lab down\" clears one away "
-                        "that broke.");
+        error_hint(
+            err,
+            "Start a lab with \"ordeal lab up\", or remove a broken one with \"ordeal lab down\".");
         return STATUS_NOT_FOUND;
     }
     *ret_fd = take_fd(&fd);
@@ -287,14 +288,14 @@ static enum status read_answer(int fd, int64_t deadline_ns, struct buffer *text,
     for (;;) {
         int ready = poll(&poll_fd, 1, deadline_left_ms(deadline_ns));
         if (ready < 0 && errno != EINTR)
-            return error_system(err, "cannot poll");
+            return error_system(err, "poll() failed");
         if (ready == 0)
-            return error_set(err, STATUS_TIMEOUT, "the lab's supervisor does not answer");
+            return error_set(err, STATUS_TIMEOUT, "the lab's supervisor is not responding");
         if (ready < 0)
             continue;
         ssize_t length = recv(fd, chunk, sizeof(chunk), 0);
         if (length < 0)
-            return error_system(err, "cannot read the supervisor's answer");
+            return error_system(err, "could not read the supervisor's answer");
         if (length == 0)
             return STATUS_OK;
         buffer_append(text, chunk, (size_t) length);
@@ -306,7 +307,7 @@ static enum status unpack(const struct buffer *text, json_t **ret_result, struct
     OWNED_JSON json_t *answer = NULL;
 
     if (text->length == 0)
-        return error_set(err, STATUS_UNREACHABLE, "the lab's supervisor died");
+        return error_set(err, STATUS_UNREACHABLE, "the lab's supervisor exited without answering");
     enum status status = json_parse_text(buffer_text(text), text->length, &answer, err);
     if (status != STATUS_OK)
         return status;
@@ -330,7 +331,7 @@ enum status supervisor_ask(const char *lab, json_t *request, int64_t timeout_ms,
         return status;
     if (line == NULL || send(fd, line, strlen(line), MSG_NOSIGNAL) < 0 ||
         send(fd, "\n", 1, MSG_NOSIGNAL) < 0)
-        return error_system(err, "cannot ask the lab's supervisor");
+        return error_system(err, "could not send a request to the lab's supervisor");
     status = read_answer(fd, deadline_in_ms(timeout_ms), &text, err);
     return status == STATUS_OK ? unpack(&text, ret_result, err) : status;
 }

@@ -85,7 +85,7 @@ static const char *what_is_left(struct slot *slot)
     if (volume_count_loops(lab_path(arena, lab, node), &loops, NULL) != STATUS_OK || loops > 0)
         return "loop devices";
     if (switch_has(node) && switch_remove(node, NULL) != STATUS_OK)
-        return "its link";
+        return "network links";
     return NULL;
 }
 
@@ -100,7 +100,7 @@ static void look_for_rest(void *argument)
     } else if (slot->client >= 0 && deadline_passed(slot->deadline_ns)) {
         struct error err = {0};
 
-        error_set(&err, STATUS_TIMEOUT, "%s of node %s are still there after %d s", left,
+        error_set(&err, STATUS_TIMEOUT, "%s of node %s still exist after %d s", left,
                   slot->node->name, STOP_TIMEOUT_MS / 1000);
         control_refuse(slot->client, &err);
         slot->client = -1;
@@ -249,7 +249,7 @@ enum status slot_agent(struct slot *slot, struct error *err)
         return error_set(err, STATUS_CONFLICT, "node %s is %s", slot->node->name,
                          slot_state_name(slot->state));
     if (send(slot->channel, "services", 8, MSG_NOSIGNAL) != 8)
-        return error_system(err, "cannot tell node %s to start its agent", slot->node->name);
+        return error_system(err, "could not tell node %s to start its agent", slot->node->name);
     return STATUS_OK;
 }
 
@@ -275,7 +275,7 @@ static void on_channel(void *argument, short events)
         return;
     }
     error_set(&err, STATUS_FAILED, "node %s: %s", slot->node->name,
-              strncmp(text, "error ", 6) == 0 ? text + 6 : "its init ended");
+              strncmp(text, "error ", 6) == 0 ? text + 6 : "init process exited");
     boot_failed(slot, &err);
 }
 
@@ -288,7 +288,7 @@ static enum status open_image(const struct slot *slot, const char *volume, int *
     int fd = open(path, O_RDWR | O_CLOEXEC);
 
     if (fd < 0)
-        return error_system(err, "cannot open %s", path);
+        return error_system(err, "could not open %s", path);
     *ret_fd = fd;
     return STATUS_OK;
 }
@@ -309,7 +309,7 @@ static enum status fork_init(struct slot *slot, struct node_boot *boot, struct e
     int ends[2];
 
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
-        return error_system(err, "cannot make a socket pair");
+        return error_system(err, "could not create a socket pair");
     boot->channel = ends[1];
     enum status status = open_images(slot, boot, err);
     if (status == STATUS_OK)
@@ -340,7 +340,7 @@ static enum status start_init(struct slot *slot, struct error *err)
     if (status == STATUS_OK)
         status = switch_limit(slot->node->name, slot->node->link_rate, err);
     if (status == STATUS_OK && send(slot->channel, "go", 2, MSG_NOSIGNAL) != 2)
-        status = error_system(err, "cannot tell node %s to boot", slot->node->name);
+        status = error_system(err, "could not tell node %s to boot", slot->node->name);
     return status;
 }
 

@@ -28,7 +28,7 @@ static enum status write_header(int fd, int64_t bytes, const char *path, struct 
     memcpy(page + BOOT_SIZE, &info, sizeof info);
     memcpy(page + page_size - length, magic, length);
     if (pwrite(fd, page, page_size, 0) != (ssize_t) page_size || fsync(fd) != 0)
-        return error_system(err, "cannot write to %s", path);
+        return error_system(err, "could not write to %s", path);
     return STATUS_OK;
 }
 
@@ -38,7 +38,7 @@ static enum status make_file(const char *path, int64_t bytes, struct error *err)
     OWNED_FD int fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 
     if (fd < 0 || fallocate(fd, 0, 0, bytes) < 0)
-        return error_system(err, "cannot create %s", path);
+        return error_system(err, "could not create %s", path);
     return write_header(fd, bytes, path, err);
 }
 
@@ -47,7 +47,7 @@ enum status swap_start(const char *path, int64_t bytes, struct error *err)
     enum status status = make_file(path, bytes, err);
 
     if (status == STATUS_OK && swapon(path, 0) < 0)
-        status = error_system(err, "cannot swap to %s", path);
+        status = error_system(err, "could not enable swap file %s", path);
     if (status != STATUS_OK)
         unlink(path);
     return status;
@@ -64,7 +64,7 @@ enum status swap_end(const char *folder, struct error *err)
             path[length] != '/')
             continue;
         if (swapoff(path) < 0 && errno != EINVAL) /* EINVAL: somebody else was faster */
-            return error_system(err, "cannot switch the swap file %s off", path);
+            return error_system(err, "could not disable swap file %s", path);
     }
     return STATUS_OK;
 }

@@ -80,10 +80,10 @@ enum status switch_unplug(const char *node, struct error *err)
 
     snprintf(request.ifr_name, sizeof(request.ifr_name), "%s", node);
     if (fd < 0 || ioctl(fd, SIOCGIFFLAGS, &request) < 0)
-        return error_system(err, "cannot read the state of link %s", node);
+        return error_system(err, "could not read the state of link %s", node);
     request.ifr_flags = (short) (request.ifr_flags & ~IFF_UP);
     if (ioctl(fd, SIOCSIFFLAGS, &request) < 0)
-        return error_system(err, "cannot take link %s down", node);
+        return error_system(err, "could not take link %s down", node);
     return STATUS_OK;
 }
 

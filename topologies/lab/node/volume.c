@@ -26,7 +26,7 @@ enum status volume_create(const char *image, int64_t bytes, struct error *err)
     const char *argv[] = {"mkfs.xfs", "-q", image, NULL};
 
     if (fd < 0 || ftruncate(fd, bytes) < 0)
-        return error_system(err, "cannot create %s", image);
+        return error_system(err, "could not create %s", image);
     return process_run(&(struct process_spec){.argv = argv, .timeout_ms = MKFS_TIMEOUT_MS}, NULL,
                        err);
 }
@@ -65,14 +65,14 @@ enum status volume_attach(int image, const char *name, int *ret_fd, char ret_dev
     OWNED_FD int control = open("/dev/loop-control", O_RDWR | O_CLOEXEC);
 
     if (control < 0)
-        return error_system(err, "cannot open /dev/loop-control");
+        return error_system(err, "could not open /dev/loop-control");
     /* Another process may take the free device first: then ask again. */
     for (int try = 0; try < ATTACH_TRIES; try++) {
         char path[32];
         int number = ioctl(control, LOOP_CTL_GET_FREE);
 
         if (number < 0)
-            return error_system(err, "no free loop device");
+            return error_system(err, "could not find a free loop device");
         snprintf(path, sizeof(path), "/dev/loop%d", number);
         OWNED_FD int device = open(path, O_RDWR | O_CLOEXEC);
         if (device >= 0 && configure(device, image) == 0) {
@@ -81,15 +81,16 @@ enum status volume_attach(int image, const char *name, int *ret_fd, char ret_dev
             return STATUS_OK;
         }
         if (errno != EBUSY)
-            return error_system(err, "cannot attach the volume %s to %s", name, path);
+            return error_system(err, "could not attach the volume %s to %s", name, path);
     }
-    return error_set(err, STATUS_CONFLICT, "every free loop device was taken by others");
+    return error_set(err, STATUS_CONFLICT,
+                     "could not attach a loop device: other processes took each free one first");
 }
 
 enum status volume_mount(const char *device, const char *where, struct error *err)
 {
     if (mount(device, where, "xfs", MS_NOATIME, NULL) < 0)
-        return error_system(err, "cannot mount %s on %s", device, where);
+        return error_system(err, "could not mount %s on %s", device, where);
     return STATUS_OK;
 }
 
@@ -112,7 +113,7 @@ enum status volume_cut(int fd, struct error *err)
     uint32_t flags = DISK_NO_LOG_FLUSH;
 
     if (ioctl(fd, DISK_GOING_DOWN, &flags) < 0)
-        return error_system(err, "cannot shut a file system down");
+        return error_system(err, "could not shut down a file system");
     return STATUS_OK;
 }
 
@@ -182,7 +183,7 @@ static enum status for_each_loop(const char *folder, void (*act)(const char *dev
     int count = 0;
 
     if (blocks == NULL)
-        return error_system(err, "cannot open /sys/block");
+        return error_system(err, "could not open /sys/block");
     for (struct dirent *entry = readdir(blocks); entry != NULL; entry = readdir(blocks)) {
         if (strncmp(entry->d_name, "loop", 4) != 0 || !is_below(entry->d_name, folder))
             continue;

@@ -33,7 +33,7 @@ enum status lab_list(struct arena *arena, bool only_up, const char ***ret_names,
     OWNED_DIR DIR *folder = opendir(LAB_ROOT);
 
     if (folder == NULL && errno != ENOENT)
-        return error_system(err, "cannot open " LAB_ROOT);
+        return error_system(err, "could not open " LAB_ROOT);
     for (struct dirent *entry = folder != NULL ? readdir(folder) : NULL;
          entry != NULL && count < LABS_MAX; entry = readdir(folder))
         if (is_wanted(entry->d_name, only_up))
@@ -60,12 +60,12 @@ enum status lab_find_name(struct arena *arena, bool only_up, const char **ret_na
     }
     if (count == 0) {
         error_set(err, STATUS_NOT_FOUND, "no lab is up");
-        error_hint(err, "Bring one up with \"ordeal lab up\", or name a topology with -t.");
+        error_hint(err, "Start one with \"ordeal lab up\", or specify a topology with -t.");
         return STATUS_NOT_FOUND;
     }
-    error_set(err, STATUS_CONFLICT, "%zu labs are there: %s, %s%s", count, names[0], names[1],
+    error_set(err, STATUS_CONFLICT, "%zu labs exist: %s, %s%s", count, names[0], names[1],
               count > 2 ? " ..." : "");
-    error_hint(err, "Say which one with --name (or its topology with -t).");
+    error_hint(err, "Select one with --name, or its topology with -t.");
     return STATUS_CONFLICT;
 }
 

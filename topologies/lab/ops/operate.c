@@ -26,10 +26,11 @@ static enum status read_up(const char *name, struct lab_state *ret_state, struct
     enum status status = state_read(name, ret_state, err);
 
     if (status == STATUS_OK && !ret_state->alive)
-        status = error_set(err, STATUS_NOT_FOUND, "lab %s has died", name);
+        status =
+            error_set(err, STATUS_NOT_FOUND, "the supervisor of lab %s is no longer running", name);
     if (status == STATUS_NOT_FOUND)
-        error_hint(err, "\"ordeal lab up\" brings it up; \"ordeal lab down\" clears away what is "
-                        "left.");
+        error_hint(err, "Start the lab with \"ordeal lab up\", or remove its leftovers with "
+                        "\"ordeal lab down\".");
     return status;
 }
 
@@ -62,7 +63,7 @@ static void add_probes(const char *lab, int port, int64_t now_ns, json_t *node)
         json_object_set_new(node, "postgres",
                             on ? postgres_status(lab, address, port)
                                : json_pack("{s:b, s:b, s:s}", "running", 0, "silent", 1, "error",
-                                           "the node is off"));
+                                           "the node is powered off"));
 }
 
 /* This process moves into the switch's network, from where the nodes are seen. */
@@ -188,7 +189,7 @@ static _Noreturn void run_in_node(const struct follow *follow, int report)
         if (pid == 0)
             become(follow->argv);
         if (pid < 0)
-            error_system(&err, "cannot fork");
+            error_system(&err, "could not fork");
     }
     if (pid < 0) {
         ssize_t ignored = write(report, &err, sizeof(err));
@@ -211,7 +212,7 @@ static enum status follow_and_wait(const struct follow *follow, int *ret_exit_co
     int wait_status = 0, ends[2];
 
     if (pipe2(ends, O_CLOEXEC) < 0)
-        return error_system(err, "cannot make a pipe");
+        return error_system(err, "could not create a pipe");
     OWNED_FD int report = ends[0];
     /* The keys of the terminal are for the program, which shares our process group. */
     signal(SIGINT, SIG_IGN);
@@ -221,10 +222,10 @@ static enum status follow_and_wait(const struct follow *follow, int *ret_exit_co
         run_in_node(follow, ends[1]);
     close(ends[1]);
     if (pid < 0)
-        return error_system(err, "cannot fork");
+        return error_system(err, "could not fork");
     while (waitpid(pid, &wait_status, 0) < 0)
         if (errno != EINTR)
-            return error_system(err, "cannot wait for %s", follow->argv[0]);
+            return error_system(err, "could not wait for %s", follow->argv[0]);
     if (read(report, &reported, sizeof(reported)) == (ssize_t) sizeof(reported)) {
         if (err != NULL)
             *err = reported;
@@ -243,7 +244,6 @@ enum status lab_exec(const char *name, const char *node, const char *const *argv
     if (status == STATUS_OK)
         status = follow_and_wait(&follow, ret_exit_code, err);
     if (status == STATUS_OK && *ret_exit_code == 127)
-        status =
-            error_set(err, STATUS_NOT_FOUND, "there is no program %s on node %s", argv[0], node);
+        status = error_set(err, STATUS_NOT_FOUND, "command %s not found on node %s", argv[0], node);
     return status;
 }

@@ -48,8 +48,8 @@ static enum status want_root(const struct question *question, struct error *err)
     (void) question;
     if (geteuid() == 0)
         return STATUS_OK;
-    return refuse(err, "a lab needs root: it makes namespaces, mounts and control groups",
-                  "Run it as root, or with sudo.");
+    return refuse(err, "a lab needs root privileges to create namespaces, mounts and cgroups",
+                  "Run the command as root or with sudo.");
 }
 
 static enum status want_absent(const struct question *question, struct error *err)
@@ -59,15 +59,16 @@ static enum status want_absent(const struct question *question, struct error *er
     struct lab_state state = {0};
 
     if (state_read(name, &state, NULL) == STATUS_OK && state.up) {
-        error_set(err, STATUS_EXISTS, "lab %s is up already, nothing was changed", name);
-        error_hint(err, "\"ordeal lab status\" shows it; \"ordeal lab down\" takes it down.");
+        error_set(err, STATUS_EXISTS, "lab %s is already up, nothing was changed", name);
+        error_hint(err,
+                   "Show it with \"ordeal lab status\", or remove it with \"ordeal lab down\".");
         return STATUS_EXISTS;
     }
     if (access(lab_path(arena, name, ""), F_OK) < 0)
         return STATUS_OK;
-    error_set(err, STATUS_EXISTS, "lab %s is half up: it is being built, or its `up` was killed",
-              name);
-    error_hint(err, "\"ordeal lab down --name %s\" clears away what is left.", name);
+    error_set(err, STATUS_EXISTS,
+              "lab %s is incomplete: \"ordeal lab up\" is still running or was killed", name);
+    error_hint(err, "Remove its leftovers with \"ordeal lab down --name %s\".", name);
     return STATUS_EXISTS;
 }
 
@@ -110,7 +111,8 @@ static enum status want_programs(const struct question *question, struct error *
     for (size_t i = 0; i < sizeof(programs) / sizeof(programs[0]); i++)
         if (programs[i].needed && !on_path(programs[i].program)) {
             error_set(err, STATUS_REFUSED, "program %s is missing", programs[i].program);
-            error_hint(err, "Install the package %s; \"make deps\" installs all that is needed.",
+            error_hint(err,
+                       "Install the package %s, or run \"make deps\" to install all dependencies.",
                        programs[i].package);
             return STATUS_REFUSED;
         }
@@ -159,12 +161,11 @@ static enum status want_archiver(const struct question *question, struct error *
     if ((spec->archive.archiver == NULL && !spec->archive.any) ||
         (spec->archive.program != NULL && access(spec->archive.program, X_OK) == 0))
         return STATUS_OK;
-    error_set(err, STATUS_REFUSED, "there is no program %s",
+    error_set(err, STATUS_REFUSED, "program %s is missing",
               spec->archive.program != NULL    ? spec->archive.program
               : spec->archive.archiver != NULL ? spec->archive.archiver->program
                                                : "wal-g or pgbackrest");
-    error_hint(err, "Install it (docs/wal-g.md), or name it in %s: archive: { program }.",
-               spec->file);
+    error_hint(err, "Install it (docs/wal-g.md), or set archive.program in %s.", spec->file);
     return STATUS_REFUSED;
 }
 
@@ -172,8 +173,8 @@ static enum status want_store(const struct question *question, struct error *err
 {
     if (!question->spec->archive.s3 || question->spec->archive.store != NULL)
         return STATUS_OK;
-    error_set(err, STATUS_REFUSED, "there is no program " STORE_PROGRAM ", which serves S3");
-    error_hint(err, "\"make s3\" builds it, where Go is installed.");
+    error_set(err, STATUS_REFUSED, "program " STORE_PROGRAM ", the lab's S3 server, is missing");
+    error_hint(err, "Build it with \"make s3\", which needs Go.");
     return STATUS_REFUSED;
 }
 
@@ -190,14 +191,15 @@ static enum status want_postgres(const struct question *question, struct error *
             continue;
         error_set(err, STATUS_REFUSED, "%s is missing", path);
         if (question->spec->bin != NULL)
-            error_hint(err, "That folder is \"bin\" of the lab file. \"make postgresql-17\" builds "
-                            "the one of lab-quorum-17.yaml.");
+            error_hint(err, "Check database.bin in the lab file. \"make postgresql-17\" installs "
+                            "the directory that lab-quorum-17.yaml uses.");
         else
             error_hint(err, "Install the package postgresql-%d.", version);
         return STATUS_REFUSED;
     }
     if (getpwnam("postgres") == NULL || access(NODE_DATA, F_OK) < 0) {
-        error_set(err, STATUS_REFUSED, "the user postgres or the folder " NODE_DATA " is missing");
+        error_set(err, STATUS_REFUSED,
+                  "the user postgres or the directory " NODE_DATA " is missing");
         error_hint(err, "Both come with the package postgresql-common.");
         return STATUS_REFUSED;
     }
@@ -218,7 +220,7 @@ static enum status want_agent(const struct question *question, struct error *err
     if (missing == NULL)
         return STATUS_OK;
     error_set(err, STATUS_REFUSED, "%s is missing", missing);
-    error_hint(err, "Build it with \"make\"; it lies beside the program ordeal.");
+    error_hint(err, "Build it with \"make\". It must be in the same directory as ordeal.");
     return STATUS_REFUSED;
 }
 
@@ -237,7 +239,8 @@ static enum status want_kernel_files(const struct question *question, struct err
             error_set(err, STATUS_UNSUPPORTED, "this kernel has no %s", needed[i]);
             error_hint(err, "%s",
                        strncmp(needed[i], "/dev/", 5) == 0
-                           ? "Load the module loop (\"modprobe loop\"), or give a container /dev."
+                           ? "Load the loop module (\"modprobe loop\"). In a container, mount the "
+                             "host's /dev."
                            : "The lab needs a kernel with namespaces (and, for ns_last_pid, "
                              "CONFIG_CHECKPOINT_RESTORE).");
             return STATUS_UNSUPPORTED;
@@ -267,8 +270,8 @@ static enum status want_xfs(const struct question *question, struct error *err)
             STATUS_OK &&
         kernel_has_xfs())
         return STATUS_OK;
-    error_set(err, STATUS_UNSUPPORTED, "this kernel has no XFS");
-    error_hint(err, "Load the module xfs, or use a kernel that has it.");
+    error_set(err, STATUS_UNSUPPORTED, "this kernel does not support XFS");
+    error_hint(err, "Load the xfs module, or use a kernel with XFS support.");
     return STATUS_UNSUPPORTED;
 }
 
@@ -279,9 +282,8 @@ static enum status want_cgroups(const struct question *question, struct error *e
     (void) question;
     for (size_t i = 0; i < sizeof(needed) / sizeof(needed[0]); i++)
         if (!cgroup_has(needed[i])) {
-            error_set(err, STATUS_UNSUPPORTED, "the control group controller %s is missing",
-                      needed[i]);
-            error_hint(err, "Mount it below /sys/fs/cgroup, or boot with cgroup_enable=%s.",
+            error_set(err, STATUS_UNSUPPORTED, "the cgroup controller %s is missing", needed[i]);
+            error_hint(err, "Mount it under /sys/fs/cgroup, or boot with cgroup_enable=%s.",
                        needed[i]);
             return STATUS_UNSUPPORTED;
         }
@@ -293,21 +295,23 @@ static enum status try_network(void *argument, struct error *err)
 {
     (void) argument;
     if (unshare(CLONE_NEWNET) < 0)
-        return error_system(err, "cannot make a network namespace");
+        return error_system(err, "could not create a network namespace");
     enum status status = switch_create("10.77.0.254", err);
     return status == STATUS_OK ? switch_connect("probe", "10.77.0.1", getpid(), err) : status;
 }
 
 static enum status want_network(const struct question *question, struct error *err)
 {
-    const struct task task = {"trying a network namespace with bridge and veth", try_network, NULL};
+    const struct task task = {"testing a network namespace with bridge and veth", try_network,
+                              NULL};
 
     (void) question;
     enum status status = tasks_run(&task, 1, NULL, deadline_in_ms(PROBE_MS), err);
     if (status == STATUS_OK)
         return STATUS_OK;
-    error_hint(err, "Load the modules bridge and veth; in a container CAP_NET_ADMIN and "
-                    "CAP_SYS_ADMIN are needed.");
+    error_hint(
+        err,
+        "Load the bridge and veth modules. A container needs CAP_NET_ADMIN and CAP_SYS_ADMIN.");
     if (err != NULL)
         err->code = STATUS_UNSUPPORTED;
     return STATUS_UNSUPPORTED;
@@ -331,8 +335,9 @@ static enum status too_little(const char *what, const char *where, int64_t neede
                               const char *hint, struct error *err)
 {
     error_set(err, STATUS_REFUSED,
-              "too little %s%s: the lab needs %" PRId64 " MiB, there are %" PRId64 " MiB", what,
-              where, (needed + MIB - 1) / MIB, there / MIB);
+              "not enough %s%s: the lab needs %" PRId64 " MiB, but only %" PRId64
+              " MiB is available",
+              what, where, (needed + MIB - 1) / MIB, there / MIB);
     error_hint(err, "%s", hint);
     return STATUS_REFUSED;
 }
@@ -349,7 +354,7 @@ enum status preflight_memory(const struct lab_spec *spec, int64_t available_byte
     if (needed <= available_bytes)
         return STATUS_OK;
     return too_little("memory", "", needed, available_bytes,
-                      "Free some, or write a lab file with smaller nodes (-t FILE).", err);
+                      "Free some memory, or use a lab file with smaller nodes (-t FILE).", err);
 }
 
 enum status preflight_disk(const struct lab_spec *spec, int64_t free_bytes, struct error *err)
@@ -360,8 +365,9 @@ enum status preflight_disk(const struct lab_spec *spec, int64_t free_bytes, stru
         needed += lab_volume_bytes(spec);
     if (needed <= free_bytes)
         return STATUS_OK;
-    return too_little("disk", " below /var/lib", needed, free_bytes,
-                      "Free some, or write a lab file with smaller volumes (-t FILE).", err);
+    return too_little("disk", " space in /var/lib", needed, free_bytes,
+                      "Free some disk space, or use a lab file with smaller volumes (-t FILE).",
+                      err);
 }
 
 const char *preflight_storage(const struct lab_spec *spec, int64_t available_bytes,
@@ -383,8 +389,9 @@ static enum status want_storage(const struct question *question, struct error *e
     if (!lab_in_memory(question->spec) || cgroup_version() != CGROUP_V2)
         return STATUS_OK;
     error_set(err, STATUS_UNSUPPORTED,
-              "with control groups of version 2 a volume in memory counts as memory of its node");
-    error_hint(err, "Say \"storage: disk\" in %s, or leave it out.", question->spec->file);
+              "storage: memory is not supported with cgroup v2, which counts a volume in memory as "
+              "memory of its node");
+    error_hint(err, "Set \"storage: disk\" in %s, or remove the key.", question->spec->file);
     return STATUS_UNSUPPORTED;
 }
 
@@ -396,7 +403,7 @@ static enum status want_room(const struct question *question, struct error *err)
     if (status != STATUS_OK)
         return status;
     if (statvfs("/var/lib", &about) < 0)
-        return error_system(err, "cannot ask for the free space of /var/lib");
+        return error_system(err, "could not determine the free space in /var/lib");
     return preflight_disk(question->spec, (int64_t) about.f_bavail * (int64_t) about.f_frsize, err);
 }
 

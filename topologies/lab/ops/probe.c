@@ -119,7 +119,7 @@ static enum status commit_once(const char *lab, const char *address, int port, i
     if (status == STATUS_OK)
         status = pg_query_text(connection, "SELECT pg_logical_emit_message(true, 'ordeal', 'up')",
                                deadline_ns, text, sizeof(text), err);
-    return status == STATUS_OK ? STATUS_OK : error_context(err, "a first commit");
+    return status == STATUS_OK ? STATUS_OK : error_context(err, "test commit");
 }
 
 static int64_t sooner(int64_t one, int64_t other)
@@ -156,7 +156,7 @@ enum status probe_quorum(const char *lab, const char *address, int port, int sta
         return error_context(err, "the primary on %s", address);
     if (streaming < standbys)
         return error_set(err, STATUS_TIMEOUT,
-                         "%d of %d standbys stream, in the quorum where they belong to it",
+                         "only %d of %d standbys are streaming with the expected sync_state",
                          streaming, standbys);
     return commit_once(lab, address, port, deadline_ns, err);
 }

@@ -39,7 +39,7 @@ static enum status start(struct running *running, struct error *err)
     int ends[2];
 
     if (pipe2(ends, O_CLOEXEC) < 0)
-        return error_system(err, "cannot make a pipe");
+        return error_system(err, "could not create a pipe");
     running->report = ends[0];
     running->report_end = ends[1];
     enum status status = process_fork(child, running, &running->process, err);
@@ -62,7 +62,7 @@ static enum status conclude(struct running *running, struct error *err)
             *err = reported;
         return reported.code;
     }
-    return error_set(err, STATUS_INTERNAL, "%s: the child died with wait status 0x%x",
+    return error_set(err, STATUS_INTERNAL, "%s: child process exited with wait status 0x%x",
                      running->task->what, (unsigned) wait_status);
 }
 
@@ -79,9 +79,9 @@ static enum status await(struct running *running, size_t count, int signal_fd, i
         fds[count] = (struct pollfd){.fd = signal_fd, .events = POLLIN};
         int ready = poll(fds, (nfds_t) count + 1, deadline_left_ms(deadline_ns));
         if (ready < 0 && errno != EINTR)
-            return error_system(err, "cannot poll");
+            return error_system(err, "poll() failed");
         if (ready > 0 && fds[count].revents != 0)
-            return error_set(err, STATUS_ABORTED, "ended by a signal");
+            return error_set(err, STATUS_ABORTED, "interrupted by a signal");
         for (size_t i = 0; i < count && ready > 0; i++) {
             if (fds[i].fd < 0 || fds[i].revents == 0)
                 continue;
@@ -92,7 +92,7 @@ static enum status await(struct running *running, size_t count, int signal_fd, i
         }
         for (size_t i = 0; ready == 0 && i < count; i++)
             if (running[i].process.pidfd >= 0)
-                return error_set(err, STATUS_TIMEOUT, "%s takes too long", running[i].task->what);
+                return error_set(err, STATUS_TIMEOUT, "%s: timed out", running[i].task->what);
     }
     return STATUS_OK;
 }
@@ -104,7 +104,7 @@ enum status tasks_run(const struct task *tasks, size_t count, const sigset_t *si
     enum status status = STATUS_OK;
 
     if (count > TASKS_MAX)
-        return error_set(err, STATUS_INTERNAL, "%zu tasks at once", count);
+        return error_set(err, STATUS_INTERNAL, "too many parallel tasks: %zu", count);
     OWNED_FD int signal_fd = signals != NULL ? signalfd(-1, signals, SFD_CLOEXEC) : -1;
     for (size_t i = 0; i < count; i++)
         running[i] = (struct running){

@@ -157,7 +157,7 @@ void topology_file_text(const struct lab_spec *spec, const struct lab_programs *
                         pid_t supervisor, struct buffer *text)
 {
     buffer_printf(text,
-                  "# Written by `ordeal lab up`; gone with `ordeal lab down`.\n"
+                  "# Written by `ordeal lab up`; removed by `ordeal lab down`.\n"
                   "schema: ordeal/topology-1\n"
                   "name: %s\n"
                   "kind: lab\n",

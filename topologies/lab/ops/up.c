@@ -76,7 +76,7 @@ enum status up_sync(const char *path, struct error *err)
     OWNED_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
 
     if (fd < 0 || syncfs(fd) < 0)
-        return error_system(err, "cannot sync %s", path);
+        return error_system(err, "could not sync %s", path);
     return STATUS_OK;
 }
 
@@ -89,7 +89,7 @@ void up_add_tail(const struct on_node *at, const char *path, struct error *err)
 
     files_tail(up_reach(at, path), text, sizeof(text));
     if (text[0] != '\0')
-        error_detail(err, "%s says: %s", up_node(at)->name, text);
+        error_detail(err, "log of %s: %s", up_node(at)->name, text);
 }
 
 static void add_log(struct up *up, size_t index, struct error *err)
@@ -102,7 +102,7 @@ static void add_log(struct up *up, size_t index, struct error *err)
         return;
     }
     files_tail(lab_path(up->arena, up->spec->name, "supervisor.log"), text, sizeof(text));
-    error_detail(err, "the supervisor says: %s", text);
+    error_detail(err, "log of the supervisor: %s", text);
 }
 
 static enum status await_port(struct up *up, size_t index, int port, const char *what,
@@ -112,7 +112,7 @@ static enum status await_port(struct up *up, size_t index, int port, const char 
 
     while (!probe_tcp(node->address, port, deadline_in_ms(TRY_MS))) {
         if (deadline_passed(deadline_ns)) {
-            error_set(err, STATUS_TIMEOUT, "the %s of %s does not answer", what, node->name);
+            error_set(err, STATUS_TIMEOUT, "the %s on %s is not responding", what, node->name);
             add_log(up, index, err);
             return STATUS_TIMEOUT;
         }
@@ -188,7 +188,7 @@ static enum status announce(struct up *up, struct error *err)
         status = supervisor_ask(up->spec->name, json_pack("{s:s}", "request", "keep"), UP_ASK_MS,
                                 NULL, err);
     if (status == STATUS_OK && rename(new_path, path) < 0)
-        status = error_system(err, "cannot create %s", path);
+        status = error_system(err, "could not create %s", path);
     return status;
 }
 
@@ -197,20 +197,20 @@ static const struct {
     enum status (*run)(struct up *up, struct error *err);
 } steps[] = {
     {"certificates issued", up_make_certificates},
-    {"passwords drawn", up_make_secrets},
+    {"passwords generated", up_make_secrets},
     {"archive prepared", up_make_archive},
     {"swap prepared", up_make_swap},
-    {"control groups made", up_make_groups},
-    {"switch up", up_start_switch},
-    {"volumes made", up_make_volumes},
+    {"cgroups created", up_make_groups},
+    {"network switch up", up_start_switch},
+    {"volumes created", up_make_volumes},
     {"nodes booted", up_boot_nodes},
     {"files written", up_furnish},
     {"agents started", up_start_agents},
-    {"PostgreSQL initialised", up_create_primary},
+    {"PostgreSQL initialized", up_create_primary},
     {"standbys copied, volumes synced", up_make_standbys},
     {"servers started", up_start_servers},
-    {"agents answer, standbys stream, a commit has waited for them", await_all},
-    {"archive open, first backup made", up_open_archive},
+    {"agents responding, standbys streaming, test commit acknowledged", await_all},
+    {"archive initialized, first backup taken", up_open_archive},
     {"topology written", announce},
 };
 
@@ -250,7 +250,7 @@ static enum status build_or_clear(struct up *up, struct error *err)
     block_signals(&blocked, &before);
     enum status status = tasks_run(&task, 1, &blocked, up->deadline_ns, err);
     if (status != STATUS_OK && lab_clear(up->spec->name, &trouble) != STATUS_OK)
-        error_detail(err, "and clearing it away failed: %s", trouble.message);
+        error_detail(err, "cleanup also failed: %s", trouble.message);
     sigprocmask(SIG_SETMASK, &before, NULL);
     return status;
 }

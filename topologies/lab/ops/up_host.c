@@ -92,7 +92,7 @@ static enum status make_images(void *argument, struct error *err)
 
 enum status up_make_volumes(struct up *up, struct error *err)
 {
-    return up_on_nodes(up, ALL_BUT_POWER, "making the volumes of", make_images, err);
+    return up_on_nodes(up, ALL_BUT_POWER, "creating the volumes of", make_images, err);
 }
 
 /* A lab without swap is a whole lab but for the faults that need it, and those say so. */

@@ -50,13 +50,13 @@ static enum status configure(const struct on_node *at, struct error *err)
     enum status status = files_owner("postgres", &postgres, err);
 
     if (text == NULL)
-        return error_set(err, STATUS_INVALID, "the settings for Patroni are not UTF-8");
+        return error_set(err, STATUS_INVALID, "the Patroni settings are not valid UTF-8");
     if (status == STATUS_OK)
         status = files_folder(up_reach(at, NODE_PATRONI), 0700, postgres, err);
     if (status == STATUS_OK)
         status = files_write(draft, text, 0600, postgres, err);
     if (status == STATUS_OK && rename(draft, up_reach(at, PATRONI_CONFIG)) != 0)
-        status = error_system(err, "cannot create " PATRONI_CONFIG);
+        status = error_system(err, "could not create " PATRONI_CONFIG);
     return status == STATUS_OK ? up_sync(up_reach(at, NODE_SYSTEM), err) : status;
 }
 

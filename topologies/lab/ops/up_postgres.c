@@ -26,7 +26,7 @@ enum status up_create_primary(struct up *up, struct error *err)
     struct on_node at = {.up = up};
     const struct lab_node *primary = up_primary(up->spec, &at.index);
     const struct task task = {
-        .what = arena_printf(up->arena, "initialising PostgreSQL on %s", primary->name),
+        .what = arena_printf(up->arena, "initializing PostgreSQL on %s", primary->name),
         .run = create_one,
         .argument = &at};
 
@@ -131,7 +131,7 @@ enum status up_open_archive(struct up *up, struct error *err)
     struct on_node at = {.up = up};
     const struct lab_node *primary = up_primary(up->spec, &at.index);
     const struct task task = {
-        .what = arena_printf(up->arena, "opening the archive on %s", primary->name),
+        .what = arena_printf(up->arena, "initializing the archive on %s", primary->name),
         .run = open_archive,
         .argument = &at};
 

@@ -29,7 +29,7 @@ static enum status draw(struct lab_password *ret_password, struct error *err)
     unsigned char bytes[(PASSWORD_TEXT_SIZE - 1) / 2];
 
     if (getrandom(bytes, sizeof(bytes), 0) != (ssize_t) sizeof(bytes))
-        return error_system(err, "cannot draw a password");
+        return error_system(err, "could not generate a password");
     for (size_t i = 0; i < sizeof(bytes); i++)
         snprintf(ret_password->text + 2 * i, 3, "%02x", bytes[i]);
     return scram_secret(ret_password->text, PASSWORD_ITERATIONS, ret_password->secret, err);
@@ -307,7 +307,7 @@ static enum status find_error(const struct buffer *errors, struct error *err)
         at = strstr(buffer_text(errors), "FATAL:");
     if (at == NULL)
         return STATUS_OK;
-    return error_set(err, STATUS_DATABASE, "the first statements failed: %.*s",
+    return error_set(err, STATUS_DATABASE, "the initial SQL statements failed: %.*s",
                      (int) strcspn(at, "\n"), at);
 }
 
@@ -415,7 +415,7 @@ enum status lab_postgres_move_wal(const struct lab_spec *spec, struct error *err
         status = process_run(&(struct process_spec){.argv = argv, .timeout_ms = START_TIMEOUT_MS},
                              NULL, err);
     if (status == STATUS_OK && symlink(NODE_WAL "/pg_wal", wal) != 0)
-        status = error_system(err, "making the link %s", wal);
+        status = error_system(err, "could not create symbolic link %s", wal);
     return status;
 }
 

@@ -71,13 +71,13 @@ enum status watchdog_start(struct arena *arena, struct loop *loop, struct error 
         return status;
     if (mkfifo(WATCHDOG_DEVICE, 0600) != 0 ||
         chown(WATCHDOG_DEVICE, postgres.uid, postgres.gid) != 0)
-        return error_system(err, "cannot create " WATCHDOG_DEVICE);
+        return error_system(err, "could not create " WATCHDOG_DEVICE);
     /* Open for writing, too: a Patroni that dies leaves the watchdog armed, as with a real one. */
     *watchdog = (struct watchdog){.loop = loop,
                                   .fd = open(WATCHDOG_DEVICE, O_RDWR | O_NONBLOCK | O_CLOEXEC),
                                   .timeout_s = DEFAULT_TIMEOUT_S};
     if (watchdog->fd < 0)
-        return error_system(err, "cannot open " WATCHDOG_DEVICE);
+        return error_system(err, "could not open " WATCHDOG_DEVICE);
     loop_watch(loop, watchdog->fd, POLLIN, on_bytes, watchdog);
     return STATUS_OK;
 }

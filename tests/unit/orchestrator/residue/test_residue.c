@@ -111,7 +111,7 @@ END_TEST
 START_TEST(a_section_that_cannot_be_read_any_more_is_told)
 {
     section(before, "nft");
-    expect_one("nft cannot be read any more", NULL);
+    expect_one("could not read nft after the run", NULL);
 }
 END_TEST
 
@@ -122,7 +122,7 @@ START_TEST(sections_of_a_server_that_is_silent_are_told_once)
     json_object_set_new(section(before, "slots"), "x", json_object());
     OWNED_JSON json_t *found = found_by(before, "manual");
     ck_assert(residue_is_blind(found));
-    expect_one("PostgreSQL, of which nothing is known (refused): was {\"answer\":\"answers\"}, is "
+    expect_one("could not check PostgreSQL (refused): changed from {\"answer\":\"answers\"} to "
                "{\"answer\":\"refused\"}",
                NULL);
 }
@@ -144,7 +144,7 @@ START_TEST(what_is_not_in_both_looks_is_no_residue)
     ck_assert(!residue_is_blind(one));
     ck_assert(residue_is_blind(blind));
     ck_assert_str_eq(residue_text(arena, json_array_get(blind, 0)),
-                     "nothing is known of it: no answer");
+                     "could not check for leftovers: no answer");
 }
 END_TEST
 
@@ -152,10 +152,10 @@ START_TEST(a_volume_that_hangs_or_is_dead_is_told)
 {
     put(before, "volumes", "/pg data", "{\"value\": \"answers\", \"_volume\": \"data\"}");
     put(after, "volumes", "/pg data", "{\"value\": \"takes no writes\", \"_volume\": \"data\"}");
-    expect_one("volume data, /pg data: was answers, is takes no writes",
+    expect_one("volume data, /pg data: changed from answers to takes no writes",
                "fsfreeze --unfreeze '/pg data'");
     put(after, "volumes", "/pg data", "{\"value\": \"fails every access\", \"_volume\": \"data\"}");
-    expect_one("volume data, /pg data: was answers, is fails every access",
+    expect_one("volume data, /pg data: changed from answers to fails every access",
                "umount '/pg data' && mount '/pg data'");
 }
 END_TEST
@@ -237,8 +237,8 @@ START_TEST(what_hangs_below_a_root_is_told_with_it)
     put(after, "tc", "e0 root",
         "{\"device\": \"e0\", \"place\": \"root\", \"kind\": \"netem\", \"default\": false}");
     put(after, "tc", "e0 parent 1:1", PARENT("pfifo", "false"));
-    expect_one("queueing discipline netem at root of e0: was "
-               "{\"device\":\"e0\",\"place\":\"root\",\"kind\":\"mq\",\"default\":true}, is "
+    expect_one("queueing discipline netem at root of e0: changed from "
+               "{\"device\":\"e0\",\"place\":\"root\",\"kind\":\"mq\",\"default\":true} to "
                "{\"device\":\"e0\",\"place\":\"root\",\"kind\":\"netem\",\"default\":false}",
                "tc qdisc del dev e0 root");
 }
@@ -268,7 +268,7 @@ START_TEST(a_traced_process_goes_on_when_its_tracer_ends)
 {
     put(after, "processes", "7 started 2",
         "{\"kind\": \"traced\", \"name\": \"postgres\", \"_pid\": 7, \"_tracer\": \"99\"}");
-    expect_one("traced process postgres, pid 7: was not there before; by whom is not known",
+    expect_one("traced process postgres, pid 7: new since the start of the run, origin unknown",
                "kill 99");
 }
 END_TEST
@@ -284,7 +284,7 @@ START_TEST(limits_of_devices)
 {
     put(after, "cgroup_io", "/g/io.max 8:0",
         "{\"file\": \"/g/io.max\", \"device\": \"8:0\", \"value\": \"rbps=1 wbps=max\"}");
-    expect_one("limit /g/io.max 8:0: was not there before; by whom is not known",
+    expect_one("limit /g/io.max 8:0: new since the start of the run, origin unknown",
                "echo '8:0 rbps=max wbps=max riops=max wiops=max' >/g/io.max");
 }
 END_TEST
@@ -293,8 +293,8 @@ START_TEST(a_swap_area_that_is_gone)
 {
     put(before, "swaps", "/swap file",
         "{\"type\": \"file\", \"size_kib\": \"9\", \"priority\": \"5\"}");
-    expect_one("swap area /swap file: was there before "
-               "({\"type\":\"file\",\"size_kib\":\"9\",\"priority\":\"5\"})",
+    expect_one("swap area /swap file: removed (was "
+               "{\"type\":\"file\",\"size_kib\":\"9\",\"priority\":\"5\"})",
                "swapon -p 5 '/swap file'");
 }
 END_TEST
@@ -322,7 +322,7 @@ START_TEST(only_a_default_recovery_target_is_natural)
     expect_none();
     put(after, "file_settings", "recovery_target_name",
         "{\"value\": \"x\", \"file\": \"/c\", \"_patroni\": true}");
-    expect_one("setting recovery_target_name in /c: was not there before; by whom is not known",
+    expect_one("setting recovery_target_name in /c: new since the start of the run, origin unknown",
                NULL);
 }
 END_TEST
@@ -331,9 +331,9 @@ START_TEST(a_configuration_that_was_not_read_is_never_clean)
 {
     json_object_set_new(before, "patroni_unknown", json_string("no DCS"));
     section(after, "patroni_config");
-    expect_one("Patroni's dynamic configuration could not be read before the run: no DCS", NULL);
+    expect_one("could not read Patroni's dynamic configuration before the run: no DCS", NULL);
     json_object_set_new(after, "patroni_unknown", json_string("no DCS"));
-    expect_one("Patroni's dynamic configuration cannot be read: no DCS", NULL);
+    expect_one("could not read Patroni's dynamic configuration: no DCS", NULL);
 }
 END_TEST
 
@@ -344,8 +344,8 @@ START_TEST(slots_of_members_move_with_the_primary)
     expect_none();
     put(after, "slots", "n3",
         "{\"type\": \"physical\", \"_active\": false, \"_restart_lsn\": \"0/5\"}");
-    expect_one("replication slot n3 (physical, inactive, keeps WAL from 0/5): was not there "
-               "before; by whom is not known",
+    expect_one("replication slot n3 (physical, inactive, retains WAL from 0/5): new since the "
+               "start of the run, origin unknown",
                "psql -X -p 5432 -U admin -d postgres -c "
                "'SELECT pg_drop_replication_slot('\\''n3'\\'')'");
 }
@@ -355,8 +355,8 @@ START_TEST(a_logical_slot_that_is_gone_is_made_again_in_its_database)
 {
     put(before, "slots", "cdc",
         "{\"type\": \"logical\", \"plugin\": \"pgoutput\", \"database\": \"My App\"}");
-    expect_one("replication slot cdc (logical): was there before "
-               "({\"type\":\"logical\",\"plugin\":\"pgoutput\",\"database\":\"My App\"})",
+    expect_one("replication slot cdc (logical): removed (was "
+               "{\"type\":\"logical\",\"plugin\":\"pgoutput\",\"database\":\"My App\"})",
                "psql -X -p 5432 -U admin -d 'My App' -c 'SELECT "
                "pg_create_logical_replication_slot('\\''cdc'\\'', '\\''pgoutput'\\'')'");
 }
@@ -370,9 +370,10 @@ START_TEST(another_manager_keeps_the_sync_set)
         "{\"value\": \"n2\", \"file\": \"/c/postgresql.auto.conf\"}");
     OWNED_JSON json_t *found = found_by(before, "observe");
     ck_assert_uint_eq(json_array_size(found), 0);
-    expect_one("setting synchronous_standby_names in /c/postgresql.auto.conf: was n1, is n2",
-               "psql -X -p 5432 -U admin -d postgres -c 'ALTER SYSTEM SET "
-               "synchronous_standby_names = '\\''n1'\\''' -c 'SELECT pg_reload_conf()'");
+    expect_one(
+        "setting synchronous_standby_names in /c/postgresql.auto.conf: changed from n1 to n2",
+        "psql -X -p 5432 -U admin -d postgres -c 'ALTER SYSTEM SET "
+        "synchronous_standby_names = '\\''n1'\\''' -c 'SELECT pg_reload_conf()'");
 }
 END_TEST
 
@@ -383,7 +384,7 @@ START_TEST(a_setting_that_needs_a_restart)
         "{\"value\": \"200\", \"_context\": \"postmaster\", \"_pending\": true}");
     section(before, "file_settings");
     section(after, "file_settings");
-    expect_one("setting max_connections in force: was 100, is 200",
+    expect_one("setting max_connections in effect: changed from 100 to 200",
                "runuser -u $(stat -c %U /data) -- /bin/pg_ctl -D /data restart");
 }
 END_TEST
@@ -392,15 +393,15 @@ START_TEST(names_and_texts_are_quoted)
 {
     put(after, "role_settings", "k",
         "{\"role\": \"It's \\\"me\\\"\", \"database\": \"order\", \"name\": \"my.x\"}");
-    expect_one("my.x of ROLE \"It's \"\"me\"\"\" IN DATABASE \"order\": was not there before; by "
-               "whom is not known",
+    expect_one("my.x of ROLE \"It's \"\"me\"\"\" IN DATABASE \"order\": new since the start of the "
+               "run, origin unknown",
                "psql -X -p 5432 -U admin -d postgres -c 'ALTER ROLE \"It'\\''s \"\"me\"\"\" IN "
                "DATABASE \"order\" RESET \"my\".\"x\"'");
     json_object_clear(section(after, "role_settings"));
     put(after, "prepared", "a\\b'c", "{\"database\": \"d\"}");
-    expect_one("prepared transaction a\\b'c in database d: was not there before; by whom is not "
-               "known",
-               "psql -X -p 5432 -U admin -d d -c 'ROLLBACK PREPARED E'\\''a\\\\b'\\'''\\''c'\\'''");
+    expect_one(
+        "prepared transaction a\\b'c in database d: new since the start of the run, origin unknown",
+        "psql -X -p 5432 -U admin -d d -c 'ROLLBACK PREPARED E'\\''a\\\\b'\\'''\\''c'\\'''");
 }
 END_TEST
 
@@ -434,7 +435,7 @@ END_TEST
 START_TEST(a_standby_that_follows_nobody_any_more)
 {
     put(after, "receiver", "source", "{\"value\": \"none\"}");
-    expect_one("replication switched off (primary_conninfo is empty): left by Ordeal",
+    expect_one("replication disabled (primary_conninfo is empty): left by Ordeal",
                "ordeal recover");
     OWNED_JSON json_t *others = found_by(before, "observe");
     ck_assert_uint_eq(json_array_size(others), 1);

@@ -52,7 +52,7 @@ serve_it() { # PORT
     read_s3 0 wal-g.yaml # what is missing, again
     [ "$(copied)" = "$wanted" ] || fail "copied the second time: $(copied)"
     read_s3 1 wrong.yaml
-    says 'answered 403'
+    says 'returned HTTP status 403'
     grep -q wrong$ "$work/out" && fail "a secret was printed"
     return 0
 }
@@ -73,19 +73,19 @@ read_s3 0 pgbackrest.conf pgbackrest archive/main
 [ "$(copied)" = ./15-1/0000000100000000/000000010000000000000002-0a1b.lz4 ] || fail "of pgBackRest: $(copied)"
 printf '[main]\npg1-path=/data\n[other]\nrepo1-path=/elsewhere\n' >>"$work/pgbackrest.conf"
 read_s3 78 pgbackrest.conf pgbackrest archive/main # another cluster's place is not taken for ours
-says 'repo1-path is not the same for all'
+says 'sets repo1-path per cluster'
 
 # ---- it misbehaves ----
 rm -rf "$work/copy" && mkdir "$work/copy"
 echo 503 >"$work/s3/fault"
 read_s3 1 wal-g.yaml
-says 'answered 503: Reduce your request rate'
+says 'returned HTTP status 503: Reduce your request rate'
 echo cut >"$work/s3/fault"
 read_s3 1 wal-g.yaml
 [ "$(copied)" = ./.part ] || fail "half an object has its name: $(copied)"
 echo 'WALG_FILE_PREFIX: /backup' >"$work/files.yaml"
 read_s3 78 files.yaml
-says 'has no WALG_S3_PREFIX'
+says 'does not set WALG_S3_PREFIX'
 kill "$server"
 wait "$server" 2>/dev/null || true
 read_s3 1 wal-g.yaml

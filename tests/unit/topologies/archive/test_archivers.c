@@ -48,9 +48,10 @@ START_TEST(wal_g_names_what_is_lost)
         2);
 
     ck_assert_str_eq(json_text(lost, "first", ""), "000000010000000000000002");
-    ck_assert_ptr_nonnull(strstr(json_text(lost, "text", ""), "000000010000000000000003 are lost"));
+    ck_assert_ptr_nonnull(
+        strstr(json_text(lost, "text", ""), "000000010000000000000003 are missing"));
     ck_assert_str_eq(json_text(json_array_get(complaints, 1), "text", ""),
-                     "it has timeline 3, and the server is on 1");
+                     "the archive has timeline 3, but the server is on timeline 1");
 }
 END_TEST
 

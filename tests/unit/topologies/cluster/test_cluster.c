@@ -545,7 +545,8 @@ START_TEST(another_node_behind_the_address)
     start();
     ck_assert_int_eq(cluster_wait_connected(cluster, "n1", deadline_in_ms(WAIT_MS), &err),
                      STATUS_PROTOCOL);
-    ck_assert_ptr_nonnull(strstr(err.message, "the agent there calls itself \"n7\""));
+    ck_assert_ptr_nonnull(
+        strstr(err.message, "the agent at this address identifies itself as \"n7\""));
     stop();
 }
 END_TEST
@@ -741,7 +742,7 @@ END_TEST
 START_TEST(an_unknown_name_keeps_only_its_node_away)
 {
     nodes[0].address = "typo.test";
-    expect_no_sessions("cannot resolve host name typo.test");
+    expect_no_sessions("could not resolve host name typo.test");
     ck_assert_ptr_null(cluster_address(cluster, "n1"));
     ck_assert(cluster_connected(cluster, "n2"));
     stop();
@@ -751,7 +752,7 @@ END_TEST
 START_TEST(an_unknown_dcs_host_is_an_error)
 {
     topology.ha.dcs = (const char *const[]){"typo.test", NULL};
-    expect_no_sessions("ha.dcs: cannot resolve host name typo.test");
+    expect_no_sessions("ha.dcs: could not resolve host name typo.test");
     ck_assert(cluster_connected(cluster, "n1") && cluster_connected(cluster, "n2"));
     stop();
 }

@@ -151,7 +151,7 @@ enum status cluster_wait(struct cluster *cluster, bool (*done)(void *argument), 
         if (fake_dead)
             return error_set(err, STATUS_ABORTED, "dead");
         if (fake_now_ns >= deadline_ns)
-            return error_set(err, STATUS_TIMEOUT, "the deadline passed");
+            return error_set(err, STATUS_TIMEOUT, "timed out");
         if (fake_loop != NULL && loop_turn(fake_loop, 1, err) != STATUS_OK)
             return err->code;
         fake_now_ns += 10 * NS_PER_MS;

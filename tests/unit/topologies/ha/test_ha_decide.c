@@ -200,7 +200,7 @@ START_TEST(one_of_two_heard_is_not_safe)
     ck_assert(!election.safe);
     ck_assert_uint_eq(election.heard, 1);
     ck_assert_uint_eq(election.needed, 2);
-    ck_assert_ptr_nonnull(strstr(election.reason, "1 of 'ANY 1 (n2, n3)' heard, 2 needed"));
+    ck_assert_ptr_nonnull(strstr(election.reason, "1 of 'ANY 1 (n2, n3)' available, 2 needed"));
 }
 END_TEST
 
@@ -361,7 +361,7 @@ START_TEST(a_primary_without_standbys_is_not_dead)
     crash_server("n2");
     crash_server("n3");
     ck_assert_int_eq(decided((struct facts){0}), DECIDE_WAIT);
-    ck_assert_ptr_nonnull(strstr(ruling.text, "waits for its quorum: 0 of 1"));
+    ck_assert_ptr_nonnull(strstr(ruling.text, "waiting for its quorum: 0 of 1"));
     ck_assert_int_eq(decided((struct facts){.allow_loss = true}), DECIDE_WAIT);
     ck_assert_int_eq(decided((struct facts){.probe = PROBE_STUCK}), DECIDE_WAIT);
 }
@@ -381,7 +381,7 @@ START_TEST(a_primary_whose_clients_write_again_stays)
 {
     ck_assert_int_eq(decided((struct facts){.probe = PROBE_STUCK, .writes_again = true}),
                      DECIDE_WAIT);
-    ck_assert_str_eq(ruling.text, "the clients write again");
+    ck_assert_str_eq(ruling.text, "client writes have resumed");
 }
 END_TEST
 
@@ -392,7 +392,7 @@ START_TEST(what_holds_a_commit_up_is_told)
     ck_assert_ptr_nonnull(strstr(ruling.text, "cut off"));
     ck_assert_int_eq(decided((struct facts){.probe = PROBE_STUCK, .event = "WALSync"}),
                      DECIDE_FAIL_OVER);
-    ck_assert_ptr_nonnull(strstr(ruling.text, "cannot write: a commit waits for WALSync"));
+    ck_assert_ptr_nonnull(strstr(ruling.text, "cannot write: a commit is waiting for WALSync"));
 }
 END_TEST
 
@@ -403,7 +403,7 @@ START_TEST(a_primary_without_room_is_replaced_by_one_that_has)
 
     model[0].room_bytes = 4096;
     ck_assert_int_eq(decided(facts), DECIDE_FAIL_OVER);
-    ck_assert_ptr_nonnull(strstr(ruling.text, "no room"));
+    ck_assert_ptr_nonnull(strstr(ruling.text, "no free space"));
     model[1].room_bytes = model[2].room_bytes = 4096;
     ck_assert_int_eq(decided(facts), DECIDE_WAIT);
     ck_assert_ptr_nonnull(strstr(ruling.text, "neither the primary nor"));
@@ -418,7 +418,7 @@ START_TEST(a_primary_whose_data_hangs_is_replaced)
     ck_assert_int_eq(decided(facts), DECIDE_WAIT);
     model[0].hung_writes = 3;
     ck_assert_int_eq(decided(facts), DECIDE_FAIL_OVER);
-    ck_assert_ptr_nonnull(strstr(ruling.text, "3 sessions wait for a write"));
+    ck_assert_ptr_nonnull(strstr(ruling.text, "3 sessions are waiting for a write"));
 }
 END_TEST
 

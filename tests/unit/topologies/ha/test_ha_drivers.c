@@ -208,7 +208,7 @@ START_TEST(a_patroni_that_gives_no_answer_is_refused_and_not_healthy)
     ck_assert(!scene.driver->predict(&scene, FAILURE_NODE, &window));
     ck_assert_int_eq(scene.driver->state(&scene, arena, &state, &err), STATUS_OK);
     ck_assert(!ha_healthy(&state, &err));
-    assert_contains(err.message, "n1: Patroni gives no view of the cluster");
+    assert_contains(err.message, "n1: could not get the cluster state from Patroni");
     buffer_done(&fake_calls);
 }
 END_TEST

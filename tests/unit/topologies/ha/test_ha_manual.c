@@ -77,7 +77,7 @@ START_TEST(it_does_not_begin_with_a_member_that_never_catches_up)
 
     model[2].receiving = false;
     ck_assert_int_eq(scene.driver->begin(&other, &err), STATUS_TIMEOUT);
-    ck_assert_ptr_nonnull(strstr(err.message, "n3 was not seen to hold everything that n1 wrote"));
+    ck_assert_ptr_nonnull(strstr(err.message, "n3 did not catch up with n1"));
 }
 END_TEST
 
@@ -181,7 +181,8 @@ START_TEST(a_frozen_primary_is_fenced)
     attend_for(3000);
     assert_order("n1 postgres.fence", "n2 postgres.promote");
     ck_assert(!model[0].running);
-    ck_assert_ptr_nonnull(strstr(told("ha.fence")->text, "PostgreSQL runs but does not answer"));
+    ck_assert_ptr_nonnull(
+        strstr(told("ha.fence")->text, "PostgreSQL is running but not responding"));
 }
 END_TEST
 
@@ -249,7 +250,7 @@ START_TEST(control_without_a_management_network_does_not_fence)
     ck_assert_int_eq(called("n1 postgres.fence"), -1);
     ck_assert_int_eq(called("p1 power"), -1);
     ck_assert_uint_eq(times_told("ha.promote"), 0);
-    ck_assert_ptr_nonnull(strstr(told("ha.refuse")->text, "management network"));
+    ck_assert_ptr_nonnull(strstr(told("ha.refuse")->text, "management-network: yes"));
 }
 END_TEST
 
@@ -273,7 +274,7 @@ START_TEST(unfenced_a_receiver_that_runs_has_no_vote)
     crash_server("n1");
     attend_for(3000);
     ck_assert_uint_eq(times_told("ha.promote"), 0);
-    ck_assert_ptr_nonnull(strstr(told("ha.refuse")->text, "1 of 'ANY 1 (n2, n3)' heard"));
+    ck_assert_ptr_nonnull(strstr(told("ha.refuse")->text, "1 of 'ANY 1 (n2, n3)' available"));
 }
 END_TEST
 
@@ -312,7 +313,7 @@ START_TEST(a_fence_script_that_fails_is_no_fence)
     crash_server("n1");
     attend_for(2000);
     ck_assert_uint_eq(times_told("ha.promote"), 0);
-    ck_assert_ptr_nonnull(strstr(told("ha.refuse")->text, "exited with 1"));
+    ck_assert_ptr_nonnull(strstr(told("ha.refuse")->text, "exited with code 1"));
     loop_free(fake_loop);
 }
 END_TEST
@@ -364,7 +365,7 @@ START_TEST(a_rebuilt_standby_has_no_vote)
     crash_server("n1");
     attend_for(3000);
     ck_assert_uint_eq(times_told("ha.promote"), 0);
-    ck_assert_ptr_nonnull(strstr(told("ha.refuse")->text, "1 of 'ANY 1 (n2, n3)' heard"));
+    ck_assert_ptr_nonnull(strstr(told("ha.refuse")->text, "1 of 'ANY 1 (n2, n3)' available"));
 }
 END_TEST
 
@@ -390,7 +391,7 @@ START_TEST(a_standby_without_a_sync_set_is_not_promoted)
     attend_for(3000);
     ck_assert_int_eq(called("postgres.promote"), -1);
     ck_assert_ptr_nonnull(
-        strstr(told("ha.refuse")->text, "synchronous_standby_names of n2 is empty"));
+        strstr(told("ha.refuse")->text, "synchronous_standby_names is empty on n2"));
 }
 END_TEST
 

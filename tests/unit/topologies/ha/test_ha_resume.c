@@ -77,7 +77,7 @@ static void expect_back(const char *what)
     for (size_t i = 0; i < 3; i++)
         ck_assert_msg(!model[i].ruined, "%s: half a copy was started on %s", what, model[i].name);
     for (size_t i = 0; i < scene_event_count; i++)
-        ck_assert_msg(strstr(scene_events[i].text, "somebody else") == NULL,
+        ck_assert_msg(strstr(scene_events[i].text, "promoted outside Ordeal") == NULL,
                       "%s: its own promotion is taken for another's", what);
 }
 
@@ -176,7 +176,8 @@ START_TEST(what_was_rebuilt_since_has_no_vote)
     ck_assert_int_eq(scene.driver->resume(&scene, scene_memory, &err), STATUS_OK);
     ck_assert_int_eq(scene.driver->recover(&scene, fake_now_ns + 5000 * NS_PER_MS, &err),
                      STATUS_TIMEOUT);
-    ck_assert_ptr_nonnull(strstr(told("ha.refuse")->text, "1 of 'ANY 1 (n2, n3)' heard, 2 needed"));
+    ck_assert_ptr_nonnull(
+        strstr(told("ha.refuse")->text, "1 of 'ANY 1 (n2, n3)' available, 2 needed"));
     ck_assert_uint_eq(times_told("ha.promote"), 0);
     end_scene();
 }

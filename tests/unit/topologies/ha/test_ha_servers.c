@@ -137,7 +137,7 @@ enum status cluster_wait(struct cluster *cluster, bool (*done)(void *argument), 
     (void) cluster;
     while (!done(argument)) {
         if (deadline_passed(deadline_ns))
-            return error_set(err, STATUS_TIMEOUT, "the deadline passed");
+            return error_set(err, STATUS_TIMEOUT, "timed out");
         poll(NULL, 0, 10);
     }
     return STATUS_OK;
@@ -338,7 +338,7 @@ START_TEST(a_primary_that_is_cut_off_is_asked_for_a_commit)
     json_decref(postgres_fixture_call(fixture, 2, "postgres.receiver", NULL));
     writers_hang = true;
     attend_until("n2", 20000);
-    assert_told("ha.fence n1  the primary runs and is cut off");
+    assert_told("ha.fence n1  the primary is running but cut off");
 }
 END_TEST
 
@@ -360,7 +360,7 @@ START_TEST(both_standbys_lost_is_waited_out)
     postgres_fixture_stop(fixture, 2, "immediate");
     writers_hang = true;
     attend_until(NULL, 3000);
-    assert_told("ha.wait n1  the primary is well and waits for its quorum: 0 of 1");
+    assert_told("ha.wait n1  the primary is healthy and waiting for its quorum: 0 of 1");
     ck_assert_ptr_null(strstr(buffer_text(&story), "ha.fence"));
     recover(60000);
     assert_told("ha.rejoin n2 start");

@@ -69,14 +69,14 @@ END_TEST
 START_TEST(a_silent_agent_leaves_a_member_without_a_state)
 {
     model[1].silent = true;
-    assert_ill("n2: its agent is not connected");
+    assert_ill("n2: agent is not connected");
     ck_assert(!state.members[1].reachable);
     ck_assert_ptr_null(state.members[1].state);
     model[1].silent = false;
     fake_failures[0].node = "n2";
     fake_failures[0].method = "postgres.state";
     fake_failures[0].status = STATUS_TIMEOUT;
-    assert_ill("n2: its agent does not answer (n2: postgres.state: scripted)");
+    assert_ill("n2: agent is not responding (n2: postgres.state: scripted)");
 }
 END_TEST
 
@@ -85,33 +85,33 @@ START_TEST(each_illness_is_named)
     crash_server("n2");
     assert_ill("n2: PostgreSQL is down");
     model[1].erased = true;
-    assert_ill("n2: its data folder is gone");
+    assert_ill("n2: data directory is missing");
     model_healthy();
     model[1].accepting = false;
-    assert_ill("n2: PostgreSQL runs but does not answer");
+    assert_ill("n2: PostgreSQL is running but not responding");
     model[1].restoring_ms = 3000;
-    assert_ill("n2: PostgreSQL runs but does not answer, and waits for its restore_command");
+    assert_ill("n2: PostgreSQL is running but not responding, waiting for restore_command");
     model_healthy();
     model[1].receiving = false;
-    assert_ill("n2: does not stream (walreceiver: none)");
+    assert_ill("n2: not streaming (walreceiver: none)");
     model[1].restoring_ms = 3000;
-    assert_ill("n2: does not stream (walreceiver: none), and waits for its restore_command");
+    assert_ill("n2: not streaming (walreceiver: none), waiting for restore_command");
     model_healthy();
     model[1].cut = true;
-    assert_ill("n2: is not among the standbys that stream from n1 (their application_name: n3; it "
-               "must be the node's name, or the node's application-name in the topology)");
+    assert_ill("n2: not among the standbys streaming from n1 (application_name of those: n3; it "
+               "must match the node's name or its application-name in the topology)");
     model_healthy();
     model[1].paused = true;
-    assert_ill("n2: its replay is paused");
+    assert_ill("n2: WAL replay is paused");
     model_healthy();
     model[0].timeline = 2;
-    assert_ill("n2: is on timeline 1, the primary n1 on 2; n3: is on timeline 1");
+    assert_ill("n2: on timeline 1, but the primary n1 is on timeline 2; n3: on timeline 1");
     model_healthy();
     crash_server("n1");
     assert_ill("no node is primary; n1: PostgreSQL is down");
     model_healthy();
     model[2].standby = false;
-    assert_ill("n1: is one of 2 primaries (timeline 1); n3: is one of 2 primaries");
+    assert_ill("n1: one of 2 primaries (timeline 1); n3: one of 2 primaries");
     ck_assert_ptr_null(state.primary);
 }
 END_TEST
@@ -119,7 +119,7 @@ END_TEST
 START_TEST(an_unsatisfied_or_broken_sync_set_is_named)
 {
     model[0].sync_set = "ANY 3 (n2, n3, n4)";
-    assert_ill("n1: its commits wait for 3 of 'ANY 3 (n2, n3, n4)', 2 connected");
+    assert_ill("n1: commits wait for 3 of 'ANY 3 (n2, n3, n4)', 2 connected");
     model[0].sync_set = "ANY 1 (n2";
     assert_ill("n1: synchronous_standby_names 'ANY 1 (n2'");
 }
@@ -223,8 +223,8 @@ START_TEST(observe_waits_for_health_and_says_what_is_missing)
     ck_assert_int_eq(scene.driver->recover(&scene, fake_now_ns + 3 * NS_PER_SECOND, &why),
                      STATUS_TIMEOUT);
     ck_assert_ptr_nonnull(strstr(why.message, "n3: PostgreSQL is down"));
-    ck_assert_str_eq(why.hint, "To repair that is the work of what manages this cluster, or its "
-                               "operator (ha: observe changes nothing).");
+    ck_assert_str_eq(why.hint, "Recovery is the responsibility of the cluster's HA manager or its "
+                               "administrator (ha: observe changes nothing).");
     model[2].running = model[2].accepting = true;
     ck_assert_int_eq(scene.driver->recover(&scene, fake_now_ns + 3 * NS_PER_SECOND, &why),
                      STATUS_OK);
@@ -358,7 +358,7 @@ START_TEST(observe_does_not_route)
 {
     scene.driver = ha_find("observe");
     ck_assert_int_eq(scene.driver->begin(&scene, &why), STATUS_INVALID);
-    ck_assert_str_eq(why.hint, "Say routing: hosts, or use a manager that acts.");
+    ck_assert_str_eq(why.hint, "Use routing: hosts, or the HA manager manual.");
 }
 END_TEST
 

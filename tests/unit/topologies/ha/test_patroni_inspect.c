@@ -87,7 +87,7 @@ START_TEST(the_leaders_watchdog_counts_and_must_be_known)
     fake_failures[0].method = "ha.watchdog";
     fake_failures[0].status = STATUS_TIMEOUT;
     ck_assert_int_ne(inspect(), STATUS_OK);
-    assert_contains(err.message, "whether Patroni on n1 has a watchdog is unknown");
+    assert_contains(err.message, "could not determine whether Patroni on n1 has a watchdog");
 }
 END_TEST
 
@@ -115,14 +115,14 @@ START_TEST(any_missing_answer_is_refused)
 
         json_object_del(answers[2], paths[i]);
         assert_refused(
-            arena_printf(arena, "on n3 is unknown: GET %s gave HTTP status 502", paths[i]));
+            arena_printf(arena, "on n3 is unknown: GET %s returned HTTP status 502", paths[i]));
         json_object_set_new(answers[2], paths[i], kept);
     }
     model[1].silent = true;
-    assert_refused("on n2 is unknown: its agent is not connected");
+    assert_refused("on n2 is unknown: agent is not connected");
     model[1].silent = false;
     change(0, "/patroni", "{'patroni':{}}");
-    assert_refused("no version");
+    assert_refused("does not report a Patroni version");
 }
 END_TEST
 

@@ -183,17 +183,18 @@ END_TEST
 START_TEST(mistakes_are_named)
 {
     static const char *const cases[][3] = {
-        {"ha: {manager: etcd}", THREE CLIENT, "unknown HA manager etcd, known are: "},
-        {"ha: {watchdog: yes}", THREE CLIENT, "are for Patroni, and the manager is manual"},
-        {"ha: {settings: {ttl: 30}}", THREE CLIENT, "are for Patroni"},
-        {"", THREE OTHER("c1", "a", "client, dcs"), "are for Patroni"},
+        {"ha: {manager: etcd}", THREE CLIENT, "unknown HA manager etcd, expected one of: "},
+        {"ha: {watchdog: yes}", THREE CLIENT, "need Patroni, but the manager is manual"},
+        {"ha: {settings: {ttl: 30}}", THREE CLIENT, "need Patroni"},
+        {"", THREE OTHER("c1", "a", "client, dcs"), "need Patroni"},
         {"ha: {manager: patroni}", THREE, "one node with the role proxy, not 0"},
         {"ha: {manager: patroni}", THREE OTHER("l1", "a", "proxy") OTHER("l2", "a", "proxy"),
          "one node with the role proxy, not 2"},
-        {"ha: {manager: patroni, settings: {ttl: [1]}}", THREE CLIENT, "ttl must be one value"},
-        {"ha: {manager: patroni, fence: none}", THREE CLIENT, "fence has no meaning with Patroni"},
+        {"ha: {manager: patroni, settings: {ttl: [1]}}", THREE CLIENT,
+         "ttl must be a single value"},
+        {"ha: {manager: patroni, fence: none}", THREE CLIENT, "fence cannot be used with Patroni"},
         {"ha: {manager: patroni, settings: {postgresql.use_slots: no}}", THREE CLIENT,
-         "only top-level settings"},
+         "only top-level Patroni settings"},
     };
     struct lab_spec *spec = NULL;
     struct error err = {0};

@@ -175,12 +175,12 @@ static const struct {
     {"{version: 15, settings: [1]}", GOOD_NODES, "settings must be a mapping"},
     {"{version: 15, pooler: 6432}", GOOD_NODES, "mapping"},
     {"{version: 15, pooler: {prot: 6432}}", GOOD_NODES, "port"},
-    {"{version: 15, port: 6432, pooler: {}}", GOOD_NODES, "the pooler needs another one"},
+    {"{version: 15, port: 6432, pooler: {}}", GOOD_NODES, "the pooler needs a different port"},
     {"{version: 15, pooler: {settings: {\"%include\": x}}}", GOOD_NODES,
      "is not a setting of PgBouncer"},
     {"{version: 15}",
      GOOD_NODES "  - {name: n1, zone: c, roles: [client], volumes: {system: 320MiB}}\n",
-     "n1 is there already"},
+     "n1 is already defined"},
     {"{version: 15}",
      GOOD_NODES "  - {name: N-1, zone: c, roles: [client], volumes: {system: 320MiB}}\n",
      "node name \"N-1\""},
@@ -201,14 +201,14 @@ static const struct {
      "limit PostgreSQL only"},
     {"{version: 15}", GOOD_NODES "  - {name: p2, zone: c, roles: [power]}\n", "one power node"},
     {"{version: 15}", GOOD_NODES "  - {name: p2, zone: c, roles: [power], boot-clock-offset: 5s}\n",
-     "the host's clocks"},
+     "a clock offset"},
     {"{version: 15}",
      GOOD_NODES "  - {name: c2, zone: c, roles: [client], boot-clock-offset: -5s,"
                 " volumes: {system: 320MiB}}\n",
      "boot-clock-offset"},
     {"{version: 15}",
      GOOD_NODES "  - {name: p2, zone: c, roles: [power, client], volumes: {system: 320MiB}}\n",
-     "no other role"},
+     "cannot have another role"},
     {"{version: 15}",
      "  - {name: n1, zone: a, roles: [database], volumes: {system: 320MiB, data: 1GiB}}\n"
      "  - {name: p1, zone: a, roles: [power]}\n",
@@ -243,10 +243,10 @@ START_TEST(too_little_room_is_refused_with_figures)
     ck_assert_int_eq(load("{version: 15}", GOOD_NODES, &spec), STATUS_OK);
     ck_assert_int_eq(preflight_memory(spec, 256 * MIB, &err), STATUS_OK);
     ck_assert_int_eq(preflight_memory(spec, 256 * MIB - 1, &err), STATUS_REFUSED);
-    ck_assert_ptr_nonnull(strstr(err.message, "needs 256 MiB, there are 255 MiB"));
+    ck_assert_ptr_nonnull(strstr(err.message, "needs 256 MiB, but only 255 MiB is available"));
     ck_assert_int_eq(preflight_disk(spec, disk, &err), STATUS_OK);
     ck_assert_int_eq(preflight_disk(spec, disk - 1, &err), STATUS_REFUSED);
-    ck_assert_ptr_nonnull(strstr(err.message, "too little disk"));
+    ck_assert_ptr_nonnull(strstr(err.message, "not enough disk"));
     ck_assert_ptr_nonnull(strstr(err.hint, "-t FILE"));
 }
 END_TEST
