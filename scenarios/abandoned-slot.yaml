@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: MIT
-# A slot that nobody reads, and a subscriber that stays behind, under a burst of WAL: the volume has to keep its margin.
+# An unused replication slot, and then a lagging logical subscriber, retain WAL during a burst of
+# writes. Every volume must keep its margin of free space.
 schema: ordeal/scenario-1
-title: Slots that keep WAL
+title: Retain WAL with an abandoned slot and a lagging subscriber
 workload: { kind: ledger, clients: 8, rate: 200/s, rows: 2 }
-probes: { interval: 25ms, direct-interval: 100ms } # no outage is timed: the processors are for the stress
+# No outage is timed, so slower probes leave the CPU to the stress workload.
+probes: { interval: 25ms, direct-interval: 100ms }
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available

@@ -1,15 +1,15 @@
 # SPDX-License-Identifier: MIT
-# The primary dies in the middle of a segment. The archive leads on through the failover, and a restore from it alone holds
-# every commit up to its end.
+# The primary is killed in the middle of a WAL segment. The archive must be continuous across the
+# failover, and a restore from the archive alone must contain every commit up to its end.
 schema: ordeal/scenario-1
-title: The archive has no hole at a failover
+title: Kill the primary; the archive must have no WAL gap
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available
   - probe: replication.as-promised
 method:
-  # A manager that runs would restart PostgreSQL in place, and this needs a failover.
+  # A running HA manager would restart PostgreSQL in place, but this scenario needs a failover.
   - name: freeze-manager
     fault: process.freeze
     target: { role: primary, process: manager }

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
-# The primary dies with finished segments that were never archived. No other server ever archives them: they come into the archive
-# only if somebody sees to it before the old primary's data folder is overwritten.
+# The primary is killed with completed WAL segments that it has not archived. No other server
+# archives them, so they must be archived before the former primary's data directory is overwritten.
 schema: ordeal/scenario-1
-title: The primary dies while its archive is behind
+title: Kill the primary while archiving is behind
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 5s }
 steady-state:
@@ -15,7 +15,7 @@ method:
     with: { kind: fail }
     for: 14s
     expect: { failover: any }
-  # A manager that runs would restart PostgreSQL in place, and this needs a failover.
+  # A running HA manager would restart PostgreSQL in place, but this scenario needs a failover.
   - name: freeze-manager
     fault: process.freeze
     target: { role: primary, process: manager }

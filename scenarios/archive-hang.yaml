@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: MIT
-# An upload without a time limit stands still, and nobody logs anything.
+# Simulates an upload that has no timeout and hangs without logging anything. Writes must continue,
+# and the archive must catch up afterwards.
 schema: ordeal/scenario-1
-title: What archives the WAL hangs
+title: Hang archive_command; writes must continue
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 5s }
 steady-state:

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: MIT
-# The archive_command says that all is well and stores nothing. No cluster withstands that, so this run MUST FAIL, and name the
-# segments: it shows that the checks see your archive, and whether your own monitoring does. The hole stays: make a base backup afterwards.
+# archive_command reports success but stores nothing. No cluster withstands this, so the run MUST
+# FAIL and name the missing segments. It shows that the checks can read your archive, and whether
+# your own monitoring notices. The WAL gap is permanent: take a base backup afterwards.
 schema: ordeal/scenario-1
-title: What archives the WAL lies
+title: Make archive_command discard WAL; the run must fail
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 5s }
 steady-state:

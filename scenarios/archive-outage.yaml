@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: MIT
-# Nothing is archived for twenty seconds in which the server writes a lot to a volume that is nearly full. WAL is kept: in
-# recycled segments first, then in the room above the margin. Writes go on, and the backlog is gone soon after.
+# Archiving fails for 20 seconds while the server writes a lot of WAL to a nearly full volume. The
+# retained WAL first fills recycled segments, then the free space above the margin. Writes must
+# continue, and the archive must catch up soon afterwards.
 schema: ordeal/scenario-1
-title: The archive is away for a while
+title: Fail archiving during a WAL burst on a nearly full volume
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 5s }
 steady-state:

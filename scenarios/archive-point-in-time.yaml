@@ -1,14 +1,15 @@
 # SPDX-License-Identifier: MIT
-# Somebody must go back to the middle of it: the primary dies, and the archive is restored to the moment right after.
+# Tests point-in-time recovery across a failover: the archive must be restorable to the time right
+# after the primary was killed.
 schema: ordeal/scenario-1
-title: Back to a point behind a failover
+title: Kill the primary, then restore to a time just after the kill
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available
   - probe: replication.as-promised
 method:
-  # A manager that runs would restart PostgreSQL in place, and this needs a failover.
+  # A running HA manager would restart PostgreSQL in place, but this scenario needs a failover.
   - name: freeze-manager
     fault: process.freeze
     target: { role: primary, process: manager }

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: MIT
-# The archive has no hole, and a restore holds what it must. The lab of topologies/lab-archive.yaml has one.
+# The archive must have no WAL gap, and a restore must contain the expected commits. Needs a cluster
+# with an archive, such as topologies/lab-archive.yaml.
 schema: ordeal/profile-1
-title: Archive
+title: WAL archiving and restore
 scenarios:
   - archive-and-primary-kill
   - archive-behind-and-primary-kill

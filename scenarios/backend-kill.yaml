@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
-# One backend is killed. The postmaster restarts all of them after crash recovery: a short outage
-# on the same timeline, and commits that waited for the quorum are visible afterwards.
+# The postmaster terminates all other backends and runs crash recovery. Expect a short outage on the
+# same timeline. Commits that were waiting for the quorum are visible afterwards.
 schema: ordeal/scenario-1
-title: One backend of the primary is killed
+title: Kill one backend on the primary; no failover may follow
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

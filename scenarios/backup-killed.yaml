@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: MIT
-# Half a base backup lies in the archive, and is the youngest thing there. Who restores the latest one must get a whole one.
+# A partial base backup is left as the newest object in the archive. Restoring the latest backup
+# must still use a complete one.
 schema: ordeal/scenario-1
-title: A base backup is killed in its middle
+title: Kill a running base backup; the latest backup must restore
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 5s }
 steady-state:
@@ -11,7 +12,7 @@ method:
   - name: kill
     fault: archive.backup
     target: { role: primary }
-    for: 12s # a backup begins with a checkpoint
+    for: 12s # a backup starts with a checkpoint
     expect: { failover: no }
 recovery: { timeout: recovery-limit, settle: 8s }
 stop-conditions:

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
-# The control: no fault at all. What fails here fails for another reason than a fault.
+# The control run. A check that fails here fails for a reason other than a fault.
 schema: ordeal/scenario-1
-title: Nothing happens
+title: Run the workload without a fault
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

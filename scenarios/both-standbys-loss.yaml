@@ -1,15 +1,15 @@
 # SPDX-License-Identifier: MIT
-# Both standbys die. Under the promise quorum no commit may be acknowledged until one is back.
-# Nothing is lost, and writes go on afterwards.
+# With the durability promise `quorum`, no commit may be acknowledged until a standby has recovered.
+# No acknowledged commit may be lost, and writes must resume afterwards.
 schema: ordeal/scenario-1
-title: Both standbys are killed, writes stall
+title: Kill both standbys; no commit may be lost
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:
   - probe: writes.available
   - probe: replication.as-promised
 method:
-  # Keeps the standbys down until the primary's manager has noticed that they are gone.
+  # Keeps the standbys down until the primary's HA manager has noticed their loss.
   - name: freeze-managers
     fault: process.freeze
     target: { role: standby, process: manager, mode: all }

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: MIT
-# Commits that wait for a standby are cancelled: their clients get them with a warning, and Ordeal counts them as weak.
+# Clients see a canceled commit succeed with a warning, although no standby has confirmed it. Ordeal
+# must count these commits as weak, never as acknowledged.
 schema: ordeal/scenario-1
-title: Nobody waits for standbys any more
+title: Cancel commits that wait for a synchronous standby
 workload: { kind: ledger, clients: 8, rate: 200/s, rows: 2 }
 baseline: { for: 5s }
 steady-state:

@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: MIT
-# A schema for each customer, and sessions of a pooler that have seen all of them.
+# Simulates one schema per customer and pooled sessions that have accessed all of them. Reports the
+# memory of their catalog caches. No failover may follow.
 schema: ordeal/scenario-1
-title: What sessions remember of many tables
+title: Measure the memory of sessions that use many tables
 workload: { kind: ledger, clients: 8, rate: 200/s, rows: 2 }
-probes: { interval: 25ms, direct-interval: 100ms } # no outage is timed: the processors are for the stress
+# No outage is timed, so slower probes leave the CPU to the stress workload.
+probes: { interval: 25ms, direct-interval: 100ms }
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: MIT
-# How long a new connection takes until its first answer, one after the other, in rounds that must agree. First the way
-# there and back on a connection that is open: what is more than that is the price of connecting.
+# Measures the time from opening a connection to its first result, one connection at a time, in four
+# rounds that should agree. The first step measures the round trip on an open connection; the
+# difference is the cost of connecting. Writes must continue.
 schema: ordeal/scenario-1
-title: One client connects again and again
+title: Measure connection latency with a single client
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 4s }
 steady-state:
@@ -13,7 +14,7 @@ method:
     fault: postgres.connections
     target: { role: client }
     with: { connections: 1, hold: 2s, trickle: 100/s }
-    for: 8s # both of its rows wait for a look at the server, which may be busy
+    for: 8s # both measurements wait for a sample from the server, which may be busy
     expect: { failover: no, writes: continue }
   - name: round-1
     fault: postgres.connect-storm

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: MIT
-# An application without a pool: 20 and then 60 clients connect, ask and leave in a loop. Then more come each second than
-# the server can take: some 20 ms of its time, 400 times a second, is what eight processors have. On a larger server take
-# a higher `rate`, or a longer query: while it keeps up, the step is partial.
+# Simulates an application without a pool: 20 and then 60 clients connect, run a query and
+# disconnect in a loop. The last step opens more connections per second than the server can handle.
+# On a large server, raise `rate` or use a longer query: the step is reported as partial if the
+# server keeps up. Latency and throughput must recover afterwards.
 schema: ordeal/scenario-1
-title: Everybody connects anew for each question
+title: Open a new connection for every query; a superuser must still get in
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 8s }
 steady-state:
@@ -47,4 +48,4 @@ checks:
   steady-state: {}
   latency: { after: 300% }
   throughput: {}
-  admin-access: { max: 10s } # it waits in the same queue as everybody else
+  admin-access: { max: 10s } # the superuser waits in the same queue as all other clients

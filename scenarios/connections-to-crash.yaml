@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: MIT
-# One connection too many: memory and swap are full, the kernel kills one session, and the server ends all others with
-# 57P02. `fill` is the one size: more than memory and swap of the server together. `for` is enough for some 64 GiB of them.
+# Memory and swap fill up, the kernel kills one backend, and the server terminates all other
+# sessions with SQLSTATE 57P02. No acknowledged commit may be lost. `fill` is the only size to set:
+# it must exceed the server's memory plus swap. Raise `for` on a very large server
+# (docs/measurements.md).
 schema: ordeal/scenario-1
-title: Idle connections take the memory until the server crashes
+title: Grow idle connections until the server crashes
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 4s }
 steady-state:

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: MIT
-# Connections grow until the server swaps, and half of them leave. `fill` is the one size here: how much of the memory
-# that the server may have all of them hold in the end, as sessions do whose caches and prepared statements have grown.
-# `for` is enough for some 64 GiB.
+# Sessions grow, as they do with caches and prepared statements, until the server swaps. Then half
+# of them disconnect. `fill` is the only size to set: the share of the server's memory limit that
+# all sessions hold in the end. Raise `for` on a very large server (docs/measurements.md).
 schema: ordeal/scenario-1
-title: Idle connections take the memory until the server swaps
+title: Grow idle connections until the server swaps; no failover may follow
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 4s }
 steady-state:
@@ -28,4 +28,4 @@ checks:
   replication: {}
   steady-state: {}
   throughput: {}
-  admin-access: { max: 10s } # it swaps
+  admin-access: { max: 10s } # the server is swapping

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: MIT
-# What connections cost, and what too many of them do. The lab of topologies/lab-pooler.yaml can do all of it.
+# Measures what connections cost and what too many of them do to the server.
+# topologies/lab-pooler.yaml can run every scenario.
 schema: ordeal/profile-1
-title: Connections
+title: Connection cost and overload
 scenarios:
   - idle-connection-memory
   - connect-latency

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: MIT
-# What takes PostgreSQL down from the inside. The lab of topologies/lab-contention.yaml has slots and memory for all of it.
+# Workloads that overload PostgreSQL from the inside. topologies/lab-contention.yaml has enough
+# connection slots and memory for every scenario.
 schema: ordeal/profile-1
-title: Contention
+title: Contention and resource exhaustion in PostgreSQL
 scenarios:
-  - primary-kill # the idle case, beside the next but one
+  - primary-kill # without contention, for comparison with multixact-and-primary-kill
   - multixact-contention
   - multixact-and-primary-kill
   - multixact-relief

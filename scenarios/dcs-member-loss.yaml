@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: MIT
-# One etcd member stops answering, for longer than a leader lock lives. The others are a quorum.
+# One etcd member stops responding for longer than the TTL of the leader lock. The others still form
+# a quorum, so no failover may follow.
 schema: ordeal/scenario-1
-title: One etcd member is lost, writes go on
+title: Freeze one etcd member; writes must continue
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
-# Most etcd members stop answering, and failsafe_mode is on: the primary stays, since it reaches
-# every other member.
+# The DCS loses its quorum while failsafe_mode is on. The primary still reaches every other Patroni
+# member, so it must remain primary.
 schema: ordeal/scenario-1
-title: The DCS loses its quorum in failsafe mode, writes go on
+title: Freeze most etcd members in failsafe mode; writes must continue
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

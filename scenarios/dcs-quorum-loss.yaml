@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
-# Most etcd members stop answering, and failsafe_mode is off: Patroni makes the primary read-only.
-# Writes must return within the promise once the DCS is back.
+# The DCS loses its quorum while failsafe_mode is off, so Patroni makes the primary read-only. Once
+# the DCS has recovered, writes must resume within the promised time.
 schema: ordeal/scenario-1
-title: The DCS loses its quorum
+title: Freeze most etcd members; writes must resume afterwards
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

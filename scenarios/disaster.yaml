@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
-# All three data volumes are gone at once, and there is nobody to promote. The cluster comes back from its archive alone, and lacks
-# what that did not have yet.
+# All data volumes are lost at once, so there is no standby to promote. The cluster must be restored
+# from the archive alone, and may lose only the commits that were not yet archived.
 schema: ordeal/scenario-1
-title: The whole cluster loses its data
+title: Erase all data volumes; the cluster must be restored from its archive
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 12s }
 steady-state:

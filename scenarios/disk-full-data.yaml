@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
-# Something fills the volume of the primary's data: every statement that needs a new block fails, while the server looks
-# well and its WAL goes on. A standby has room.
+# Every statement that needs a new block fails, while the server looks healthy and still writes WAL.
+# The standbys have free space. No acknowledged commit may be lost.
 schema: ordeal/scenario-1
-title: The primary has no room for data
+title: Fill the primary's data volume; writes must resume
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: MIT
-# Something fills the volume of the primary's WAL: PostgreSQL ends with a PANIC at the next segment, and again after
-# each crash recovery. It needs a volume "wal" in the topology, as in the lab topologies/lab-node.yaml.
+# PostgreSQL stops with a PANIC at the next WAL segment, and again after each crash recovery. No
+# acknowledged commit may be lost. Needs a volume named "wal" in the topology, as in
+# topologies/lab-node.yaml.
 schema: ordeal/scenario-1
-title: The primary has no room for WAL
+title: Fill the primary's WAL volume; writes must resume
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 8, payload: 1900B }
 baseline: { for: 3s }
 steady-state:

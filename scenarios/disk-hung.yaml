@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: MIT
-# The disk of the primary takes no writes and says nothing: connections stay open, reading is answered, commits hang.
-# Its processes cannot even be killed; they end when the disk answers again, which is after the promotion.
+# Writes to the disk block without an error: connections stay open, reads succeed and commits hang.
+# The blocked processes cannot be killed; they exit when the disk responds again, after the
+# promotion. Only one node may accept writes, and no acknowledged commit may be lost.
 schema: ordeal/scenario-1
-title: The disk of the primary hangs
+title: Hang the primary's disk; writes must resume
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

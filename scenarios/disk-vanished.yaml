@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
-# The disk of the primary drops off the bus: every access fails, PostgreSQL ends, and what was not synced is gone.
-# The volume comes back after the failover, and the member is rewound.
+# Simulates a disk that drops off the bus: every access fails, PostgreSQL exits, and unsynced data
+# is lost. The volume returns after the failover, and the node must be rewound and rejoin.
 schema: ordeal/scenario-1
-title: The disk of the primary drops off the bus
+title: Fail all I/O on the primary's disk; writes must resume
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

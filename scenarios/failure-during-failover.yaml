@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: MIT
-# The primary is lost, and one standby hangs until about the time that the leader lock expires.
+# The primary is isolated, and one standby hangs until about the time that the leader lock expires.
+# The failover must still succeed, with a single writer and no lost commit.
 schema: ordeal/scenario-1
-title: A second failure during a failover
+title: Isolate the primary and freeze a standby during the failover
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

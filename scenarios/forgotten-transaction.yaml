@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: MIT
-# A transaction stays open for ten seconds. When it is gone vacuum has to be free again.
+# A forgotten transaction stays open for ten seconds and holds back vacuum. Once it has ended,
+# nothing may hold back vacuum any longer.
 schema: ordeal/scenario-1
-title: A transaction that somebody forgot
+title: Leave a transaction open; vacuum must catch up afterwards
 workload: { kind: ledger, clients: 8, rate: 200/s, rows: 2 }
-probes: { interval: 25ms, direct-interval: 100ms } # no outage is timed: the processors are for the stress
+# No outage is timed, so slower probes leave the CPU to the stress workload.
+probes: { interval: 25ms, direct-interval: 100ms }
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available

@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: MIT
-# max_wal_size of a small machine on a large one.
+# Simulates a max_wal_size that is too small for the server. Latency and throughput must return to
+# their baseline afterwards.
 schema: ordeal/scenario-1
-title: Checkpoints every other second
+title: Force a checkpoint every two seconds
 workload: { kind: ledger, clients: 8, rate: 200/s, rows: 2 }
-probes: { interval: 25ms, direct-interval: 100ms } # no outage is timed: the processors are for the stress
+# No outage is timed, so slower probes leave the CPU to the stress workload.
+probes: { interval: 25ms, direct-interval: 100ms }
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: MIT
-# Clients and primary lose each other without a word: no FIN, no RST, and on both sides connections that lead nowhere. The
-# primary is well and has its quorum, so that a failover would bring nobody back. What is judged is how soon the clients
-# write again once the network is there.
+# Packets are dropped without FIN or RST, which leaves half-open connections on both sides. The
+# primary is healthy and has its quorum, so a failover would not help. The run measures how soon
+# clients write again once the network is restored.
 schema: ordeal/scenario-1
-title: The primary vanishes for its clients alone
+title: Cut the primary off from its clients only; no failover may follow
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: MIT
-# What a connection costs the server that does nothing, and one of many that ask something now and then. Each table has
-# memory before and with them; the first one also when they were idle, had asked SELECT 1, had joined the catalog, and
-# had left. 60 fit where max_connections is 100, PostgreSQL's default; take as many as your pools may open.
+# Measures the server's memory per connection, first for idle connections and then for connections
+# that run an occasional query. Each table shows memory before and with the connections. The first
+# table also shows it when idle, after SELECT 1, after a catalog join and after disconnecting.
+# Writes must continue. 60 connections fit PostgreSQL's default max_connections of 100; use as many
+# as your pools can open.
 schema: ordeal/scenario-1
-title: Idle connections take memory
+title: Measure the memory cost of idle connections
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
-probes: { interval: 25ms, direct-interval: 100ms } # no outage is timed: the processors are for the stress
+# No outage is timed, so slower probes leave the CPU to the stress workload.
+probes: { interval: 25ms, direct-interval: 100ms }
 baseline: { for: 4s }
 steady-state:
   - probe: writes.available

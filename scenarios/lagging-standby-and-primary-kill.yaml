@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: MIT
 # One standby is cut off from the primary while another one acknowledges commits. Then the primary
-# dies. Only the standby that is ahead may be promoted: the other one lacks all that was acknowledged
-# in the three seconds before.
+# is killed. Only the standby that is ahead may be promoted: the other one lacks the commits of the
+# last three seconds.
 schema: ordeal/scenario-1
-title: One standby lags, then the primary is killed
+title: Let one standby lag, then kill the primary; no commit may be lost
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:
@@ -15,7 +15,7 @@ method:
     target: { role: spare-standby }
     with: { peers: primary }
     for: until-failover
-  # A manager that runs would restart PostgreSQL in place, and this needs a failover.
+  # A running HA manager would restart PostgreSQL in place, but this scenario needs a failover.
   - name: freeze-manager
     fault: process.freeze
     target: { role: primary, process: manager }

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: MIT
-# The lab of topologies/lab-contention.yaml has half of the space for members used up before its standbys are made: whoever is
-# promoted has no more room than the old primary.
+# topologies/lab-contention.yaml uses up half of the MultiXact member space before it creates the
+# standbys. This scenario uses more of it and kills the primary. The promoted standby has no more
+# member space than the former primary. No acknowledged commit may be lost.
 schema: ordeal/scenario-1
-title: A standby is promoted with the space for members half used
+title: Use up MultiXact member space, then kill the primary
 workload: { kind: ledger, clients: 8, rate: 200/s, rows: 2 }
 baseline: { for: 5s }
 steady-state:

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: MIT
-# The primary swaps, and dies at the top of the ramp. The pressure stays on the node until after the failover, as a leak
-# beside the server would; where systemd has cgroup version 2 it ends with the server. So it is measured before the kill, too:
-# over 10 s, after the ramp.
+# The primary is killed at peak memory pressure. The pressure stays on the node until after the
+# failover, like a leak in another process; under systemd with cgroup v2 it ends with the server.
+# Its effect is therefore also measured before the kill, for 10 seconds after the ramp.
 schema: ordeal/scenario-1
-title: The primary is killed while it swaps
+title: Kill the primary while it swaps; writes must resume
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
-# Memory runs short on the primary until it swaps, under load: 10 MiB of its group come back from swap every second, held
-# there by a closed loop. It gets slower and stays the primary.
+# Memory pressure on the primary rises under load. A control loop keeps its cgroup swapping in 10
+# MiB per second. The server slows down but must remain primary.
 schema: ordeal/scenario-1
-title: The primary runs out of memory and swaps
+title: Make the primary swap; no failover may follow
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

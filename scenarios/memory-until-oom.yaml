@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: MIT
-# Something takes memory in the primary's control group and does not stop, until the kernel kills one of the server's processes.
-# Nobody has chosen which: the postmaster recovers from the death of a child, and another node is promoted after its own.
+# Memory use in the primary's cgroup grows until the kernel kills a process of its choice. If that
+# is a child, the postmaster runs crash recovery. If it is the postmaster, the HA manager must
+# restore service.
 schema: ordeal/scenario-1
-title: A leak takes the primary's memory until the kernel kills somebody
+title: Leak memory on the primary until an OOM kill; no commit may be lost
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

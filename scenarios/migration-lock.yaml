@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: MIT
-# A migration locks the table that the application writes to, again and again: its commits wait, and go on in between.
+# Simulates a schema migration that repeatedly locks the table that the application writes to.
+# Commits wait for each lock and must continue in between.
 schema: ordeal/scenario-1
-title: A migration locks the application's table
+title: Lock the application's table repeatedly; no failover may follow
 workload: { kind: ledger, clients: 8, rate: 200/s, rows: 2 }
 baseline: { for: 5s }
 steady-state:

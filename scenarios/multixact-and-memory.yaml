@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: MIT
-# Sessions of the contention keep row versions and locks, while the node runs out of memory.
+# The contending sessions hold row versions and locks while the node runs short of memory. No
+# failover may follow, and no acknowledged commit may be lost.
 schema: ordeal/scenario-1
-title: Memory gets short under MultiXact load
+title: Add memory pressure to MultiXact contention
 workload: { kind: ledger, clients: 8, rate: 200/s, rows: 2 }
-probes: { interval: 25ms, direct-interval: 100ms } # no outage is timed: the processors are for the stress
+# No outage is timed, so slower probes leave the CPU to the stress workload.
+probes: { interval: 25ms, direct-interval: 100ms }
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available

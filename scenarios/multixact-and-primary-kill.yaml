@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
-# The primary dies in the middle of MultiXact contention. Whoever is promoted has as many old multixacts, and the
-# sessions come back to it.
+# The promoted standby has the same backlog of old MultiXacts, and the contending sessions reconnect
+# to it. No acknowledged commit may be lost.
 schema: ordeal/scenario-1
-title: The primary is killed in the middle of MultiXact contention
+title: Kill the primary during MultiXact contention; writes must resume
 workload: { kind: ledger, clients: 8, rate: 200/s, rows: 2 }
 baseline: { for: 5s }
 steady-state:

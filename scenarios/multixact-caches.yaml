@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: MIT
-# The contention of multixact-contention for as long as it takes to show, and subtransactions on more pages than the server keeps, to
-# compare servers with: PostgreSQL 17 and later can be given more buffers for both (docs/compare.md).
+# A short version of multixact-contention, followed by subtransactions on more pages than the server
+# caches. Use it to compare servers: PostgreSQL 17 and later can be given more buffers for both
+# (docs/compare.md).
 schema: ordeal/scenario-1
-title: Multixacts and subtransactions, in short
+title: Overflow the MultiXact and subtransaction caches
 workload: { kind: ledger, clients: 4, rate: 50/s }
-probes: { interval: 25ms, direct-interval: 100ms } # no outage is timed: the processors are for the stress
+# No outage is timed, so slower probes leave the CPU to the stress workload.
+probes: { interval: 25ms, direct-interval: 100ms }
 baseline: { for: 1s }
 method:
   - name: contend

@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: MIT
-# Sessions lock the same two rows until the server reads multixacts from the disk again, while the application writes.
-# The server needs 149 slots for it, beside some 25 of Ordeal's own.
+# Sessions lock the same two rows until the server has to read MultiXacts from disk, while the
+# application writes. Latency and throughput must recover afterwards. Needs 149 connection slots,
+# plus about 25 for Ordeal itself.
 schema: ordeal/scenario-1
-title: MultiXact contention
+title: Create MultiXact contention; no failover may follow
 workload: { kind: ledger, clients: 8, rate: 200/s, rows: 2 }
-probes: { interval: 25ms, direct-interval: 100ms } # no outage is timed: the processors are for the stress
+# No outage is timed, so slower probes leave the CPU to the stress workload.
+probes: { interval: 25ms, direct-interval: 100ms }
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available

@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: MIT
-# The same contention before, with autovacuum as eager as it can be, and with somebody who freezes the rows' table all the time:
-# what it brings to vacuum such tables often.
+# Runs the same contention three times: with unchanged settings, with the most aggressive autovacuum
+# settings, and with continuous VACUUM (FREEZE) on the table. Shows the benefit of vacuuming such
+# tables often. No failover may follow.
 schema: ordeal/scenario-1
-title: MultiXact contention, and the relief of vacuum
+title: Measure how vacuum relieves MultiXact contention
 workload: { kind: ledger, clients: 8, rate: 200/s, rows: 2 }
-probes: { interval: 25ms, direct-interval: 100ms } # no outage is timed: the processors are for the stress
+# No outage is timed, so slower probes leave the CPU to the stress workload.
+probes: { interval: 25ms, direct-interval: 100ms }
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available
@@ -18,13 +20,16 @@ method:
   - name: eager
     fault: postgres.settings
     target: { role: primary }
-    with: { settings: "autovacuum_naptime=1s; autovacuum_vacuum_threshold=0; autovacuum_vacuum_scale_factor=0; autovacuum_vacuum_cost_delay=0; vacuum_multixact_freeze_min_age=0" }
+    with:
+      settings: >-
+        autovacuum_naptime=1s; autovacuum_vacuum_threshold=0; autovacuum_vacuum_scale_factor=0;
+        autovacuum_vacuum_cost_delay=0; vacuum_multixact_freeze_min_age=0
     for: 24s
     after: before
   - name: with-vacuum
     fault: postgres.multixact
     target: { role: client }
-    with: { reach: multixacts } # a relief that works leaves no reads
+    with: { reach: multixacts } # effective vacuuming leaves no disk reads
     for: 20s
     at: eager + 2s
     expect: { failover: no }

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: MIT
-# How a node dies beside a kill: power, memory, disk. The lab of topologies/lab-node.yaml has all that it needs.
+# Node failures other than a killed process. topologies/lab-node.yaml can run every scenario.
 schema: ordeal/profile-1
-title: Nodes die in every way that real nodes die
+title: "Node failures: power, memory, disk and network"
 scenarios:
-  - zone-loss # first: in that lab the first primary shares its zone with another database node
+  - zone-loss # first, while the lab's primary still shares its zone with another node
   - power-loss-primary
   - power-loss-standby
   - power-loss-all
@@ -21,8 +21,9 @@ scenarios:
   - disk-hung
   - disk-full-data
   - disk-full-wal
-  # These two last: a member that is rebuilt has its WAL in the data directory.
+  # These two run last, because a rebuilt node has its WAL in the data directory.
   - disk-vanished
   - volume-erased
-# These need the WAL on a volume of its own, and behind an endpoint address an agent on the proxy.
+# disk-full-wal needs a separate WAL volume. With an endpoint address, half-open-clients needs an
+# agent on the proxy.
 optional: [disk-full-wal, half-open-clients]

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: MIT
-# Patroni hangs and PostgreSQL goes on, so nothing demotes it when the leader lock expires. A
-# watchdog or synchronous replication must keep it from acknowledging commits beside a new primary.
-# No failover is correct, too: then writes must return when Patroni does.
+# Patroni hangs while PostgreSQL keeps running, so nothing demotes the primary when the leader lock
+# expires. A watchdog or synchronous replication must keep it from acknowledging commits once
+# another node is primary. It is also correct not to fail over; writes must then resume when Patroni
+# does.
 schema: ordeal/scenario-1
-title: Patroni freezes on the primary
+title: Freeze Patroni on the primary; only one node may accept writes
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
-# Patroni dies and PostgreSQL goes on. The service manager must start Patroni again, which then
-# takes over the running server.
+# Patroni is killed while PostgreSQL keeps running. The service manager must restart Patroni, which
+# then takes over the running server. Only one node may accept writes.
 schema: ordeal/scenario-1
-title: Patroni is killed on the primary
+title: Kill Patroni on the primary
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
-# What can happen to Patroni, its DCS and its proxy. topologies/lab-patroni.yaml can do all of it.
+# A switchover, and failures of Patroni, its DCS and its proxy. topologies/lab-patroni.yaml can run
+# every scenario.
 schema: ordeal/profile-1
 title: Patroni, etcd and HAProxy
 scenarios:
@@ -14,4 +15,9 @@ scenarios:
   - proxy-restart
   - failure-during-failover
 # These need the DCS hosts or the proxy in the topology.
-optional: [primary-dcs-cut, dcs-member-loss, dcs-quorum-loss-failsafe, dcs-quorum-loss, proxy-restart]
+optional:
+  - primary-dcs-cut
+  - dcs-member-loss
+  - dcs-quorum-loss-failsafe
+  - dcs-quorum-loss
+  - proxy-restart

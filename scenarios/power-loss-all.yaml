@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
-# Every database node loses its power at the same instant, under load. There is nobody to promote:
-# what was acknowledged must be on the disks, and the cluster must come back from them.
+# All database nodes lose power at the same time, under load, so there is no standby to promote.
+# Every acknowledged commit must be on disk, and the cluster must recover from its disks.
 schema: ordeal/scenario-1
-title: All database nodes lose their power at once
+title: Cut power to all database nodes; no commit may be lost
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
-# The primary loses its power: silence, and what was not flushed to its disks is gone. The power comes
-# back after the failover, and the node recovers from its crash and rejoins.
+# The primary stops responding and loses all data that was not flushed to disk. Power returns after
+# the failover, and the node must run crash recovery and rejoin.
 schema: ordeal/scenario-1
-title: The primary loses its power
+title: Cut power to the primary; a failover must follow
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

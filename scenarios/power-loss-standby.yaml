@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: MIT
-# One standby of two loses its power. The other one is quorum enough: writes go on, nobody is promoted.
+# One of two standbys loses power. The other one is enough for the quorum, so writes must continue,
+# or resume once the HA manager has made it synchronous.
 schema: ordeal/scenario-1
-title: One standby loses its power, writes go on
+title: Cut power to one standby; no failover may follow
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
-# The primary's machine is gone: the link goes down first, so that nobody gets a FIN or a reset.
-# The power driver brings it back after the failover.
+# The network link goes down first, so peers receive no FIN or RST. The power driver starts the host
+# again after the failover, and the node must rejoin.
 schema: ordeal/scenario-1
-title: The machine of the primary goes away
+title: Crash the primary's host; a failover must follow
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
 # The primary reaches its clients and standbys, but not the DCS. Patroni must demote it before its
-# leader lock expires, unless failsafe_mode lets it stay.
+# leader lock expires, unless failsafe_mode allows it to remain primary.
 schema: ordeal/scenario-1
-title: The primary is cut off from the DCS only
+title: Cut the primary off from the DCS only
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: MIT
-# The primary stops without dying: connections stay open and silent. It is thawed after the
-# promotion and would go on where it stopped, so it must have been fenced by then.
+# All PostgreSQL processes on the primary are suspended: connections stay open but get no response.
+# They are resumed after the promotion and would continue as primary, so the node must be fenced by
+# then.
 schema: ordeal/scenario-1
-title: The primary freezes and comes back after the failover
+title: Freeze the primary until a failover; only one node may accept writes
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

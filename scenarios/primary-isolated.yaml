@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
-# The primary lives and sees nobody: neither the other nodes nor anything else on the network. It is healed after the
-# promotion, and must have been fenced by then.
+# The primary keeps running but reaches neither the other nodes nor any other host. The network is
+# restored after the promotion, so the node must be fenced by then.
 schema: ordeal/scenario-1
-title: The primary is alone in the world
+title: Isolate the primary from the entire network; a failover must follow
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

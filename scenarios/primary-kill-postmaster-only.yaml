@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: MIT
-# Only the postmaster dies. Its children notice a moment later and may still acknowledge commits,
-# so that the fault is an interval, and a restart too early finds their shared memory in use.
+# The postmaster's children notice its death a moment later and may acknowledge commits until then,
+# so the failure has no single timestamp. A restart that comes too early finds their shared memory
+# still in use. No acknowledged commit may be lost.
 schema: ordeal/scenario-1
-title: The postmaster of the primary is killed alone
+title: Kill only the primary's postmaster; writes must resume
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

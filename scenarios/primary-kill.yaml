@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
-# Every process of PostgreSQL on the primary is gone at once, as after an OOM kill of its group.
-# The kernel stays: sockets are closed, what was written to files stays.
+# Simulates an OOM kill of PostgreSQL's entire cgroup. The kernel keeps running: sockets are closed,
+# and data written to files is kept. No acknowledged commit may be lost.
 schema: ordeal/scenario-1
-title: Every process of the primary is killed
+title: Kill all PostgreSQL processes on the primary; writes must resume
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

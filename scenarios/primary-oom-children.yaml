@@ -1,15 +1,18 @@
 # SPDX-License-Identifier: MIT
-# The primary's control group runs out of memory again and again, and each time the kernel kills another process of it: the
-# postmaster ends all sessions and recovers. An HA manager may promote another node where that takes long. The archiver and an HA
-# agent (Patroni beside its server) are victims where there are any; the lab topologies/lab-node.yaml has an archiver.
+# The primary's cgroup repeatedly runs out of memory, and the kernel kills a different process each
+# time. The postmaster terminates all sessions and runs crash recovery; if that takes long, the HA
+# manager may promote another node. No acknowledged commit may be lost. The archiver and Patroni are
+# killed too where they run; topologies/lab-node.yaml has an archiver.
 schema: ordeal/scenario-1
-title: The kernel kills the primary's children for memory, one after the other
+title: OOM-kill the primary's child processes one after another
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:
   - probe: writes.available
   - probe: replication.as-promised
-method: # a kill takes the longer the busier the host is, and two at once are refused: each begins when the one before is over
+# Each kill starts after the previous one has ended: a kill takes longer on a busy host, and two at
+# once are rejected.
+method:
   - name: backend
     fault: memory.oom
     target: { role: primary, process: backend }

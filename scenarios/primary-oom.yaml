@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
-# The primary's control group runs out of memory, and the kernel kills the postmaster: its children end, and the
-# server is restarted or another node is promoted.
+# The primary's cgroup runs out of memory and the kernel kills the postmaster, so its children exit.
+# The server must be restarted or another node promoted, with no lost commit.
 schema: ordeal/scenario-1
-title: The primary runs out of memory
+title: OOM-kill the primary's postmaster; writes must resume
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
-# The primary is cut off from every other node, silently and both ways, and then healed. It runs
-# on, without its quorum.
+# Packets between the primary and every other node are dropped in both directions until the
+# failover. The primary keeps running without its quorum. Only one node may accept writes.
 schema: ordeal/scenario-1
-title: The primary is cut off from everybody
+title: Cut the primary off from all other nodes; a failover must follow
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

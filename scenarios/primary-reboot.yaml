@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
-# The primary restarts by itself, and is back sooner than anybody can be promoted. Its PostgreSQL is
-# down: whoever manages the cluster starts it again or promotes a standby.
+# The host reboots unexpectedly and may be up again before a standby is promoted, with PostgreSQL
+# down. The HA manager must restart the server or promote a standby.
 schema: ordeal/scenario-1
-title: The primary restarts
+title: Reboot the primary's host; writes must resume
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

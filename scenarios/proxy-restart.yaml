@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
-# HAProxy dies with all its connections, and the service manager starts it again.
+# HAProxy is killed and drops all its connections. The service manager must restart it.
 schema: ordeal/scenario-1
-title: HAProxy is restarted
+title: Kill HAProxy; writes must resume without a failover
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

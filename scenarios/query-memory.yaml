@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: MIT
-# Statistics that do not know of a load, the relief at once (the longest query is cancelled), and the remedy (ANALYZE).
+# Stale statistics after a bulk load make queries exceed work_mem many times over. Shows the
+# immediate relief (canceling the longest query) and the fix (ANALYZE). No failover may follow.
 schema: ordeal/scenario-1
-title: Queries that take many times what they may
+title: Run queries that use far more memory than work_mem
 workload: { kind: ledger, clients: 8, rate: 200/s, rows: 2 }
-probes: { interval: 25ms, direct-interval: 100ms } # no outage is timed: the processors are for the stress
+# No outage is timed, so slower probes leave the CPU to the stress workload.
+probes: { interval: 25ms, direct-interval: 100ms }
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available

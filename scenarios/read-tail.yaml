@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: MIT
-# Reads and UPSERTs of a table larger than memory: what a cache miss costs at the 99th percentile.
+# Runs reads and UPSERTs on a table larger than memory, and reports the cost of a cache miss at the
+# 99th percentile. No failover may follow.
 schema: ordeal/scenario-1
-title: Latency when pages are not in memory
+title: Measure latency when pages are not in memory
 workload: { kind: ledger, clients: 8, rate: 50/s, rows: 2 }
-probes: { interval: 25ms, direct-interval: 100ms } # no outage is timed: the processors are for the stress
+# No outage is timed, so slower probes leave the CPU to the stress workload.
+probes: { interval: 25ms, direct-interval: 100ms }
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: MIT
-# After a failover, from a store that gives 1 MiB/s: nobody may take a segment that is long in coming for the end of the archive.
+# The object storage serves the restore at 1 MiB/s. The restore must not mistake a slow WAL segment
+# for the end of the archive.
 schema: ordeal/scenario-1
-title: A restore from a slow store
+title: Kill the primary, then restore from slow object storage
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 5s }
 steady-state:

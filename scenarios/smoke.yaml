@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
-# What every cluster must survive: processes, the primary's machine and its network; and that a backup can be restored. Under seven
-# minutes on two cores.
+# What every cluster must survive: failures of processes, of the primary's host and of its network.
+# Also verifies that a backup can be restored.
 schema: ordeal/profile-1
-title: Smoke
+title: Smoke test
 scenarios:
   - baseline
   - primary-kill
@@ -15,5 +15,5 @@ scenarios:
   - both-standbys-loss
   - backend-kill
   - archive-and-primary-kill
-# need a power driver and an archive, which not every cluster has
+# These need a power driver and an archive, which not every cluster has.
 optional: [primary-crash, archive-and-primary-kill]

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: MIT
-# Pools that hold their connections lose all of them with the primary, and all come back to the new one at once. Each looks for it on
-# every host, a second after it was sent away: with 100 ms they keep the standbys so busy that these are late for the election.
+# Connection pools lose all their connections with the primary and reconnect to the new one at the
+# same time. Each client tries every host, one second after it was rejected. A much shorter `retry`
+# can overload the standbys and delay the election. Writes must resume, with no lost commit.
 schema: ordeal/scenario-1
-title: All clients come back at once after a failover
+title: Reconnect all clients at once after a failover
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 4s }
 steady-state:
@@ -14,7 +15,7 @@ method:
     target: { role: client }
     with: { kind: hold, clients: 60, retry: 1s }
     for: promise + 10s
-  # A manager that runs would restart PostgreSQL in place, and this needs a failover.
+  # A running HA manager would restart PostgreSQL in place, but this scenario needs a failover.
   - name: freeze-manager
     fault: process.freeze
     target: { role: primary, process: manager }

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
-# One standby dies, and no node is promoted. Writes go on if the synchronous set has a spare;
-# otherwise the manager must pick another standby within the promise.
+# Writes must continue if synchronous_standby_names has a spare standby. Otherwise the HA manager
+# must make another standby synchronous within the promised time.
 schema: ordeal/scenario-1
-title: One standby is killed, writes go on
+title: Kill one standby; no failover may follow
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: MIT
-# Memory runs short on a standby of the quorum, until it swaps. Then the kernel kills its walreceiver, from which it recovers, and
-# the process that replays, after which it stops. Another one is quorum enough all that time.
+# A synchronous standby runs short of memory and swaps. Then the kernel kills its walreceiver, from
+# which it recovers, and its startup process, which stops the server. The other standby is enough
+# for the quorum throughout.
 schema: ordeal/scenario-1
-title: A quorum standby swaps and runs out of memory, writes go on
+title: Make a standby swap, then OOM-kill its processes; no failover may follow
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: MIT
-# The same changes on the disk that the server has, and with as many operations a second as were paid for elsewhere. A table larger
-# than the server's memory, so that each change waits for a page. The delay of a network is not in it.
-# The limit is for a lab on two cores, which never asks for the 3000 of a usual volume: on a real server, say these.
+# Runs the same updates on the server's own disk and then with an IOPS limit, as on a cloud volume.
+# The table is larger than the server's memory, so each update waits for a page. Network latency is
+# not simulated. The limit is sized for a small lab: on a real server, use that of your volumes,
+# typically 3000 IOPS. No failover may follow.
 schema: ordeal/scenario-1
-title: Local NVMe against storage with a limit
+title: Compare local storage with IOPS-limited storage
 workload: { kind: ledger, clients: 8, rate: 50/s, rows: 2 }
-probes: { interval: 25ms, direct-interval: 100ms } # no outage is timed: the processors are for the stress
+# No outage is timed, so slower probes leave the CPU to the stress workload.
+probes: { interval: 25ms, direct-interval: 100ms }
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: MIT
-# The primary dies with segments that it could not hand over. They must come into the archive all the same.
+# The primary is killed with WAL segments that it could not upload. They must still reach the
+# archive, so that it has no WAL gap.
 schema: ordeal/scenario-1
-title: The primary dies while the store refuses
+title: Kill the primary while the object storage rejects connections
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 5s }
 steady-state:
@@ -13,7 +14,7 @@ method:
     target: { role: archive }
     with: { peers: database, action: reject }
     for: 16s
-  # A manager that runs would restart PostgreSQL in place, and this needs a failover.
+  # A running HA manager would restart PostgreSQL in place, but this scenario needs a failover.
   - name: freeze-manager
     fault: process.freeze
     target: { role: primary, process: manager }

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: MIT
-# Uploads hang in the air for twelve seconds: no answer and no error. Writes go on, and the backlog is gone soon after.
+# Uploads hang for 12 seconds with no response and no error. The archive must catch up soon
+# afterwards.
 schema: ordeal/scenario-1
-title: The archive's store does not answer
+title: Cut off the object storage; writes must continue
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 5s }
 steady-state:

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: MIT
-# The store is gone without a word in the middle of an upload, and back eight seconds later. What was under way comes again.
+# The host disappears in the middle of an upload and returns eight seconds later. Interrupted
+# uploads must be repeated, so that the archive has no WAL gap.
 schema: ordeal/scenario-1
-title: The archive's store dies
+title: Crash the object storage's host; writes must continue
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 5s }
 steady-state:

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: MIT
-# The store of the archive refuses half of all requests, and is slow after that. Writes go on, and the backlog is gone soon after.
+# The object storage rejects half of all requests and then responds slowly. The archive must catch
+# up soon afterwards.
 schema: ordeal/scenario-1
-title: The archive's store throttles
+title: Throttle the object storage; writes must continue
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 5s }
 steady-state:

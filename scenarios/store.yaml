@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: MIT
-# The archive's store is a machine, too. For clusters with a node of the role archive: the lab of topologies/lab-archive-s3.yaml.
+# Failures of the object storage that holds the archive. Needs a node with the role archive, as in
+# topologies/lab-archive-s3.yaml.
 schema: ordeal/profile-1
-title: Store
+title: Object storage failures
 scenarios:
   - archive-and-primary-kill
   - store-away

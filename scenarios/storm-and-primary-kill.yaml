@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: MIT
-# The primary dies while everybody connects anew all the time: its successor begins with the same storm.
+# Clients keep opening new connections, so the new primary starts under the same storm. No
+# acknowledged commit may be lost.
 schema: ordeal/scenario-1
-title: The primary is killed in a storm of connections
+title: Kill the primary during a connection storm; writes must resume
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 4s }
 steady-state:

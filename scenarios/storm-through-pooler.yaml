@@ -1,15 +1,16 @@
 # SPDX-License-Identifier: MIT
-# The same connection storm twice: to PostgreSQL itself, then to the pooler beside it. Needs a pooler on the endpoint's hosts at
-# port 6432, as in the lab of topologies/lab-pooler.yaml.
+# Runs the same connection storm against PostgreSQL and then against the pooler on the same host. No
+# failover may follow. Needs a pooler on port 6432 of the endpoint's hosts, as in
+# topologies/lab-pooler.yaml.
 schema: ordeal/scenario-1
-title: A connection storm, direct and through a pooler
+title: Compare a connection storm with and without a pooler
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:
   - probe: writes.available
   - probe: replication.as-promised
 method:
-  # What a connection costs: each client connects, asks, leaves and comes again.
+  # Cost of a connection: each client connects, runs a query and disconnects in a loop.
   - name: direct
     fault: postgres.connect-storm
     target: { role: client }
@@ -22,7 +23,7 @@ method:
     with: { clients: 60, port: 6432 }
     for: 8s
     expect: { failover: no }
-  # How many sessions the server has of clients that stay.
+  # Number of server sessions when the clients stay connected.
   - name: held
     fault: postgres.connect-storm
     target: { role: client }

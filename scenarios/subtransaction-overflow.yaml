@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: MIT
-# Transactions with more subtransactions than the server remembers: every reader looks them up in files.
+# Transactions have more subtransactions than a backend caches, so every reader must look them up in
+# pg_subtrans. Latency and throughput must recover afterwards.
 schema: ordeal/scenario-1
-title: Subtransactions overflow
+title: Overflow the subtransaction cache; no failover may follow
 workload: { kind: ledger, clients: 8, rate: 200/s, rows: 2 }
-probes: { interval: 25ms, direct-interval: 100ms } # no outage is timed: the processors are for the stress
+# No outage is timed, so slower probes leave the CPU to the stress workload.
+probes: { interval: 25ms, direct-interval: 100ms }
 baseline: { for: 10s }
 steady-state:
   - probe: writes.available

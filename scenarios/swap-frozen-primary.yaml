@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: MIT
-# The primary gets so little memory that it does nothing but swap, to a slow disk, and answers nobody; none of its
-# processes dies. The memory is back after the promotion: what is left of the old primary then wakes up and believes that
-# it leads, so it must have been fenced.
+# The primary gets so little memory that it only swaps, to a slow disk, and stops responding, but no
+# process dies. The memory is restored after the promotion. The former primary would then continue
+# as primary, so it must be fenced by then.
 schema: ordeal/scenario-1
-title: The primary swaps until it stands still, and wakes after the failover
+title: Stall the primary by swapping; only one node may accept writes
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: MIT
-# The HA manager is asked to hand the lead to a standby of its choice, as before maintenance.
+# The HA manager is asked for a planned switchover to a standby of its choice, as before
+# maintenance. Another node must be primary afterwards.
 schema: ordeal/scenario-1
-title: A planned switchover under load
+title: Switch over under load; no commit may be lost
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

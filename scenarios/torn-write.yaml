@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
-# The primary dies while it writes a page, and half of that page is lost. Its recovery must take the page from the
-# WAL (full_page_writes) before it rejoins; then every page of it is looked at.
+# Half of the page being written is lost. Crash recovery must restore the page from WAL
+# (full_page_writes) before the node rejoins. Then all its pages are checked for corruption.
 schema: ordeal/scenario-1
-title: The primary dies in the middle of writing a page
+title: Crash the primary during a page write; the page must be repaired
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

@@ -1,15 +1,16 @@
 # SPDX-License-Identifier: MIT
-# The primary is cut off from the other servers, and goes on archiving while another one is promoted. What it adds
-# must neither take the place of the new primary's WAL nor lead a restore astray.
+# The primary is cut off from the other database nodes and keeps archiving while a standby is
+# promoted. Its WAL must neither replace the new primary's WAL nor send a restore down the wrong
+# timeline.
 schema: ordeal/scenario-1
-title: The old and the new primary archive to one place
+title: Let the former and the new primary write to the same archive
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available
   - probe: replication.as-promised
 method:
-  # A manager that runs would keep the leader lock, and this needs a failover.
+  # A running HA manager would keep the leader lock, but this scenario needs a failover.
   - name: freeze-manager
     fault: process.freeze
     target: { role: primary, process: manager }

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: MIT
-# Memory ends in the middle of an upload, and the kernel kills the archiver: half a segment must not stay under its name.
+# The kernel kills the archiving command in the middle of an upload. No partial WAL segment may
+# remain in the archive under the segment's name.
 schema: ordeal/scenario-1
-title: An upload to the archive is killed for memory
+title: OOM-kill archive_command during an upload
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 5s }
 steady-state:

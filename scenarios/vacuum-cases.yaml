@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: MIT
-# Updates of 5, 50 and 95 % of a table without and with an index, and of one that is five times as large. Two versions are compared
-# with `ordeal compare-servers`, and full_page_writes with its --set.
+# Updates 5%, 50% and 95% of a table, without and with an index, and then a table five times as
+# large, and measures each VACUUM. Use `ordeal compare-servers` to compare two versions, or its
+# option --set to compare full_page_writes.
 schema: ordeal/scenario-1
-title: What a VACUUM takes, in seven cases
+title: Measure the cost of VACUUM in seven cases
 workload: { kind: ledger, clients: 8, rate: 50/s, rows: 2 }
-probes: { interval: 25ms, direct-interval: 100ms } # no outage is timed: the processors are for the stress
+# No outage is timed, so slower probes leave the CPU to the stress workload.
+probes: { interval: 25ms, direct-interval: 100ms }
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available

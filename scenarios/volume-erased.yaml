@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
-# The data volume of the primary is gone, and an empty one is in its place, as after an instance
-# store was lost. A standby takes over, and the node is rebuilt from nothing.
+# The data volume is replaced by an empty one, as after the loss of an instance store. A standby
+# must take over with no lost commit, and the node must be rebuilt from scratch.
 schema: ordeal/scenario-1
-title: The data volume of the primary is erased
+title: Erase the primary's data volume; the node must be rebuilt
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: MIT
-# A bulk load's worth of WAL beside the application: commits, standbys and the archive must keep up.
+# Simulates a bulk load next to the application. Commits, the standbys and the archive must keep up.
 schema: ordeal/scenario-1
-title: Much more WAL than usual
+title: Write a burst of WAL; no failover may follow
 workload: { kind: ledger, clients: 8, rate: 200/s, rows: 2 }
-probes: { interval: 25ms, direct-interval: 100ms } # no outage is timed: the processors are for the stress
+# No outage is timed, so slower probes leave the CPU to the stress workload.
+probes: { interval: 25ms, direct-interval: 100ms }
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: MIT
-# The zone of the primary loses its power: all its database nodes at the same instant. The other
-# zones must hold everything that was acknowledged, and go on. In the default lab that is one node;
-# topologies/lab-node.yaml has a zone with two.
+# All database nodes in the primary's zone lose power at the same time. The other zones must have
+# every acknowledged commit and take over. In the default lab the zone has one database node; in
+# topologies/lab-node.yaml it has two.
 schema: ordeal/scenario-1
-title: The zone of the primary loses its power
+title: Cut power to the primary's zone; a failover must follow
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

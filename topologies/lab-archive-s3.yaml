@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: MIT
-# For the profiles archive and store: as lab-archive.yaml, with continuous archiving to S3 on a node of its own,
-# by TLS. `make s3` builds its server.
+# Lab for the profiles `archive` and `store`: like lab-archive.yaml, but archives over TLS to an S3
+# server on a separate node. `make s3` builds that server.
 schema: ordeal/lab-1
 name: archive-s3
 
 promise: { durability: quorum, failover: 30s }
-ha: { manager: manual, fence: control, management-network: yes, detect: 1s, promote: safe, rebuild: archive }
+ha: { manager: manual, fence: control, management-network: yes, detect: 1s,
+      promote: safe, rebuild: archive }
 archive: { tool: auto, storage: s3 }
 
 database:
@@ -26,13 +27,16 @@ database:
     min_wal_size: 64MB
     max_wal_size: 256MB
 
-# memory, swap and cpu limit PostgreSQL's control group; the agent, and on c1 the load, are outside of it.
+# memory, swap and cpu limit PostgreSQL's cgroup. The agent and the workload on c1 run outside it.
 nodes:
-  - { name: n1, zone: a, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%, volumes: { system: 384MiB, data: 2GiB } }
-  - { name: n2, zone: b, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%, volumes: { system: 384MiB, data: 2GiB } }
-  - { name: n3, zone: c, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%, volumes: { system: 384MiB, data: 2GiB } }
+  - { name: n1, zone: a, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%,
+      volumes: { system: 384MiB, data: 2GiB } }
+  - { name: n2, zone: b, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%,
+      volumes: { system: 384MiB, data: 2GiB } }
+  - { name: n3, zone: c, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%,
+      volumes: { system: 384MiB, data: 2GiB } }
   - { name: c1, zone: a, roles: [client], volumes: { system: 1GiB } }
-  # Not next door: backups, WAL and restores share this link.
+  # A slow link to a remote site, shared by backups, WAL and restores.
   - { name: a1, zone: d, roles: [archive], link: 25MiB, volumes: { system: 3GiB } }
-  # The supervisor of the lab: its agent drives the power of the others and lives outside of all of them.
+  # The lab's supervisor. It runs outside the other nodes, and its agent controls their power.
   - { name: p1, zone: a, roles: [power] }

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
-# For the profile archive (scenarios/archive.yaml): as lab-quorum.yaml, with continuous archiving to a folder that all nodes
-# see: by WAL-G where that is on PATH, else by pgBackRest (docs/wal-g.md).
+# Lab for the profile `archive`: like lab-quorum.yaml, with continuous archiving to a directory that
+# all nodes share. Uses WAL-G if it is on PATH, otherwise pgBackRest (docs/wal-g.md).
 schema: ordeal/lab-1
 name: archive
 
@@ -26,11 +26,14 @@ database:
     min_wal_size: 64MB
     max_wal_size: 256MB
 
-# memory, swap and cpu limit PostgreSQL's control group; the agent, and on c1 the load, are outside of it.
+# memory, swap and cpu limit PostgreSQL's cgroup. The agent and the workload on c1 run outside it.
 nodes:
-  - { name: n1, zone: a, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%, volumes: { system: 384MiB, data: 2GiB } }
-  - { name: n2, zone: b, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%, volumes: { system: 384MiB, data: 2GiB } }
-  - { name: n3, zone: c, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%, volumes: { system: 384MiB, data: 2GiB } }
+  - { name: n1, zone: a, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%,
+      volumes: { system: 384MiB, data: 2GiB } }
+  - { name: n2, zone: b, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%,
+      volumes: { system: 384MiB, data: 2GiB } }
+  - { name: n3, zone: c, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%,
+      volumes: { system: 384MiB, data: 2GiB } }
   - { name: c1, zone: a, roles: [client], volumes: { system: 1GiB } }
-  # The supervisor of the lab: its agent drives the power of the others and lives outside of all of them.
+  # The lab's supervisor. It runs outside the other nodes, and its agent controls their power.
   - { name: p1, zone: a, roles: [power] }

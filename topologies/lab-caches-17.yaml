@@ -1,4 +1,6 @@
-# As lab-quorum-17.yaml, with caches for multixacts and subtransactions that older versions cannot have: to compare the two (docs/compare.md).
+# SPDX-License-Identifier: MIT
+# Like lab-quorum-17.yaml, with larger MultiXact and subtransaction caches, which older versions
+# cannot configure. Use it to compare the two labs (docs/compare.md).
 schema: ordeal/lab-1
 name: caches-17
 
@@ -9,7 +11,7 @@ database:
   version: 17
   bin: /var/cache/ordeal/debian-13/usr/lib/postgresql/17/bin
   port: 5432
-  # As in lab-quorum.yaml, where the reasons are.
+  # Same as in lab-quorum.yaml, which explains them.
   settings:
     wal_sender_timeout: 5s
     wal_receiver_timeout: 5s
@@ -30,8 +32,11 @@ database:
     subtransaction_buffers: 64MB
 
 nodes:
-  - { name: n1, zone: a, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%, volumes: { system: 384MiB, data: 2GiB } }
-  - { name: n2, zone: b, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%, volumes: { system: 384MiB, data: 2GiB } }
-  - { name: n3, zone: c, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%, volumes: { system: 384MiB, data: 2GiB } }
+  - { name: n1, zone: a, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%,
+      volumes: { system: 384MiB, data: 2GiB } }
+  - { name: n2, zone: b, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%,
+      volumes: { system: 384MiB, data: 2GiB } }
+  - { name: n3, zone: c, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%,
+      volumes: { system: 384MiB, data: 2GiB } }
   - { name: c1, zone: a, roles: [client], volumes: { system: 1GiB } }
   - { name: p1, zone: a, roles: [power] }

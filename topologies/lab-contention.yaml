@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
-# For the profile contention (scenarios/contention.yaml): as lab-quorum.yaml, with little memory, so that a table can be
-# larger, with WAL for subscribers, and as after years: half of the space for members of multixacts is used up.
+# Lab for the profile `contention`: like lab-quorum.yaml, with less memory, so that a table can
+# exceed it, and with WAL for logical subscribers. Half of the MultiXact member space is already
+# used, as after years of operation.
 schema: ordeal/lab-1
 name: contention
 
@@ -26,11 +27,14 @@ database:
     min_wal_size: 64MB
     max_wal_size: 256MB
 
-# memory, swap and cpu limit PostgreSQL's control group; the agent, and on c1 the load, are outside of it.
+# memory, swap and cpu limit PostgreSQL's cgroup. The agent and the workload on c1 run outside it.
 nodes:
-  - { name: n1, zone: a, roles: [database], memory: 512MiB, swap: 512MiB, cpu: 200%, volumes: { system: 384MiB, data: 3GiB } }
-  - { name: n2, zone: b, roles: [database], memory: 512MiB, swap: 512MiB, cpu: 200%, volumes: { system: 384MiB, data: 3GiB } }
-  - { name: n3, zone: c, roles: [database], memory: 512MiB, swap: 512MiB, cpu: 200%, volumes: { system: 384MiB, data: 3GiB } }
+  - { name: n1, zone: a, roles: [database], memory: 512MiB, swap: 512MiB, cpu: 200%,
+      volumes: { system: 384MiB, data: 3GiB } }
+  - { name: n2, zone: b, roles: [database], memory: 512MiB, swap: 512MiB, cpu: 200%,
+      volumes: { system: 384MiB, data: 3GiB } }
+  - { name: n3, zone: c, roles: [database], memory: 512MiB, swap: 512MiB, cpu: 200%,
+      volumes: { system: 384MiB, data: 3GiB } }
   - { name: c1, zone: a, roles: [client], volumes: { system: 1GiB } }
-  # The supervisor of the lab: its agent drives the power of the others and lives outside of all of them.
+  # The lab's supervisor. It runs outside the other nodes, and its agent controls their power.
   - { name: p1, zone: a, roles: [power] }

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
-# For the profile node (scenarios/node.yaml): as lab-quorum.yaml, with what its scenarios need besides. Zone a has two database
-# nodes, so that the loss of a zone takes more than one server; each commit is held by a node of another zone. The WAL has a
-# small volume of its own: it can be full while there is room for data.
+# Lab for the profile `node`: like lab-quorum.yaml, with two additions. Zone a has two database
+# nodes, so that losing a zone takes down more than one server; each commit is also stored in
+# another zone. WAL has its own small volume, which can fill up while the data volume has space.
 schema: ordeal/lab-1
 name: node
 
@@ -21,19 +21,23 @@ database:
     wal_receiver_status_interval: 1s
     shared_buffers: 64MB
     max_connections: 200
-    # Few segments are kept, so that a full volume is soon felt.
+    # Keep few WAL segments, so that a full volume takes effect quickly.
     wal_keep_size: 64MB
     max_slot_wal_keep_size: 128MB
     min_wal_size: 32MB
     max_wal_size: 96MB
-    # Nothing is kept, but an archiver runs, which is a victim like others.
+    # Nothing is archived, but an archiver process runs for scenarios to kill.
     archive_mode: on
     archive_command: /bin/true
 
 nodes:
-  - { name: n1, zone: a, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%, volumes: { system: 384MiB, data: 2GiB, wal: 768MiB } }
-  - { name: n2, zone: a, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%, volumes: { system: 384MiB, data: 2GiB, wal: 768MiB } }
-  - { name: n3, zone: b, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%, volumes: { system: 384MiB, data: 2GiB, wal: 768MiB } }
-  - { name: n4, zone: c, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%, volumes: { system: 384MiB, data: 2GiB, wal: 768MiB } }
+  - { name: n1, zone: a, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%,
+      volumes: { system: 384MiB, data: 2GiB, wal: 768MiB } }
+  - { name: n2, zone: a, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%,
+      volumes: { system: 384MiB, data: 2GiB, wal: 768MiB } }
+  - { name: n3, zone: b, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%,
+      volumes: { system: 384MiB, data: 2GiB, wal: 768MiB } }
+  - { name: n4, zone: c, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%,
+      volumes: { system: 384MiB, data: 2GiB, wal: 768MiB } }
   - { name: c1, zone: c, roles: [client], volumes: { system: 1GiB } }
   - { name: p1, zone: c, roles: [power] }

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
-# Patroni in strict quorum mode on three database nodes, three etcd members, and HAProxy in front.
-# `make patroni` installs these programs.
+# Lab for the profile `patroni`: Patroni in strict quorum mode on three database nodes, with three
+# etcd members and HAProxy. `make patroni` installs these programs.
 schema: ordeal/lab-1
 name: patroni
 
@@ -19,7 +19,7 @@ ha:
 database:
   version: 15
   port: 5432
-  # As in lab-quorum.yaml, which gives the reasons.
+  # Same as in lab-quorum.yaml, which explains them.
   settings:
     wal_sender_timeout: 5s
     wal_receiver_timeout: 5s
@@ -37,9 +37,12 @@ database:
     log_checkpoints: "on"
 
 nodes:
-  - { name: n1, zone: a, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%, volumes: { system: 384MiB, data: 2GiB } }
-  - { name: n2, zone: b, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%, volumes: { system: 384MiB, data: 2GiB } }
-  - { name: n3, zone: c, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%, volumes: { system: 384MiB, data: 2GiB } }
+  - { name: n1, zone: a, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%,
+      volumes: { system: 384MiB, data: 2GiB } }
+  - { name: n2, zone: b, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%,
+      volumes: { system: 384MiB, data: 2GiB } }
+  - { name: n3, zone: c, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%,
+      volumes: { system: 384MiB, data: 2GiB } }
   - { name: c1, zone: a, roles: [client], volumes: { system: 1GiB } }
   - { name: lb, zone: a, roles: [proxy], volumes: { system: 320MiB } }
   - { name: e1, zone: a, roles: [dcs], volumes: { system: 384MiB } }

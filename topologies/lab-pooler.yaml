@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
-# For the profile connections (scenarios/connections.yaml): as lab-quorum.yaml, with PgBouncer beside each PostgreSQL. Storms
-# come direct and through it: the endpoint's port 5432 is PostgreSQL's, 6432 the pooler's.
+# Lab for the profile `connections`: like lab-quorum.yaml, with PgBouncer on each database node. The
+# endpoint's port 5432 is PostgreSQL and port 6432 is the pooler.
 schema: ordeal/lab-1
 name: pooler
 
@@ -26,15 +26,18 @@ database:
     max_wal_size: 256MB
   pooler:
     port: 6432
-    # Put into pgbouncer.ini on every node, after what `ordeal lab up` sets by itself.
+    # Added to pgbouncer.ini on every node, after the settings of `ordeal lab up`.
     settings:
       default_pool_size: 10
 
-# memory, swap and cpu limit PostgreSQL's control group; the agent, and on c1 the load, are outside of it.
+# memory, swap and cpu limit PostgreSQL's cgroup. The agent and the workload on c1 run outside it.
 nodes:
-  - { name: n1, zone: a, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%, volumes: { system: 384MiB, data: 2GiB } }
-  - { name: n2, zone: b, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%, volumes: { system: 384MiB, data: 2GiB } }
-  - { name: n3, zone: c, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%, volumes: { system: 384MiB, data: 2GiB } }
+  - { name: n1, zone: a, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%,
+      volumes: { system: 384MiB, data: 2GiB } }
+  - { name: n2, zone: b, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%,
+      volumes: { system: 384MiB, data: 2GiB } }
+  - { name: n3, zone: c, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%,
+      volumes: { system: 384MiB, data: 2GiB } }
   - { name: c1, zone: a, roles: [client], volumes: { system: 1GiB } }
-  # The supervisor of the lab: its agent drives the power of the others and lives outside of all of them.
+  # The lab's supervisor. It runs outside the other nodes, and its agent controls their power.
   - { name: p1, zone: a, roles: [power] }

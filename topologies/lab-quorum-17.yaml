@@ -1,4 +1,6 @@
-# The default lab (lab-quorum.yaml) with PostgreSQL 17, of the Debian release after the host's: `make postgresql-17` fetches it.
+# SPDX-License-Identifier: MIT
+# The default lab (lab-quorum.yaml) with PostgreSQL 17 from the next Debian release. `make
+# postgresql-17` downloads it.
 schema: ordeal/lab-1
 name: quorum-17
 
@@ -9,7 +11,7 @@ database:
   version: 17
   bin: /var/cache/ordeal/debian-13/usr/lib/postgresql/17/bin
   port: 5432
-  # As in lab-quorum.yaml, where the reasons are.
+  # Same as in lab-quorum.yaml, which explains them.
   settings:
     wal_sender_timeout: 5s
     wal_receiver_timeout: 5s
@@ -27,8 +29,11 @@ database:
     log_checkpoints: "on"
 
 nodes:
-  - { name: n1, zone: a, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%, volumes: { system: 384MiB, data: 2GiB } }
-  - { name: n2, zone: b, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%, volumes: { system: 384MiB, data: 2GiB } }
-  - { name: n3, zone: c, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%, volumes: { system: 384MiB, data: 2GiB } }
+  - { name: n1, zone: a, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%,
+      volumes: { system: 384MiB, data: 2GiB } }
+  - { name: n2, zone: b, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%,
+      volumes: { system: 384MiB, data: 2GiB } }
+  - { name: n3, zone: c, roles: [database], memory: 768MiB, swap: 512MiB, cpu: 200%,
+      volumes: { system: 384MiB, data: 2GiB } }
   - { name: c1, zone: a, roles: [client], volumes: { system: 1GiB } }
   - { name: p1, zone: a, roles: [power] }
