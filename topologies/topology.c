@@ -1,8 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* Looking up the nodes of a topology. topologies/file reads one. */
+/* Looking up the nodes of a topology, and the names that topology files and lab files share. */
 #include "topologies/topology.h"
 
 #include <string.h>
+
+#include "lib/base/buffer.h"
+#include "lib/base/owned.h"
+#include "lib/data/param.h"
+
+enum { LIST_MAX = 1024 };
 
 const struct topology_node *topology_node(const struct topology *topology, const char *name)
 {
@@ -31,4 +37,60 @@ const struct topology_node *topology_member(const struct topology *topology, con
 bool topology_has_power(const struct topology *topology)
 {
     return topology_first(topology, ROLE_POWER) != NULL && topology->power.on != NULL;
+}
+
+static const struct {
+    const char *name;
+    enum topology_role role;
+} roles[] = {
+    {"database", ROLE_DATABASE}, {"client", ROLE_CLIENT},   {"power", ROLE_POWER},
+    {"dcs", ROLE_DCS},           {"archive", ROLE_ARCHIVE}, {"proxy", ROLE_PROXY},
+};
+
+enum { ROLE_COUNT = sizeof roles / sizeof roles[0] };
+
+json_t *topology_role_names(unsigned mask)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < ROLE_COUNT; i++)
+        if ((mask & (unsigned) roles[i].role) != 0)
+            json_array_append_new(list, json_string(roles[i].name));
+    return list;
+}
+
+unsigned topology_read_role(struct yaml_errors *errors, const struct yaml_node *at,
+                            const char *name)
+{
+    const char *names[ROLE_COUNT + 1] = {NULL};
+
+    for (size_t i = 0; i < ROLE_COUNT; i++) {
+        if (strcmp(roles[i].name, name) == 0)
+            return roles[i].role;
+        names[i] = roles[i].name;
+    }
+    topology_complain_unknown(errors, at, "role", name, names);
+    return 0;
+}
+
+void topology_complain_unknown(struct yaml_errors *errors, const struct yaml_node *at,
+                               const char *what, const char *name, const char *const *known)
+{
+    OWNED_BUFFER struct buffer list = BUFFER(LIST_MAX);
+    const char *nearest = nearest_word(name, known);
+
+    for (size_t i = 0; known[i] != NULL; i++)
+        buffer_printf(&list, "%s%s", i > 0 ? ", " : "", known[i]);
+    if (nearest != NULL)
+        yaml_complain(errors, at, "unknown %s %s, did you mean %s?", what, name, nearest);
+    else
+        yaml_complain(errors, at, "unknown %s %s, expected one of: %s", what, name,
+                      buffer_text(&list));
+}
+
+bool topology_name_is_valid(const char *name, size_t longest)
+{
+    size_t length = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-");
+
+    return length > 0 && length <= longest && name[length] == '\0' && name[0] != '-';
 }

@@ -123,6 +123,14 @@ const struct topology_node *topology_first(const struct topology *topology,
 const struct topology_node *topology_member(const struct topology *topology, const char *name);
 /* The names of these roles, as a topology file has them. */
 json_t *topology_role_names(unsigned mask);
+/* The role with this name; 0, with a complaint, when there is none. */
+unsigned topology_read_role(struct yaml_errors *errors, const struct yaml_node *at,
+                            const char *name);
+/* Suggests the nearest of `known` (NULL at its end), or lists them all. */
+void topology_complain_unknown(struct yaml_errors *errors, const struct yaml_node *at,
+                               const char *what, const char *name, const char *const *known);
+/* 1 to `longest` of the characters a-z, 0-9 and -, and no - at the start. */
+bool topology_name_is_valid(const char *name, size_t longest);
 /* Can it take nodes away and bring them back? */
 bool topology_has_power(const struct topology *topology);
 /* Parameters of session.open for a node. */

@@ -83,20 +83,6 @@ static bool look(struct residue_audit *audit)
     return all;
 }
 
-static bool never(void *argument)
-{
-    (void) argument;
-    return false;
-}
-
-static bool pause_before_again(struct residue_audit *audit)
-{
-    struct error error;
-
-    return cluster_wait(audit->cluster, never, NULL, deadline_in_ms(AGAIN_MS), &error) ==
-           STATUS_TIMEOUT;
-}
-
 /* Roles, their settings, prepared transactions: of a cluster without a primary nobody knows. */
 static void want_cluster(struct residue_audit *audit)
 {
@@ -117,7 +103,7 @@ void residue_audit(struct residue_audit *audit)
     audit->clean = arena_array(audit->arena, nodes, sizeof *audit->clean);
     audit->found = arena_array(audit->arena, nodes, sizeof(json_t *));
     for (int i = 0; i < TRIES; i++)
-        if (look(audit) || !pause_before_again(audit))
+        if (look(audit) || cluster_pause(audit->cluster, AGAIN_MS, NULL) != STATUS_OK)
             break;
     want_cluster(audit);
 }

@@ -106,12 +106,6 @@ static const char *loop_what(const struct residue_item *item)
                         unnumbered(item));
 }
 
-/* Whoever made one in the agent's state folder or with a name of ours, it is for us. */
-static bool loop_ours(const struct residue_item *item)
-{
-    return mount_ours(item);
-}
-
 static const char *loop_remedy(const struct residue_item *item)
 {
     if (item->change == RESIDUE_ADDED)
@@ -311,7 +305,7 @@ const struct residue_class residue_host_classes[] = {
      process_remedy},
     {"mounts", RESIDUE_ANY, false, NULL, mount_ours, NULL, mount_what, mount_remedy},
     {"volumes", RESIDUE_CHANGED, false, NULL, NULL, NULL, volume_what, volume_remedy},
-    {"loops", RESIDUE_ADDED | RESIDUE_REMOVED, false, NULL, loop_ours, NULL, loop_what,
+    {"loops", RESIDUE_ADDED | RESIDUE_REMOVED, false, NULL, mount_ours, NULL, loop_what,
      loop_remedy},
     {"swaps", RESIDUE_ANY, false, NULL, mount_ours, NULL, swap_what, swap_remedy},
     {"frozen", RESIDUE_ADDED, false, NULL, frozen_ours, frozen_ours, frozen_what, frozen_remedy},

@@ -1,15 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /* Sections of the fingerprint that are about PostgreSQL: what counts, in words, and what undoes it.
  */
-#include <ctype.h>
 #include <inttypes.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/pg/slot_name.h"
 #include "orchestrator/residue/residue_class.h"
-
-enum { SLOT_NAME_MAX = 63, SLOT_TEXT_MAX = 1024 };
 
 /* ---- the server ---- */
 
@@ -163,19 +161,9 @@ static const char *setting_remedy(const struct residue_item *item)
 
 /* ---- slots, replay ---- */
 
-/* As Patroni derives it (slot_name_from_member_name); the driver `manual` agrees on its names. */
-static bool is_slot_of(const char *slot, const char *member)
+static bool is_slot_of(const struct residue_item *item, const char *member)
 {
-    OWNED_BUFFER struct buffer name = BUFFER(SLOT_TEXT_MAX);
-
-    for (; member != NULL && *member != '\0'; member++) {
-        int letter = tolower((unsigned char) *member);
-        if (strchr("-._", letter) != NULL)
-            buffer_puts(&name, "_");
-        else
-            buffer_printf(&name, isalnum(letter) ? "%c" : "u%04d", letter);
-    }
-    return strncmp(buffer_text(&name), slot, SLOT_NAME_MAX) == 0;
+    return member != NULL && strcmp(slot_name_of(item->arena, member), item->key) == 0;
 }
 
 /* The manager creates and drops the slots of members, on the primary and on standbys. */
@@ -188,8 +176,8 @@ static bool slot_natural(const struct residue_item *item)
     if (strcmp(residue_member(item, "type"), "physical") != 0)
         return false;
     for (size_t i = 0; i < topology->node_count; i++)
-        if (is_slot_of(item->key, topology->nodes[i].name) ||
-            is_slot_of(item->key, topology->nodes[i].application_name))
+        if (is_slot_of(item, topology->nodes[i].name) ||
+            is_slot_of(item, topology->nodes[i].application_name))
             return true;
     return false;
 }

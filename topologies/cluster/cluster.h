@@ -108,6 +108,8 @@ void cluster_post(struct cluster *cluster, const char *node, const char *method,
 /* Turn the loop until `done` says so; STATUS_TIMEOUT at the deadline. */
 MUST_CHECK enum status cluster_wait(struct cluster *cluster, bool (*done)(void *argument),
                                     void *argument, int64_t deadline_ns, struct error *err);
+/* Sleep while the loop turns, so that leases are renewed. Fails when the run is aborted. */
+MUST_CHECK enum status cluster_pause(struct cluster *cluster, int64_t ms, struct error *err);
 /*
  * From a signal or stop condition: every blocking call, waiting or to come, returns
  * STATUS_ABORTED with this reason until cluster_shield() says that cleaning up has begun.

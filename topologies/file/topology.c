@@ -77,17 +77,10 @@ static const struct yaml_field power_fields[] = {
 
 /* ---- names, paths ---- */
 
-static bool good_name(const char *name)
-{
-    size_t length = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-");
-
-    return length > 0 && length <= NAME_MAX_LENGTH && name[length] == '\0' && name[0] != '-';
-}
-
 void topology_want_name(struct loading *loading, const struct yaml_node *at, const char *name,
                         const char *what)
 {
-    if (name != NULL && !good_name(name))
+    if (name != NULL && !topology_name_is_valid(name, NAME_MAX_LENGTH))
         yaml_complain(loading->errors, at,
                       "%s %s must have 1 to %d of the characters a-z, 0-9 and -, and not begin "
                       "with -",
@@ -317,9 +310,7 @@ static void read_archive(struct loading *loading, const struct yaml_node *sectio
                       "unknown tool %s, expected one of: wal-g, pgbackrest",
                       topology->archive.tool);
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++)
-        if (paths[i].path != NULL && paths[i].path[0] != '/')
-            yaml_complain(loading->errors, yaml_get(section, paths[i].key),
-                          "%s must be an absolute path", paths[i].key);
+        topology_want_absolute(loading, section, paths[i].key, paths[i].path);
 }
 
 static void read_logs(struct loading *loading, const struct yaml_node *section)

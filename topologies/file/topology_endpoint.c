@@ -33,11 +33,7 @@ static void complain_node(struct loading *loading, const struct yaml_node *at, c
 
     for (size_t i = 0; i < loading->topology->node_count; i++)
         words[i] = loading->topology->nodes[i].name;
-    const char *near = nearest_word(name, words);
-    if (near != NULL)
-        yaml_complain(loading->errors, at, "unknown node %s, did you mean %s?", name, near);
-    else
-        yaml_complain(loading->errors, at, "unknown node %s: it is not listed under nodes", name);
+    topology_complain_unknown(loading->errors, at, "node", name, words);
 }
 
 static const struct topology_node *read_host(struct loading *loading, const struct yaml_node *at,

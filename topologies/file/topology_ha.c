@@ -123,15 +123,9 @@ static void check_manager(struct loading *loading, const struct yaml_node *at)
 {
     const char *name = loading->topology->ha.manager;
 
-    if (name == NULL || ha_find(name) != NULL)
-        return;
-    const char *near = nearest_word(name, ha_names());
-    if (near != NULL)
-        yaml_complain(loading->errors, yaml_get(at, "manager"),
-                      "unknown HA manager %s, did you mean %s?", name, near);
-    else
-        yaml_complain(loading->errors, yaml_get(at, "manager"),
-                      "unknown HA manager %s, expected one of: %s", name, ha_names_text());
+    if (name != NULL && ha_find(name) == NULL)
+        topology_complain_unknown(loading->errors, yaml_get(at, "manager"), "HA manager", name,
+                                  ha_names());
 }
 
 /* What a manager that acts, or one that does not, needs of the rest of the file. */

@@ -33,45 +33,6 @@ static const struct yaml_field node_fields[] = {
     {.type = YAML_END},
 };
 
-static const struct {
-    const char *name;
-    enum topology_role role;
-} roles[] = {
-    {"database", ROLE_DATABASE}, {"client", ROLE_CLIENT},   {"power", ROLE_POWER},
-    {"dcs", ROLE_DCS},           {"archive", ROLE_ARCHIVE}, {"proxy", ROLE_PROXY},
-};
-
-enum { ROLE_COUNT = sizeof roles / sizeof roles[0] };
-
-json_t *topology_role_names(unsigned mask)
-{
-    json_t *list = json_array();
-
-    for (size_t i = 0; i < ROLE_COUNT; i++)
-        if ((mask & (unsigned) roles[i].role) != 0)
-            json_array_append_new(list, json_string(roles[i].name));
-    return list;
-}
-
-static unsigned read_role(struct loading *loading, const struct yaml_node *at, const char *name)
-{
-    const char *words[ROLE_COUNT + 1] = {NULL};
-
-    for (size_t i = 0; i < ROLE_COUNT; i++) {
-        if (strcmp(roles[i].name, name) == 0)
-            return roles[i].role;
-        words[i] = roles[i].name;
-    }
-    const char *near = nearest_word(name, words);
-    if (near != NULL)
-        yaml_complain(loading->errors, at, "unknown role %s, did you mean %s?", name, near);
-    else
-        yaml_complain(
-            loading->errors, at,
-            "unknown role %s, expected one of: database, client, power, dcs, proxy, archive", name);
-    return 0;
-}
-
 static void read_volumes(struct loading *loading, const struct yaml_node *mapping,
                          struct topology_node *node)
 {
@@ -152,8 +113,8 @@ static struct topology_node read_node(struct loading *loading, const struct yaml
     topology_want_address(loading, yaml_get(at, "address"), section.node.address);
     const struct yaml_node *list = yaml_get(at, "roles");
     for (size_t i = 0; section.roles != NULL && section.roles[i] != NULL; i++)
-        section.node.roles |= read_role(
-            loading, list->kind == YAML_SEQUENCE ? list->items[i] : list, section.roles[i]);
+        section.node.roles |= topology_read_role(
+            loading->errors, list->kind == YAML_SEQUENCE ? list->items[i] : list, section.roles[i]);
     read_volumes(loading, section.volumes, &section.node);
     if (section.node.name == NULL)
         section.node.name = "";

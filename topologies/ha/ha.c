@@ -261,12 +261,25 @@ enum status ha_ask(struct ha *ha, struct arena *arena, struct ha_state *ret_stat
     return STATUS_OK;
 }
 
-const struct ha_member *ha_primary(const struct ha_state *state)
+const struct ha_member *ha_member_of(const struct ha_state *state, const struct topology_node *node)
 {
     for (size_t i = 0; i < state->count; i++)
-        if (state->members[i].node == state->primary)
+        if (state->members[i].node == node)
             return &state->members[i];
     return NULL;
+}
+
+const struct ha_member *ha_primary(const struct ha_state *state)
+{
+    return ha_member_of(state, state->primary);
+}
+
+void ha_report(struct ha *ha, const char *event, const char *node, json_t *details)
+{
+    if (ha->event != NULL)
+        ha->event(ha->argument, event, node, details);
+    else
+        json_decref(details);
 }
 
 const char *ha_fork_lsn(const struct ha_member *member)
@@ -285,15 +298,6 @@ const char *ha_fork_lsn(const struct ha_member *member)
         lsn = json_text(item, "lsn", "");
     }
     return lsn;
-}
-
-static const struct ha_member *member_of(const struct ha_state *state,
-                                         const struct topology_node *node)
-{
-    for (size_t i = 0; i < state->count; i++)
-        if (state->members[i].node == node)
-            return &state->members[i];
-    return NULL;
 }
 
 static void miss(struct buffer *missing, const char *node, const char *format, ...)
@@ -391,8 +395,7 @@ bool ha_starting(const struct ha_member *member)
 bool ha_healthy(const struct ha_state *state, struct error *why)
 {
     OWNED_BUFFER struct buffer missing = BUFFER(WHY_MAXIMUM);
-    const struct ha_member *primary =
-        state->primary == NULL ? NULL : member_of(state, state->primary);
+    const struct ha_member *primary = ha_primary(state);
 
     if (primary == NULL) {
         look_for_primary(state, &missing);
@@ -413,7 +416,7 @@ bool ha_healthy(const struct ha_state *state, struct error *why)
 
 bool ha_caught_up(const struct ha_state *state, struct error *why)
 {
-    const struct ha_member *primary = member_of(state, state->primary);
+    const struct ha_member *primary = ha_primary(state);
 
     if (primary == NULL) {
         error_set(why, STATUS_FAILED, "no node is primary");

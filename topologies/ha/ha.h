@@ -144,6 +144,11 @@ MUST_CHECK enum status ha_ask(struct ha *ha, struct arena *arena, struct ha_stat
 /* Let a standby that runs follow this primary, which gets a slot for it. */
 MUST_CHECK enum status ha_follow(struct cluster *cluster, const struct topology_node *standby,
                                  const struct topology_node *primary, struct error *err);
+/* Send one event to the journal; takes `details`. */
+void ha_report(struct ha *ha, const char *event, const char *node, json_t *details);
+/* NULL when the node is not a database node. */
+const struct ha_member *ha_member_of(const struct ha_state *state,
+                                     const struct topology_node *node);
 /* The member that is the only primary, or NULL. */
 const struct ha_member *ha_primary(const struct ha_state *state);
 /* Where the member's timeline left the one before ("0/3000148"), "" for the first. */

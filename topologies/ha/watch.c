@@ -70,14 +70,6 @@ enum status watch_begin(struct ha *ha, struct watch **ret_watch, struct error *e
     return STATUS_OK;
 }
 
-void watch_report(struct ha *ha, const char *event, const char *node, json_t *details)
-{
-    if (ha->event != NULL)
-        ha->event(ha->argument, event, node, details);
-    else
-        json_decref(details);
-}
-
 static int64_t last_ack(const struct ha *ha)
 {
     return ha->last_ack == NULL ? 0 : ha->last_ack(ha->argument);
@@ -90,12 +82,12 @@ static void note_writes(struct ha *ha, struct watch *watch, int64_t ack_ns, int6
 
     /* once another primary was seen, somebody has noticed */
     if (stopped && !watch->stopped && !watch->promoted)
-        watch_report(ha, "ha.detect", node,
-                     json_pack("{s:I, s:s}", "quiet_ms", (json_int_t) quiet_ms, "text",
-                               "client writes are not being acknowledged"));
+        ha_report(ha, "ha.detect", node,
+                  json_pack("{s:I, s:s}", "quiet_ms", (json_int_t) quiet_ms, "text",
+                            "client writes are not being acknowledged"));
     if (watch->promoted && ack_ns > watch->ack_ns) {
-        watch_report(ha, "ha.route", node,
-                     json_pack("{s:s}", "text", "client writes are acknowledged again"));
+        ha_report(ha, "ha.route", node,
+                  json_pack("{s:s}", "text", "client writes are acknowledged again"));
         watch->promoted = false;
     }
     watch->stopped = stopped;
@@ -118,11 +110,11 @@ static void note_primary(struct ha *ha, struct watch *watch, const struct ha_sta
         if (member->node != state->primary ||
             (member->node == watch->primary && member->timeline == watch->timeline && !watch->lost))
             continue;
-        watch_report(ha, member->node == watch->primary ? "ha.restart" : "ha.promote",
-                     member->node->name,
-                     json_pack("{s:I, s:s, s:I, s:s}", "timeline", (json_int_t) member->timeline,
-                               "fork_lsn", ha_fork_lsn(member), "resolution_ms",
-                               (json_int_t) since_ms, "text", "observed as primary"));
+        ha_report(ha, member->node == watch->primary ? "ha.restart" : "ha.promote",
+                  member->node->name,
+                  json_pack("{s:I, s:s, s:I, s:s}", "timeline", (json_int_t) member->timeline,
+                            "fork_lsn", ha_fork_lsn(member), "resolution_ms", (json_int_t) since_ms,
+                            "text", "observed as primary"));
         watch->primary = member->node;
         watch->timeline = member->timeline;
         watch->promoted = watch->unsynced = true;
@@ -138,10 +130,10 @@ static void note_sync(struct ha *ha, struct watch *watch, const struct ha_state 
          i++) {
         if (!state->members[i].sync)
             continue;
-        watch_report(ha, "ha.sync", state->primary->name,
-                     json_pack("{s:I, s:o}", "resolution_ms", (json_int_t) since_ms, "text",
-                               json_sprintf("%s is attached as a synchronous standby",
-                                            state->members[i].node->name)));
+        ha_report(ha, "ha.sync", state->primary->name,
+                  json_pack("{s:I, s:o}", "resolution_ms", (json_int_t) since_ms, "text",
+                            json_sprintf("%s is attached as a synchronous standby",
+                                         state->members[i].node->name)));
         watch->unsynced = false;
     }
 }
@@ -154,10 +146,10 @@ static void note_members(struct ha *ha, struct watch *watch, const struct ha_sta
         const struct ha_member *member = &state->members[i];
         if (watch->in_place[i] || !member->streaming || state->primary == NULL)
             continue;
-        watch_report(ha, "ha.rejoin", member->node->name,
-                     json_pack("{s:s, s:I, s:I, s:s}", "how", "streaming", "timeline",
-                               (json_int_t) member->timeline, "resolution_ms",
-                               (json_int_t) since_ms, "text", "observed streaming again"));
+        ha_report(ha, "ha.rejoin", member->node->name,
+                  json_pack("{s:s, s:I, s:I, s:s}", "how", "streaming", "timeline",
+                            (json_int_t) member->timeline, "resolution_ms", (json_int_t) since_ms,
+                            "text", "observed streaming again"));
     }
     take_places(watch, state);
 }
@@ -211,12 +203,6 @@ enum status watch_attend(struct ha *ha, struct watch *watch, struct error *err)
     return status;
 }
 
-static bool never(void *argument)
-{
-    (void) argument;
-    return false;
-}
-
 /*
  * Both ends of a replication connection say "streaming" for a while after its packets were dropped.
  * A standby is back when it has received what the primary had written at an earlier poll.
@@ -257,8 +243,8 @@ enum status watch_recover(struct ha *ha, struct watch *watch, int64_t deadline_n
             error_hint(err, "Recovery is the responsibility of %s.", ha->driver->whose);
             return STATUS_TIMEOUT;
         }
-        status = cluster_wait(ha->cluster, never, NULL, deadline_in_ms(RECOVERY_LOOK_MS), err);
-        if (status != STATUS_OK && status != STATUS_TIMEOUT)
+        status = cluster_pause(ha->cluster, RECOVERY_LOOK_MS, err);
+        if (status != STATUS_OK)
             return status;
     }
 }

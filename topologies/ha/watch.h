@@ -20,7 +20,5 @@ void watch_free(struct watch *watch);
 const struct topology_node *watch_primary(const struct watch *watch);
 /* The clients have had no acknowledgement for longer than is normal. */
 bool watch_writes_stalled(const struct ha *ha);
-/* One event for the journal; takes `details`. */
-void watch_report(struct ha *ha, const char *event, const char *node, json_t *details);
 
 #endif

@@ -21,6 +21,8 @@
 #include "topologies/topology.h"
 
 #define LAB_ROOT "/var/lib/ordeal/labs"
+/* PATH of the supervisor and of everything that runs on a node. */
+#define LAB_SEARCH_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 /* Paths on a node: where its volumes system, data and wal are mounted, and what lies there. */
 #define NODE_SYSTEM "/var/lib/ordeal"

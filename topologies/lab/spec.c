@@ -114,16 +114,9 @@ static const struct yaml_field volume_fields[] = {
     {.type = YAML_END},
 };
 
-static bool good_name(const char *name, size_t maximum)
-{
-    size_t length = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-");
-
-    return length > 0 && length <= maximum && name[length] == '\0' && name[0] != '-';
-}
-
 enum status lab_check_name(const char *name, struct error *err)
 {
-    if (good_name(name, LAB_NAME_MAX))
+    if (topology_name_is_valid(name, LAB_NAME_MAX))
         return STATUS_OK;
     return error_set(err, STATUS_INVALID,
                      "lab name \"%s\" must have 1 to %d of the characters a-z, 0-9 and -, and not "
@@ -239,30 +232,13 @@ static void read_archive(const struct yaml_node *section, struct lab_spec *spec,
 
 /* ---- nodes ---- */
 
-static const struct {
-    const char *name;
-    enum topology_role role;
-} roles[] = {{"database", ROLE_DATABASE}, {"client", ROLE_CLIENT}, {"power", ROLE_POWER},
-             {"archive", ROLE_ARCHIVE},   {"dcs", ROLE_DCS},       {"proxy", ROLE_PROXY}};
-
 static unsigned read_roles(const struct yaml_node *at, const char *const *names,
                            struct yaml_errors *errors)
 {
     unsigned found = 0;
 
-    for (size_t i = 0; names != NULL && names[i] != NULL; i++) {
-        unsigned role = 0;
-
-        for (size_t j = 0; j < sizeof(roles) / sizeof(roles[0]); j++)
-            if (strcmp(names[i], roles[j].name) == 0)
-                role = roles[j].role;
-        if (role == 0)
-            yaml_complain(
-                errors, at,
-                "unknown role %s, expected one of: database, client, power, archive, dcs, proxy",
-                names[i]);
-        found |= role;
-    }
+    for (size_t i = 0; names != NULL && names[i] != NULL; i++)
+        found |= topology_read_role(errors, at, names[i]);
     if ((found & ROLE_POWER) != 0 && found != ROLE_POWER)
         yaml_complain(errors, at,
                       "the power node cannot have another role: it runs outside the other nodes");
@@ -300,12 +276,12 @@ static void read_node(const struct yaml_node *at, struct lab_node *node, struct 
     struct node_section section = {.name = "", .zone = "", .swap = -1};
 
     yaml_read(at, node_fields, &section, errors);
-    if (!good_name(section.name, NODE_NAME_MAX) || strcmp(section.name, "switch") == 0)
+    if (!topology_name_is_valid(section.name, NODE_NAME_MAX) || strcmp(section.name, "switch") == 0)
         yaml_complain(errors, at,
                       "node name \"%s\" must have 1 to %d of the characters a-z, 0-9 and -, and "
                       "not be \"switch\"",
                       section.name, NODE_NAME_MAX);
-    if (!good_name(section.zone, LAB_NAME_MAX))
+    if (!topology_name_is_valid(section.zone, LAB_NAME_MAX))
         yaml_complain(errors, at, "zone \"%s\" must be made of a-z, 0-9 and -", section.zone);
     *node = (struct lab_node){.name = section.name,
                               .zone = section.zone,
@@ -386,7 +362,7 @@ static void read_root(struct arena *arena, const struct yaml_node *root, const c
     if (sections.schema != NULL && strcmp(sections.schema, "ordeal/lab-1") != 0)
         yaml_complain(errors, yaml_get(root, "schema"), "unknown schema %s, expected ordeal/lab-1",
                       sections.schema);
-    if (sections.name != NULL && !good_name(sections.name, LAB_NAME_MAX))
+    if (sections.name != NULL && !topology_name_is_valid(sections.name, LAB_NAME_MAX))
         yaml_complain(errors, yaml_get(root, "name"),
                       "name must have 1 to %d of the characters a-z, 0-9 and -", LAB_NAME_MAX);
     spec->name = sections.name;

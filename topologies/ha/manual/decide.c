@@ -179,7 +179,7 @@ static bool is_recovering(const struct ha_member *member)
 void decide_failover(const struct memory *memory, const struct ha_state *state,
                      const struct facts *facts, struct ruling *ret_ruling)
 {
-    const struct ha_member *primary = memory_member(state, memory->primary);
+    const struct ha_member *primary = ha_member_of(state, memory->primary);
     const struct ha_member *deposed = decide_deposed(memory, state);
     const struct ha_member *foreign = foreign_primary(memory, state);
     int64_t grace_ms = is_recovering(primary) ? facts->recovery_ms : facts->silent_ms;

@@ -141,7 +141,7 @@ bool elect_settled(const struct ha_state *before, const struct ha_state *now)
         if (!member->running || member->primary)
             continue;
         const struct ha_member *earlier =
-            before == NULL ? NULL : memory_member(before, member->node);
+            before == NULL ? NULL : ha_member_of(before, member->node);
         bool same = earlier != NULL && earlier->running && earlier->lsn == member->lsn;
         if (!same && !received(member))
             return false;

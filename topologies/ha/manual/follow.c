@@ -2,7 +2,7 @@
 #include "lib/base/owned.h"
 #include "topologies/ha/manual/runbook.h"
 
-enum { CALL_MS = 10000, ANSWER_MARGIN_MS = 1000 };
+enum { CALL_MS = 10000 };
 
 /* Without its slot the receiver would ask for it in vain, again and again. */
 enum status ha_follow(struct cluster *cluster, const struct topology_node *standby,

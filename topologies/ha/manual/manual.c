@@ -30,10 +30,7 @@ static void tell_text(struct runbook *runbook, const char *event, const char *no
     if (details == NULL)
         details = json_object();
     json_object_set_new(details, "text", json_string(text));
-    if (runbook->ha->event != NULL)
-        runbook->ha->event(runbook->ha->argument, event, node, details);
-    else
-        json_decref(details);
+    ha_report(runbook->ha, event, node, details);
 }
 
 static void write_text(char text[SAID_SIZE], const char *format, va_list args)
@@ -90,6 +87,18 @@ void runbook_tell_once(struct runbook *runbook, const char *event, const char *n
     tell_text(runbook, event, node, details, text);
 }
 
+enum status runbook_hold(struct runbook *runbook, const char *node, const char *what,
+                         const struct error *problem, struct error *err)
+{
+    if (problem->code == STATUS_ABORTED) {
+        if (err != NULL)
+            *err = *problem;
+        return STATUS_ABORTED;
+    }
+    runbook_tell_once(runbook, "ha.wait", node, NULL, "%s: %s", what, problem->message);
+    return STATUS_OK;
+}
+
 json_t *runbook_params(struct runbook *runbook)
 {
     return json_pack("{s:s}", "run", cluster_run(runbook->ha->cluster));
@@ -106,19 +115,6 @@ json_t *runbook_timed_params(struct runbook *runbook, int64_t timeout_ms)
 char *runbook_slot(struct arena *arena, const struct topology_node *node)
 {
     return slot_name_of(arena, node->application_name);
-}
-
-static bool never(void *argument)
-{
-    (void) argument;
-    return false;
-}
-
-enum status runbook_pause(struct runbook *runbook, int64_t ms, struct error *err)
-{
-    enum status status = cluster_wait(runbook->ha->cluster, never, NULL, deadline_in_ms(ms), err);
-
-    return status == STATUS_TIMEOUT ? STATUS_OK : status;
 }
 
 struct care *runbook_care(struct runbook *runbook, const struct topology_node *node)
@@ -140,7 +136,7 @@ void runbook_remember(struct runbook *runbook, const struct ha_state *state,
 
 static void note_primary(struct runbook *runbook, const struct ha_state *state)
 {
-    const struct ha_member *primary = memory_member(state, runbook->memory.primary);
+    const struct ha_member *primary = ha_member_of(state, runbook->memory.primary);
     bool starting = primary != NULL && ha_starting(primary);
 
     runbook->looked_ns = clock_boot_ns();
@@ -228,7 +224,7 @@ static enum status gather_votes(struct runbook *runbook, struct error *err)
         if (deadline_passed(deadline_ns))
             return error_set(err, STATUS_TIMEOUT, "%s did not catch up with %s within %d ms",
                              missing, runbook->memory.primary->name, VOTES_TIMEOUT_MS);
-        status = runbook_pause(runbook, VOTE_LOOK_MS, err);
+        status = cluster_pause(runbook->ha->cluster, VOTE_LOOK_MS, err);
         if (status != STATUS_OK)
             return status;
     }
@@ -236,7 +232,7 @@ static enum status gather_votes(struct runbook *runbook, struct error *err)
 
 static enum status start(struct runbook *runbook, const struct ha_state *state, struct error *err)
 {
-    runbook_remember(runbook, state, memory_member(state, state->primary));
+    runbook_remember(runbook, state, ha_primary(state));
     runbook->accepted_ns = clock_boot_ns();
     enum status status = gather_votes(runbook, err);
     if (status == STATUS_OK)
@@ -258,8 +254,8 @@ static enum status ask_for_primary(struct ha *ha, struct arena *arena, struct ha
             return error_set(err, STATUS_REFUSED,
                              "%zu of %zu database nodes are primary, expected exactly one",
                              ret_state->primary_count, ret_state->count);
-        status = cluster_wait(ha->cluster, never, NULL, deadline_in_ms(VOTE_LOOK_MS), err);
-        if (status != STATUS_TIMEOUT)
+        status = cluster_pause(ha->cluster, VOTE_LOOK_MS, err);
+        if (status != STATUS_OK)
             return status;
     }
 }
@@ -353,7 +349,7 @@ static enum status attend_calm(struct runbook *runbook, struct error *err)
 
 static void tell_detect(struct runbook *runbook, const struct ha_state *state, int64_t quiet)
 {
-    const struct ha_member *primary = memory_member(state, runbook->memory.primary);
+    const struct ha_member *primary = ha_member_of(state, runbook->memory.primary);
 
     if (runbook->alarmed)
         return;
@@ -374,7 +370,7 @@ static enum status attend_trouble(struct runbook *runbook, int64_t quiet, bool w
     enum status status = runbook_look(runbook, arena, &state, err);
     if (status != STATUS_OK)
         return status;
-    if (!writes_known && memory_member(&state, runbook->memory.primary)->primary &&
+    if (!writes_known && ha_member_of(&state, runbook->memory.primary)->primary &&
         runbook->stage == STAGE_CALM)
         return STATUS_OK;
     tell_detect(runbook, &state, quiet);

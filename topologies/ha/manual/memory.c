@@ -6,15 +6,6 @@
 
 #include "lib/data/json.h"
 
-const struct ha_member *memory_member(const struct ha_state *state,
-                                      const struct topology_node *node)
-{
-    for (size_t i = 0; i < state->count; i++)
-        if (state->members[i].node == node)
-            return &state->members[i];
-    return NULL;
-}
-
 const struct ha_member *memory_member_named(const struct ha_state *state, const char *name)
 {
     for (size_t i = 0; i < state->count; i++)
@@ -109,7 +100,7 @@ void memory_begin(struct memory *memory, struct arena *arena, const struct ha_st
 
 void memory_learn(struct memory *memory, const struct ha_state *state)
 {
-    const struct ha_member *primary = memory_member(state, memory->primary);
+    const struct ha_member *primary = ha_member_of(state, memory->primary);
 
     if (primary == NULL || !primary->primary || primary->timeline != memory->timeline)
         return;

@@ -56,8 +56,6 @@ json_t *memory_tell(const struct memory *memory);
 /* What memory_tell() told, with the nodes of `state`. False: its primary is none of them. */
 MUST_CHECK bool memory_recall(struct memory *memory, struct arena *arena,
                               const struct ha_state *state, const json_t *told);
-const struct ha_member *memory_member(const struct ha_state *state,
-                                      const struct topology_node *node);
 const struct ha_member *memory_member_named(const struct ha_state *state, const char *name);
 
 #endif

@@ -19,6 +19,8 @@ enum stage {
 };
 
 enum { SAID_SIZE = 1024 };
+/* The orchestrator waits this much longer than the agent works, so that its reason arrives. */
+enum { ANSWER_MARGIN_MS = 1000 };
 
 /* The last thing of a kind that was told of a node. */
 struct said {
@@ -70,10 +72,11 @@ json_t *runbook_params(struct runbook *runbook);
 json_t *runbook_timed_params(struct runbook *runbook, int64_t timeout_ms);
 /* The slot of a standby: its name with "-" turned into "_". */
 char *runbook_slot(struct arena *arena, const struct topology_node *node);
+/* A step failed: pass an abort on in `err`; report any other problem once, for a later retry. */
+MUST_CHECK enum status runbook_hold(struct runbook *runbook, const char *node, const char *what,
+                                    const struct error *problem, struct error *err);
 /* Does the promise count on a synchronous standby? */
 bool runbook_needs_standby(const struct runbook *runbook);
-/* Turn the loop for that long. */
-MUST_CHECK enum status runbook_pause(struct runbook *runbook, int64_t ms, struct error *err);
 struct care *runbook_care(struct runbook *runbook, const struct topology_node *node);
 /* Ask all members and learn from what they say; the state lives in `arena`. */
 MUST_CHECK enum status runbook_look(struct runbook *runbook, struct arena *arena,

@@ -17,27 +17,13 @@ enum {
     SETTLE_LOOK_MS = 100,
     PROMOTE_TIMEOUT_MS = 30000,
     SLOTS_TIMEOUT_MS = 5000,
-    COMMIT_TIMEOUT_MS = 5000,
-    /* the orchestrator waits longer than the agent works, so that the agent's reason arrives */
-    ANSWER_MARGIN_MS = 1000
+    COMMIT_TIMEOUT_MS = 5000
 };
 
 static enum status refuse(struct runbook *runbook, const char *node, const char *reason)
 {
     runbook_tell_once(runbook, "ha.refuse", node, json_pack("{s:s}", "reason", reason),
                       "not promoted: %s", reason);
-    return STATUS_OK;
-}
-
-static enum status hold(struct runbook *runbook, const char *node, const char *what,
-                        const struct error *problem, struct error *err)
-{
-    if (problem->code == STATUS_ABORTED) {
-        if (err != NULL)
-            *err = *problem;
-        return STATUS_ABORTED;
-    }
-    runbook_tell_once(runbook, "ha.wait", node, NULL, "%s: %s", what, problem->message);
     return STATUS_OK;
 }
 
@@ -78,8 +64,8 @@ static enum status stop_receivers(struct runbook *runbook, const struct ha_state
         json_decref(requests[i].result);
         stopped[of[i]] = requests[i].status == STATUS_OK;
         if (requests[i].status != STATUS_OK && status == STATUS_OK)
-            status = hold(runbook, requests[i].node, "could not stop the walreceiver",
-                          &requests[i].error, err);
+            status = runbook_hold(runbook, requests[i].node, "could not stop the walreceiver",
+                                  &requests[i].error, err);
     }
     return status;
 }
@@ -102,7 +88,7 @@ static enum status settle(struct runbook *runbook, struct arena *arena, struct h
             return STATUS_OK;
         before = now;
         first = false;
-        status = runbook_pause(runbook, SETTLE_LOOK_MS, err);
+        status = cluster_pause(runbook->ha->cluster, SETTLE_LOOK_MS, err);
         if (status != STATUS_OK)
             return status;
     }
@@ -189,7 +175,7 @@ static enum status remember_promoted(struct runbook *runbook, struct arena *aren
 
     if (status != STATUS_OK)
         return status;
-    const struct ha_member *chosen = memory_member(&state, runbook->chosen);
+    const struct ha_member *chosen = ha_member_of(&state, runbook->chosen);
     if (!chosen->primary)
         return STATUS_OK;
     runbook_remember(runbook, &state, chosen);
@@ -214,7 +200,7 @@ static enum status promote(struct runbook *runbook, struct arena *arena, struct 
     json_t *params = runbook_timed_params(runbook, PROMOTE_TIMEOUT_MS);
     if (cluster_call(runbook->ha->cluster, runbook->chosen->name, "postgres.promote", params,
                      PROMOTE_TIMEOUT_MS + ANSWER_MARGIN_MS, &result, &problem) != STATUS_OK)
-        return hold(runbook, runbook->chosen->name, "promotion failed", &problem, err);
+        return runbook_hold(runbook, runbook->chosen->name, "promotion failed", &problem, err);
     tell_promoted(runbook, json_number(result, "timeline", 0), json_text(result, "fork_lsn", ""));
     return remember_promoted(runbook, arena, err);
 }
@@ -280,10 +266,10 @@ static enum status take_requests(struct runbook *runbook, struct cluster_request
         else
             json_decref(requests[i].result);
         if (requests[i].status != STATUS_OK && status == STATUS_OK)
-            status = hold(runbook, requests[i].node,
-                          i == 0 ? "no commit acknowledged by the quorum yet"
-                                 : "not following the new primary yet",
-                          &requests[i].error, err);
+            status = runbook_hold(runbook, requests[i].node,
+                                  i == 0 ? "no commit acknowledged by the quorum yet"
+                                         : "not following the new primary yet",
+                                  &requests[i].error, err);
     }
     return status;
 }
@@ -311,7 +297,7 @@ static enum status open_after_commit(struct runbook *runbook, json_t *commit, st
 
     if (runbook_judge_commit(runbook, commit, &problem) != STATUS_OK ||
         runbook_open_endpoint(runbook, primary, &problem) != STATUS_OK)
-        return hold(runbook, primary->name, "the endpoint stays closed", &problem, err);
+        return runbook_hold(runbook, primary->name, "the endpoint stays closed", &problem, err);
     runbook->stage = STAGE_CALM;
     runbook_tell(runbook, "ha.route", primary->name,
                  json_pack("{s:b, s:I}", "waited", json_flag(commit, "waited", false), "ack_ns",
@@ -332,8 +318,8 @@ static enum status open_new_primary(struct runbook *runbook, const struct ha_sta
     if (cluster_call(runbook->ha->cluster, primary, "postgres.slots",
                      slot_params(runbook, state->arena), SLOTS_TIMEOUT_MS + ANSWER_MARGIN_MS, NULL,
                      &problem) != STATUS_OK)
-        return hold(runbook, primary, "could not create replication slots for the standbys",
-                    &problem, err);
+        return runbook_hold(runbook, primary, "could not create replication slots for the standbys",
+                            &problem, err);
     size_t count = commit_and_point(runbook, state, requests);
     enum status status = take_requests(runbook, requests, count, &commit, err);
     if (status != STATUS_OK || commit == NULL)
@@ -394,7 +380,8 @@ enum status runbook_fail_over(struct runbook *runbook, const struct ha_state *st
 
     enum status status = runbook_close_endpoint(runbook, &problem);
     if (status != STATUS_OK)
-        status = hold(runbook, primary->node->name, "could not close the endpoint", &problem, err);
+        status = runbook_hold(runbook, primary->node->name, "could not close the endpoint",
+                              &problem, err);
     if (status == STATUS_OK)
         status = runbook_fence_and_tell(runbook, primary->node, why, &fencing, err);
     if (status != STATUS_OK)
@@ -410,7 +397,7 @@ enum status runbook_fail_over(struct runbook *runbook, const struct ha_state *st
 enum status runbook_fail_over_further(struct runbook *runbook, const struct ha_state *state,
                                       struct error *err)
 {
-    const struct ha_member *chosen = memory_member(state, runbook->chosen);
+    const struct ha_member *chosen = ha_member_of(state, runbook->chosen);
     enum status status = STATUS_OK;
 
     if (runbook->stage == STAGE_PROMOTING) {
@@ -424,7 +411,7 @@ enum status runbook_fail_over_further(struct runbook *runbook, const struct ha_s
     }
     if (status != STATUS_OK || runbook->stage != STAGE_OPENING)
         return status;
-    if (!memory_member(state, runbook->memory.primary)->running)
+    if (!ha_member_of(state, runbook->memory.primary)->running)
         return runbook_act(runbook, state, true, err);
     return open_new_primary(runbook, state, err);
 }
@@ -464,7 +451,7 @@ static enum status wait_or_reopen(struct runbook *runbook, const struct facts *f
     if (facts->probe != PROBE_ACKNOWLEDGED || runbook->routed == node)
         return STATUS_OK;
     if (runbook_open_endpoint(runbook, node, &problem) != STATUS_OK)
-        return hold(runbook, node->name, "the endpoint stays closed", &problem, err);
+        return runbook_hold(runbook, node->name, "the endpoint stays closed", &problem, err);
     runbook_tell(runbook, "ha.route", node->name, NULL, "the endpoint routes to this node again");
     return STATUS_OK;
 }

@@ -38,9 +38,7 @@ void runbook_note(struct runbook *runbook)
     }
     json_decref(runbook->noted);
     runbook->noted = now;
-    if (runbook->ha->event != NULL)
-        runbook->ha->event(runbook->ha->argument, "ha.memory", runbook->memory.primary->name,
-                           json_incref(now));
+    ha_report(runbook->ha, "ha.memory", runbook->memory.primary->name, json_incref(now));
 }
 
 static bool recall_stage(struct runbook *runbook, const struct ha_state *state, const json_t *told)
@@ -62,8 +60,7 @@ static bool recall_stage(struct runbook *runbook, const struct ha_state *state, 
 static enum status heed_primary(struct runbook *runbook, const struct ha_state *state,
                                 struct error *err)
 {
-    const struct ha_member *primary =
-        state->primary == NULL ? NULL : memory_member(state, state->primary);
+    const struct ha_member *primary = ha_primary(state);
 
     if (primary == NULL)
         return STATUS_OK;

@@ -20,8 +20,7 @@ enum {
     POINT_TIMEOUT_MS = 5000,
     SLOTS_TIMEOUT_MS = 5000,
     COMMIT_TIMEOUT_MS = 5000,
-    COPY_TIMEOUT_MS = 120000,
-    ANSWER_MARGIN_MS = 1000
+    COPY_TIMEOUT_MS = 120000
 };
 
 /* ---- steps for one member ---- */
@@ -226,7 +225,7 @@ static enum status treat(struct runbook *runbook, const struct ha_member *member
 /* A data folder other than the one that served must not be started as the primary. */
 static void distrust_new_folder(struct runbook *runbook, const struct ha_state *state)
 {
-    const struct ha_member *member = memory_member(state, runbook->memory.primary);
+    const struct ha_member *member = ha_member_of(state, runbook->memory.primary);
 
     if (member->reachable && json_flag(member->state, "data_exists", true) &&
         strcmp(json_text(member->state, "incarnation", ""), runbook->memory.incarnation) != 0)
@@ -239,7 +238,7 @@ static void distrust_new_folder(struct runbook *runbook, const struct ha_state *
  */
 static bool old_primary_is_hopeless(struct runbook *runbook, const struct ha_state *state)
 {
-    const struct ha_member *member = memory_member(state, runbook->memory.primary);
+    const struct ha_member *member = ha_member_of(state, runbook->memory.primary);
     const struct care *care = runbook_care(runbook, runbook->memory.primary);
     bool gone = member->reachable && !json_flag(member->state, "data_exists", true);
 
@@ -252,8 +251,7 @@ static enum status settle_primary(struct runbook *runbook, const struct ha_state
                                   int64_t deadline_ns, struct error *err)
 {
     const struct ha_member *deposed = decide_deposed(&runbook->memory, state);
-    const struct ha_member *primary =
-        state->primary == NULL ? NULL : memory_member(state, state->primary);
+    const struct ha_member *primary = ha_primary(state);
     struct fencing fencing;
 
     if (runbook->ha->topology->archive.tool != NULL && runbook_all_is_lost(state))
@@ -338,14 +336,11 @@ static enum status tidy_slots(struct runbook *runbook, const struct ha_state *st
         enum status status = cluster_call(runbook->ha->cluster, member->node->name,
                                           "postgres.slots", slots_wanted(runbook, state, member),
                                           SLOTS_TIMEOUT_MS + ANSWER_MARGIN_MS, NULL, &problem);
-        if (status == STATUS_ABORTED) {
-            if (err != NULL)
-                *err = problem;
-            return status;
-        }
         if (status != STATUS_OK)
-            runbook_tell_once(runbook, "ha.wait", member->node->name, NULL,
-                              "could not update replication slots: %s", problem.message);
+            status = runbook_hold(runbook, member->node->name, "could not update replication slots",
+                                  &problem, err);
+        if (status != STATUS_OK)
+            return status;
     }
     return STATUS_OK;
 }
@@ -365,17 +360,9 @@ static enum status open_on_primary(struct runbook *runbook, struct error *err)
         status = runbook_judge_commit(runbook, commit, &problem);
     if (status == STATUS_OK)
         status = runbook_open_endpoint(runbook, primary, &problem);
-    if (status == STATUS_ABORTED) {
-        if (err != NULL)
-            *err = problem;
-        return status;
-    }
-    if (status == STATUS_OK)
-        runbook_tell(runbook, "ha.route", primary->name, NULL,
-                     "the endpoint now routes to this node");
-    else
-        runbook_tell_once(runbook, "ha.wait", primary->name, NULL, "the endpoint stays closed: %s",
-                          problem.message);
+    if (status != STATUS_OK)
+        return runbook_hold(runbook, primary->name, "the endpoint stays closed", &problem, err);
+    runbook_tell(runbook, "ha.route", primary->name, NULL, "the endpoint now routes to this node");
     return STATUS_OK;
 }
 
@@ -384,7 +371,7 @@ static enum status open_on_primary(struct runbook *runbook, struct error *err)
 static enum status treat_all(struct runbook *runbook, const struct ha_state *state,
                              int64_t deadline_ns, struct error *err)
 {
-    const struct ha_member *primary = memory_member(state, runbook->memory.primary);
+    const struct ha_member *primary = ha_member_of(state, runbook->memory.primary);
 
     for (size_t i = 0; i < state->count; i++) {
         enum status status =
@@ -447,7 +434,7 @@ enum status runbook_recover(struct runbook *runbook, int64_t deadline_ns, struct
             return status;
         if (deadline_passed(deadline_ns))
             return give_up(runbook, &why, err);
-        status = runbook_pause(runbook, PASS_MS, err);
+        status = cluster_pause(runbook->ha->cluster, PASS_MS, err);
         if (status != STATUS_OK)
             return status;
     }

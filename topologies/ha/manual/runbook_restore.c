@@ -12,7 +12,7 @@
 #include "topologies/archive/archiver.h"
 #include "topologies/ha/manual/runbook.h"
 
-enum { LOOK_MS = 200, ANSWER_MARGIN_MS = 1000 };
+enum { LOOK_MS = 200 };
 
 /* Certainly: one that does not answer may have all of it. */
 bool runbook_all_is_lost(const struct ha_state *state)
@@ -47,7 +47,7 @@ static enum status accept_folder(struct runbook *runbook, struct error *err)
 
     if (status == STATUS_OK)
         snprintf(memory->incarnation, sizeof memory->incarnation, "%s",
-                 json_text(memory_member(&state, memory->primary)->state, "incarnation", ""));
+                 json_text(ha_member_of(&state, memory->primary)->state, "incarnation", ""));
     runbook_care(runbook, memory->primary)->patient.deposed = false;
     return status;
 }
@@ -100,7 +100,7 @@ static enum status await_primary(struct runbook *runbook, const struct topology_
             return error_set(err, STATUS_TIMEOUT, "%s is still replaying WAL from the archive",
                              node->name);
         if (status == STATUS_OK)
-            status = runbook_pause(runbook, LOOK_MS, err);
+            status = cluster_pause(runbook->ha->cluster, LOOK_MS, err);
         if (status != STATUS_OK)
             return status;
     }
@@ -120,12 +120,5 @@ enum status runbook_restore(struct runbook *runbook, int64_t deadline_ns, struct
         status = await_primary(runbook, node, deadline_ns, &problem);
     if (status == STATUS_OK)
         return STATUS_OK;
-    if (status == STATUS_ABORTED) {
-        if (err != NULL)
-            *err = problem;
-        return status;
-    }
-    runbook_tell_once(runbook, "ha.wait", node->name, NULL, "the restore failed: %s",
-                      problem.message);
-    return STATUS_OK;
+    return runbook_hold(runbook, node->name, "the restore failed", &problem, err);
 }

@@ -24,8 +24,8 @@ static void report(struct patroni_lock *lock, const char *event, const char *tex
 {
     json_int_t since_ms = (clock_boot_ns() - lock->seen_ns) / NS_PER_MS;
 
-    watch_report(lock->ha, event, lock->holder->name,
-                 json_pack("{s:I, s:s}", "resolution_ms", since_ms, "text", text));
+    ha_report(lock->ha, event, lock->holder->name,
+              json_pack("{s:I, s:s}", "resolution_ms", since_ms, "text", text));
 }
 
 static void note_holder(struct patroni_lock *lock, const json_t *cluster)

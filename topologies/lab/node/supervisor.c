@@ -66,7 +66,7 @@ static enum status leave_caller(const char *lab, int *ready, struct error *err)
     close_range(4, ~0U, 0);
     setsid();
     clearenv();
-    setenv("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", 1);
+    setenv("PATH", LAB_SEARCH_PATH, 1);
     setenv("LC_ALL", "C.UTF-8", 1);
     return chdir("/") == 0 ? STATUS_OK : error_system(err, "could not change directory to /");
 }

@@ -152,7 +152,7 @@ static _Noreturn void become(const char *const *argv)
     signal(SIGINT, SIG_DFL);
     signal(SIGQUIT, SIG_DFL);
     signal(SIGPIPE, SIG_DFL);
-    setenv("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", 1);
+    setenv("PATH", LAB_SEARCH_PATH, 1);
     execvp(argv[0], (char *const *) (uintptr_t) argv);
     _exit(errno == ENOENT ? 127 : 126);
 }

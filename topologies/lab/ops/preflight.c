@@ -74,18 +74,22 @@ static enum status want_absent(const struct question *question, struct error *er
 
 /* ---- programs ---- */
 
-static bool on_path(const char *program)
+/* `folders` is a list like PATH. */
+static const char *find_in(struct arena *arena, const char *folders, const char *name)
 {
-    static const char *const folders[] = {"/usr/local/sbin", "/usr/local/bin", "/usr/sbin",
-                                          "/usr/bin",        "/sbin",          "/bin"};
-    char path[128];
-
-    for (size_t i = 0; i < sizeof(folders) / sizeof(folders[0]); i++) {
-        snprintf(path, sizeof(path), "%s/%s", folders[i], program);
-        if (access(path, X_OK) == 0)
-            return true;
+    while (folders != NULL && *folders != '\0') {
+        size_t length = strcspn(folders, ":");
+        const char *path = arena_printf(arena, "%.*s/%s", (int) length, folders, name);
+        if (path[0] == '/' && access(path, X_OK) == 0)
+            return path;
+        folders += length + (folders[length] == ':');
     }
-    return false;
+    return NULL;
+}
+
+static const char *find_program(struct arena *arena, const char *name)
+{
+    return find_in(arena, getenv("PATH"), name);
 }
 
 static enum status want_patroni(const struct question *question, struct error *err)
@@ -98,6 +102,7 @@ static enum status want_patroni(const struct question *question, struct error *e
 
 static enum status want_programs(const struct question *question, struct error *err)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     const struct {
         const char *program, *package;
         bool needed;
@@ -109,7 +114,7 @@ static enum status want_programs(const struct question *question, struct error *
                     {HAPROXY_PROGRAM, "haproxy", question->spec->ha.patroni}};
 
     for (size_t i = 0; i < sizeof(programs) / sizeof(programs[0]); i++)
-        if (programs[i].needed && !on_path(programs[i].program)) {
+        if (programs[i].needed && find_in(arena, LAB_SEARCH_PATH, programs[i].program) == NULL) {
             error_set(err, STATUS_REFUSED, "program %s is missing", programs[i].program);
             error_hint(err,
                        "Install the package %s, or run \"make deps\" to install all dependencies.",
@@ -117,20 +122,6 @@ static enum status want_programs(const struct question *question, struct error *
             return STATUS_REFUSED;
         }
     return STATUS_OK;
-}
-
-static const char *find_program(struct arena *arena, const char *name)
-{
-    const char *folders = getenv("PATH");
-
-    while (folders != NULL && *folders != '\0') {
-        size_t length = strcspn(folders, ":");
-        const char *path = arena_printf(arena, "%.*s/%s", (int) length, folders, name);
-        if (path[0] == '/' && access(path, X_OK) == 0)
-            return path;
-        folders += length + (folders[length] == ':');
-    }
-    return NULL;
 }
 
 /* What `make deps` has built lies where no PATH leads. */

@@ -1,16 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 #include "topologies/lab/ops/probe.h"
 
-#include <arpa/inet.h>
-#include <errno.h>
-#include <fcntl.h>
-#include <netinet/in.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 
+#include "faults/common/tcp_probe.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/pg/pg.h"
@@ -19,26 +15,14 @@
 
 enum { TRY_MS = 1000, LOOK_AGAIN_MS = 10 };
 
-static bool connect_within(int fd, const struct sockaddr_in *address, int64_t deadline_ns)
-{
-    struct pollfd poll_fd = {.fd = fd, .events = POLLOUT};
-    int failure = 0;
-    socklen_t length = sizeof(failure);
-
-    if (connect(fd, (const struct sockaddr *) address, sizeof(*address)) == 0)
-        return true;
-    if (errno != EINPROGRESS || poll(&poll_fd, 1, deadline_left_ms(deadline_ns)) != 1)
-        return false;
-    return getsockopt(fd, SOL_SOCKET, SO_ERROR, &failure, &length) == 0 && failure == 0;
-}
-
 bool probe_tcp(const char *address, int port, int64_t deadline_ns)
 {
-    struct sockaddr_in peer = {.sin_family = AF_INET, .sin_port = htons((uint16_t) port)};
-    OWNED_FD int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    enum tcp_outcome outcome = TCP_SILENT;
+    struct error ignored = {0};
 
-    return fd >= 0 && inet_pton(AF_INET, address, &peer.sin_addr) == 1 &&
-           connect_within(fd, &peer, deadline_ns);
+    return tcp_probe(address, port, deadline_left_ms(deadline_ns), &outcome, &ignored) ==
+               STATUS_OK &&
+           outcome == TCP_CONNECTED;
 }
 
 static enum status login(const char *lab, const char *address, int port, bool admin,

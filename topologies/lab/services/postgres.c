@@ -10,6 +10,7 @@
 #include "lib/base/owned.h"
 #include "lib/os/process.h"
 #include "lib/pg/pg_processes.h"
+#include "lib/pg/slot_name.h"
 #include "topologies/archive/archiver.h"
 #include "topologies/lab/files.h"
 #include "topologies/topology.h"
@@ -187,11 +188,11 @@ void lab_postgres_ident(struct buffer *text)
     buffer_puts(text, "ordeal root " USER_ADMIN "\nordeal " OS_USER " " USER_ADMIN "\n");
 }
 
-/* A slot's name: the node's, with '-' turned into '_'. */
 static void put_slot(struct buffer *text, const char *node)
 {
-    for (; *node != '\0'; node++)
-        buffer_append(text, *node == '-' ? "_" : node, 1);
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    buffer_puts(text, slot_name_of(arena, node));
 }
 
 void lab_postgres_follow(const struct lab_spec *spec, const struct lab_node *standby,
