@@ -31,7 +31,7 @@ static enum status make_parents(struct arena *arena, const char *path, struct er
     for (char *slash = strchr(copy + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
         *slash = '\0';
         if (mkdir(copy, 0755) != 0 && errno != EEXIST)
-            return error_system(err, "creating %s", copy);
+            return error_system(err, "could not create %s", copy);
         *slash = '/';
     }
     return STATUS_OK;
@@ -43,12 +43,13 @@ static enum status want_empty(const char *path, struct error *err)
     const struct dirent *entry;
 
     if (folder == NULL)
-        return error_system(err, "opening %s", path);
+        return error_system(err, "could not open %s", path);
     while ((entry = readdir(folder)) != NULL) {
         if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
             continue;
         error_set(err, STATUS_REFUSED, "the run directory %s is not empty", path);
-        error_hint(err, "Name another one with -o: what a run found is never overwritten.");
+        error_hint(
+            err, "Choose another directory with -o. Ordeal never overwrites the results of a run.");
         return STATUS_REFUSED;
     }
     return STATUS_OK;
@@ -78,7 +79,7 @@ static enum status make_unique(struct arena *arena, const char *path, const char
             break;
         candidate = arena_printf(arena, "%s-%d", path, i);
     }
-    return error_system(err, "creating %s", candidate);
+    return error_system(err, "could not create %s", candidate);
 }
 
 enum status files_outer_folder(struct arena *arena, const char *wanted, const char *name,
@@ -92,7 +93,7 @@ enum status files_outer_folder(struct arena *arena, const char *wanted, const ch
     if (wanted == NULL)
         return make_unique(arena, path, ret_folder, err);
     if (mkdir(path, 0755) != 0 && errno != EEXIST)
-        return error_system(err, "creating %s", path);
+        return error_system(err, "could not create %s", path);
     *ret_folder = path;
     return want_empty(path, err);
 }
@@ -107,7 +108,7 @@ enum status files_run_folder(struct arena *arena, const char *wanted, const char
     for (size_t i = 0; status == STATUS_OK && i < sizeof inner / sizeof inner[0]; i++) {
         const char *path = arena_printf(arena, "%s/%s", folder, inner[i]);
         if (mkdir(path, 0755) != 0)
-            status = error_system(err, "creating %s", path);
+            status = error_system(err, "could not create %s", path);
     }
     if (status == STATUS_OK)
         *ret_folder = folder;

@@ -214,7 +214,8 @@ static int unknown_command(char **argv)
     error_set(&err, STATUS_USAGE, "unknown command \"%s\"", argv[1]);
     const char *nearest = nearest_word(argv[1], names);
     if (nearest != NULL)
-        error_hint(&err, "Did you mean \"ordeal %s\"? \"ordeal --help\" lists all.", nearest);
+        error_hint(&err, "Did you mean \"ordeal %s\"? \"ordeal --help\" lists the commands.",
+                   nearest);
     else
         error_hint(&err, "\"ordeal --help\" lists the commands.");
     return command_fail(&err);
@@ -227,7 +228,7 @@ static int finish(int code)
 
     if (fflush(stdout) == 0 || code != EXIT_PASS)
         return code;
-    error_system(&err, "writing to stdout");
+    error_system(&err, "could not write to stdout");
     return command_fail(&err);
 }
 

@@ -70,8 +70,8 @@ static enum status load_server(struct comparing *comparing, int server,
     if (status == STATUS_OK)
         status = files_scenario(comparing->arena, scenario, topology, &file, err);
     if (status == STATUS_OK && file.profile != NULL)
-        status =
-            error_set(err, STATUS_USAGE, "--with: %s is a profile, not one scenario", scenario);
+        status = error_set(err, STATUS_USAGE,
+                           "--with: %s is a profile, but a single scenario is needed", scenario);
     if (status == STATUS_OK)
         *ret_options =
             (struct engine_options){.topology = topology,
@@ -347,19 +347,22 @@ static int run_compare(const struct invocation *invocation)
 static const struct command_option options[] = {
     {.name = "with",
      .value = "SCENARIO",
-     .help = "what is done to both, in each round; a second one is for B"},
+     .help = "scenario to run on both clusters in each round; a second --with applies to B"},
     {.name = "set",
      .value = "SETTINGS",
-     .help = "of PostgreSQL, for B's runs: 'work_mem=64kB'; repeated, there is a B for each"},
-    {.name = "rounds", .value = "N", .help = "that count, 10 without; a warm-up comes before them"},
+     .help = "PostgreSQL settings for B, such as 'work_mem=64kB'; repeat it to compare several "
+             "variants of B"},
+    {.name = "rounds",
+     .value = "N",
+     .help = "number of measured rounds, after one warm-up round (default: 10)"},
     {.name = "rounds-max",
      .value = "N",
-     .help = "go on up to so many while a measure is too uneven to tell"},
-    {.name = "measure", .value = "NAME", .help = "this one only; may be repeated"},
-    {.name = "output", .letter = 'o', .value = "DIR", .help = "run directory; must be empty"},
-    {.name = "seed", .value = "N", .help = "of every choice; else the scenario's, else drawn"},
-    {.name = "production", .help = "nodes that their owners call production may be used, too"},
-    {.name = "json", .help = "one JSON object on stdout instead of the table"},
+     .help = "add rounds, up to N, while a measure is too noisy"},
+    {.name = "measure", .value = "NAME", .help = "compare only this measure; may be repeated"},
+    OPTION_OUTPUT,
+    OPTION_SEED,
+    OPTION_PRODUCTION,
+    {.name = "json", .help = "print one JSON object instead of the table"},
     OPTION_VERBOSE,
     {.name = NULL},
 };
@@ -369,20 +372,21 @@ const struct command command_compare_servers = {
     .arguments = "A B",
     .minimum = SERVERS,
     .maximum = SERVERS,
-    .summary = "do a scenario to two clusters in turn, and say how they differ",
+    .summary = "run a scenario on two clusters in turn and compare the results",
     .text =
-        "A and B are topology files, or names of labs that are up; the same one twice shows "
-        "what chance does. Each round runs the scenario on both, one after the other, so that "
-        "a host that grows slower slows both. Of each measure the runs give the ratio of B to "
-        "A with its 95 % confidence interval. A difference is told when it is more than 2 %, "
-        "and when chance explains it, over all measures together, in at most one of a hundred "
-        "comparisons. A round counts when both runs passed.\n\n"
-        "With a second --with, B gets another scenario: the same server with and without a "
-        "setting or a pooler. Measures of steps with the same name are compared.\n\n"
-        "With --set PostgreSQL has these settings in B's runs, on every database node. Several "
-        "give a matrix, one factor at a time: each round runs A once and each B once.\n\n"
-        "Ends with 1 when B is worse in any measure or a run failed, with 2 when a measure "
-        "is too uneven to tell, or less than half of the rounds count: --measure asks for fewer.",
+        "A and B are topology files or names of running labs. Give the same one twice to see the "
+        "random variation. Each round runs the scenario on both, one after the other, so that a "
+        "host that slows down affects both alike. A round counts if both runs passed.\n\n"
+        "For each measure, the result is the ratio of B to A with its 95 % confidence interval. A "
+        "difference is reported if it exceeds 2 % and is significant at the 1 % level, corrected "
+        "for the number of measures.\n\n"
+        "With a second --with, B runs a different scenario, for example to compare one server with "
+        "and without a setting or a pooler. Measures of steps with the same name are compared.\n\n"
+        "--set applies PostgreSQL settings to every database node during B's runs. Each --set "
+        "defines one variant of B; each round runs A once and each variant once.\n\n"
+        "The exit code is 1 if B is worse in any measure or a run failed. It is 2 if a measure is "
+        "too noisy or fewer than half of the rounds count. Use --measure to compare fewer "
+        "measures.",
     .options = options,
     .run = run_compare,
 };

@@ -49,7 +49,7 @@ static const char *halt_words(struct arena *arena, const json_t *result, bool *r
 
     *ret_done = json_array_size(failed) == 0;
     for (size_t i = 0; i < json_array_size(failed); i++)
-        words = arena_printf(arena, "%s; NOT undone so far: %s: %s", words,
+        words = arena_printf(arena, "%s; NOT undone yet: %s: %s", words,
                              json_text(json_array_get(failed, i), "uid", "?"),
                              json_text(json_array_get(failed, i), "message", "?"));
     return words;
@@ -140,9 +140,9 @@ static size_t report(const struct lever *lever)
 
         done += told->done;
         if (!told->done && told->error.message[0] != '\0')
-            printf("%-12s NOT told: %s\n", told->node, told->error.message);
+            printf("%-12s NOT confirmed: %s\n", told->node, told->error.message);
         else if (!told->answered)
-            printf("%-12s NOT told: its agent does not answer\n", told->node);
+            printf("%-12s NOT confirmed: its agent does not answer\n", told->node);
     }
     return done;
 }
@@ -225,36 +225,38 @@ static int run_resume(const struct invocation *invocation)
 }
 
 static const struct command_option halt_options[] = {
-    {.name = "topology", .letter = 't', .value = "FILE", .help = "the lab that is up, without"},
-    {.name = "reason", .value = "TEXT", .help = "told to whoever is refused, and by status"},
+    OPTION_TOPOLOGY,
+    {.name = "reason",
+     .value = "TEXT",
+     .help = "reason to show in `ordeal status` and in refusals"},
     {.name = NULL},
 };
 
 const struct command command_halt = {
     .name = "halt",
     .arguments = "",
-    .summary = "the lever: undo every fault now, and begin none until `resume`",
-    .text = "Pulls the lever of every node of the topology, beside whatever run is under way: "
-            "active faults are undone at once, and no fault begins any more. The run ends as "
-            "aborted (3) and may still bring the cluster back. On a node itself, without network "
-            "and agent, the file `halt` in the agent's state folder does the same.\n\n"
-            "Ends with 5 when a node did not answer or a fault is not undone so far.",
+    .summary = "emergency stop: undo all faults and block new ones until `resume`",
+    .text = "Sets the emergency stop on every node of the topology, even during a run. Active "
+            "faults are undone immediately, and new faults are refused. A run in progress is "
+            "aborted (exit code 3) and may still recover the cluster.\n\n"
+            "To stop a node without the network or its agent, create the file `halt` in the "
+            "agent's state directory on that node.\n\n"
+            "The exit code is 5 if a node did not answer or a fault has not been undone yet.",
     .options = halt_options,
     .run = run_halt,
 };
 
 static const struct command_option resume_options[] = {
-    {.name = "topology", .letter = 't', .value = "FILE", .help = "the lab that is up, without"},
+    OPTION_TOPOLOGY,
     {.name = NULL},
 };
 
 const struct command command_resume = {
     .name = "resume",
     .arguments = "",
-    .summary = "release the lever: tests may begin again",
-    .text =
-        "Releases the lever of every node of the topology, whoever pulled it, and says who that "
-        "was and why. Ends with 5 when a node did not answer.",
+    .summary = "release the emergency stop",
+    .text = "Releases the emergency stop on every node of the topology, regardless of who set it, "
+            "and prints who set it and why. The exit code is 5 if a node did not answer.",
     .options = resume_options,
     .run = run_resume,
 };

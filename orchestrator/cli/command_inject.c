@@ -55,7 +55,7 @@ static enum status read_hold(struct inject *inject, struct error *err)
     if (!inject->single.fault->holds)
         return text == NULL ? STATUS_OK
                             : error_set(err, STATUS_USAGE,
-                                        "fault %s happens at an instant: --for has no meaning",
+                                        "fault %s is a one-shot fault: --for is not allowed",
                                         inject->single.fault->name);
     if (text == NULL)
         return error_set(err, STATUS_USAGE, "fault %s lasts until it is undone: --for is missing",
@@ -123,7 +123,7 @@ static enum status read_pair(struct inject *inject, const char *pair, struct err
     if (param == NULL) {
         error_set(err, STATUS_USAGE, "fault %s has no parameter %s", inject->single.fault->name,
                   key);
-        error_hint(err, "`ordeal faults %s` lists them.", inject->single.fault->name);
+        error_hint(err, "`ordeal faults %s` lists its parameters.", inject->single.fault->name);
         return STATUS_USAGE;
     }
     if (param->type == PARAM_NODES)
@@ -251,12 +251,15 @@ static int run_inject(const struct invocation *invocation)
 }
 
 static const struct command_option options[] = {
-    {.name = "topology", .letter = 't', .value = "FILE", .help = "the lab that is up, without"},
+    OPTION_TOPOLOGY,
     {.name = "target",
-     .value = "T",
-     .help = "a node, a role, or KEY=VALUE,... of node, role, zone, mode, process, link"},
-    {.name = "for", .value = "D", .help = "how long; compulsory for a fault that holds"},
-    {.name = "production", .help = "nodes that their owners call production may be used, too"},
+     .value = "TARGET",
+     .help =
+         "a node, a role, or KEY=VALUE,... with the keys node, role, zone, mode, process and link"},
+    {.name = "for",
+     .value = "DURATION",
+     .help = "duration of the fault; required except for one-shot faults"},
+    OPTION_PRODUCTION,
     {.name = "with", .value = "KEY=VALUE", .help = "a parameter of the fault; may be repeated"},
     {.name = NULL},
 };
@@ -266,11 +269,12 @@ const struct command command_inject = {
     .arguments = "FAULT",
     .minimum = 1,
     .maximum = 1,
-    .summary = "one fault without a scenario; waits, undoes, prints its effect",
-    .text = "Injects the fault, prints what was observed, holds it for the given time and undoes "
-            "it. Several nodes get it at one instant. SIGINT and SIGTERM end it early. There is no "
-            "load, no check and no HA manager: "
-            "an instant fault's damage is for the operator or the cluster to repair.",
+    .summary = "inject a single fault without a scenario",
+    .text = "Injects the fault, prints the observed effect, waits for the given duration and "
+            "undoes the fault. Several targets get the fault at the same time. SIGINT or SIGTERM "
+            "ends it early.\n\n"
+            "Ordeal runs no workload, no checks and no failover here. You or the cluster's HA "
+            "manager must repair the damage of a one-shot fault.",
     .options = options,
     .run = run_inject,
 };

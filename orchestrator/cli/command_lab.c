@@ -16,7 +16,7 @@
 #define OPTION_FILE                                                                                \
     {                                                                                              \
         .name = "topology", .letter = 't', .value = "FILE",                                        \
-        .help = "lab file; its name is the lab's, unless --name gives another"                     \
+        .help = "lab file; it also names the lab, unless --name is given"                          \
     }
 #define OPTION_NAME                                                                                \
     {                                                                                              \
@@ -101,18 +101,19 @@ static const struct command_option up_options[] = {
     OPTION_NAME,
     {.name = "manager",
      .value = "NAME",
-     .help = "HA manager instead of the file's; patroni adds etcd and HAProxy"},
+     .help = "HA manager to use instead of the one in the lab file; patroni adds etcd and HAProxy"},
     {.name = NULL}};
 
 const struct command command_lab_up = {
     .name = "lab up",
     .arguments = "",
-    .summary = "bring the lab up: PostgreSQL with replication in namespaces of this host",
-    .text = "Builds the nodes of a lab file (schema ordeal/lab-1; default: lab-quorum.yaml), each "
-            "with its own namespaces, volumes and agent, starts PostgreSQL on them and writes a "
-            "topology file, which other commands find by themselves. Nothing of the lab appears in "
-            "the host's network or mounts. Refused with exit code 4, before anything is changed, "
-            "when the lab is up already or the host lacks something.",
+    .summary = "start a lab: a replicated PostgreSQL cluster on this host",
+    .text = "Creates the nodes of a lab file (schema ordeal/lab-1; default: lab-quorum.yaml), each "
+            "with its own namespaces, volumes and agent. Starts PostgreSQL on them and writes a "
+            "topology file, which the other commands find automatically. The lab does not appear "
+            "in the host's network or mounts.\n\n"
+            "If the lab is already running or the host lacks a requirement, nothing is changed and "
+            "the exit code is 4.",
     .options = up_options,
     .run = run_up,
 };
@@ -140,10 +141,10 @@ static int run_down(const struct invocation *invocation)
 const struct command command_lab_down = {
     .name = "lab down",
     .arguments = "",
-    .summary = "take the lab down and remove everything of it",
+    .summary = "stop a lab and remove it",
     .text =
-        "Kills all that runs in the lab and removes its volumes, control groups and state. Also "
-        "clears away what a killed \"lab up\" left. Taking down a lab that is not up is fine.",
+        "Kills all processes of the lab and removes its volumes, cgroups and state, including the "
+        "leftovers of an interrupted \"lab up\". It is not an error if the lab is not running.",
     .options = lab_options,
     .run = run_down,
 };
@@ -162,7 +163,7 @@ static void print_postgres(const json_t *node)
     else if (json_flag(postgres, "silent", false))
         printf("down\n");
     else
-        printf("cannot be asked: %s\n", json_text(postgres, "error", ""));
+        printf("could not be queried: %s\n", json_text(postgres, "error", ""));
 }
 
 static void print_node(const json_t *node)
@@ -184,7 +185,7 @@ static void print_status(const json_t *status)
     json_t *node = NULL;
 
     printf("lab %s is %s, %.0f s, pid %lld\ntopology %s\n\n", json_text(status, "name", ""),
-           json_flag(status, "up", false) ? "up" : "half up",
+           json_flag(status, "up", false) ? "up" : "partly up",
            json_real_value(json_object_get(status, "up_s")),
            (long long) json_number(status, "pid", 0), json_text(status, "topology", ""));
     printf("node   zone  address       power     for         agent    postgres\n");
@@ -215,7 +216,7 @@ static int run_status(const struct invocation *invocation)
 const struct command command_lab_status = {
     .name = "lab status",
     .arguments = "",
-    .summary = "nodes of the lab: power, agent, role and timeline of PostgreSQL",
+    .summary = "show power, agent, role and timeline of each lab node",
     .options = status_options,
     .run = run_status,
 };
@@ -248,9 +249,8 @@ const struct command command_lab_exec = {
     .minimum = 1,
     .maximum = 1,
     .summary = "run a command on a node: lab exec NODE -- COMMAND...",
-    .text =
-        "Enters the node's namespaces as root and runs what follows \"--\" there. The exit code "
-        "is the command's, 128 + N when signal N ended it.",
+    .text = "Enters the node's namespaces as root and runs the command that follows \"--\". The "
+            "exit code is that of the command, or 128 + N if it was killed by signal N.",
     .options = lab_options,
     .run = run_exec,
 };
@@ -260,8 +260,8 @@ static const struct command_option power_options[] = {
     OPTION_NAME,
     {.name = "at",
      .value = "NS",
-     .help = "off and cut: at this instant of the host's boot clock, so that several nodes go "
-             "together"},
+     .help = "for off and cut: act at this time of the host's boot clock, so that several nodes "
+             "can lose power together"},
     {.name = NULL}};
 
 static enum status take_instant(const struct invocation *invocation, int64_t *ret_ns,
@@ -305,12 +305,14 @@ const struct command command_lab_power = {
     .arguments = "off|cut|on NODE",
     .minimum = 2,
     .maximum = 2,
-    .summary = "take a node's power away or give it back",
-    .text =
-        "off: the link goes down, then everything on the node is killed at once; what had been "
-        "written reaches the volumes. cut: the same, and the volumes are shut without a flush of "
-        "their log, so that what nobody had synced is gone. on: boot, with log replay; "
-        "PostgreSQL is left to the HA manager. Returns when the change is complete.",
+    .summary = "power a lab node off or on",
+    .text = "off: takes the network link down, then kills all processes of the node at once. Data "
+            "that was written still reaches the volumes.\n\n"
+            "cut: like off, but the volumes are shut down without flushing their log, so data that "
+            "was not synced is lost.\n\n"
+            "on: boots the node and replays the file system log. Starting PostgreSQL is left to "
+            "the HA manager.\n\n"
+            "The command returns when the change is complete.",
     .options = power_options,
     .run = run_power,
 };

@@ -21,7 +21,8 @@ static enum status read_days(const struct invocation *invocation, int64_t fallba
     }
     enum status status = units_integer(text, ret_days, err);
     if (status == STATUS_OK && (*ret_days < 1 || *ret_days > DAYS_MAX))
-        status = error_set(err, STATUS_USAGE, "--days %s is not in 1 to %d", text, DAYS_MAX);
+        status =
+            error_set(err, STATUS_USAGE, "--days %s is not a number from 1 to %d", text, DAYS_MAX);
     return status == STATUS_OK ? STATUS_OK : error_context(err, "--days");
 }
 
@@ -79,8 +80,8 @@ static enum status read_role(const struct invocation *invocation, enum tls_role 
     else {
         error_set(err, STATUS_USAGE, "--role %s is neither agent nor orchestrator",
                   text != NULL ? text : "(missing)");
-        error_hint(err, "Nodes get --role agent, the host that runs 'ordeal run' gets --role "
-                        "orchestrator.");
+        error_hint(err, "Use --role agent for nodes, and --role orchestrator for the host that "
+                        "runs `ordeal run`.");
         return STATUS_USAGE;
     }
     return STATUS_OK;
@@ -114,14 +115,15 @@ static int show(const struct invocation *invocation)
 }
 
 static const struct command_option init_options[] = {
-    {"topology", 't', "FILE", "make the certificates of its nodes and of the orchestrator, too"},
-    {"days", 0, "DAYS", "how long the CA is valid (default 3650)"},
+    {"topology", 't', "FILE",
+     "also issue certificates for this topology's nodes and the orchestrator"},
+    {"days", 0, "DAYS", "validity of the CA in days (default: 3650)"},
     {.name = NULL},
 };
 
 static const struct command_option issue_options[] = {
-    {"role", 0, "ROLE", "agent (of the node called NAME) or orchestrator"},
-    {"days", 0, "DAYS", "how long the certificate is valid (default 825)"},
+    {"role", 0, "ROLE", "agent (for the node called NAME) or orchestrator"},
+    {"days", 0, "DAYS", "validity of the certificate in days (default: 825)"},
     {.name = NULL},
 };
 
@@ -132,11 +134,11 @@ const struct command command_pki_init = {
     .arguments = "DIR",
     .minimum = 1,
     .maximum = 1,
-    .summary = "make the CA of a deployment, and with -t all of its certificates",
-    .text = "Creates the folder DIR (mode 0700) with ca.crt and ca.key. With -t also the "
-            "certificate and the key of the orchestrator and of each node; `ordeal pki issue` "
-            "makes further ones. Refused when there is a CA "
-            "already, since a new one makes every certificate of the old one worthless.",
+    .summary = "create a certificate authority and, with -t, all certificates",
+    .text = "Creates the directory DIR (mode 0700) with ca.crt and ca.key. With -t it also creates "
+            "a certificate and a key for the orchestrator and for each node; `ordeal pki issue` "
+            "creates more later. The command refuses to replace an existing CA, because that would "
+            "invalidate all of its certificates.",
     .options = init_options,
     .run = init,
 };
@@ -147,9 +149,9 @@ const struct command command_pki_issue = {
     .minimum = 2,
     .maximum = 2,
     .summary = "issue the certificate of a node or of the orchestrator",
-    .text = "Writes DIR/NAME.crt and DIR/NAME.key (mode 0600), replacing older ones. An agent's "
-            "NAME is the name of its node in the topology. Copy ca.crt and the two files to that "
-            "host; ca.key stays where it is.",
+    .text = "Writes DIR/NAME.crt and DIR/NAME.key (mode 0600), replacing existing files. For an "
+            "agent, NAME is the name of its node in the topology. Copy ca.crt and these two files "
+            "to that host. Do not copy ca.key.",
     .options = issue_options,
     .run = issue,
 };

@@ -86,20 +86,20 @@ static int run_plan(const struct invocation *invocation)
 }
 
 static const struct command_option options[] = {
-    {.name = "topology", .letter = 't', .value = "FILE", .help = "the lab that is up, without"},
-    {.name = "seed", .value = "N", .help = "for targets that leave a choice"},
+    OPTION_TOPOLOGY,
+    {.name = "seed", .value = "N", .help = "seed for choosing among several matching targets"},
     {.name = NULL},
 };
 
 const struct command command_plan = {
     .name = "plan",
-    .arguments = "SCENARIO",
+    .arguments = "SCENARIO|PROFILE",
     .minimum = 1,
     .maximum = 1,
-    .summary = "resolved targets, timeline, undo, what can be lost",
-    .text = "Connects to the cluster, resolves every target as it would be now, and prints the "
-            "timeline of the steps with what undoes them and what they put at stake. Nothing is "
-            "changed.",
+    .summary = "show what a scenario would do, without changing anything",
+    .text = "Connects to the cluster, resolves every target against the current roles, and prints "
+            "the timeline of the steps, how each fault is undone and what it puts at risk. Nothing "
+            "is changed.",
     .options = options,
     .run = run_plan,
 };

@@ -64,7 +64,7 @@ static enum status pin(struct replaying *replaying, struct error *err)
 static void tell_differences(const struct replay *replay)
 {
     for (size_t i = 0; i < json_array_size(replay->differences); i++)
-        fprintf(stderr, "not the same: %s\n",
+        fprintf(stderr, "differs from the recorded run: %s\n",
                 json_string_value(json_array_get(replay->differences, i)));
 }
 
@@ -80,11 +80,10 @@ static enum status judge_schedule(const struct replaying *replaying, int *exit_c
     if (status != STATUS_OK)
         return status;
     if (same) {
-        fputs("schedule: the same as in the run that was replayed\n", stderr);
+        fputs("schedule: identical to the recorded run\n", stderr);
         return STATUS_OK;
     }
-    fprintf(stderr, "schedule: not the same as in the run that was replayed\n%s",
-            buffer_text(&difference));
+    fprintf(stderr, "schedule: differs from the recorded run\n%s", buffer_text(&difference));
     if (*exit_code == EXIT_PASS)
         *exit_code = EXIT_INCONCLUSIVE;
     return STATUS_OK;
@@ -155,11 +154,15 @@ static int run_replay(const struct invocation *invocation)
 }
 
 static const struct command_option options[] = {
-    {.name = "topology", .letter = 't', .value = "FILE", .help = "that of the run, without"},
-    {.name = "output", .letter = 'o', .value = "DIR", .help = "run directory; must be empty"},
-    {.name = "follow-roles", .help = "the primary of today in the place of the one of then"},
-    {.name = "production", .help = "nodes that their owners call production may be used, too"},
-    {.name = "json", .help = "one JSON object on stdout instead of the summary"},
+    {.name = "topology",
+     .letter = 't',
+     .value = "FILE",
+     .help = "topology file (default: the one that the run used)"},
+    OPTION_OUTPUT,
+    {.name = "follow-roles",
+     .help = "put the current primary in place of the recorded run's primary"},
+    OPTION_PRODUCTION,
+    {.name = "json", .help = "print one JSON object instead of the summary"},
     OPTION_VERBOSE,
     {.name = NULL},
 };
@@ -169,15 +172,17 @@ const struct command command_replay = {
     .arguments = "RUN",
     .minimum = 1,
     .maximum = 1,
-    .summary = "do again exactly what a recorded run did",
-    .text = "Repeats the resolved schedule from the run's directory: the same faults with the same "
-            "parameters on the same nodes at the same offsets, the same load and seeds. The new "
-            "run directory holds it as replay.yaml and names the run that it replays.\n\n"
-            "Refused (4) when it would be another experiment: a node or a fault is not there any "
-            "more, a step had not begun, the roles have moved (see --follow-roles). What may "
-            "change the outcome all the same, as another version, is told before it begins. At the "
-            "end both schedules are compared; a replay that passed but did something else ends "
-            "with 2.",
+    .summary = "repeat exactly what a recorded run did",
+    .text =
+        "Repeats the schedule recorded in the run directory RUN: the same faults with the same "
+        "parameters on the same nodes at the same times, with the same workload and seeds. The new "
+        "run directory contains this schedule as replay.yaml and names the original run.\n\n"
+        "The replay is refused (exit code 4) if a node or a fault no longer exists, if a step of "
+        "the original run never started, or if the roles have changed (see --follow-roles). Other "
+        "differences that may affect the outcome, such as another version, are printed before the "
+        "replay starts.\n\n"
+        "At the end the two schedules are compared. If the replay passed but its schedule differs, "
+        "the exit code is 2.",
     .options = options,
     .run = run_replay,
 };

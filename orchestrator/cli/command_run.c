@@ -38,7 +38,8 @@ static enum status options_of(const struct running *running, const struct scenar
     enum status status = files_settings(running->invocation, 0, &ret_options->settings, err);
 
     if (status == STATUS_OK && invocation_repeated(running->invocation, "set", 1) != NULL)
-        status = error_set(err, STATUS_USAGE, "--set: all settings of a run go into one");
+        status = error_set(err, STATUS_USAGE,
+                           "--set can be given only once; separate the settings with semicolons");
     if (status != STATUS_OK)
         return status;
     return files_seed(running->invocation, scenario, &ret_options->seed, err);
@@ -298,16 +299,19 @@ static int run_run(const struct invocation *invocation)
 }
 
 static const struct command_option options[] = {
-    {.name = "topology", .letter = 't', .value = "FILE", .help = "the lab that is up, without"},
-    {.name = "output", .letter = 'o', .value = "DIR", .help = "run directory; must be empty"},
-    {.name = "seed", .value = "N", .help = "of every choice; else the scenario's, else drawn"},
-    {.name = "repeat", .value = "N", .help = "N runs, the injection spread over the HA loop"},
+    OPTION_TOPOLOGY,
+    OPTION_OUTPUT,
+    OPTION_SEED,
+    {.name = "repeat",
+     .value = "N",
+     .help = "run N times, spreading the injection time over the HA manager's loop interval"},
     {.name = "set",
      .value = "SETTINGS",
-     .help = "of PostgreSQL on every database node, for the run: 'work_mem=64kB; jit=off'"},
-    {.name = "strict", .help = "optional steps and scenarios that are skipped count"},
-    {.name = "production", .help = "nodes that their owners call production may be used, too"},
-    {.name = "json", .help = "one JSON object on stdout instead of the summary"},
+     .help = "PostgreSQL settings for all database nodes during the run, such as 'work_mem=64kB; "
+             "jit=off'"},
+    {.name = "strict", .help = "treat skipped optional steps and scenarios as inconclusive"},
+    OPTION_PRODUCTION,
+    {.name = "json", .help = "print one JSON object instead of the summary"},
     OPTION_VERBOSE,
     {.name = NULL},
 };
@@ -317,13 +321,17 @@ const struct command command_run = {
     .arguments = "SCENARIO|PROFILE",
     .minimum = 1,
     .maximum = 1,
-    .summary = "do a scenario to the cluster and judge what happened",
-    .text = "Preflight, baseline, method, recovery, checks, report. What happens goes to stderr "
-            "and into the run directory as it happens; the summary goes to stdout. SIGINT, "
-            "SIGTERM and SIGHUP undo everything, bring the cluster back, judge what was seen and "
-            "end the run with 3. A second one leaves as soon as everything is undone: nothing is "
-            "waited for but that, no evidence is collected, and a cluster that is not whole by "
-            "then ends the run with 5.",
+    .summary = "run a scenario or a profile and evaluate the result",
+    .text = "A run checks the cluster (preflight), measures a baseline, executes the scenario's "
+            "steps, waits for recovery and evaluates the checks. All evidence is saved in the run "
+            "directory.\n\n"
+            "The summary goes to stdout and progress goes to stderr. A terminal shows one status "
+            "line; a pipe gets a line for each phase and each fault. Warnings and errors always "
+            "get their own lines.\n\n"
+            "SIGINT, SIGTERM or SIGHUP aborts the run: Ordeal undoes all faults, recovers the "
+            "cluster, evaluates what it has recorded and exits with code 3. After a second signal "
+            "it exits as soon as all faults are undone, without waiting for recovery or collecting "
+            "evidence. The exit code is 5 if the cluster is not healthy by then.",
     .options = options,
     .run = run_run,
 };

@@ -36,7 +36,7 @@ static void print_member(const struct ha_member *member)
     printf("%-12s %-13s timeline %" PRIu32 "  %-14s %s\n", member->node->name, role_of(member),
            member->timeline, lsn,
            member->problem != NULL ? member->problem
-           : member->streaming     ? "streams"
+           : member->streaming     ? "streaming"
                                    : "");
 }
 
@@ -94,8 +94,8 @@ static void print_faults(const struct topology *topology, struct cluster *cluste
         }
     }
     if (asked < topology->node_count)
-        printf("%zu of %zu nodes told their faults; the agents of the others do not answer\n",
-               asked, topology->node_count);
+        printf("%zu of %zu nodes reported their faults; the other agents do not answer\n", asked,
+               topology->node_count);
     else if (total == 0)
         puts("no fault is active");
 }
@@ -140,7 +140,7 @@ static enum status show(struct arena *arena, const struct invocation *invocation
     }
     cluster_free(look);
     if (status == STATUS_OK && run != NULL)
-        printf("run %s is under way\n", run);
+        printf("run %s is in progress\n", run);
     else if (status == STATUS_OK)
         status = show_members(arena, topology, err);
     return status;
@@ -184,7 +184,7 @@ static void audit(struct arena *arena, const struct invocation *invocation,
     struct error error = {0};
 
     if (recover_audit(arena, topology, accept, &clean, &error) != STATUS_OK)
-        printf("NOT compared with what it was before: %s\n", error.message);
+        printf("could NOT compare the nodes with their earlier state: %s\n", error.message);
     *ret_clean = *ret_clean && clean;
 }
 
@@ -207,7 +207,7 @@ static enum status recover(struct arena *arena, const struct invocation *invocat
     if (status != STATUS_OK)
         return status;
     if (run != NULL)
-        printf("run %s is under way: it compares its nodes with before at its end\n", run);
+        printf("run %s is in progress; it checks its nodes for leftovers when it ends\n", run);
     else
         audit(arena, invocation, topology, ret_clean);
     return STATUS_OK;
@@ -226,10 +226,10 @@ static enum status want_dead(struct arena *arena, const struct topology *topolog
     cluster_free(look);
     if (status != STATUS_OK || serving == NULL)
         return status;
-    error_set(err, STATUS_REFUSED, "run %s is under way", serving);
+    error_set(err, STATUS_REFUSED, "run %s is in progress", serving);
     error_hint(err,
-               strcmp(serving, run) == 0 ? "End it with SIGINT: it undoes everything itself."
-                                         : "Wait for its end, then recover run %s.",
+               strcmp(serving, run) == 0 ? "Stop it with SIGINT. It then undoes its faults itself."
+                                         : "Wait until it has finished, then recover run %s.",
                run);
     return STATUS_REFUSED;
 }
@@ -271,25 +271,25 @@ static int run_recover(const struct invocation *invocation)
 }
 
 static const struct command_option options[] = {
-    {.name = "topology", .letter = 't', .value = "FILE", .help = "the lab that is up, without"},
+    OPTION_TOPOLOGY,
     {.name = NULL},
 };
 
 const struct command command_status = {
     .name = "status",
     .arguments = "",
-    .summary = "nodes, roles, active faults, the lever",
-    .text = "Asks every agent that answers: is its node halted, by whom and why, which faults are "
-            "active, which run is under way and, when there is none, who is primary and who "
-            "streams.",
+    .summary = "show nodes, roles, active faults and the emergency stop",
+    .text = "Queries every reachable agent. Shows which nodes are halted, by whom and why, which "
+            "faults are active and which run is in progress. If no run is in progress, it also "
+            "shows which node is primary and which standbys are streaming.",
     .options = options,
     .run = run_status,
 };
 
 static const struct command_option recover_options[] = {
-    {.name = "topology", .letter = 't', .value = "FILE", .help = "the lab that is up, without"},
+    OPTION_TOPOLOGY,
     {.name = "accept",
-     .help = "take the nodes as they are now: what they were before is forgotten"},
+     .help = "accept the current state of the nodes and discard their saved earlier state"},
     OPTION_VERBOSE,
     {.name = NULL},
 };
@@ -299,19 +299,19 @@ const struct command command_recover = {
     .arguments = "[RUN]",
     .minimum = 0,
     .maximum = 1,
-    .summary = "undo every fault on every node now; what is left?",
-    .text =
-        "Tells every agent to undo all that its journal holds open, of any run, also beside a run "
-        "that goes on. When none does, lets standbys follow the primary again whose replication a "
-        "dead run's failover had switched off, compares every node with what it was before the "
-        "last run that did not end clean, and prints what is left with the commands that remove "
-        "it. Ends with 5 when a node did not answer, a fault could not be undone or something is "
-        "left.\n\n"
-        "With the directory of a run whose orchestrator died, it ends that run as it would have "
-        "ended itself: asks what became of its faults, ends a failover that was under way (with "
-        "the HA manager manual) or waits for the cluster, stops its load, collects its ledgers, "
-        "drops its tables, compares every node with before, adds all of it "
-        "to the run's journal and reports: 3 when every node is confirmed clean, else 5.",
+    .summary = "undo all faults and report leftovers, or finish a run that died",
+    .text = "Without RUN, every agent undoes all faults in its journal, including those of a run "
+            "in progress. If no run is in progress, Ordeal then reconnects the standbys whose "
+            "replication an unfinished failover had disabled, compares every node with its state "
+            "before the last run that did not end clean, and prints the leftovers with the "
+            "commands that remove them. The exit code is 5 if a node did not answer, a fault could "
+            "not be undone, or there are leftovers.\n\n"
+            "RUN is the directory of a run whose orchestrator died. Ordeal finishes that run: it "
+            "undoes the faults, completes a failover that was in progress (with `ha: manual`) or "
+            "waits for the cluster to recover, stops the workload, collects the ledgers, drops the "
+            "workload's tables and checks every node for leftovers. All of this is added to the "
+            "run's journal and reported. The exit code is 3 if every node is confirmed clean, and "
+            "5 otherwise.",
     .options = recover_options,
     .run = run_recover,
 };

@@ -71,10 +71,10 @@ const struct command command_validate = {
     .arguments = "FILE...",
     .minimum = 1,
     .maximum = -1,
-    .summary = "all errors of topology and scenario files",
-    .text = "Reads each file as its schema says and prints every error with file, line and "
-            "column. Scenarios that follow a topology are checked against its nodes and zones. "
-            "Nothing is connected to.",
+    .summary = "check topology and scenario files for errors",
+    .text = "Validates each file against its schema and prints every error with file, line and "
+            "column. Scenarios listed after a topology are also checked against its nodes and "
+            "zones. The command does not connect to the cluster.",
     .options = options,
     .run = run_validate,
 };

@@ -50,9 +50,8 @@ enum status files_topology_named(struct arena *arena, const char *name,
     bool is_lab = lab_check_name(name, NULL) == STATUS_OK && access(lab, F_OK) == 0;
 
     if (!is_lab && access(name, F_OK) != 0) {
-        error_set(err, STATUS_NOT_FOUND, "no lab %s is up, and there is no such topology file",
-                  name);
-        error_hint(err, "ordeal lab status lists the labs.");
+        error_set(err, STATUS_NOT_FOUND, "%s is neither a running lab nor a topology file", name);
+        error_hint(err, "`ordeal lab status` lists the labs.");
         return STATUS_NOT_FOUND;
     }
     return load_topology(arena, is_lab ? lab : name, ret_topology, err);
@@ -93,7 +92,7 @@ static enum status connect_as(struct arena *arena, const struct topology *topolo
     uint32_t noise;
 
     if (getrandom(&noise, sizeof noise, 0) != (ssize_t) sizeof noise)
-        return error_system(err, "drawing a run id");
+        return error_system(err, "could not generate a run ID");
     options.run = arena_printf(arena, "%s-%08" PRIx32, what, noise);
     enum status status = cluster_new(topology, &options, &cluster, err);
     if (status != STATUS_OK)
@@ -140,7 +139,7 @@ enum status files_find_run(struct cluster *look, const struct topology *topology
                 : STATUS_OK;
 
         if (status != STATUS_OK)
-            return error_context(err, "asking %s", name);
+            return error_context(err, "could not query %s", name);
         const char *run = json_text(result, "run", NULL);
         *ret_run = run != NULL ? arena_strdup(arena, run) : NULL;
     }
@@ -181,7 +180,7 @@ enum status files_seed(const struct invocation *invocation, const struct scenari
         return STATUS_OK;
     }
     if (getrandom(&drawn, sizeof drawn, 0) != (ssize_t) sizeof drawn)
-        return error_system(err, "drawing a seed");
+        return error_system(err, "could not generate a seed");
     *ret_seed = drawn;
     return STATUS_OK;
 }

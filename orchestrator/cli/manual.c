@@ -1,38 +1,83 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/cli/manual.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
+
+#include "lib/base/owned.h"
+#include "orchestrator/base/terminal.h"
+#include "orchestrator/base/wrap.h"
+
+enum { HELP_WIDTH_MAX = 100, COMMAND_COLUMN = 19, OPTION_COLUMN = 25, CODE_COLUMN = 6 };
 
 static const struct {
     int code;
     const char *meaning;
 } exit_codes[] = {
-    {EXIT_PASS, "pass, and every node confirmed clean"},
+    {EXIT_PASS, "pass: all checks passed, and every node is confirmed clean"},
     {EXIT_FAIL, "fail: a check failed"},
-    {EXIT_INCONCLUSIVE, "inconclusive: a fault did not bite, a probe was blind, too little load"},
-    {EXIT_ABORTED, "aborted by a stop condition, a guard or the operator; everything undone"},
+    {EXIT_INCONCLUSIVE,
+     "inconclusive: a fault had no effect, evidence is missing, or the load was too low"},
+    {EXIT_ABORTED, "aborted by a stop condition, a guard or the operator; all faults were undone"},
     {EXIT_REFUSED, "refused before anything was changed"},
-    {EXIT_NOT_RECOVERED, "not recovered: a node is not confirmed clean; outranks every other"},
-    {EXIT_USAGE, "the command line is wrong"},
-    {EXIT_INTERNAL, "an error of Ordeal itself"},
+    {EXIT_NOT_RECOVERED,
+     "not recovered: a node is not confirmed clean; takes precedence over all other codes"},
+    {EXIT_USAGE, "invalid command line"},
+    {EXIT_INTERNAL, "internal error in Ordeal"},
 };
 
 #define EXIT_CODE_COUNT (sizeof exit_codes / sizeof exit_codes[0])
 
+static const char purpose[] =
+    "Ordeal injects failures into a highly available PostgreSQL cluster and checks that no "
+    "acknowledged commit is lost, that only one node accepts writes at a time, and that writes "
+    "return within the promised time.";
+
+static size_t help_width(void)
+{
+    size_t width = terminal_width(STDOUT_FILENO, HELP_WIDTH_MAX);
+
+    return width < HELP_WIDTH_MAX ? width : HELP_WIDTH_MAX;
+}
+
+/* A row of a list, whose description starts at `column`, or below a name that is too long. */
+static void put_row(struct buffer *text, const char *name, size_t column, const char *description)
+{
+    bool fits = strlen(name) + 4 <= column;
+
+    buffer_printf(text, "  %-*s%s", fits ? (int) column - 2 : 0, name, fits ? "" : "\n");
+    wrap_text(text, description, column, help_width());
+}
+
 void manual_overview(const struct command *const *commands, struct buffer *text)
 {
-    buffer_puts(text, "Ordeal puts a highly available PostgreSQL cluster through the failures that "
-                      "it must survive,\nand proves what happened.\n\nusage: ordeal COMMAND "
-                      "[OPTION]... [ARGUMENT]...\n\n");
+    wrap_text(text, purpose, 0, help_width());
+    buffer_puts(text, "\nusage: ordeal COMMAND [OPTION]... [ARGUMENT]...\n\n");
     for (; *commands != NULL; commands++)
-        buffer_printf(text, "  %-15s  %s\n", (*commands)->name, (*commands)->summary);
-    buffer_puts(text, "\n  COMMAND --help        what it takes\n"
-                      "  --manual              the manual page (ordeal --manual | man -l -)\n"
-                      "  --completion          completion for bash\n"
-                      "  --version             the version\n\nexit codes\n");
-    for (size_t i = 0; i < EXIT_CODE_COUNT; i++)
-        buffer_printf(text, "  %2d  %s\n", exit_codes[i].code, exit_codes[i].meaning);
+        put_row(text, (*commands)->name, COMMAND_COLUMN, (*commands)->summary);
+    buffer_puts(text, "\n");
+    put_row(text, "COMMAND --help", COMMAND_COLUMN, "describe a command and its options");
+    put_row(text, "--manual", COMMAND_COLUMN, "print the manual page (ordeal --manual | man -l -)");
+    put_row(text, "--completion", COMMAND_COLUMN, "print the completion script for bash");
+    put_row(text, "--version", COMMAND_COLUMN, "print the version");
+    buffer_puts(text, "\nexit codes\n");
+    for (size_t i = 0; i < EXIT_CODE_COUNT; i++) {
+        char code[16];
+
+        snprintf(code, sizeof code, "%2d", exit_codes[i].code);
+        put_row(text, code, CODE_COLUMN, exit_codes[i].meaning);
+    }
+}
+
+/* The summary as a sentence, then the paragraphs of the text. */
+static void describe(const struct command *command, struct buffer *description)
+{
+    buffer_printf(description, "%c%s.", toupper((unsigned char) command->summary[0]),
+                  command->summary + 1);
+    if (command->text != NULL)
+        buffer_printf(description, "\n\n%s", command->text);
 }
 
 static void option_name(const struct command_option *option, char *name, size_t size)
@@ -47,18 +92,20 @@ static void option_name(const struct command_option *option, char *name, size_t 
 
 void manual_command(const struct command *command, struct buffer *text)
 {
-    buffer_printf(text, "usage: ordeal %s %s%s\n\n%s.\n", command->name,
-                  command->options != NULL ? "[OPTION]... " : "", command->arguments,
-                  command->summary);
-    if (command->text != NULL)
-        buffer_printf(text, "\n%s\n", command->text);
+    OWNED_BUFFER struct buffer description = BUFFER(65536);
+
+    buffer_printf(text, "usage: ordeal %s%s%s%s\n\n", command->name,
+                  command->options != NULL ? " [OPTION]..." : "",
+                  command->arguments[0] != '\0' ? " " : "", command->arguments);
+    describe(command, &description);
+    wrap_text(text, buffer_text(&description), 0, help_width());
     if (command->options == NULL || command->options->name == NULL)
         return;
     buffer_puts(text, "\noptions\n");
     for (const struct command_option *option = command->options; option->name != NULL; option++) {
         char name[80];
         option_name(option, name, sizeof name);
-        buffer_printf(text, "  %-26s %s\n", name, option->help);
+        put_row(text, name, OPTION_COLUMN, option->help);
     }
 }
 
@@ -70,6 +117,8 @@ static void roff(struct buffer *text, const char *plain)
     for (; *plain != '\0'; plain++) {
         if (line_start && (*plain == '.' || *plain == '\''))
             buffer_puts(text, "\\&");
+        if (line_start && *plain == '\n')
+            buffer_puts(text, ".PP");
         if (*plain == '\\' || *plain == '-')
             buffer_puts(text, "\\");
         buffer_append(text, plain, 1);
@@ -79,18 +128,16 @@ static void roff(struct buffer *text, const char *plain)
 
 static void page_command(const struct command *command, struct buffer *text)
 {
+    OWNED_BUFFER struct buffer description = BUFFER(65536);
+
+    describe(command, &description);
     buffer_puts(text, ".SS ordeal ");
     roff(text, command->name);
     buffer_puts(text, " ");
     roff(text, command->arguments);
     buffer_puts(text, "\n");
-    roff(text, command->summary);
-    buffer_puts(text, ".\n");
-    if (command->text != NULL) {
-        buffer_puts(text, ".PP\n");
-        roff(text, command->text);
-        buffer_puts(text, "\n");
-    }
+    roff(text, buffer_text(&description));
+    buffer_puts(text, "\n");
     for (const struct command_option *option = command->options;
          option != NULL && option->name != NULL; option++) {
         char name[80];
@@ -109,13 +156,16 @@ void manual_page(const struct command *const *commands, struct buffer *text)
                 ".TH ORDEAL 1 \"\" \"ordeal " ORDEAL_VERSION "\" \"User Commands\"\n"
                 ".SH NAME\nordeal \\- chaos and stress tests for highly available PostgreSQL\n"
                 ".SH SYNOPSIS\n.B ordeal\nCOMMAND [OPTION]... [ARGUMENT]...\n"
-                ".SH DESCRIPTION\nOrdeal puts a highly available PostgreSQL cluster through "
-                "the failures that it must\nsurvive, and proves what happened: no "
-                "acknowledged commit lost, one writer at a time,\nwrites back within the "
-                "promised time.\n.SH COMMANDS\n");
+                ".SH DESCRIPTION\n");
+    roff(text, purpose);
+    buffer_puts(text, "\n.SH COMMANDS\n");
     for (; *commands != NULL; commands++)
         page_command(*commands, text);
-    buffer_puts(text, ".SH EXIT STATUS\n");
+    buffer_puts(
+        text, ".SH ENVIRONMENT\n.TP\n.B NO_COLOR\nIf set and not empty, the status line is not "
+              "highlighted.\n"
+              ".TP\n.B TERM\nIf unset or dumb, progress is printed as plain lines, as in a pipe.\n"
+              ".SH EXIT STATUS\n");
     for (size_t i = 0; i < EXIT_CODE_COUNT; i++) {
         buffer_printf(text, ".TP\n.B %d\n", exit_codes[i].code);
         roff(text, exit_codes[i].meaning);

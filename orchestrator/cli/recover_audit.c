@@ -21,7 +21,7 @@ static json_t *kept_before(const struct residue_audit *audit)
         const json_t *kept = json_object_get(requests[i].result, "kept");
         if (json_is_object(kept)) {
             json_object_set(before, requests[i].node, json_object_get(kept, "fingerprint"));
-            printf("%-12s compared with what it was before run %s\n", requests[i].node,
+            printf("%-12s compared with its state before run %s\n", requests[i].node,
                    json_text(kept, "run", "?"));
         }
         json_decref(requests[i].result);
@@ -45,8 +45,8 @@ static void print_found(const struct residue_audit *audit, const char *node, con
         if (remedy != NULL)
             printf("%-12s   on %s: %s\n", "", node, remedy);
         if (is_evidence(difference))
-            printf("%-12s   what that run wrote is lost then; `ordeal recover RUN`, with its "
-                   "directory, collects it before\n",
+            printf("%-12s   this deletes the data that the run wrote; to collect it first, run "
+                   "`ordeal recover RUN` with that run's directory\n",
                    "");
     }
 }
@@ -61,7 +61,7 @@ static const char *said_of(const struct residue_audit *audit, size_t index, bool
 {
     if (!audit->clean[index])
         return accept ? "accepted as it is" : "NOT clean";
-    return was_compared(audit, index) ? "clean" : "not compared: no state from before";
+    return was_compared(audit, index) ? "clean" : "not compared: no earlier state was saved";
 }
 
 static void print_compared(const struct residue_audit *audit)
@@ -71,7 +71,7 @@ static void print_compared(const struct residue_audit *audit)
     for (size_t i = 0; i < nodes; i++)
         missing += !was_compared(audit, i);
     if (missing > 0)
-        printf("%zu of %zu nodes not compared: no state from before\n", missing, nodes);
+        printf("%zu of %zu nodes not compared: no earlier state was saved\n", missing, nodes);
 }
 
 static bool conclude(const struct residue_audit *audit, bool accept)

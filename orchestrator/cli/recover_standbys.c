@@ -45,11 +45,11 @@ static void switch_on(const struct residue_audit *audit, const struct topology_n
     struct error error = {0};
 
     if (primary == NULL)
-        printf("%-12s follows nobody, and there is no single primary: `ordeal recover RUN`, with "
-               "the directory of the run that died, brings one back\n",
+        printf("%-12s has no upstream server, and there is no single primary; run `ordeal recover "
+               "RUN` with the directory of the run that died\n",
                standby->name);
     else if (ha_follow(audit->cluster, standby, primary, &error) == STATUS_OK)
-        printf("%-12s follows %s: its replication was switched off\n", standby->name,
+        printf("%-12s follows %s again; its replication had been disabled\n", standby->name,
                primary->name);
     else
         printf("%-12s does NOT follow %s: %s\n", standby->name, primary->name, error.message);

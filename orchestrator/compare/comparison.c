@@ -143,7 +143,7 @@ static bool reaches_far(const struct paired *paired)
 
 static const char *why_unclear(const struct paired *paired)
 {
-    return is_wide(paired) ? "too uneven to tell" : "too few rounds to tell";
+    return is_wide(paired) ? "too noisy to tell" : "too few rounds to tell";
 }
 
 static const char *finding_of(const struct comparison_line *line)
@@ -217,7 +217,7 @@ static void put_missing(const struct comparison *comparison, struct buffer *text
             const struct comparison_round *round = &comparison->rounds[i];
             const struct part *part = &round->of[server];
             if (part->folder == NULL)
-                buffer_printf(text, "round %zu: not done on %s\n", i, letters[server]);
+                buffer_printf(text, "round %zu: not run on %s\n", i, letters[server]);
             else if (part->exit_code != EXIT_PASS)
                 buffer_printf(text, "round %zu%s: %s on %s, see %s/summary.txt\n", i,
                               round->warm_up ? " (warm-up)" : "", part->verdict, letters[server],
@@ -239,7 +239,7 @@ static void put_line(const struct comparison_line *line, size_t counted, struct 
 
     buffer_printf(text, "%-26s", line->measure.name);
     if (paired->count < PAIRED_LEAST) {
-        buffer_printf(text, "  measured on both in %zu %s only: %d are needed\n", paired->count,
+        buffer_printf(text, "  measured on both in only %zu %s; %d are needed\n", paired->count,
                       paired->count == 1 ? "round" : "rounds", PAIRED_LEAST);
         return;
     }
@@ -249,7 +249,8 @@ static void put_line(const struct comparison_line *line, size_t counted, struct 
         buffer_printf(text, "  %s: B is %.3g times A", finding_of(line), paired->ratio);
     else
         buffer_printf(text, "  %s",
-                      is_finding(line, "unclear") ? why_unclear(paired) : "no difference shown");
+                      is_finding(line, "unclear") ? why_unclear(paired)
+                                                  : "no significant difference");
     buffer_printf(text, " (%.3g to %.3g)\n", paired->low, paired->high);
     if (paired->count < counted)
         buffer_printf(text, "%-26s  measured on both in %zu of these rounds\n", "", paired->count);
@@ -271,17 +272,18 @@ void comparison_text(const struct comparison *comparison, struct buffer *text)
                   comparison->wished, comparison->seed);
     put_missing(comparison, text);
     if (comparison->line_count == 0) {
-        buffer_puts(text, "nothing was compared: no measure in a round that counts\n");
+        buffer_puts(text, "nothing was compared: the rounds that count have no measures\n");
         return;
     }
-    buffer_printf(text, "\n%-26s %12s %12s  B / A (with 95 %% confidence)\n", "measure", "A", "B");
+    buffer_printf(text, "\n%-26s %12s %12s  B / A (95 %% confidence interval)\n", "measure", "A",
+                  "B");
     for (size_t i = 0; i < comparison->line_count; i++)
         put_line(&comparison->lines[i], comparison->counted, text);
 }
 
 void comparison_table(const struct comparison *comparisons, size_t count, struct buffer *text)
 {
-    buffer_printf(text, "%-36s %-26s B / A\n", "B with", "differs in");
+    buffer_printf(text, "%-36s %-26s B / A\n", "settings of B", "differs in");
     for (size_t i = 0; i < count; i++) {
         const char *settings = comparisons[i].settings;
         for (size_t j = 0; j < comparisons[i].line_count; j++) {

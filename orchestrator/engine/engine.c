@@ -133,7 +133,7 @@ static void on_connection(void *argument, const struct topology_node *node, bool
         samples_connected(engine, node);
         injections_connected(engine, node);
     } else {
-        journal_note(engine->journal, "lost %s: %s", node->name, reason->message);
+        journal_note(engine->journal, "lost the connection to %s: %s", node->name, reason->message);
     }
 }
 
@@ -211,8 +211,8 @@ void engine_leavable(struct engine *engine, bool yes)
 static const char *signal_words(const struct engine *engine)
 {
     if (engine_hurried(engine))
-        return "leaving as soon as everything is undone";
-    return engine->winding_up ? "everything is being put back already" : "undoing what is active";
+        return "exiting as soon as all faults are undone";
+    return engine->winding_up ? "cleanup is already in progress" : "undoing active faults";
 }
 
 /* The first ends the run in order; the second gives up all that undoes nothing. */
@@ -415,7 +415,8 @@ static enum status hold_back(struct engine *engine, struct error *err)
 
     if (status != STATUS_FAILED)
         return status;
-    error_hint(err, "It was healthy when the run began: find out what happened to it meanwhile.");
+    error_hint(
+        err, "The cluster was healthy when the run started. Find out what has changed since then.");
     return error_context(err, "no fault was injected");
 }
 

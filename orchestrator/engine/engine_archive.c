@@ -89,7 +89,7 @@ void archive_clean(struct engine *engine, const char *node, const char *folder)
                      json_pack("{s:s, s:s, s:i}", "run", engine->run, "folder", folder,
                                "timeout_ms", (int) CLEAN_MS),
                      CLEAN_MS + ARCHIVE_ANSWER_MS, &result, &error) != STATUS_OK)
-        journal_note(engine->journal, "%s is left on %s: %s", folder, node, error.message);
+        journal_note(engine->journal, "could not remove %s on %s: %s", folder, node, error.message);
 }
 
 /* ---- before ---- */
@@ -104,7 +104,7 @@ static enum status ask_backups(struct engine *engine, const struct archiver *arc
     int64_t backup_ms = engine->topology->archive.backup_ms;
     int64_t within_ms = backup_ms < LIST_MS ? backup_ms : LIST_MS;
 
-    archive_announce(engine, "base backups are listed on", node, within_ms);
+    archive_announce(engine, "listing base backups on", node, within_ms);
     enum status status =
         archive_ask(engine, node, archiver_argv(archiver->list, &use), within_ms, &result, err);
     const char *text = json_text(result, "text", "");
@@ -163,12 +163,13 @@ static enum status take_earlier(struct engine *engine, const json_t *backups,
     if (wanted == 0)
         return STATUS_OK;
     if (backups == NULL)
-        return error_set(err, STATUS_UNREACHABLE, "the earlier base backups could not be listed");
+        return error_set(err, STATUS_UNREACHABLE, "could not list the earlier base backups");
     if (json_array_size(backups) < wanted) {
         error_set(err, STATUS_NOT_FOUND,
-                  "the checks ask for %zu base backups from before the run, and %zu were found",
+                  "the checks need %zu base backups from before the run, but %zu were found",
                   wanted, json_array_size(backups));
-        error_hint(err, "Make one, or take `earlier` out of the checks archive and restore.");
+        error_hint(err,
+                   "Take a base backup, or remove `earlier` from the archive and restore checks.");
         return STATUS_NOT_FOUND;
     }
     snprintf(engine->archive.oldest, sizeof engine->archive.oldest, "%s",
@@ -180,7 +181,8 @@ static enum status take_earlier(struct engine *engine, const json_t *backups,
         return STATUS_OK;
     const char *begin = json_text(archiver_newest(backups, looked), "first", "");
     if (strlen(begin) != WAL_NAME_SIZE - 1)
-        return error_set(err, STATUS_PROTOCOL, "the archiver does not say where its backups begin");
+        return error_set(err, STATUS_PROTOCOL,
+                         "the archiver does not report the first WAL segment of its backups");
     memcpy(first, begin, WAL_NAME_SIZE);
     return STATUS_OK;
 }
@@ -207,10 +209,9 @@ static enum status keep_name(struct engine *engine, const struct archiver *archi
     if (status != STATUS_OK)
         return status;
     if (name == NULL || is_among(earlier, name))
-        return error_set(
-            err, STATUS_FAILED,
-            "%s said that it had made a base backup, and lists no new one that is whole",
-            archiver->name);
+        return error_set(err, STATUS_FAILED,
+                         "%s reported a successful base backup, but lists no new complete backup",
+                         archiver->name);
     snprintf(engine->archive.backup, sizeof engine->archive.backup, "%s", name);
     return STATUS_OK;
 }
@@ -226,7 +227,7 @@ static enum status back_up(struct engine *engine, const struct archiver *archive
                                (json_int_t) topology->archive.backup_ms, "busy", archiver->busy,
                                "argv", archiver_argv(archiver->backup, &use));
 
-    archive_announce(engine, "a base backup of", node, topology->archive.backup_ms);
+    archive_announce(engine, "taking a base backup of", node, topology->archive.backup_ms);
     enum status status =
         cluster_call(engine->cluster, node, "archive.backup", params,
                      topology->archive.backup_ms + ARCHIVE_ANSWER_MS, &result, err);
@@ -330,9 +331,9 @@ static enum status find_target(const struct engine *engine, const struct ha_memb
     if (to_the_end(engine))
         return STATUS_OK;
     if (point->lsn[0] == '\0' || point->time[0] == '\0')
-        return error_set(err, STATUS_NOT_FOUND,
-                         "no primary was seen after the last fault had begun: there is no point to "
-                         "restore to");
+        return error_set(
+            err, STATUS_NOT_FOUND,
+            "no primary was seen after the last fault started, so there is no recovery target");
     /* "at": what the end is held against. By its time, the server stops before the first commit
        that is later; its clock was read after its position. */
     const char *at = reachable(point, primary);
@@ -385,7 +386,7 @@ static void restore(struct engine *engine, const struct archiver *archiver,
     use = archiver_latest(archiver, use);
     enum status status = find_target(engine, primary, &target, &error);
 
-    archive_announce(engine, "a restore on", node->name, topology->archive.restore_ms);
+    archive_announce(engine, "restoring a backup on", node->name, topology->archive.restore_ms);
     if (status == STATUS_OK)
         status = cluster_call(
             engine->cluster, node->name, "archive.restore",

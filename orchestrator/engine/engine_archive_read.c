@@ -157,7 +157,8 @@ static void journal_archive(struct engine *engine, const struct archiver *archiv
 
     if (status != STATUS_OK || is_foreign(result)) {
         const char *primary = range->primary->node->name;
-        archive_announce(engine, "it is read through its archiver on", primary, range->within_ms);
+        archive_announce(engine, "reading the archive through the archiver on", primary,
+                         range->within_ms);
         if (scan(engine, primary, range, through_archiver(engine, archiver, range), &other, NULL) ==
             STATUS_OK) {
             json_object_set_new(other, "through", json_string(archiver->name));
@@ -188,7 +189,7 @@ static void journal_verify(struct engine *engine, const struct archiver *archive
     json_t *complaints = json_array();
     struct error error = {0};
 
-    archive_announce(engine, "the archiver verifies on", node, range->within_ms);
+    archive_announce(engine, "running the archiver's verification on", node, range->within_ms);
     enum status status = archive_ask(engine, node, archiver_argv(archiver->verify, &use),
                                      range->within_ms, &answer, &error);
     if (status == STATUS_OK)
@@ -211,7 +212,7 @@ void archive_read(struct engine *engine, const struct archiver *archiver,
     archive_name_at(primary,
                     finished > 0 ? finished - 1 : primary->lsn - (uint64_t) range.segment_bytes,
                     range.last);
-    archive_announce(engine, "the archive is read on", archive_reader(engine)->name,
+    archive_announce(engine, "reading the archive on", archive_reader(engine)->name,
                      range.within_ms);
     journal_archive(engine, archiver, &range);
     journal_verify(engine, archiver, &range);

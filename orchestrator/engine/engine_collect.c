@@ -40,16 +40,16 @@ static enum status write_chunk(int fd, const char *text, const char *path, size_
     size_t length = strlen(text);
 
     if (length % 4 != 0 || length > CHUNK_MAX * 4 / 3 + 8)
-        return error_set(err, STATUS_PROTOCOL, "a part of %s is not base64", path);
+        return error_set(err, STATUS_PROTOCOL, "received invalid base64 data for %s", path);
     OWNED_ARENA struct arena *arena = arena_new();
     unsigned char *bytes = arena_alloc(arena, length / 4 * 3 + 4);
     int count = EVP_DecodeBlock(bytes, (const unsigned char *) text, (int) length);
     if (count < 0)
-        return error_set(err, STATUS_PROTOCOL, "a part of %s is not base64", path);
+        return error_set(err, STATUS_PROTOCOL, "received invalid base64 data for %s", path);
     for (size_t i = length; i > 0 && text[i - 1] == '='; i--)
         count--;
     if (write(fd, bytes, (size_t) count) != count)
-        return error_system(err, "writing %s", path);
+        return error_system(err, "could not write %s", path);
     *ret_length = (size_t) count;
     return STATUS_OK;
 }
@@ -75,7 +75,7 @@ static enum status fetch_into(struct engine *engine, const char *node, const cha
         if (json_flag(result, "end", false) || offset >= json_number(result, "size", 0))
             return STATUS_OK;
         if (length == 0)
-            return error_set(err, STATUS_PROTOCOL, "%s of %s ends early", name, node);
+            return error_set(err, STATUS_PROTOCOL, "file %s from %s is truncated", name, node);
     }
 }
 
@@ -87,7 +87,7 @@ enum status collect_file(struct engine *engine, const char *node, const char *na
     buffer_printf(&path, "%s/%s/%s", engine->options->folder, folder, base_of(name));
     OWNED_FD int fd = open(buffer_text(&path), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
     if (fd < 0)
-        return error_system(err, "creating %s", buffer_text(&path));
+        return error_system(err, "could not create %s", buffer_text(&path));
     return fetch_into(engine, node, name, fd, buffer_text(&path), err);
 }
 
@@ -147,7 +147,7 @@ static enum status read_tokens(struct engine *engine, const char *node, json_t *
                                       budget_ms + FILE_MS, ret_result, err);
 
     if (status == STATUS_TIMEOUT)
-        return error_context(err, "not within the budget of %s",
+        return error_context(err, "exceeded the time limit of %s",
                              units_duration_text(budget_ms, words, sizeof words));
     return status;
 }
@@ -201,9 +201,10 @@ static enum status wait_replayed(struct engine *engine, uint64_t lsn, struct err
         if (status == STATUS_OK && all_replayed(&state, lsn))
             return STATUS_OK;
         if (status == STATUS_OK && deadline_passed(deadline_ns))
-            return error_set(err, STATUS_TIMEOUT,
-                             "standbys have not replayed the primary's position within %d s",
-                             REPLAY_MS / 1000);
+            return error_set(
+                err, STATUS_TIMEOUT,
+                "the standbys did not replay up to the primary's WAL position within %d s",
+                REPLAY_MS / 1000);
         if (status == STATUS_OK)
             status = engine_pause(engine, REPLAY_LOOK_MS, err);
         if (status != STATUS_OK)
@@ -289,7 +290,8 @@ static void journal_quorum_wait(struct engine *engine, const char *primary)
 
     if (cluster_call(engine->cluster, primary, "postgres.quorum-wait", params, QUORUM_MS + STATE_MS,
                      &result, &error) != STATUS_OK) {
-        journal_note(engine->journal, "watching a commit wait: %s", error.message);
+        journal_note(engine->journal, "could not verify that a commit waits for a standby: %s",
+                     error.message);
         return;
     }
     json_t *event = json_pack("{s:s}", "node", primary);
@@ -307,7 +309,7 @@ static void collect_database(struct engine *engine)
     struct error error = {0};
 
     if (engine_members(engine, arena, &before, &error) != STATUS_OK) {
-        journal_note(engine->journal, "asking the members: %s", error.message);
+        journal_note(engine->journal, "could not get the state of the members: %s", error.message);
         return;
     }
     const struct ha_member *primary = ha_primary(&before);
@@ -324,7 +326,7 @@ static void collect_database(struct engine *engine)
         journal_note(engine->journal, "%s", error.message);
     if (engine->ha.driver->state(&engine->ha, arena, &state, &error) != STATUS_OK ||
         (primary = ha_primary(&state)) == NULL) {
-        journal_note(engine->journal, "the primary went away during the checks");
+        journal_note(engine->journal, "lost the primary during the checks");
         return;
     }
     journal_replication(engine, &state, primary, reached);

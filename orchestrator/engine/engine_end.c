@@ -52,7 +52,7 @@ void engine_wind_up(struct engine *engine)
     engine_leavable(engine, false);
     collect_integrity(engine);
     if (load_drop(engine, &error) != STATUS_OK) {
-        journal_note(engine->journal, "dropping the workload's tables: %s", error.message);
+        journal_note(engine->journal, "could not drop the workload's tables: %s", error.message);
         engine->clean = false;
     }
     residue_after(engine);
@@ -83,7 +83,7 @@ static void close_sessions(struct engine *engine)
     cluster_call_all(engine->cluster, requests, count);
     for (size_t i = 0; i < count; i++) {
         if (requests[i].status != STATUS_OK)
-            journal_note(engine->journal, "closing the session of %s: %s", requests[i].node,
+            journal_note(engine->journal, "could not close the session on %s: %s", requests[i].node,
                          requests[i].error.message);
         json_decref(requests[i].result);
     }

@@ -83,8 +83,8 @@ static enum status wait_streaming(struct engine *engine, const char *node, struc
         if (status == STATUS_OK && streams(&state, node))
             return STATUS_OK;
         if (status == STATUS_OK && deadline_passed(deadline_ns))
-            return error_set(err, STATUS_TIMEOUT, "%s does not stream %d s after its start", node,
-                             STREAM_MS / 1000);
+            return error_set(err, STATUS_TIMEOUT, "%s is not streaming %d s after it was started",
+                             node, STREAM_MS / 1000);
         if (status == STATUS_OK)
             status = engine_pause(engine, LOOK_MS, err);
         if (status != STATUS_OK)
@@ -106,14 +106,15 @@ static void checksums(struct examination *all, const char *node)
     int64_t bad = json_number(result, "bad", 0);
     if (bad > 0)
         json_array_append_new(problems,
-                              json_sprintf("%" PRId64 " blocks with a wrong checksum", bad));
+                              json_sprintf("%" PRId64 " blocks with an invalid checksum", bad));
     journal_result(all, node, "checksums", status == STATUS_OK && bad == 0,
                    json_number(result, "blocks", 0), problems, began_ns,
                    status == STATUS_OK ? NULL : &error);
     if (service(all, node, true, &restart) != STATUS_OK ||
         wait_streaming(all->engine, node, &restart) != STATUS_OK) {
         all->engine->clean = false;
-        journal_note(all->engine->journal, "%s after its examination: %s", node, restart.message);
+        journal_note(all->engine->journal, "could not restart %s after the integrity check: %s",
+                     node, restart.message);
     }
 }
 
@@ -130,7 +131,7 @@ static void verify(struct examination *all, const char *node)
 
     if (status == STATUS_OK && !ok)
         json_array_append_new(problems,
-                              json_string(json_text(result, "text", "the backup does not verify")));
+                              json_string(json_text(result, "text", "backup verification failed")));
     journal_result(all, node, "verify", ok, json_number(result, "files", 0), problems, began_ns,
                    status == STATUS_OK ? NULL : &error);
 }
@@ -180,7 +181,7 @@ static void check_pages(struct examination *all, const char *primary)
     struct error error = {0};
 
     if (engine->ha.driver->state(&engine->ha, arena, &state, &error) != STATUS_OK) {
-        journal_note(engine->journal, "asking the members: %s", error.message);
+        journal_note(engine->journal, "could not get the state of the members: %s", error.message);
         return;
     }
     for (size_t i = 0; i < state.count && engine_completed(engine); i++) {
@@ -193,8 +194,9 @@ static void check_pages(struct examination *all, const char *primary)
         else if (ha_may(engine->ha.driver, HA_STOP_SERVER))
             checksums(all, node);
         else
-            skip_checksums(all, node,
-                           "the server would have to be stopped, which only its HA manager may do");
+            skip_checksums(
+                all, node,
+                "the server must be stopped for this check, and only its HA manager may stop it");
     }
 }
 

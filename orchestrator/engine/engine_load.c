@@ -63,6 +63,7 @@ static void take_status(struct engine *engine, struct load_node *load, const jso
     load->told_ns = clock_boot_ns();
     load->now_ns = json_number(params, "now_ns", 0);
     load->acked = json_number(params, "acked", 0);
+    load->errors = json_number(params, "errors", 0);
     load->rate = json_number_value(json_object_get(params, "rate"));
     load->p50_us = json_number(params, "p50_us", 0);
     load->p99_us = json_number(params, "p99_us", 0);
@@ -335,8 +336,8 @@ static void note_kept(struct engine *engine, const json_t *result)
 
     if (kept != NULL)
         journal_note(engine->journal,
-                     "run %s has no end: its table is kept in schema %s until `ordeal recover`, "
-                     "with the directory of that run, has collected it",
+                     "run %s did not finish: its table is kept in schema %s until `ordeal recover` "
+                     "with that run's directory collects it",
                      json_text(kept, "run", "?"), json_text(kept, "schema", "?"));
 }
 
@@ -358,7 +359,7 @@ enum status load_begin(struct engine *engine, const char *primary, struct error 
         status = on_each_load(engine, "load.start", start_params, err);
     cluster_unshield(engine->cluster);
     if (status != STATUS_OK)
-        return error_context(err, "starting the load");
+        return error_context(err, "could not start the workload");
     journal_load_start(engine);
     return STATUS_OK;
 }
@@ -383,6 +384,26 @@ static void journal_baseline(struct engine *engine, int64_t from_ns, int64_t ack
                             (json_int_t) worst_p99_us(engine)));
 }
 
+/* The agent counts failed transactions and weak commits together; only the ledgers tell which. */
+static void explain_unacknowledged(const struct engine *engine, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    int64_t ended = 0;
+
+    for (size_t i = 0; i < engine->load_count; i++)
+        ended += engine->loads[i].errors;
+    if (ended == 0)
+        return;
+    error_set(err, STATUS_TIMEOUT,
+              "%s; %" PRId64 " transactions failed, or committed without proof of durability",
+              arena_strdup(arena, err->message), ended);
+    error_hint(err,
+               "%s If commits succeed, check that no trigger or pooler sets client_min_messages "
+               "above warning, and that nothing cancels the wait for standbys: such commits do not "
+               "count as acknowledged.",
+               arena_strdup(arena, err->hint));
+}
+
 static void explain_silence(const struct engine *engine, struct error *err)
 {
     const struct topology *topology = engine->topology;
@@ -390,17 +411,23 @@ static void explain_silence(const struct engine *engine, struct error *err)
     if (topology->endpoint.address == NULL) {
         error_set(err, STATUS_TIMEOUT, "no write through the endpoint was acknowledged within %d s",
                   FIRST_ACK_MS / 1000);
-        error_hint(err, "Does the workload's user reach its database from the client node, and "
-                        "does a standby of the sync set stream?");
+        error_hint(err, "Check that the workload's user can connect from the client node, and that "
+                        "a synchronous standby is streaming.");
         return;
     }
     error_set(err, STATUS_TIMEOUT,
               "the endpoint %s:%" PRId64
-              " takes no writes although %s is primary: none was acknowledged within %d s",
+              " accepts no writes although %s is primary: none was acknowledged within %d s",
               topology->endpoint.address, topology->endpoint.port, engine->first_writer,
               FIRST_ACK_MS / 1000);
-    error_hint(err, "Is the proxy (HAProxy, PgBouncer) down, or does it route to a standby? Check "
-                    "that the client node reaches that address.");
+    error_hint(err, "Check that the proxy (HAProxy, PgBouncer) is running, routes to the primary, "
+                    "and is reachable from the client node.");
+}
+
+void load_explain_timeout(const struct engine *engine, struct error *err)
+{
+    explain_silence(engine, err);
+    explain_unacknowledged(engine, err);
 }
 
 enum status load_baseline(struct engine *engine, struct error *err)
@@ -410,7 +437,7 @@ enum status load_baseline(struct engine *engine, struct error *err)
         cluster_wait(engine->cluster, acknowledged, engine, deadline_in_ms(FIRST_ACK_MS), err);
 
     if (status == STATUS_TIMEOUT)
-        explain_silence(engine, err);
+        load_explain_timeout(engine, err);
     if (status != STATUS_OK)
         return status;
     int64_t from_ns = engine->loads[0].now_ns;
@@ -474,7 +501,7 @@ enum status load_end(struct engine *engine, struct error *err)
     for (size_t i = 0; i < engine->load_count; i++)
         engine->loads[i].running = false;
     if (status != STATUS_OK)
-        return error_context(err, "ending the load");
+        return error_context(err, "could not stop the workload");
     return STATUS_OK;
 }
 
@@ -485,7 +512,7 @@ enum status load_drop(struct engine *engine, struct error *err)
     if (!engine->prepared || engine->final_primary[0] == '\0') {
         json_decref(params);
         if (engine->prepared)
-            return error_set(err, STATUS_NOT_FOUND, "there is no primary to drop them on");
+            return error_set(err, STATUS_NOT_FOUND, "there is no primary");
         return STATUS_OK;
     }
     json_object_set_new(params, "drop", json_true());

@@ -14,6 +14,7 @@ struct load_node {
     int64_t workers;
     int64_t told_ns; /* when it last told, on the orchestrator's clock */
     int64_t now_ns, acked, p50_us, p99_us, last_ack_ns, blind_ms; /* of load.status */
+    int64_t errors; /* transactions that ended without counting as acknowledged */
     double rate;
     uint32_t timeline;
     char writer[TOPOLOGY_NAME_MAX + 1];
@@ -25,6 +26,8 @@ struct load_sample {
 
 MUST_CHECK enum status load_begin(struct engine *engine, const char *primary, struct error *err);
 MUST_CHECK enum status load_baseline(struct engine *engine, struct error *err);
+/* The error of a baseline that saw no acknowledged write. */
+void load_explain_timeout(const struct engine *engine, struct error *err);
 MUST_CHECK enum status load_end(struct engine *engine, struct error *err);
 MUST_CHECK enum status load_drop(struct engine *engine, struct error *err);
 void load_notified(struct engine *engine, const struct topology_node *node, const char *method,

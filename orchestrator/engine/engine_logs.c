@@ -70,7 +70,7 @@ static enum status fetch(struct engine *engine, const char *node, const char *so
         return error_set(err, STATUS_TIMEOUT,
                          "fetching logs was interrupted or took more than %d s", FETCH_MS / 1000);
     if (mkdir(folder, 0755) != 0 && errno != EEXIST)
-        return error_system(err, "creating %s", folder);
+        return error_system(err, "could not create %s", folder);
     return collect_file(engine, node, arena_printf(engine->arena, "%s-%s.log", node, source),
                         "logs", err);
 }

@@ -116,8 +116,8 @@ static void stop_run(struct engine *engine, const struct probe_use *use, double 
     struct error reason = {0};
     char words[32];
 
-    error_set(&reason, STATUS_ABORTED, "stop condition: %s was not as it should be for %s",
-              use->probe->name, units_duration_text(use->false_for_ms, words, sizeof words));
+    error_set(&reason, STATUS_ABORTED, "stop condition: %s was not met for %s", use->probe->name,
+              units_duration_text(use->false_for_ms, words, sizeof words));
     journal_event(engine->journal, "stop-condition",
                   json_pack("{s:s, s:s, s:o}", "probe", use->probe->name, "text", reason.message,
                             "value", probe_json(value)));

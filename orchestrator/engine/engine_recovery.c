@@ -38,7 +38,7 @@ static void power_on_silent(struct engine *engine)
         params = json_pack("{s:s, s:s, s:s}", "run", engine->run, "node", node->name, "word", "on");
         if (cluster_call(engine->cluster, power->name, "power", params, POWER_MS, NULL, &error) !=
             STATUS_OK)
-            journal_note(engine->journal, "powering %s on: %s", node->name, error.message);
+            journal_note(engine->journal, "could not power on %s: %s", node->name, error.message);
     }
 }
 
@@ -54,12 +54,13 @@ static void recover_nodes(struct engine *engine)
             continue;
         if (cluster_call(engine->cluster, name, "recover", engine_params(engine), UNDO_MS, &result,
                          &error) != STATUS_OK)
-            journal_note(engine->journal, "recover on %s: %s", name, error.message);
+            journal_note(engine->journal, "could not undo the faults on %s: %s", name,
+                         error.message);
         for (size_t j = 0; j < json_array_size(json_object_get(result, "failed")); j++) {
             const json_t *failed = json_array_get(json_object_get(result, "failed"), j);
 
             engine->clean = false;
-            journal_note(engine->journal, "fault %s on %s is not undone: %s",
+            journal_note(engine->journal, "could not undo fault %s on %s: %s",
                          json_text(failed, "uid", "?"), name, json_text(failed, "message", ""));
         }
         json_decref(result);
@@ -85,7 +86,7 @@ static json_t *missing_json(const struct ha_state *state, const struct error *wh
             continue;
         json_array_append_new(
             missing, json_pack("{s:s, s:s}", "node", member->node->name, "text",
-                               member->problem != NULL ? member->problem : "does not stream"));
+                               member->problem != NULL ? member->problem : "not streaming"));
     }
     if (json_array_size(missing) == 0)
         json_array_append_new(missing,
@@ -122,7 +123,7 @@ static bool is_recovered(const struct engine *engine, const struct ha_state *sta
         return true;
     error_set(why, STATUS_FAILED,
               "no write through the endpoint is acknowledged, although %s is primary and its "
-              "standbys stream",
+              "standbys are streaming",
               state->primary->name);
     return false;
 }
@@ -157,7 +158,7 @@ static enum status confirm(struct engine *engine, int64_t began_ns, int64_t dead
                                     (json_int_t) ((clock_boot_ns() - began_ns) / NS_PER_MS),
                                     "missing", missing_json(&state, &why), "text", why.message,
                                     "whose", engine->ha.driver->whose));
-            return error_set(err, STATUS_TIMEOUT, "the cluster is not back: %s", why.message);
+            return error_set(err, STATUS_TIMEOUT, "the cluster has not recovered: %s", why.message);
         }
         status = engine_pause(engine, LOOK_MS, err);
         if (status != STATUS_OK)

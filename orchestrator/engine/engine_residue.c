@@ -40,9 +40,10 @@ static void warn_of_unaudited(struct engine *engine, const char *node, const jso
     if (other != NULL)
         preflight_warn(engine, "unaudited", node,
                        arena_printf(engine->arena,
-                                    "run %s ended without %s confirmed as it was before", other,
+                                    "run %s ended without confirming that %s is clean", other,
                                     node),
-                       "Run ordeal recover first: it compares, and says what is left.");
+                       "Run `ordeal recover` first. It compares the node with its earlier state "
+                       "and lists any leftovers.");
 }
 
 static enum status take_before(struct engine *engine, const struct cluster_request *request,
@@ -50,7 +51,7 @@ static enum status take_before(struct engine *engine, const struct cluster_reque
 {
     if (request->status != STATUS_OK) {
         *err = request->error;
-        return error_context(err, "%s before the run", request->node);
+        return error_context(err, "could not record the state of %s before the run", request->node);
     }
     warn_of_unaudited(engine, request->node, request->result);
     json_object_del(request->result, "unaudited");
@@ -66,8 +67,8 @@ static void forget(struct engine *engine, const bool *skip)
 
     for (size_t i = 0; i < engine->topology->node_count; i++) {
         if (requests[i].node != NULL && requests[i].status != STATUS_OK)
-            journal_note(engine->journal, "%s keeps what it was before: %s", requests[i].node,
-                         requests[i].error.message);
+            journal_note(engine->journal, "could not discard the saved state of %s: %s",
+                         requests[i].node, requests[i].error.message);
         json_decref(requests[i].result);
     }
 }

@@ -82,9 +82,9 @@ static enum status check_topology(const struct topology *topology, const struct 
 
         if (topology_node(topology, node) != NULL)
             continue;
-        error_set(err, STATUS_REFUSED, "topology %s has no node %s, which was in run %s",
+        error_set(err, STATUS_REFUSED, "topology %s has no node %s, which run %s used",
                   topology->name, node, json_text(record->start, "run", "?"));
-        error_hint(err, "Name the topology of that run with -t.");
+        error_hint(err, "Specify the topology of that run with -t.");
         return STATUS_REFUSED;
     }
     return STATUS_OK;
@@ -165,7 +165,7 @@ static void ask_about(struct engine *engine, const struct record *record, const 
         if (!has_event(record, "fault.failed", uid))
             journal_failed(engine, event, &error);
     } else {
-        journal_note(engine->journal, "undoing %s on %s: %s", uid, agent, error.message);
+        journal_note(engine->journal, "could not undo %s on %s: %s", uid, agent, error.message);
         engine->clean = false;
     }
 }
@@ -262,9 +262,9 @@ static enum status resume_recorded(const struct engine_options *options,
         return status;
     }
     be_that_run(engine, record);
-    error_set(&reason, STATUS_ABORTED, "the orchestrator died; `ordeal recover` ended the run");
+    error_set(&reason, STATUS_ABORTED, "the orchestrator died; `ordeal recover` finished the run");
     engine_outcome(engine, "aborted", &reason);
-    journal_note(engine->journal, "the run goes on from here by `ordeal recover`");
+    journal_note(engine->journal, "`ordeal recover` continues the run from here");
     settle(engine, record);
     engine_close(engine);
     journal_close(engine->journal);
@@ -284,7 +284,7 @@ enum status engine_resume(const struct engine_options *options, int *ret_exit_co
     if (status == STATUS_OK)
         status = check_topology(options->topology, record, err);
     if (status == STATUS_OK && record->complete) {
-        status = error_set(err, STATUS_REFUSED, "run %s has its end already",
+        status = error_set(err, STATUS_REFUSED, "run %s has already finished",
                            json_text(record->start, "run", "?"));
         error_hint(err, "See `ordeal report %s`.", options->folder);
     }

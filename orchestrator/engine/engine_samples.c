@@ -93,7 +93,8 @@ static void on_started(void *argument, enum status status, const json_t *result,
 
     (void) result;
     if (status != STATUS_OK)
-        journal_note(again->engine->journal, "sampling %s again: %s", again->node, error->message);
+        journal_note(again->engine->journal, "could not restart sampling on %s: %s", again->node,
+                     error->message);
 }
 
 /* The agent may be another one than before; one that samples already only says so. */
@@ -161,7 +162,7 @@ void samples_end(struct engine *engine)
     engine->sampling = false;
     while (!all_stopped(engine)) {
         if (deadline_passed(deadline_ns)) {
-            journal_note(engine->journal, "a sampler did not end within %d s", STOP_MS / 1000);
+            journal_note(engine->journal, "a sampler did not stop within %d s", STOP_MS / 1000);
             break;
         }
         if (engine_pause(engine, LOOK_MS, &error) != STATUS_OK)

@@ -63,8 +63,8 @@ static enum status check_steps(const struct engine *engine, struct error *err)
         const struct step *step = &engine->scenario->steps[i];
 
         if (step->kind == STEP_FAULT && step->fault == fault) {
-            error_set(err, STATUS_REFUSED, "step %s changes settings, too", step->name);
-            error_hint(err, "Do without --set, or without that step.");
+            error_set(err, STATUS_REFUSED, "step %s also changes settings", step->name);
+            error_hint(err, "Remove either --set or that step.");
             return STATUS_REFUSED;
         }
     }
@@ -90,7 +90,8 @@ static enum status check_node(struct engine *engine, const char *node, struct er
     if (status != STATUS_OK || json_flag(supported, "supported", false))
         return status;
     error_set(err, STATUS_REFUSED, "%s", json_text(supported, "reason", "unsupported"));
-    error_hint(err, "--set restarts nothing and leaves alone what an HA manager needs.");
+    error_hint(
+        err, "--set cannot change settings that need a restart or that the HA manager depends on.");
     return STATUS_REFUSED;
 }
 
@@ -205,7 +206,8 @@ void settings_end(struct engine *engine)
     count = ask_all(engine, "fault.undo", engine_params(engine), &requests);
     for (size_t i = 0; i < count; i++) {
         if (requests[i].status != STATUS_OK && requests[i].status != STATUS_NOT_FOUND)
-            journal_note(engine->journal, "putting back the settings of %s: %s", requests[i].node,
+            journal_note(engine->journal, "could not restore the settings of %s: %s",
+                         requests[i].node,
                          requests[i].error.message); /* its agent is asked again below */
         json_decref(requests[i].result);
     }

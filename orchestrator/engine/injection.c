@@ -133,7 +133,7 @@ static void on_undone(void *argument, enum status status, const json_t *result,
     if (status == STATUS_OK)
         take_undo(injection, result);
     else /* the lease ends it, and the recovery asks again */
-        journal_note(injection->run->engine->journal, "undoing %s on %s: %s", injection->uid,
+        journal_note(injection->run->engine->journal, "could not undo %s on %s: %s", injection->uid,
                      injection->node->name, error->message);
     finish(injection);
 }
@@ -351,13 +351,14 @@ void injections_end_boots(struct engine *engine)
 
     if (cluster_wait(engine->cluster, booted_have_answered, engine, deadline_in_ms(OBSERVE_MS),
                      &error) != STATUS_OK)
-        journal_note(engine->journal, "a node that restarted does not answer: %s", error.message);
+        journal_note(engine->journal, "a restarted node does not answer: %s", error.message);
     for (struct injection *injection = engine->injections; injection != NULL;
          injection = injection->next) {
         if (!injection->booting)
             continue;
         injection->booting = false;
-        error_set(&error, STATUS_TIMEOUT, "%s did not come back", injection->agent->name);
+        error_set(&error, STATUS_TIMEOUT, "%s did not answer after its restart",
+                  injection->agent->name);
         journal_failed(injection, &error);
     }
 }
@@ -481,7 +482,7 @@ static void on_supported(void *argument, enum status status, const json_t *resul
         return;
     }
     if (!json_flag(result, "supported", false)) {
-        skip(injection, json_text(result, "reason", "this node cannot do it"));
+        skip(injection, json_text(result, "reason", "not supported on this node"));
         step_asked(run);
         return;
     }
@@ -646,7 +647,7 @@ static void journal_unsent(struct injection *injection)
 
     if (!injection->able || injection->sent || injection->journaled)
         return;
-    error_set(&error, STATUS_ABORTED, "the run ended before it was sent");
+    error_set(&error, STATUS_ABORTED, "the run ended before the request was sent");
     journal_failed(injection, &error);
 }
 
@@ -657,7 +658,7 @@ enum status injections_undo_all(struct engine *engine, struct error *err)
 
     if (cluster_wait(engine->cluster, none_in_flight, engine, deadline_in_ms(IN_FLIGHT_MS),
                      &error) != STATUS_OK)
-        journal_note(engine->journal, "an injection has no answer: %s", error.message);
+        journal_note(engine->journal, "no answer to an injection request: %s", error.message);
     for (struct injection *injection = engine->injections; injection != NULL;
          injection = injection->next) {
         loop_remove(cluster_loop(engine->cluster), injection->timer);
@@ -666,8 +667,8 @@ enum status injections_undo_all(struct engine *engine, struct error *err)
         journal_injected(injection);
         if (!must_undo(injection) || undo_one(engine, injection, &error) == STATUS_OK)
             continue;
-        journal_note(engine->journal, "undoing %s on %s: %s", injection->uid, injection->node->name,
-                     error.message);
+        journal_note(engine->journal, "could not undo %s on %s: %s", injection->uid,
+                     injection->node->name, error.message);
         if (status == STATUS_OK && err != NULL)
             *err = error;
         status = error.code;

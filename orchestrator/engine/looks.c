@@ -24,8 +24,9 @@ static void journal_observed(struct injection *injection, const json_t *effect)
 /* What was seen at first may have ended since. */
 static void journal_unseen(struct injection *injection, const char *why)
 {
-    OWNED_JSON json_t *effect = json_pack("{s:s, s:o, s:n}", "state", "unknown", "text",
-                                          json_sprintf("nobody could look: %s", why), "numbers");
+    OWNED_JSON json_t *effect =
+        json_pack("{s:s, s:o, s:n}", "state", "unknown", "text",
+                  json_sprintf("could not observe the effect: %s", why), "numbers");
 
     journal_observed(injection, effect);
 }
@@ -47,7 +48,7 @@ void looks_undone(struct injection *injection, const char *by)
 {
     OWNED_JSON json_t *over =
         json_pack("{s:s, s:s, s:{s:b}}", "state", "absent", "text",
-                  "it ended with a reboot of its node", "numbers", "over", true);
+                  "the fault ended when its node rebooted", "numbers", "over", true);
 
     struct engine *engine = injection->run->engine;
 
@@ -69,7 +70,7 @@ static void on_patience_over(void *argument)
     injection->timer = 0;
     if (injection->undone) /* by its lease, meanwhile */
         return;
-    journal_unseen(injection, "no answer in time");
+    journal_unseen(injection, "the request timed out");
     injection_undo(injection);
 }
 
@@ -110,8 +111,8 @@ static void on_observed(void *argument, enum status status, const json_t *result
     else if (status != STATUS_UNREACHABLE)
         journal_unseen(injection, error->message);
     else /* its node has ended, and it with it: what was seen before counts */
-        journal_note(injection->run->engine->journal, "observing %s on %s: %s", injection->uid,
-                     injection->node->name, error->message);
+        journal_note(injection->run->engine->journal, "could not observe %s on %s: %s",
+                     injection->uid, injection->node->name, error->message);
     if (injection->held)
         injection_undo(injection);
     else if (status == STATUS_OK && strcmp(json_text(result, "state", ""), "unknown") == 0)

@@ -95,8 +95,8 @@ enum status preflight_sync_set(const char *sync_set, const char *promise, struct
     while (count < NAMES_MAX && next_name(&at, names[count])) {
         if (strcmp(names[count], "*") == 0)
             return error_set(err, STATUS_REFUSED,
-                             "synchronous_standby_names '%s' has a wildcard: nobody knows which "
-                             "standby acknowledged",
+                             "synchronous_standby_names '%s' contains a wildcard, so Ordeal cannot "
+                             "tell which standby acknowledged a commit",
                              sync_set);
         for (size_t i = 0; i < count; i++)
             if (strcasecmp(names[i], names[count]) == 0)
@@ -117,10 +117,10 @@ enum status preflight_schema(const json_t *schema, const char *database, struct 
     if (!json_is_object(schema) || strncmp(comment, mark, strlen(mark)) == 0)
         return STATUS_OK;
     error_set(err, STATUS_REFUSED,
-              "database %s has a schema %s of somebody else (comment: \"%s\"), and the workload "
-              "needs that name",
+              "database %s has a schema %s that Ordeal did not create (comment: \"%s\"), and the "
+              "workload needs that name",
               database, json_text(schema, "schema", "ordeal"), comment);
-    error_hint(err, "Rename that schema, or name another database for the workload.");
+    error_hint(err, "Rename that schema, or configure another database for the workload.");
     return STATUS_REFUSED;
 }
 
@@ -199,7 +199,7 @@ static void look_at_power(struct looking *looking)
             continue;
         looking->refusals_lack++;
         preflight_refuse(looking->engine, "no-power", NULL,
-                         "Give the topology a power section and a node with the role power.",
+                         "Add a power section and a node with the role power to the topology.",
                          "step %s needs a power driver (%s)%s", step->name,
                          step->kind == STEP_POWER ? "power" : step->fault->name,
                          step->optional ? ", and without it the scenario does nothing" : "");
@@ -218,7 +218,7 @@ static void look_at_archive(struct looking *looking)
             continue;
         looking->refusals_lack++;
         preflight_refuse(looking->engine, "no-archive", NULL,
-                         "Give the topology an archive section.", "the check %s needs an archive",
+                         "Add an archive section to the topology.", "the check %s needs an archive",
                          checks[i]);
     }
 }
@@ -230,13 +230,15 @@ static void look_at_restore(struct looking *looking)
     if (json_object_get(check, "rate") != NULL &&
         looking->engine->topology->archive.files != NULL) {
         looking->refusals_lack++;
-        preflight_refuse(looking->engine, "no-archive", NULL, "Take rate out of the check restore.",
-                         "only a store in S3 can be made slow, and this archive is a folder");
+        preflight_refuse(
+            looking->engine, "no-archive", NULL, "Remove `rate` from the restore check.",
+            "only S3 object storage can be throttled, and this archive is a directory");
     }
     if (strcmp(json_text(check, "from", ""), "latest") == 0 &&
         strcmp(json_text(check, "at", "end"), "end") != 0)
-        preflight_refuse(looking->engine, "restore-point", NULL, "Say from: own, or at: end.",
-                         "the latest base backup may be younger than the point to restore to");
+        preflight_refuse(looking->engine, "restore-point", NULL,
+                         "Set `from: own` or `at: end` in the restore check.",
+                         "the latest base backup may be newer than the recovery target");
 }
 
 static void look_at_archive_zone(struct looking *looking)
@@ -248,11 +250,12 @@ static void look_at_archive_zone(struct looking *looking)
         const struct topology_node *node = &topology->nodes[i];
         if ((node->roles & ROLE_DATABASE) != 0 && node->zone != NULL &&
             strcmp(node->zone, zone) == 0)
-            preflight_warn(
-                looking->engine, "archive-zone", node->name,
-                arena_printf(looking->arena,
-                             "the archive is in its zone %s, too: one failure may take both", zone),
-                NULL);
+            preflight_warn(looking->engine, "archive-zone", node->name,
+                           arena_printf(looking->arena,
+                                        "the archive is in the same zone (%s) as this node, so one "
+                                        "failure may destroy both",
+                                        zone),
+                           NULL);
     }
 }
 
@@ -262,8 +265,9 @@ static void look_at_manager(struct looking *looking)
 
     if (!ha_may(engine->ha.driver, HA_ROUTE) && engine->topology->endpoint.managed)
         preflight_refuse(looking->engine, "routing", NULL,
-                         "Say routing: hosts in the topology, or use a manager that acts.",
-                         "endpoint routing is left to the HA manager, and '%s' changes nothing",
+                         "Set `routing: hosts` in the topology, or use `ha: manual`.",
+                         "the topology leaves endpoint routing to Ordeal, but with HA manager '%s' "
+                         "Ordeal does not route connections",
                          engine->ha.driver->name);
 }
 
@@ -306,15 +310,16 @@ static void look_at_roles(struct looking *looking)
     if (topology_first(topology, ROLE_CLIENT) == NULL)
         preflight_refuse(looking->engine, "no-client", NULL,
                          "Give a node outside the cluster the role client.",
-                         "the topology has no node with the role client to write from");
+                         "the topology has no node with the role client to run the workload");
     if (strcmp(topology->ha.fence, "none") == 0 && !looking->engine->ha.driver->uses_dcs)
         preflight_warn(looking->engine, "no-fence", NULL,
-                       "the topology declares no way to fence: a deposed primary stays unfenced",
+                       "the topology declares no fencing method, so a former primary is not fenced",
                        NULL);
     if (!needs_standby(topology->promise.durability))
-        preflight_warn(
-            looking->engine, "promise", NULL,
-            "the topology promises less than a quorum: lost commits are counted, not judged", NULL);
+        preflight_warn(looking->engine, "promise", NULL,
+                       "the topology promises less than a quorum, so lost commits are counted but "
+                       "do not fail the run",
+                       NULL);
 }
 
 /* ---- leftovers of another run ---- */
@@ -339,8 +344,8 @@ static void look_at_leftovers(struct looking *looking)
             const json_t *fault = json_array_get(faults, j);
 
             preflight_refuse(
-                looking->engine, "open-fault", requests[i].node, "Undo it first: ordeal recover.",
-                "fault %s (%s) of run %s is still open", json_text(fault, "fault", "?"),
+                looking->engine, "open-fault", requests[i].node, "Run `ordeal recover` to undo it.",
+                "fault %s (%s) of run %s has not been undone", json_text(fault, "fault", "?"),
                 json_text(fault, "uid", "?"), json_text(fault, "run", "?"));
         }
         json_decref(requests[i].result);
@@ -354,9 +359,10 @@ void preflight_not_permitted(void *argument, const struct owner_refusal *refusal
 {
     struct engine *engine = argument;
     const struct step *step = refusal->step;
-    const char *text = step == NULL ? refusal->text
-                                    : arena_printf(engine->arena, "step %s may hit it: %s",
-                                                   step->name, refusal->text);
+    const char *text = step == NULL
+                           ? refusal->text
+                           : arena_printf(engine->arena, "step %s may target this node: %s",
+                                          step->name, refusal->text);
 
     if (step != NULL && step->optional)
         preflight_warn(engine, "not-permitted", refusal->node, text, NULL);
@@ -368,7 +374,7 @@ void preflight_not_permitted(void *argument, const struct owner_refusal *refusal
 
 static const char *problem_of(const struct ha_member *member)
 {
-    return member->problem != NULL ? member->problem : "it does not accept connections";
+    return member->problem != NULL ? member->problem : "PostgreSQL does not accept connections";
 }
 
 /* Only a program of the user's knows what another manager is told. */
@@ -387,9 +393,10 @@ static void look_at_pause(struct looking *looking)
         preflight_refuse(looking->engine, "paused", NULL, "Resume the HA manager.",
                          "the HA manager is paused");
     else if (result.exit_code != 1)
-        preflight_refuse(looking->engine, "paused", NULL,
-                         "Let it exit with 0 when the manager is paused, else 1.",
-                         "whether the HA manager is paused is not known: %s", problem.message);
+        preflight_refuse(
+            looking->engine, "paused", NULL,
+            "paused-script must exit with 0 if the HA manager is paused, and with 1 if it is not.",
+            "could not determine whether the HA manager is paused: %s", problem.message);
 }
 
 static enum status look_at_cluster(struct looking *looking, struct error *err)
@@ -407,15 +414,14 @@ static enum status look_at_cluster(struct looking *looking, struct error *err)
 
         if (!member->running)
             preflight_refuse(looking->engine, "postgres-down", member->node->name,
-                             "Start PostgreSQL there, or repair it, and try again.", "%s",
+                             "Start or repair PostgreSQL on that node, then try again.", "%s",
                              problem_of(member));
     }
     look_at_pause(looking);
     if (!ha_healthy(&looking->state, &why))
         preflight_refuse(
             looking->engine, "unhealthy", NULL,
-            "Repair the cluster first: a run tells nothing about a cluster that was broken "
-            "before.",
+            "Repair the cluster first. A run needs a healthy cluster to give a meaningful result.",
             "%s", why.message);
     if (looking->state.primary != NULL)
         snprintf(engine->first_writer, sizeof engine->first_writer, "%s",
@@ -435,7 +441,7 @@ static void want_setting(struct looking *looking, const char *node, const json_t
     if (value[0] == '\0')
         preflight_warn(looking->engine, name, node, "the setting could not be read", NULL);
     else if (must)
-        preflight_refuse(looking->engine, name, node, "Switch it on and restart PostgreSQL.",
+        preflight_refuse(looking->engine, name, node, "Turn it on and restart PostgreSQL.",
                          "%s = %s: %s", name, value, text);
     else
         preflight_warn(looking->engine, name, node, text, NULL);
@@ -449,10 +455,12 @@ static void look_at_own_setting(struct looking *looking, const char *node, const
     const char *scope = json_text(own, "scope", "?"), *name = json_text(own, "name", "?");
 
     if (strcmp(setting, "synchronous_commit") == 0 && preflight_weaker(value, promise))
-        preflight_refuse(looking->engine, "own-synchronous-commit", node,
-                         "Reset it: its commits are acknowledged below the promise.",
-                         "%s %s sets synchronous_commit = %s, weaker than the promise %s", scope,
-                         name, value, promise);
+        preflight_refuse(
+            looking->engine, "own-synchronous-commit", node,
+            "Reset that setting. It lets commits be acknowledged with less durability than the "
+            "topology promises.",
+            "%s %s sets synchronous_commit = %s, which is weaker than the promised durability (%s)",
+            scope, name, value, promise);
 }
 
 static void look_at_durability(struct looking *looking, const char *node, const json_t *answer)
@@ -466,11 +474,13 @@ static void look_at_durability(struct looking *looking, const char *node, const 
 
     if (preflight_weaker(commit, promise))
         preflight_refuse(looking->engine, "synchronous-commit", node, "Set it to on.",
-                         "synchronous_commit = %s is weaker than the promise %s", commit, promise);
+                         "synchronous_commit = %s is weaker than the promised durability (%s)",
+                         commit, promise);
     if (preflight_sync_set(json_text(settings, "synchronous_standby_names", ""), promise, &error) !=
         STATUS_OK)
-        preflight_refuse(looking->engine, "sync-set", node, "Name each standby once.", "%s%s%s",
-                         error.message, advice != NULL ? "; " : "", advice != NULL ? advice : "");
+        preflight_refuse(looking->engine, "sync-set", node,
+                         "List each standby by name, exactly once.", "%s%s%s", error.message,
+                         advice != NULL ? "; " : "", advice != NULL ? advice : "");
     for (size_t i = 0; i < json_array_size(own); i++)
         look_at_own_setting(looking, node, json_array_get(own, i));
 }
@@ -496,13 +506,14 @@ static void look_at_volumes(struct looking *looking, const char *node, const jso
         int64_t total = json_number(volume, "total_bytes", 0);
 
         if (free_bytes * 100 < total * FREE_PERCENT_MIN)
-            preflight_refuse(looking->engine, "disk", node, "Make room on the volume.",
+            preflight_refuse(looking->engine, "disk", node, "Free some space on the volume.",
                              "%s has %" PRId64 " MiB free of %" PRId64 " MiB, less than %d %%",
                              path, free_bytes / MIB, total / MIB, FREE_PERCENT_MIN);
         else if (free_bytes < data_bytes)
-            preflight_warn(
-                looking->engine, "disk-rebuild", node,
-                "the volume has less room than the data: a rebuild cannot keep the old copy", NULL);
+            preflight_warn(looking->engine, "disk-rebuild", node,
+                           "the volume has less free space than the size of the data, so a rebuild "
+                           "cannot keep the old copy",
+                           NULL);
     }
 }
 
@@ -516,7 +527,7 @@ static void look_at_logins(struct looking *looking, const char *node, const json
         if (!json_flag(login, "ok", false))
             preflight_refuse(looking->engine, "login", node,
                              "Check the password file on that node, pg_hba.conf and the role.",
-                             "user %s does not get in: %s", json_text(login, "user", "?"),
+                             "user %s could not connect: %s", json_text(login, "user", "?"),
                              json_text(login, "error", "no reason given"));
     }
 }
@@ -527,12 +538,14 @@ static void look_at_delay(struct looking *looking, const char *node, const json_
     int64_t delay_ms = strtoll(json_text(settings, "recovery_min_apply_delay", "0"), NULL, 10);
 
     if (delay_ms > 0)
-        preflight_warn(looking->engine, "apply-delay", node,
-                       arena_printf(looking->arena,
-                                    "recovery_min_apply_delay = %" PRId64
-                                    " ms: its rows are old, and its promotion waits for them",
-                                    delay_ms),
-                       NULL);
+        preflight_warn(
+            looking->engine, "apply-delay", node,
+            arena_printf(
+                looking->arena,
+                "recovery_min_apply_delay = %" PRId64
+                " ms: this standby returns stale rows, and its promotion waits for the delayed WAL",
+                delay_ms),
+            NULL);
 }
 
 static void look_at_answer(struct looking *looking, const struct ha_member *member,
@@ -546,7 +559,7 @@ static void look_at_answer(struct looking *looking, const struct ha_member *memb
     want_setting(looking, node, settings, "full_page_writes", false,
                  "full_page_writes is off: torn pages after a crash are not repaired");
     want_setting(looking, node, settings, "data_checksums", false,
-                 "data checksums are off: damaged pages are not noticed");
+                 "data checksums are off, so damaged pages are not detected");
     if (member->primary) {
         look_at_durability(looking, node, answer);
         look_at_schema(looking, node, answer);
@@ -590,7 +603,7 @@ static void look_at_folder(struct looking *looking)
     int64_t free_mib = (int64_t) info.f_bavail * (int64_t) info.f_frsize / MIB;
     if (free_mib < LOCAL_MIB_MIN)
         preflight_refuse(looking->engine, "run-directory", NULL,
-                         "Make room, or choose another place with -o.",
+                         "Free some space, or choose another directory with -o.",
                          "the run directory's file system has %" PRId64 " MiB free, %d are needed",
                          free_mib, LOCAL_MIB_MIN);
 }

@@ -100,6 +100,7 @@ void switchovers_end(struct engine *engine)
     if (cluster_wait(engine->cluster, all_answered, engine,
                      deadline_in_ms(engine->limits.failover_ms), &error) != STATUS_OK)
         for (struct switchover *open; (open = first_unanswered(engine)) != NULL;)
-            journal_switchover(open, NULL, "unknown", "the run ended before the manager answered");
+            journal_switchover(open, NULL, "unknown",
+                               "the run ended before the HA manager answered");
     engine_leavable(engine, false);
 }

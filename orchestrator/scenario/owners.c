@@ -118,6 +118,6 @@ enum status owners_halt_reason(const char *node, const json_t *halted, struct er
     OWNED_ARENA struct arena *arena = arena_new();
 
     error_set(err, STATUS_ABORTED, "node %s was %s", node, owners_halt_text(arena, halted));
-    error_hint(err, "`ordeal resume` releases the lever when tests may go on.");
+    error_hint(err, "Run `ordeal resume` to release the emergency stop when testing may continue.");
     return STATUS_ABORTED;
 }

@@ -113,8 +113,8 @@ void plan_check(struct arena *arena, const struct scenario *scenario, struct yam
             if (exclude(scenario, spans, a, b) &&
                 same_target(arena, &scenario->steps[a].target, &scenario->steps[b].target))
                 yaml_complain(errors, scenario->steps[b].at,
-                              "steps %s and %s would be active on the same node at once, and "
-                              "their faults exclude each other (%s)",
+                              "steps %s and %s would be active on the same node at the same time, "
+                              "and their faults exclude each other (%s)",
                               scenario->steps[a].name, scenario->steps[b].name,
                               scenario->steps[a].fault->excludes);
 }
@@ -229,13 +229,15 @@ static void write_fault(struct writing *writing, const struct step *step, size_t
         buffer_puts(text, ", now: ");
         write_names(text, &writing->targets[index]);
     }
-    buffer_printf(text, "\n  undo     %s\n",
-                  fault->reversible ? fault->holds ? "by the agent at the end, by the lease "
-                                                     "if the run dies"
-                                                   : "nothing to undo"
-                  : fault->restores != NULL ? fault->restores
-                                            : "by the HA layer");
-    buffer_printf(text, "  at stake %s\n", fault->loses != NULL ? fault->loses : "nothing");
+    buffer_printf(
+        text, "\n  undo     %s\n",
+        fault->reversible
+            ? fault->holds
+                  ? "by the agent when the step ends, or when the lease expires if the run dies"
+                  : "nothing to undo"
+        : fault->restores != NULL ? fault->restores
+                                  : "by the HA manager");
+    buffer_printf(text, "  at risk  %s\n", fault->loses != NULL ? fault->loses : "nothing");
     buffer_printf(text, "  expect   failover %s, writes %s\n", step->expect_failover,
                   step->expect_writes);
 }

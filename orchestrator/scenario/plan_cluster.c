@@ -17,7 +17,7 @@ static const char *role_of(const struct topology_node *node, const struct ha_sta
            : (node->roles & ROLE_PROXY) != 0 ? "proxy"
            : (node->roles & ROLE_DCS) != 0   ? "dcs"
            : (node->roles & ROLE_POWER) != 0 ? "power"
-                                             : "no database";
+                                             : "other";
 }
 
 static void write_argv(struct buffer *text, const char *const *argv)
@@ -49,9 +49,8 @@ void plan_cluster(const struct topology *topology, const struct ha_state *state,
     for (size_t i = 0; i < topology->node_count; i++)
         buffer_printf(text, "%s %s %s %s", i == 0 ? "" : ",", topology->nodes[i].name,
                       topology->nodes[i].address, role_of(&topology->nodes[i], state));
-    buffer_printf(text,
-                  "\n  HA manager %s: to promote and to bring members back is the work of %s\n",
-                  topology->ha.manager, driver != NULL ? driver->whose : "nobody that is known");
+    buffer_printf(text, "\n  HA manager %s: failover and recovery are handled by %s\n",
+                  topology->ha.manager, driver != NULL ? driver->whose : "an unknown manager");
     if (driver == NULL || driver->process == NULL) {
         buffer_printf(text, "  fence    %s\n", topology->ha.fence);
         write_service(topology, text);
@@ -62,5 +61,5 @@ void plan_cluster(const struct topology *topology, const struct ha_state *state,
     buffer_printf(text, "  power    %s\n\n",
                   topology_has_power(topology)
                       ? "by the topology's driver"
-                      : "no driver: what takes a node away cannot be done here");
+                      : "no driver, so faults that power off a node are not available");
 }

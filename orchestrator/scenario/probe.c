@@ -111,7 +111,7 @@ static const struct probe writes_p99_probe = {
 
 static const struct probe sync_copies_probe = {
     .name = "replication.sync-copies",
-    .summary = "standbys of the sync set that stream",
+    .summary = "synchronous standbys that are streaming",
     .unit = "standbys",
     .bound = PARAM_INTEGER,
     .needs_state = true,
@@ -121,7 +121,7 @@ static const struct probe sync_copies_probe = {
 
 static const struct probe streaming_probe = {
     .name = "replication.streaming",
-    .summary = "standbys whose own walreceiver streams",
+    .summary = "standbys whose WAL receiver is streaming",
     .unit = "standbys",
     .bound = PARAM_INTEGER,
     .needs_state = true,
@@ -131,7 +131,7 @@ static const struct probe streaming_probe = {
 
 static const struct probe as_promised_probe = {
     .name = "replication.as-promised",
-    .summary = "as many standbys stream as the promised durability needs, and at least one",
+    .summary = "enough standbys are streaming for the promised durability, and at least one",
     .unit = "",
     .bound = PARAM_BOOLEAN,
     .needs_state = true,
@@ -141,7 +141,7 @@ static const struct probe as_promised_probe = {
 
 static const struct probe lag_probe = {
     .name = "replication.lag",
-    .summary = "bytes of WAL that the standby furthest behind has not received",
+    .summary = "bytes of WAL that the most lagging standby has not received",
     .unit = "bytes",
     .bound = PARAM_SIZE,
     .needs_state = true,
@@ -180,7 +180,7 @@ bool probe_holds(const struct probe_use *use, const struct probe_view *view, dou
 enum status probe_complain(const struct probe_use *use, double value, struct error *err)
 {
     const struct probe *probe = use->probe;
-    char seen[64] = "not known", least[48] = "", most[48] = "";
+    char seen[64] = "unknown", least[48] = "", most[48] = "";
 
     if (probe->bound == PARAM_BOOLEAN)
         return error_set(err, STATUS_FAILED, "%s: no", probe->name);

@@ -52,7 +52,7 @@ static enum status check_nodes(const struct replay *replay, const json_t *nodes,
             continue;
         error_set(err, STATUS_REFUSED, "step %s acted on %s, which topology %s does not have", step,
                   node != NULL ? node : "?", replay->topology->name);
-        error_hint(err, "A replay without one of its targets would be another experiment.");
+        error_hint(err, "A replay needs every node that the original run acted on.");
         return STATUS_REFUSED;
     }
     return STATUS_OK;
@@ -80,27 +80,30 @@ static enum status check_step(const struct replay *replay, const json_t *step, s
     const char *fault = json_text(step, "fault", NULL);
 
     if (event == NULL) {
-        error_set(err, STATUS_REFUSED, "step %s did not begin in run %s", name, run_of(replay));
-        error_hint(err, "Only what was resolved can be repeated: replay a run that went through.");
+        error_set(err, STATUS_REFUSED, "step %s did not start in run %s", name, run_of(replay));
+        error_hint(
+            err, "Only steps that started can be replayed. Choose a run that completed its steps.");
         return STATUS_REFUSED;
     }
     if (json_object_get(event, "offset_ms") == NULL)
-        return error_set(err, STATUS_REFUSED,
-                         "run %s was recorded by a version that did not keep its offsets",
-                         run_of(replay));
+        return error_set(
+            err, STATUS_REFUSED,
+            "run %s was recorded by a version of Ordeal that did not save the start times of steps",
+            run_of(replay));
     if (json_object_get(step, "pause") == NULL &&
         json_array_size(json_object_get(event, "targets")) == 0)
         return error_set(err, STATUS_REFUSED, "step %s was skipped without a target in run %s",
                          name, run_of(replay));
     if (fault != NULL && fault_find(fault) == NULL)
-        return error_set(err, STATUS_REFUSED, "step %s: this version has no fault %s", name, fault);
+        return error_set(err, STATUS_REFUSED, "step %s: this version of Ordeal has no fault %s",
+                         name, fault);
     return check_nodes(replay, json_object_get(event, "targets"), name, err);
 }
 
 static void compare_text(struct replay *replay, const char *what, const char *then, const char *now)
 {
     if (strcmp(then, now) != 0)
-        differ(replay, "%s was %s, is %s", what, then, now);
+        differ(replay, "%s was %s and is now %s", what, then, now);
 }
 
 static void compare_surroundings(struct replay *replay)
@@ -110,19 +113,19 @@ static void compare_surroundings(struct replay *replay)
     const json_t *ha = json_object_get(then, "ha");
     int64_t version = json_number(json_object_get(then, "database"), "version", 0);
 
-    compare_text(replay, "the version of ordeal", json_text(replay->record->start, "ordeal", "?"),
+    compare_text(replay, "the version of Ordeal", json_text(replay->record->start, "ordeal", "?"),
                  ORDEAL_VERSION);
     compare_text(replay, "the topology", json_text(then, "name", "?"), now->name);
     compare_text(replay, "the promised durability",
                  json_text(json_object_get(then, "promise"), "durability", "?"),
                  now->promise.durability);
     compare_text(replay, "the HA manager", json_text(ha, "manager", "?"), now->ha.manager);
-    compare_text(replay, "the fence", json_text(ha, "fence", "?"), now->ha.fence);
+    compare_text(replay, "the fencing method", json_text(ha, "fence", "?"), now->ha.fence);
     if (version != now->database.version)
-        differ(replay, "PostgreSQL was version %lld, is %lld", (long long) version,
+        differ(replay, "PostgreSQL was version %lld and is now %lld", (long long) version,
                (long long) now->database.version);
     if (json_array_size(json_object_get(then, "nodes")) != now->node_count)
-        differ(replay, "the topology had %zu nodes, has %zu",
+        differ(replay, "the topology had %zu nodes and now has %zu",
                json_array_size(json_object_get(then, "nodes")), now->node_count);
 }
 
@@ -176,14 +179,14 @@ static enum status swap_primary(struct replay *replay, const struct ha_state *st
     const char *then = primary_then(replay);
 
     if (then == NULL || state->primary == NULL || topology_node(replay->topology, then) == NULL)
-        return error_set(err, STATUS_REFUSED,
-                         "there is not one primary then and one now to take its place");
+        return error_set(
+            err, STATUS_REFUSED,
+            "following roles needs exactly one primary both in the recorded run and now");
     if (strcmp(then, state->primary->name) == 0)
         return STATUS_OK;
     json_object_set_new(replay->nodes, then, json_string(state->primary->name));
     json_object_set_new(replay->nodes, state->primary->name, json_string(then));
-    differ(replay, "%s stands for %s, which was the primary, and the other way round",
-           state->primary->name, then);
+    differ(replay, "%s and the recorded run's primary %s swap places", state->primary->name, then);
     return STATUS_OK;
 }
 
@@ -204,19 +207,20 @@ static enum status compare_roles(struct replay *replay, const struct ha_state *s
         const char *now = state->members[i].node->name;
         const char *then = name_then(replay, now);
         const json_t *member = member_then(replay, then);
-        const char *role = json_text(member, "role", "not there");
+        const char *role = json_text(member, "role", "absent");
 
         if (strcmp(role, role_now(&state->members[i])) != 0) {
-            error_set(err, STATUS_REFUSED, "roles moved: %s was %s in run %s, %s is %s", then, role,
+            error_set(err, STATUS_REFUSED,
+                      "roles have changed: %s was %s in run %s, and %s is now %s", then, role,
                       run_of(replay), now, role_now(&state->members[i]));
-            error_hint(err, "Switch over first, or let --follow-roles put the primary of today in "
-                            "the place of the one of then.");
+            error_hint(err, "Switch over first, or use --follow-roles to put the current primary "
+                            "in place of the recorded one.");
             return STATUS_REFUSED;
         }
         if (json_flag(member, "sync", false) != state->members[i].sync)
-            differ(replay, "%s was %sin the sync set, %s is %s", then,
+            differ(replay, "%s was %sa synchronous standby, but %s is %s", then,
                    state->members[i].sync ? "not " : "", now,
-                   state->members[i].sync ? "in it" : "not");
+                   state->members[i].sync ? "one" : "not");
     }
     return STATUS_OK;
 }
@@ -378,7 +382,7 @@ void replay_compare_scenario(struct replay *replay, const struct scenario *scena
             json_dumps(json_object_get(now, key), JSON_ENCODE_ANY | JSON_COMPACT);
 
         if (!json_equal(value, json_object_get(now, key)))
-            differ(replay, "%s was %.200s, is %.200s", key, was != NULL ? was : "?",
+            differ(replay, "%s was %.200s and is now %.200s", key, was != NULL ? was : "?",
                    is != NULL ? is : "absent");
     }
 }
@@ -455,7 +459,7 @@ static enum status read_schedule(struct arena *arena, const struct replay *repla
     struct schedule schedule = {.lines = arena_array(arena, room, sizeof(char *))};
 
     if (file == NULL)
-        return error_system(err, "opening %s", path);
+        return error_system(err, "could not open %s", path);
     while (getline(&line, &size, file) > 0) {
         OWNED_BUFFER struct buffer text = BUFFER(4 * 1024 * 1024);
 
@@ -467,7 +471,7 @@ static enum status read_schedule(struct arena *arena, const struct replay *repla
         schedule.lines[schedule.count++] = arena_strdup(arena, buffer_text(&text));
     }
     if (ferror(file))
-        return error_system(err, "reading %s", path);
+        return error_system(err, "could not read %s", path);
     qsort(schedule.lines, schedule.count, sizeof(char *), by_offset);
     *ret_schedule = schedule;
     return STATUS_OK;
@@ -495,7 +499,7 @@ enum status replay_compare(const struct replay *replay, const char *folder, bool
         if (strcmp(line_at(&then, i), line_at(&now, i)) == 0)
             continue;
         *ret_same = false;
-        buffer_printf(difference, "then: %snow:  %s", line_at(&then, i), line_at(&now, i));
+        buffer_printf(difference, "recorded: %sreplayed: %s", line_at(&then, i), line_at(&now, i));
         break;
     }
     return STATUS_OK;

@@ -171,35 +171,35 @@ const struct param scenario_workload_params[] = {
      .type = PARAM_CHOICE,
      .choices = "ledger",
      .fallback = "ledger",
-     .help = "what the clients do"},
+     .help = "type of workload"},
     {.name = "clients",
      .type = PARAM_INTEGER,
      .fallback = "8",
      .minimum = 1,
      .maximum = 10000,
-     .help = "connections that write"},
+     .help = "number of writing connections"},
     {.name = "rate",
      .type = PARAM_STRING,
      .fallback = "300/s",
-     .help = "transactions a second of all clients together, or max"},
+     .help = "total transactions per second, or max"},
     {.name = "rows",
      .type = PARAM_INTEGER,
      .fallback = "2",
      .minimum = 1,
      .maximum = 1000,
-     .help = "rows of a transaction"},
+     .help = "rows per transaction"},
     {.name = "payload",
      .type = PARAM_SIZE,
      .fallback = "64B",
      .minimum = 0,
      .maximum = 1048576,
-     .help = "bytes of text in a row"},
+     .help = "bytes of text per row"},
     {.name = "drain",
      .type = PARAM_DURATION,
      .fallback = "5s",
      .minimum = 0,
      .maximum = 600000,
-     .help = "at the end, how long to wait for what is in flight"},
+     .help = "how long to wait for transactions in progress when the workload stops"},
     {.name = NULL},
 };
 
@@ -209,19 +209,19 @@ static const struct param load_probe_params[] = {
      .fallback = "4ms",
      .minimum = 1,
      .maximum = 60000,
-     .help = "between two writes through the endpoint"},
+     .help = "time between probe writes through the endpoint"},
     {.name = "connections",
      .type = PARAM_INTEGER,
      .fallback = "8",
      .minimum = 1,
      .maximum = 64,
-     .help = "warm connections to each host, which share these writes"},
+     .help = "open connections to each host that share the probe writes"},
     {.name = "direct-interval",
      .type = PARAM_DURATION,
      .fallback = "20ms",
      .minimum = 1,
      .maximum = 60000,
-     .help = "between two writes to each database node directly"},
+     .help = "time between direct probe writes to each database node"},
     {.name = NULL},
 };
 
@@ -248,7 +248,8 @@ static void set_rate(struct scenario_reading *reading, const struct yaml_node *a
     if (strcmp(text, "max") == 0)
         value = json_real(0);
     else if (param_parse(&rate, text, &value, &error) != STATUS_OK)
-        yaml_complain(reading->errors, at, "rate: %s is neither a rate as 300/s nor max", text);
+        yaml_complain(reading->errors, at, "rate: %s is neither a rate such as 300/s nor max",
+                      text);
     if (value != NULL)
         json_object_set_new(workload, "rate", value);
 }
@@ -335,7 +336,8 @@ static bool read_bound(struct scenario_reading *reading, const struct yaml_node 
     if (at == NULL || at->kind != YAML_SCALAR)
         return false;
     if (probe->bound == PARAM_BOOLEAN) {
-        yaml_complain(reading->errors, at, "probe %s is yes or no and takes no bound", probe->name);
+        yaml_complain(reading->errors, at, "probe %s is a yes/no probe and takes no limit",
+                      probe->name);
         return false;
     }
     if (param_parse(&param, at->text, &value, &error) != STATUS_OK) {
@@ -366,7 +368,7 @@ static void read_use(struct scenario_reading *reading, const struct yaml_node *n
     use->has_least = read_bound(reading, node, "at-least", probe, &use->least);
     use->has_most = read_bound(reading, node, "at-most", probe, &use->most);
     if (!use->has_least && !use->has_most && probe->least == 0)
-        yaml_complain(reading->errors, node, "probe %s needs a bound: at-least or at-most",
+        yaml_complain(reading->errors, node, "probe %s needs a limit: at-least or at-most",
                       probe->name);
     if (!use->has_least && !use->has_most) {
         use->has_least = true;
@@ -374,7 +376,8 @@ static void read_use(struct scenario_reading *reading, const struct yaml_node *n
     }
     if (stop && probe->needs_state)
         yaml_complain(reading->errors, node,
-                      "probe %s asks every node and is too slow for a stop condition", probe->name);
+                      "probe %s queries every node and is too slow for a stop condition",
+                      probe->name);
 }
 
 static struct probe_use *read_uses(struct scenario_reading *reading, const struct yaml_node *list,
@@ -605,8 +608,8 @@ static void read_either(struct arena *arena, const char *path, const struct yaml
         file->scenario = read_scenario(arena, path, root, topology, errors);
     else
         yaml_complain(errors, schema != NULL ? schema : root,
-                      "schema %s is not known here, expected %s or %s",
-                      name[0] != '\0' ? name : "(none)", scenario_schema, profile_schema);
+                      "unknown schema %s, expected %s or %s", name[0] != '\0' ? name : "(none)",
+                      scenario_schema, profile_schema);
 }
 
 enum status scenario_load(struct arena *arena, const char *path, const struct topology *topology,

@@ -130,7 +130,7 @@ static const struct yaml_node *add_from_target(struct scenario_reading *reading,
         yaml_complain(reading->errors, step->at, "fault %s acts on a node, not on a process",
                       step->fault->name);
     else if (target->process != NULL && yaml_get(with, "process") != NULL)
-        yaml_complain(reading->errors, step->at, "process is given in target and in with");
+        yaml_complain(reading->errors, step->at, "process is given in both `target` and `with`");
     else if (target->process != NULL)
         with = with_pair(reading->arena, with, "process", target->process);
     if (target->link == NULL)
@@ -141,7 +141,8 @@ static const struct yaml_node *add_from_target(struct scenario_reading *reading,
         yaml_complain(reading->errors, step->at, "fault %s does not act on a link",
                       step->fault->name);
     else if (yaml_get(with, "peers") != NULL)
-        yaml_complain(reading->errors, step->at, "the link names the peers already");
+        yaml_complain(reading->errors, step->at,
+                      "`peers` cannot be combined with a link, which already names the peers");
     else if (far.role != NULL)
         with = with_pair(reading->arena, with, "peers", far.role);
     return with;
@@ -209,7 +210,7 @@ static void check_hold(struct scenario_reading *reading, const struct step *step
                       "fault %s lasts until it is undone: `for` is missing", step->fault->name);
     if (!step->fault->holds && step->hold_ms != 0)
         yaml_complain(reading->errors, step->at,
-                      "fault %s happens at an instant: `for` has no meaning", step->fault->name);
+                      "fault %s is a one-shot fault: `for` is not allowed", step->fault->name);
 }
 
 static void read_fault_step(struct scenario_reading *reading, struct step *step,
@@ -244,7 +245,7 @@ static void refuse_extra(struct scenario_reading *reading, const struct step *st
     const struct yaml_node *node = yaml_get(step->at, key);
 
     if (node != NULL)
-        yaml_complain(reading->errors, node, "%s has no meaning in this step", key);
+        yaml_complain(reading->errors, node, "%s is not allowed in this step", key);
 }
 
 static void read_power_step(struct scenario_reading *reading, struct step *step,
@@ -284,7 +285,7 @@ static void read_candidate(struct scenario_reading *reading, struct step *step,
                                                                  : target->mode == TARGET_ONE;
     if (!one || target->process != NULL || target->link != NULL ||
         target_has_role(target, "primary"))
-        yaml_complain(reading->errors, node, "to: a switchover goes to one standby");
+        yaml_complain(reading->errors, node, "to: a switchover needs exactly one standby");
 }
 
 static void read_switchover_step(struct scenario_reading *reading, struct step *step,
@@ -302,7 +303,7 @@ static void read_switchover_step(struct scenario_reading *reading, struct step *
         yaml_read(node, fields, &to, reading->errors);
     else if (node->kind != YAML_SCALAR ||
              (strcmp(node->text, "yes") != 0 && strcmp(node->text, "true") != 0))
-        yaml_complain(reading->errors, node, "switchover is either yes or { to: TARGET }");
+        yaml_complain(reading->errors, node, "switchover must be either yes or { to: TARGET }");
     if (to != NULL)
         read_candidate(reading, step, to);
 }
@@ -388,7 +389,7 @@ static void read_timing(struct scenario_reading *reading, struct step *step,
     int given = (fields->at != NULL) + (fields->after != NULL) + (fields->with_step != NULL);
 
     if (given > 1)
-        yaml_complain(reading->errors, step->at, "give one of at, after and with-step");
+        yaml_complain(reading->errors, step->at, "only one of at, after and with-step is allowed");
     if (fields->at != NULL) {
         read_at(reading, step, fields->at);
     } else if (fields->after != NULL) {
@@ -561,7 +562,8 @@ void scenario_read_checks(struct scenario_reading *reading, const struct yaml_no
         return;
     }
     if (checks->kind != YAML_MAPPING) {
-        yaml_complain(reading->errors, checks, "checks must be a mapping of check to parameters");
+        yaml_complain(reading->errors, checks,
+                      "checks must be a mapping of check names to parameters");
         return;
     }
     for (size_t i = 0; i < checks->count; i++)

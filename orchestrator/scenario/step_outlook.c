@@ -118,7 +118,7 @@ const char *outlook_unrecoverable(struct arena *arena, const struct scenario *sc
             scenario->steps[i].name,
             ha_may(driver, HA_RESTORE)
                 ? "the topology has no archive to restore from"
-                : arena_printf(arena, "under HA manager %s nothing restores it from an archive",
+                : arena_printf(arena, "with HA manager %s Ordeal cannot restore it from an archive",
                                driver->name));
     }
     return NULL;

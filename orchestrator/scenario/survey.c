@@ -109,7 +109,8 @@ static void on_state(void *argument, enum status status, const json_t *result,
         read_member(member, kept);
     } else {
         member->late = status == STATUS_TIMEOUT;
-        member->problem = arena_strdup(survey->arena, error != NULL ? error->message : "no state");
+        member->problem =
+            arena_strdup(survey->arena, error != NULL ? error->message : "no state was reported");
     }
     if (--survey->open > 0)
         return;

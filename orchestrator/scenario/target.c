@@ -241,11 +241,11 @@ static void check_link(const struct reading *reading)
     if (near.role == NULL || far.role == NULL || find_role(near.role) < 0 ||
         find_role(far.role) < 0)
         yaml_complain(reading->errors, reading->at,
-                      "link %s is not of the form ROLE -> ROLE, as primary -> standby",
+                      "link %s is not of the form ROLE -> ROLE, such as primary -> standby",
                       target->link);
     if (target->role != NULL || target->nodes != NULL)
         yaml_complain(reading->errors, reading->at,
-                      "link stands alone: it names the roles of both sides");
+                      "link cannot be combined with other keys: it names the roles of both sides");
 }
 
 static void take_fields(const struct reading *reading, const struct target_fields *given)
@@ -266,7 +266,8 @@ static void take_fields(const struct reading *reading, const struct target_field
         target->mode = TARGET_ALL;
     if (target->nodes == NULL && target->role == NULL && target->zone == NULL &&
         target->link == NULL)
-        yaml_complain(reading->errors, reading->at, "the target is empty: give node, role or zone");
+        yaml_complain(reading->errors, reading->at,
+                      "the target is empty: specify node, role or zone");
     check_role(reading);
     check_nodes(reading);
     check_link(reading);
@@ -328,7 +329,7 @@ void target_read(const struct yaml_node *node, const struct topology *topology,
 
     *ret_target = (struct target){.mode = fallback};
     if (node->kind == YAML_SCALAR && node->text[0] == '\0') {
-        yaml_complain(errors, node, "the target is empty: give node, role or zone");
+        yaml_complain(errors, node, "the target is empty: specify node, role or zone");
     } else if (node->kind == YAML_SCALAR) {
         take_word(&reading, node->text);
     } else if (node->kind == YAML_SEQUENCE) {
@@ -371,7 +372,8 @@ static enum status take_pairs(const struct reading *reading, char *text, struct 
     for (char *pair = strtok_r(text, ",", &rest); pair != NULL; pair = strtok_r(NULL, ",", &rest)) {
         if (!set_pair(reading->arena, &given, pair))
             return error_set(err, STATUS_USAGE,
-                             "target: %s is not KEY=VALUE of node, role, zone, mode, process, link",
+                             "target: %s is not KEY=VALUE with one of the keys node, role, zone, "
+                             "mode, process and link",
                              pair);
     }
     take_fields(reading, &given);
@@ -539,12 +541,12 @@ static enum status say_empty(struct arena *arena, const struct target *target,
                                          : "standby");
     }
     if (found == 0)
-        error_set(err, STATUS_NOT_FOUND, "empty target: no node fits %s",
+        error_set(err, STATUS_NOT_FOUND, "empty target: no node matches %s",
                   target_text(arena, target));
     else
-        error_set(err, STATUS_NOT_FOUND, "target %s: %zu nodes are there, %zu are asked for",
+        error_set(err, STATUS_NOT_FOUND, "target %s: only %zu nodes match, but %zu are needed",
                   target_text(arena, target), found, count);
-    error_detail(err, "now: %s", buffer_text(&there));
+    error_detail(err, "current roles: %s", buffer_text(&there));
     return STATUS_NOT_FOUND;
 }
 
@@ -560,8 +562,10 @@ static enum status await_late(const struct target *target, const struct target_s
 
         if (member->late && target->mode != TARGET_ONE && !excluded(scope, member->node) &&
             target_may_be(target, member->node) && !fits(target, scope, member->node))
-            return error_set(err, STATUS_NOT_FOUND, "%s does not say whether it is a target",
-                             member->node->name);
+            return error_set(
+                err, STATUS_NOT_FOUND,
+                "%s did not report its role in time, so it is unknown whether it is a target",
+                member->node->name);
     }
     return STATUS_OK;
 }
