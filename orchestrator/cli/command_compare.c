@@ -4,7 +4,6 @@
 #include <stdio.h>
 
 #include "lib/base/owned.h"
-#include "lib/base/units.h"
 #include "lib/data/json.h"
 #include "orchestrator/base/directories.h"
 #include "orchestrator/cli/files.h"
@@ -25,22 +24,6 @@ struct comparing {
 };
 
 /* ---- what is compared ---- */
-
-static enum status read_rounds(const struct invocation *invocation, const char *option,
-                               size_t least, size_t *rounds, struct error *err)
-{
-    const char *text = invocation_option(invocation, option);
-    int64_t value = 0;
-
-    if (text == NULL)
-        return STATUS_OK;
-    if (units_integer(text, &value, err) != STATUS_OK || value < (int64_t) least ||
-        value > ROUNDS_MAX)
-        return error_set(err, STATUS_USAGE, "--%s: %s is not a number from %zu to %d", option, text,
-                         least, ROUNDS_MAX);
-    *rounds = (size_t) value;
-    return STATUS_OK;
-}
 
 static const char *const *read_wanted(struct arena *arena, const struct invocation *invocation)
 {
@@ -105,13 +88,14 @@ static enum status load_all(struct comparing *comparing, struct error *err)
 {
     const struct invocation *invocation = comparing->invocation;
     struct engine_options b = {0};
-    enum status status;
+    int64_t wished = ROUNDS;
+    enum status status = files_number(invocation, "rounds", 1, ROUNDS_MAX, &wished, err);
+    int64_t most = wished;
 
-    comparing->wished = ROUNDS;
-    status = read_rounds(invocation, "rounds", 1, &comparing->wished, err);
-    comparing->most = comparing->wished;
     if (status == STATUS_OK)
-        status = read_rounds(invocation, "rounds-max", comparing->wished, &comparing->most, err);
+        status = files_number(invocation, "rounds-max", wished, ROUNDS_MAX, &most, err);
+    comparing->wished = (size_t) wished;
+    comparing->most = (size_t) most;
     if (status == STATUS_OK && (invocation_option(invocation, "with") == NULL ||
                                 invocation_repeated(invocation, "with", SERVERS))) {
         status =
@@ -300,8 +284,7 @@ static enum status report(struct comparing *comparing, struct error *err)
     comparison_judge(comparing->arena, comparing->comparisons, comparing->count);
     OWNED_JSON json_t *json = json_of(comparing);
     if (invocation_flag(comparing->invocation, "json")) {
-        json_dumpf(json, stdout, JSON_INDENT(2) | JSON_REAL_PRECISION(12));
-        putchar('\n');
+        files_print_json(json);
     } else {
         print_text(comparing);
     }

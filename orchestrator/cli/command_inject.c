@@ -13,6 +13,7 @@
 #include "orchestrator/cli/files.h"
 #include "orchestrator/cli/single_fault.h"
 #include "orchestrator/scenario/owners.h"
+#include "orchestrator/scenario/suggestion.h"
 #include "topologies/ha/ha.h"
 
 enum { HOLD_MIN_MS = 100 };
@@ -34,18 +35,11 @@ struct inject {
 static enum status find_fault(struct inject *inject, struct error *err)
 {
     const char *name = invocation_argument(inject->invocation, 0);
-    const struct fault *const *list = fault_list();
-    const char *words[128] = {NULL};
 
     inject->single.fault = fault_find(name);
     if (inject->single.fault != NULL)
         return STATUS_OK;
-    for (size_t i = 0; i < 127 && list[i] != NULL; i++)
-        words[i] = list[i]->name;
-    const char *near = nearest_word(name, words);
-    return error_set(err, STATUS_USAGE, "unknown fault %s%s%s%s", name,
-                     near != NULL ? ", did you mean " : "", near != NULL ? near : "",
-                     near != NULL ? "?" : "");
+    return error_set(err, STATUS_USAGE, "%s", suggestion_for_fault(inject->arena, name));
 }
 
 static enum status read_hold(struct inject *inject, struct error *err)
@@ -200,12 +194,10 @@ static enum status prepare(struct inject *inject, struct error *err)
 
 static enum status resolve(struct inject *inject, struct error *err)
 {
-    struct ha ha = {.driver = ha_find(inject->single.topology->ha.manager),
-                    .cluster = inject->single.cluster,
-                    .topology = inject->single.topology};
     struct target_scope scope = {
         .topology = inject->single.topology, .state = &inject->state, .random = &inject->random};
-    enum status status = ha_ask(&ha, inject->arena, &inject->state, err);
+    enum status status = files_members(inject->arena, inject->single.topology,
+                                       inject->single.cluster, &inject->state, err);
 
     if (status == STATUS_OK)
         status = target_resolve(inject->arena, &inject->target, &scope, &inject->single.nodes, err);

@@ -11,6 +11,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/base/directories.h"
 #include "orchestrator/cli/command.h"
+#include "orchestrator/cli/files.h"
 #include "topologies/lab/lab.h"
 
 #define OPTION_FILE                                                                                \
@@ -48,8 +49,7 @@ static enum status load_spec(struct arena *arena, const struct invocation *invoc
     struct yaml_errors errors = {.arena = arena, .file = file};
     enum status status = lab_spec_load(arena, file, choice, ret_spec, &errors, err);
 
-    for (size_t i = 0; i < errors.count; i++)
-        fprintf(stderr, "%s\n", errors.texts[i]);
+    files_complain(&errors);
     return status;
 }
 

@@ -28,9 +28,7 @@ static enum status ask_roles(struct replaying *replaying, struct error *err)
 
     if (status != STATUS_OK)
         return status;
-    struct ha ha = {
-        .driver = ha_find(topology->ha.manager), .cluster = cluster, .topology = topology};
-    status = ha_ask(&ha, replaying->arena, &state, err);
+    status = files_members(replaying->arena, topology, cluster, &state, err);
     if (status == STATUS_OK)
         status = replay_place(&replaying->replay, &state,
                               invocation_flag(replaying->invocation, "follow-roles"), err);

@@ -5,13 +5,14 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
-#include "lib/base/units.h"
 #include "lib/data/json.h"
 #include "orchestrator/base/directories.h"
 #include "orchestrator/cli/files.h"
 #include "orchestrator/engine/engine.h"
 #include "orchestrator/profile/part.h"
 #include "orchestrator/profile/spread.h"
+
+enum { REPEATS_MAX = 1000 };
 
 struct running {
     const struct invocation *invocation;
@@ -149,13 +150,6 @@ static void print_table(const struct part *parts, size_t count)
     fputs(buffer_text(&text), stdout);
 }
 
-static void print_json(json_t *object)
-{
-    json_dumpf(object, stdout, JSON_INDENT(2) | JSON_REAL_PRECISION(12));
-    putchar('\n');
-    json_decref(object);
-}
-
 /* ---- repeats ---- */
 
 static void report_repeats(struct running *running, const struct part *parts, size_t count,
@@ -165,10 +159,11 @@ static void report_repeats(struct running *running, const struct part *parts, si
     OWNED_BUFFER struct buffer text = BUFFER(1 << 20);
 
     if (running->json) {
-        json_t *all = json_pack("{s:s, s:o}", "folder", folder, "runs", part_json(parts, count));
+        OWNED_JSON json_t *all =
+            json_pack("{s:s, s:o}", "folder", folder, "runs", part_json(parts, count));
         json_object_update(all, spread);
         json_object_set_new(all, "exit_code", json_integer(exit_code));
-        print_json(all);
+        files_print_json(all);
         return;
     }
     print_table(parts, count);
@@ -234,11 +229,14 @@ static enum status run_profile(struct running *running, const struct profile *pr
             break;
     }
     *ret_exit_code = worst_of(parts, count, profile->count);
-    if (running->json)
-        print_json(json_pack("{s:s, s:s, s:o, s:i}", "profile", profile->name, "folder", folder,
-                             "runs", part_json(parts, count), "exit_code", *ret_exit_code));
-    else
+    if (running->json) {
+        OWNED_JSON json_t *all =
+            json_pack("{s:s, s:s, s:o, s:i}", "profile", profile->name, "folder", folder, "runs",
+                      part_json(parts, count), "exit_code", *ret_exit_code);
+        files_print_json(all);
+    } else {
         print_table(parts, count);
+    }
     if (count < profile->count)
         fprintf(stderr, "%zu of %zu scenarios did not run\n", profile->count - count,
                 profile->count);
@@ -248,24 +246,10 @@ static enum status run_profile(struct running *running, const struct profile *pr
 
 /* ---- the command ---- */
 
-static enum status times_of(const struct invocation *invocation, const struct scenario *scenario,
-                            int64_t *ret_times, struct error *err)
-{
-    const char *text = invocation_option(invocation, "repeat");
-
-    *ret_times = scenario->repeat;
-    if (text == NULL)
-        return STATUS_OK;
-    if (units_integer(text, ret_times, err) != STATUS_OK || *ret_times < 1 || *ret_times > 1000)
-        return error_set(err, STATUS_USAGE, "--repeat: %s is not a number from 1 to 1000", text);
-    return STATUS_OK;
-}
-
 static enum status run_any(struct running *running, int *ret_exit_code, struct error *err)
 {
     struct scenario_file file = {0};
     struct topology *topology = NULL;
-    int64_t times = 1;
     enum status status = files_topology(running->arena, running->invocation, &topology, err);
 
     if (status == STATUS_OK)
@@ -276,7 +260,8 @@ static enum status run_any(struct running *running, int *ret_exit_code, struct e
     running->topology = topology;
     if (file.profile != NULL)
         return run_profile(running, file.profile, ret_exit_code, err);
-    status = times_of(running->invocation, file.scenario, &times, err);
+    int64_t times = file.scenario->repeat;
+    status = files_number(running->invocation, "repeat", 1, REPEATS_MAX, &times, err);
     if (status != STATUS_OK)
         return status;
     if (times > 1)

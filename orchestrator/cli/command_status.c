@@ -13,28 +13,20 @@
 #include "orchestrator/engine/engine.h"
 #include "orchestrator/record/record.h"
 #include "orchestrator/scenario/owners.h"
+#include "orchestrator/scenario/role_text.h"
 #include "topologies/ha/ha.h"
 
 enum { LIST_MS = 5000, RECOVER_MS = 120000 };
 
 /* ---- status ---- */
 
-static const char *role_of(const struct ha_member *member)
-{
-    if (!member->running)
-        return "down";
-    if (member->primary)
-        return "primary";
-    return member->sync ? "sync standby" : "standby";
-}
-
 static void print_member(const struct ha_member *member)
 {
     char lsn[PG_LSN_TEXT_SIZE];
 
     pg_lsn_text(member->lsn, lsn);
-    printf("%-12s %-13s timeline %" PRIu32 "  %-14s %s\n", member->node->name, role_of(member),
-           member->timeline, lsn,
+    printf("%-12s %-13s timeline %" PRIu32 "  %-14s %s\n", member->node->name,
+           role_text_of_member(member), member->timeline, lsn,
            member->problem != NULL ? member->problem
            : member->streaming     ? "streaming"
                                    : "");
@@ -47,13 +39,7 @@ static void print_others(const struct topology *topology, const struct cluster *
     for (size_t i = 0; i < topology->node_count; i++) {
         const struct topology_node *node = &topology->nodes[i];
 
-        printf("%-12s %-13s %s\n", node->name,
-               (node->roles & ROLE_DATABASE) != 0 ? "database"
-               : (node->roles & ROLE_CLIENT) != 0 ? "client"
-               : (node->roles & ROLE_POWER) != 0  ? "power"
-               : (node->roles & ROLE_PROXY) != 0  ? "proxy"
-               : (node->roles & ROLE_DCS) != 0    ? "dcs"
-                                                  : "other",
+        printf("%-12s %-13s %s\n", node->name, role_text_of_node(node),
                cluster_connected(cluster, node->name) ? "agent answers"
                : cluster_address(cluster, node->name) != NULL
                    ? "agent does not answer"
@@ -109,9 +95,7 @@ static enum status show_members(struct arena *arena, const struct topology *topo
 
     if (status != STATUS_OK)
         return status;
-    struct ha ha = {
-        .driver = ha_find(topology->ha.manager), .cluster = cluster, .topology = topology};
-    status = ha_ask(&ha, arena, &state, err);
+    status = files_members(arena, topology, cluster, &state, err);
     for (size_t i = 0; status == STATUS_OK && i < state.count; i++)
         print_member(&state.members[i]);
     struct error why = {0};

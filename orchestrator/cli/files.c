@@ -184,3 +184,33 @@ enum status files_seed(const struct invocation *invocation, const struct scenari
     *ret_seed = drawn;
     return STATUS_OK;
 }
+
+enum status files_number(const struct invocation *invocation, const char *option, int64_t least,
+                         int64_t most, int64_t *value, struct error *err)
+{
+    const char *text = invocation_option(invocation, option);
+    int64_t given = 0;
+
+    if (text == NULL)
+        return STATUS_OK;
+    if (units_integer(text, &given, NULL) != STATUS_OK || given < least || given > most)
+        return error_set(err, STATUS_USAGE, "--%s: %s is not a number from %" PRId64 " to %" PRId64,
+                         option, text, least, most);
+    *value = given;
+    return STATUS_OK;
+}
+
+enum status files_members(struct arena *arena, const struct topology *topology,
+                          struct cluster *cluster, struct ha_state *ret_state, struct error *err)
+{
+    struct ha ha = {
+        .driver = ha_find(topology->ha.manager), .cluster = cluster, .topology = topology};
+
+    return ha_ask(&ha, arena, ret_state, err);
+}
+
+void files_print_json(const json_t *json)
+{
+    json_dumpf(json, stdout, JSON_INDENT(2) | JSON_REAL_PRECISION(12));
+    putchar('\n');
+}

@@ -9,6 +9,7 @@
 #include "orchestrator/cli/command.h"
 #include "orchestrator/scenario/scenario.h"
 #include "topologies/cluster/cluster.h"
+#include "topologies/ha/ha.h"
 
 /* Options that several commands share, for their tables. */
 #define OPTION_TOPOLOGY                                                                            \
@@ -73,6 +74,15 @@ MUST_CHECK enum status files_find_run(struct cluster *look, const struct topolog
  */
 MUST_CHECK enum status files_settings(const struct invocation *invocation, size_t index,
                                       const char **ret_settings, struct error *err);
+/* An integer option within limits; `value` is left as it is when the option is absent. */
+MUST_CHECK enum status files_number(const struct invocation *invocation, const char *option,
+                                    int64_t least, int64_t most, int64_t *value, struct error *err);
+/* The current roles of the database nodes, as PostgreSQL reports them. */
+MUST_CHECK enum status files_members(struct arena *arena, const struct topology *topology,
+                                     struct cluster *cluster, struct ha_state *ret_state,
+                                     struct error *err);
+/* The result of a command with --json, on stdout. */
+void files_print_json(const json_t *json);
 /* A seed from --seed, from the scenario, or drawn. */
 MUST_CHECK enum status files_seed(const struct invocation *invocation,
                                   const struct scenario *scenario, uint64_t *ret_seed,

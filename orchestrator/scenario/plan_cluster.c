@@ -1,23 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 /* The cluster that a plan is about: who is what, and who would do what to it. */
 #include "orchestrator/scenario/plan.h"
+#include "orchestrator/scenario/role_text.h"
 
 static const char *role_of(const struct topology_node *node, const struct ha_state *state)
 {
-    for (size_t i = 0; i < state->count; i++) {
-        const struct ha_member *member = &state->members[i];
-
-        if (member->node == node)
-            return !member->running  ? "down"
-                   : member->primary ? "primary"
-                   : !member->sync   ? "standby"
-                                     : "sync standby";
-    }
-    return (node->roles & ROLE_CLIENT) != 0  ? "client"
-           : (node->roles & ROLE_PROXY) != 0 ? "proxy"
-           : (node->roles & ROLE_DCS) != 0   ? "dcs"
-           : (node->roles & ROLE_POWER) != 0 ? "power"
-                                             : "other";
+    for (size_t i = 0; i < state->count; i++)
+        if (state->members[i].node == node)
+            return role_text_of_member(&state->members[i]);
+    return role_text_of_node(node);
 }
 
 static void write_argv(struct buffer *text, const char *const *argv)

@@ -270,11 +270,6 @@ static json_t *with_file(const struct replay *replay, const struct fault *fault,
     return with;
 }
 
-static json_t *duration(int64_t ms)
-{
-    return json_sprintf("%lldms", (long long) ms);
-}
-
 static json_t *fault_with(const struct replay *replay, const json_t *step, const json_t *event)
 {
     const json_t *recorded = json_object_get(step, "with");
@@ -296,7 +291,7 @@ static void add_action(const struct replay *replay, const json_t *step, const js
     const json_t *to = json_object_get(json_object_get(event, "params"), "to");
 
     if (json_object_get(step, "pause") != NULL) {
-        json_object_set_new(file, "pause", duration(json_number(step, "pause", 0)));
+        json_object_set_new(file, "pause", scenario_duration(json_number(step, "pause", 0)));
         return;
     }
     if (json_object_get(step, "switchover") != NULL) {
@@ -315,7 +310,7 @@ static void add_action(const struct replay *replay, const json_t *step, const js
     if (json_flag(step, "until-failover", false))
         json_object_set_new(file, "for", json_string("until-failover"));
     else if (json_object_get(step, "for") != NULL)
-        json_object_set_new(file, "for", duration(json_number(step, "for", 0)));
+        json_object_set_new(file, "for", scenario_duration(json_number(step, "for", 0)));
 }
 
 /* A step that waited for a failover or a switchover waits for it again. */
@@ -325,7 +320,7 @@ static void add_timing(const json_t *step, const json_t *event, json_t *file)
     const char *other = json_text(step, key, NULL);
 
     if (!json_flag(event, "relative", false))
-        json_object_set_new(file, "at", duration(json_number(event, "offset_ms", 0)));
+        json_object_set_new(file, "at", scenario_duration(json_number(event, "offset_ms", 0)));
     else if (other != NULL)
         json_object_set_new(
             file, key,

@@ -11,6 +11,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/base/directories.h"
 #include "orchestrator/scenario/plan.h"
+#include "orchestrator/scenario/suggestion.h"
 
 enum {
     BASELINE_MS = 5000,
@@ -318,10 +319,8 @@ static const struct probe *find_probe(struct scenario_reading *reading, const st
         return probe;
     for (size_t i = 0; i < 31 && list[i] != NULL; i++)
         words[i] = list[i]->name;
-    const char *near = nearest_word(name, words);
-    yaml_complain(reading->errors, at, "unknown probe %s%s%s%s", name,
-                  near != NULL ? ", did you mean " : "", near != NULL ? near : "",
-                  near != NULL ? "?" : "");
+    yaml_complain(reading->errors, at, "unknown probe %s%s", name,
+                  suggestion(reading->arena, name, words, ""));
     return NULL;
 }
 

@@ -120,6 +120,8 @@ bool scenario_expects_failover(const struct scenario *scenario);
  * for the replay of a run. New reference.
  */
 json_t *scenario_file_json(const json_t *recorded);
+/* A duration as a scenario file has it. New reference. */
+json_t *scenario_duration(int64_t ms);
 /* What a workload takes; its rate is a text in a file and a number when it is recorded. */
 extern const struct param scenario_workload_params[];
 

@@ -18,7 +18,7 @@ static json_t *text_of(const struct param *param, const json_t *value)
     return json_string(buffer_text(&text));
 }
 
-static json_t *duration(int64_t ms)
+json_t *scenario_duration(int64_t ms)
 {
     return json_sprintf("%lldms", (long long) ms);
 }
@@ -54,9 +54,10 @@ static json_t *workload_file(const json_t *workload)
 
 static json_t *load_probes_file(const json_t *probes)
 {
-    return json_pack("{s:o, s:I, s:o}", "interval", duration(json_number(probes, "interval_ms", 0)),
-                     "connections", (json_int_t) json_number(probes, "connections", 0),
-                     "direct-interval", duration(json_number(probes, "direct_interval_ms", 0)));
+    return json_pack("{s:o, s:I, s:o}", "interval",
+                     scenario_duration(json_number(probes, "interval_ms", 0)), "connections",
+                     (json_int_t) json_number(probes, "connections", 0), "direct-interval",
+                     scenario_duration(json_number(probes, "direct_interval_ms", 0)));
 }
 
 /* A probe that is yes or no takes no bound in a file, but one is recorded. */
@@ -86,7 +87,8 @@ static json_t *uses_file(const json_t *uses)
         add_bound(file, use, "at-least");
         add_bound(file, use, "at-most");
         if (json_object_get(use, "false-for") != NULL)
-            json_object_set_new(file, "false-for", duration(json_number(use, "false-for", 0)));
+            json_object_set_new(file, "false-for",
+                                scenario_duration(json_number(use, "false-for", 0)));
         json_array_append_new(list, file);
     }
     return list;
@@ -126,14 +128,15 @@ json_t *scenario_file_json(const json_t *recorded)
 {
     const json_t *baseline = json_object_get(recorded, "baseline");
     const json_t *recovery = json_object_get(recorded, "recovery");
-    json_t *file = json_pack("{s:s, s:s, s:o, s:o, s:{s:o}, s:{s:o, s:o}, s:o}", "schema",
-                             "ordeal/scenario-1", "title", json_text(recorded, "title", ""),
-                             "workload", workload_file(json_object_get(recorded, "workload")),
-                             "probes", load_probes_file(json_object_get(recorded, "probes")),
-                             "baseline", "for", duration(json_number(baseline, "for", 0)),
-                             "recovery", "timeout", duration(json_number(recovery, "timeout", 0)),
-                             "settle", duration(json_number(recovery, "settle", 0)), "checks",
-                             checks_file(json_object_get(recorded, "checks")));
+    json_t *file =
+        json_pack("{s:s, s:s, s:o, s:o, s:{s:o}, s:{s:o, s:o}, s:o}", "schema", "ordeal/scenario-1",
+                  "title", json_text(recorded, "title", ""), "workload",
+                  workload_file(json_object_get(recorded, "workload")), "probes",
+                  load_probes_file(json_object_get(recorded, "probes")), "baseline", "for",
+                  scenario_duration(json_number(baseline, "for", 0)), "recovery", "timeout",
+                  scenario_duration(json_number(recovery, "timeout", 0)), "settle",
+                  scenario_duration(json_number(recovery, "settle", 0)), "checks",
+                  checks_file(json_object_get(recorded, "checks")));
 
     if (json_object_get(recorded, "description") != NULL)
         json_object_set(file, "description", json_object_get(recorded, "description"));

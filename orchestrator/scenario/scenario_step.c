@@ -13,6 +13,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/checks/check.h"
 #include "orchestrator/scenario/scenario.h"
+#include "orchestrator/scenario/suggestion.h"
 
 enum { STEPS_MAX = 200, NODES_PARAMS_MAX = 4, WORDS_MAX = 200 };
 
@@ -68,19 +69,10 @@ static const struct fault *find_fault(struct scenario_reading *reading, const st
                                       const char *name)
 {
     const struct fault *fault = fault_find(name);
-    const struct fault *const *list = fault_list();
-    const char *words[WORDS_MAX + 1] = {NULL};
 
-    if (fault != NULL)
-        return fault;
-    for (size_t i = 0; i < WORDS_MAX && list[i] != NULL; i++)
-        words[i] = list[i]->name;
-    const char *near = nearest_word(name, words);
-    if (near != NULL)
-        yaml_complain(reading->errors, at, "unknown fault %s, did you mean %s?", name, near);
-    else
-        yaml_complain(reading->errors, at, "unknown fault %s; `ordeal faults` lists them", name);
-    return NULL;
+    if (fault == NULL)
+        yaml_complain(reading->errors, at, "%s", suggestion_for_fault(reading->arena, name));
+    return fault;
 }
 
 static const struct yaml_node *empty_at(struct arena *arena, const struct yaml_node *at)
@@ -335,10 +327,8 @@ static void refer(struct scenario_reading *reading, struct step *step, const cha
     }
     for (size_t i = 0; i < scenario->step_count; i++)
         words[i] = scenario->steps[i].name;
-    const char *near = nearest_word(name, words);
-    yaml_complain(reading->errors, at, "%s: unknown step %s%s%s%s", key, name,
-                  near != NULL ? ", did you mean " : "", near != NULL ? near : "",
-                  near != NULL ? "?" : "");
+    yaml_complain(reading->errors, at, "%s: unknown step %s%s", key, name,
+                  suggestion(reading->arena, name, words, ""));
 }
 
 static const char *trimmed(struct arena *arena, const char *from, size_t length)
@@ -486,12 +476,8 @@ static void complain_check(struct scenario_reading *reading, const struct yaml_n
 
     for (size_t i = 0; i < WORDS_MAX && list[i] != NULL; i++)
         words[i] = list[i]->name;
-    const char *near = nearest_word(key->text, words);
-    if (near != NULL)
-        yaml_complain(reading->errors, key, "unknown check %s, did you mean %s?", key->text, near);
-    else
-        yaml_complain(reading->errors, key, "unknown check %s; `ordeal checks` lists them",
-                      key->text);
+    yaml_complain(reading->errors, key, "unknown check %s%s", key->text,
+                  suggestion(reading->arena, key->text, words, "; `ordeal checks` lists them"));
 }
 
 /* The parameters with a named `max` replaced by its value, for the check's own table. */

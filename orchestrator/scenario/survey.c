@@ -5,6 +5,7 @@
 
 #include "lib/data/json.h"
 #include "lib/pg/pg.h"
+#include "orchestrator/scenario/scenario.h"
 
 struct survey {
     struct arena *arena; /* owns this, freed after the call */
@@ -18,11 +19,6 @@ struct question {
     struct survey *survey;
     struct ha_member *member;
 };
-
-static void release_json(void *json)
-{
-    json_decref(json);
-}
 
 static uint64_t lsn_of(const json_t *state, const char *key)
 {
@@ -105,7 +101,7 @@ static void on_state(void *argument, enum status status, const json_t *result,
 
     if (status == STATUS_OK && json_is_object(result)) {
         json_t *kept = json_incref((json_t *) (uintptr_t) result);
-        arena_adopt(survey->arena, kept, release_json);
+        scenario_own(survey->arena, kept);
         read_member(member, kept);
     } else {
         member->late = status == STATUS_TIMEOUT;

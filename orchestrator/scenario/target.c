@@ -9,6 +9,8 @@
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
 #include "lib/data/param.h"
+#include "orchestrator/scenario/role_text.h"
+#include "orchestrator/scenario/suggestion.h"
 #include "topologies/ha/quorum.h"
 
 /* ---- roles ---- */
@@ -145,11 +147,8 @@ static void complain_word(const struct reading *reading, const struct yaml_node 
     const char *words[WORDS_MAX + 1];
 
     list_words(reading->topology, with_roles, words);
-    const char *near = nearest_word(word, words);
-    if (near != NULL)
-        yaml_complain(reading->errors, at, "unknown %s %s, did you mean %s?", what, word, near);
-    else
-        yaml_complain(reading->errors, at, "unknown %s %s", what, word);
+    yaml_complain(reading->errors, at, "unknown %s %s%s", what, word,
+                  suggestion(reading->arena, word, words, ""));
 }
 
 static void check_nodes(const struct reading *reading)
@@ -183,10 +182,8 @@ static void check_role(const struct reading *reading)
         return;
     for (size_t i = 0; i < ROLE_COUNT; i++)
         words[i] = roles[i].name;
-    const char *near = nearest_word(role, words);
-    yaml_complain(reading->errors, reading->at, "unknown role %s%s%s%s", role,
-                  near != NULL ? ", did you mean " : "", near != NULL ? near : "",
-                  near != NULL ? "?" : "");
+    yaml_complain(reading->errors, reading->at, "unknown role %s%s", role,
+                  suggestion(reading->arena, role, words, ""));
 }
 
 static void read_mode(const struct reading *reading, const char *mode)
@@ -535,10 +532,7 @@ static enum status say_empty(struct arena *arena, const struct target *target,
         const struct ha_member *member = &scope->state->members[i];
 
         buffer_printf(&there, "%s%s %s", i == 0 ? "" : ", ", member->node->name,
-                      member->primary    ? "primary"
-                      : !member->running ? "down"
-                      : member->sync     ? "sync standby"
-                                         : "standby");
+                      role_text_of_member(member));
     }
     if (found == 0)
         error_set(err, STATUS_NOT_FOUND, "empty target: no node matches %s",

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/scenario/role_text.h"
+
+const char *role_text_of_member(const struct ha_member *member)
+{
+    if (!member->running)
+        return "down";
+    if (member->primary)
+        return "primary";
+    return member->sync ? "sync standby" : "standby";
+}
+
+const char *role_text_of_node(const struct topology_node *node)
+{
+    static const struct {
+        unsigned role;
+        const char *text;
+    } roles[] = {{ROLE_DATABASE, "database"},
+                 {ROLE_CLIENT, "client"},
+                 {ROLE_PROXY, "proxy"},
+                 {ROLE_DCS, "dcs"},
+                 {ROLE_POWER, "power"}};
+
+    for (size_t i = 0; i < sizeof roles / sizeof roles[0]; i++)
+        if ((node->roles & roles[i].role) != 0)
+            return roles[i].text;
+    return "other";
+}
