@@ -4,27 +4,10 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
-#include "lib/base/units.h"
 #include "lib/rpc/tls.h"
 #include "orchestrator/cli/files.h"
 
 enum { CA_DAYS = 3650, LEAF_DAYS = 825, DAYS_MAX = 36500, TEXT_MAX = 16 * 1024 };
-
-static enum status read_days(const struct invocation *invocation, int64_t fallback,
-                             int64_t *ret_days, struct error *err)
-{
-    const char *text = invocation_option(invocation, "days");
-
-    if (text == NULL) {
-        *ret_days = fallback;
-        return STATUS_OK;
-    }
-    enum status status = units_integer(text, ret_days, err);
-    if (status == STATUS_OK && (*ret_days < 1 || *ret_days > DAYS_MAX))
-        status =
-            error_set(err, STATUS_USAGE, "--days %s is not a number from 1 to %d", text, DAYS_MAX);
-    return status == STATUS_OK ? STATUS_OK : error_context(err, "--days");
-}
 
 static enum status issue_one(const char *folder, const char *name, enum tls_role role, int64_t days,
                              struct error *err)
@@ -53,8 +36,8 @@ static int init(const struct invocation *invocation)
     const char *file = invocation_option(invocation, "topology");
     struct topology *topology = NULL;
     struct error err;
-    int64_t days = 0;
-    enum status status = read_days(invocation, CA_DAYS, &days, &err);
+    int64_t days = CA_DAYS;
+    enum status status = files_number(invocation, "days", 1, DAYS_MAX, &days, &err);
 
     if (status == STATUS_OK && file != NULL) /* a file with errors makes no CA */
         status = files_topology_named(arena, file, &topology, &err);
@@ -93,11 +76,11 @@ static int issue(const struct invocation *invocation)
     const char *name = invocation_argument(invocation, 1);
     enum tls_role role = TLS_AGENT;
     struct error err;
-    int64_t days = 0;
+    int64_t days = LEAF_DAYS;
     enum status status = read_role(invocation, &role, &err);
 
     if (status == STATUS_OK)
-        status = read_days(invocation, LEAF_DAYS, &days, &err);
+        status = files_number(invocation, "days", 1, DAYS_MAX, &days, &err);
     if (status == STATUS_OK)
         status = issue_one(folder, name, role, days, &err);
     return status == STATUS_OK ? EXIT_PASS : command_fail(&err);

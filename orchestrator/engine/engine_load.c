@@ -387,7 +387,7 @@ static void journal_baseline(struct engine *engine, int64_t from_ns, int64_t ack
 /* The agent counts failed transactions and weak commits together; only the ledgers tell which. */
 static void explain_unacknowledged(const struct engine *engine, struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
+    const struct error silence = *err;
     int64_t ended = 0;
 
     for (size_t i = 0; i < engine->load_count; i++)
@@ -396,12 +396,12 @@ static void explain_unacknowledged(const struct engine *engine, struct error *er
         return;
     error_set(err, STATUS_TIMEOUT,
               "%s; %" PRId64 " transactions failed, or committed without proof of durability",
-              arena_strdup(arena, err->message), ended);
+              silence.message, ended);
     error_hint(err,
                "%s If commits succeed, check that no trigger or pooler sets client_min_messages "
                "above warning, and that nothing cancels the wait for standbys: such commits do not "
                "count as acknowledged.",
-               arena_strdup(arena, err->hint));
+               silence.hint);
 }
 
 static void explain_silence(const struct engine *engine, struct error *err)

@@ -32,11 +32,18 @@ expect 0 '.TH ORDEAL 1' --manual
 expect 0 'complete -F _ordeal ordeal' --completion
 bash -n <("$ordeal" --completion) || failed=1
 "$ordeal" --help >/dev/full 2>/dev/null && { echo 'a full stdout goes unnoticed'; failed=1; }
+"$ordeal" --help | grep -E '.{101}' && { echo 'the overview is too wide'; failed=1; }
+for name in run replay compare-servers recover; do
+    expect 0 '-v, --verbose' "$name" --help
+done
+expect 64 '--rounds-max: 2 is not a number from 3 to 1000' compare-servers a b -v --rounds 3 --rounds-max 2
+expect 64 'unknown fault proces.kill, did you mean process.kill?' inject proces.kill
 manual=$("$ordeal" --manual | tr -d '\\')
 # every command of the table answers --help and stands in the manual page
 while read -r name; do
     read -ra words <<<"$name"
     expect 0 "usage: ordeal $name" "${words[@]}" --help
+    "$ordeal" "${words[@]}" --help | grep -E '.{101}' && { echo "help of $name is too wide"; failed=1; }
     grep -q "^.SS ordeal $name" <<<"$manual" || { echo "$name is not in the manual page"; failed=1; }
 done < <("$ordeal" --help | sed -n 's/^  \([a-z][a-z-]*\( [a-z]\+\)\?\)  .*/\1/p')
 exit $failed

@@ -91,7 +91,7 @@ static void expect_text(int exit_code, const char *const *wanted)
 START_TEST(equal_servers_show_no_difference)
 {
     EXPECT(EXIT_PASS, "A is one, with quick\nB is other, with quick\n6 of 6",
-           "\ncommit-p50                     3.012 ms", "no difference shown (0.99");
+           "\ncommit-p50                     3.012 ms", "no significant difference (0.99");
 }
 END_TEST
 
@@ -100,7 +100,7 @@ START_TEST(a_slower_server_is_worse)
 {
     build(1.1);
     EXPECT(EXIT_FAIL, "worse: B is 1.1 times A (1.09 to 1.11)", "worse: B is 0.90",
-           "\nstorm.p99                      20.08 ms     20.07 ms  no difference shown");
+           "\nstorm.p99                      20.08 ms     20.07 ms  no significant difference");
 }
 END_TEST
 
@@ -126,7 +126,8 @@ START_TEST(a_round_that_is_no_pass_does_not_count)
     measured(&comparison.rounds[2], SERVER_B, 2, 10);
     ends(2, SERVER_B, EXIT_INCONCLUSIVE, "inconclusive");
     EXPECT(EXIT_PASS, "5 of 6 rounds count",
-           "round 2: inconclusive on B, see runs/x/02-b/summary.txt", "no difference shown (0.99");
+           "round 2: inconclusive on B, see runs/x/02-b/summary.txt",
+           "no significant difference (0.99");
 }
 END_TEST
 
@@ -145,7 +146,7 @@ START_TEST(less_than_half_of_the_rounds_say_nothing)
     build(1);
     for (size_t i = 1; i <= 4; i++)
         ends(i, SERVER_B, EXIT_INCONCLUSIVE, "inconclusive");
-    EXPECT(EXIT_INCONCLUSIVE, "2 of 6 rounds count", "measured on both in 2 rounds only");
+    EXPECT(EXIT_INCONCLUSIVE, "2 of 6 rounds count", "measured on both in only 2 rounds");
 }
 END_TEST
 
@@ -155,7 +156,7 @@ START_TEST(what_ended_all_is_told)
     comparison.rounds[2].of[SERVER_B] = (struct part){0};
     comparison.round_count = 3;
     EXPECT(EXIT_NOT_RECOVERED, "1 of 6 rounds count", "round 2: not-recovered on A",
-           "round 2: not done on B");
+           "round 2: not run on B");
 }
 END_TEST
 
@@ -182,10 +183,10 @@ static void vary(double factor)
 START_TEST(uneven_servers_are_inconclusive)
 {
     vary(1.1);
-    EXPECT(EXIT_PASS, "no difference shown");
+    EXPECT(EXIT_PASS, "no significant difference");
     build(1);
     vary(1.13);
-    EXPECT(EXIT_INCONCLUSIVE, "too uneven to tell");
+    EXPECT(EXIT_INCONCLUSIVE, "too noisy to tell");
 }
 END_TEST
 
@@ -209,7 +210,7 @@ START_TEST(a_measure_that_nobody_has_is_no_pass)
     static const char *const wanted[] = {"storm.p99", "storm.p9", NULL};
 
     comparison.wanted = wanted;
-    EXPECT(EXIT_INCONCLUSIVE, "no difference shown", "\nstorm.p9  ", "in 0 rounds only");
+    EXPECT(EXIT_INCONCLUSIVE, "no significant difference", "\nstorm.p9  ", "in only 0 rounds");
 }
 END_TEST
 
@@ -254,11 +255,11 @@ START_TEST(one_uneven_measure_is_no_pass)
     static const char *const wanted[] = {"storm.p99", NULL};
 
     vary_connections();
-    EXPECT(EXIT_INCONCLUSIVE, "too uneven to tell", "no difference shown");
+    EXPECT(EXIT_INCONCLUSIVE, "too noisy to tell", "no significant difference");
     build(1);
     vary_connections();
     comparison.wanted = wanted;
-    EXPECT(EXIT_PASS, "no difference shown");
+    EXPECT(EXIT_PASS, "no significant difference");
 }
 END_TEST
 
@@ -272,7 +273,7 @@ START_TEST(only_measures_that_are_wanted_are_judged)
     ck_assert_uint_eq(comparison.line_count, 1);
     build(1.1);
     comparison.wanted = unknown;
-    EXPECT(EXIT_INCONCLUSIVE, "\np99 ", "in 0 rounds only");
+    EXPECT(EXIT_INCONCLUSIVE, "\np99 ", "in only 0 rounds");
 }
 END_TEST
 
@@ -303,7 +304,7 @@ END_TEST
 START_TEST(a_matrix_has_a_line_for_each_difference)
 {
     static const char wanted[] =
-        "B with                               differs in                 B / A\n"
+        "settings of B                        differs in                 B / A\n"
         "jit=off                              nothing\n"
         "work_mem=64kB                        commit-p50                 1.1, worse\n"
         "                                     storm.connections          0.908, worse\n";

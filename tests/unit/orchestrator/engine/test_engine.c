@@ -156,7 +156,8 @@ static size_t switched_on;
 static void on_event(void *argument, const json_t *event)
 {
     (void) argument;
-    switched_on += strncmp(json_text(event, "text", ""), "powering ", strlen("powering ")) == 0;
+    switched_on += strncmp(json_text(event, "text", ""), "could not power on ",
+                           strlen("could not power on ")) == 0;
 }
 
 static void setup(void)

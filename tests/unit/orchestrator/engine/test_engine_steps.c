@@ -554,7 +554,7 @@ START_TEST(the_record_and_the_policies_see_resolved_limits)
     engine->ha.settings.failover_ms = 45000;
     scene.longest_ms = 50000;
     ck_assert_int_eq(fit_settings(engine, &err), STATUS_REFUSED);
-    ck_assert_str_eq(err.message, "n1: step hang may hit it: not here");
+    ck_assert_str_eq(err.message, "n1: step hang may target this node: not here");
     read_record();
     const json_t *method = json_object_get(json_object_get(record->start, "scenario"), "method");
     ck_assert_int_eq(json_number(json_array_get(method, 0), "for", 0), 55000);
@@ -574,6 +574,7 @@ START_TEST(a_watchdog_needs_the_permission_to_reboot)
     ck_assert_int_eq(fit_settings(engine, &err), STATUS_REFUSED);
     ck_assert_ptr_nonnull(strstr(err.message, "the watchdog reset this host within 15s"));
     scene.forbidden = NULL;
+    engine->refusals = 0; /* as in a new run */
     ck_assert_int_eq(fit_settings(engine, &err), STATUS_OK);
 }
 END_TEST
@@ -602,6 +603,54 @@ START_TEST(a_cluster_that_takes_no_writes_has_not_recovered)
 }
 END_TEST
 
+static void tell_status(int64_t last_ack_ns, int errors)
+{
+    OWNED_JSON json_t *status =
+        json_pack("{s:I, s:f, s:i}", "last_ack_ns", (json_int_t) last_ack_ns, "rate", 250.0,
+                  "errors", errors);
+
+    load_notified(engine, &nodes[CLIENT], "load.status", status);
+}
+
+START_TEST(the_status_line_gets_the_state_of_writes_and_the_planned_time)
+{
+    begin("  - { pause: 1100ms }\n  - { pause: 2s }\n");
+    ck_assert_int_eq(method_planned_ms(engine), 3100 + engine->scenario->settle_ms);
+    ck_assert_int_eq(load_writes(engine).state, WRITES_NO_WORKLOAD);
+    engine->loads[0].running = true;
+    tell_status(0, 0);
+    ck_assert_int_eq(load_writes(engine).state, WRITES_AWAITED);
+    tell_status(clock_boot_ns(), 0);
+    ck_assert_int_eq(load_writes(engine).state, WRITES_AVAILABLE);
+    ck_assert_double_eq(load_writes(engine).rate, 250);
+    tell_status(clock_boot_ns() - 3500 * NS_PER_MS, 0);
+    ck_assert_int_eq(load_writes(engine).state, WRITES_UNAVAILABLE);
+    ck_assert_int_ge(load_writes(engine).unavailable_ms, 3000);
+    engine->loads[0].told_ns -= 3 * NS_PER_SECOND;
+    ck_assert_int_eq(load_writes(engine).state, WRITES_UNKNOWN);
+    engine->stopping = true;
+    ck_assert_int_eq(load_writes(engine).state, WRITES_NO_WORKLOAD);
+}
+END_TEST
+
+START_TEST(a_baseline_without_writes_says_whether_transactions_ended)
+{
+    struct error err = {0};
+
+    begin("  - { pause: 1s }\n");
+    tell_status(0, 0);
+    load_explain_timeout(engine, &err);
+    ck_assert_str_eq(err.message, "no write through the endpoint was acknowledged within 20 s");
+    ck_assert_ptr_null(strstr(err.hint, "client_min_messages"));
+    tell_status(0, 4000);
+    load_explain_timeout(engine, &err);
+    ck_assert_ptr_nonnull(
+        strstr(err.message, "within 20 s; 4000 transactions failed, or committed"));
+    ck_assert_ptr_nonnull(strstr(err.hint, "can connect from the client node"));
+    ck_assert_ptr_nonnull(strstr(err.hint, "client_min_messages"));
+}
+END_TEST
+
 TEST_MAIN("engine-steps", 30, setup, teardown, a_fault_is_held_until_another_node_takes_writes,
           a_fault_is_held_until_it_has_taken_effect, the_method_goes_on_until_writes_return,
           a_new_timeline_is_no_failover_and_the_limit_is_waited_once,
@@ -610,4 +659,6 @@ TEST_MAIN("engine-steps", 30, setup, teardown, a_fault_is_held_until_another_nod
           a_switchover_is_journaled_like_a_fault, a_refused_switchover_is_not_waited_for,
           a_driver_without_a_switchover_is_a_lack, the_record_and_the_policies_see_resolved_limits,
           a_watchdog_needs_the_permission_to_reboot,
-          a_cluster_that_takes_no_writes_has_not_recovered)
+          a_cluster_that_takes_no_writes_has_not_recovered,
+          the_status_line_gets_the_state_of_writes_and_the_planned_time,
+          a_baseline_without_writes_says_whether_transactions_ended)

@@ -95,7 +95,7 @@ START_TEST(text_says_what_happens)
     ck_assert_ptr_nonnull(strstr(plan, "process.freeze for 10s"));
     ck_assert_ptr_nonnull(strstr(plan, "10.000 s  kill"));
     ck_assert_ptr_nonnull(strstr(plan, "role primary, process postmaster, now: n1"));
-    ck_assert_ptr_nonnull(strstr(plan, "by the lease if the run dies"));
+    ck_assert_ptr_nonnull(strstr(plan, "when the lease expires if the run dies"));
     ck_assert_ptr_nonnull(strstr(plan, "failover yes"));
 }
 END_TEST
@@ -175,7 +175,8 @@ START_TEST(a_schema_of_somebody_else)
     ck_assert_int_eq(preflight_schema(json_null(), "app", &err), STATUS_OK);
     ck_assert_int_eq(preflight_schema(ours, "app", &err), STATUS_OK);
     ck_assert_int_eq(preflight_schema(other, "app", &err), STATUS_REFUSED);
-    ck_assert_ptr_nonnull(strstr(err.message, "database app has a schema ordeal of somebody else"));
+    ck_assert_ptr_nonnull(
+        strstr(err.message, "database app has a schema ordeal that Ordeal did not create"));
     ck_assert_ptr_nonnull(strstr(err.hint, "Rename"));
 }
 END_TEST
@@ -251,8 +252,9 @@ START_TEST(the_cluster_and_whose_work_it_is)
     const char *said = buffer_text(&text);
     ck_assert_ptr_nonnull(strstr(said, "cluster test (external): n1 10.0.0.1 primary, n2 "));
     ck_assert_ptr_nonnull(strstr(said, "sync standby"));
-    ck_assert_ptr_nonnull(strstr(said, "HA manager observe: to promote and to bring members back "
-                                       "is the work of what manages this cluster"));
+    ck_assert_ptr_nonnull(
+        strstr(said, "HA manager observe: failover and recovery are handled by "));
+    ck_assert_ptr_nonnull(strstr(said, ha_find("observe")->whose));
     ck_assert_ptr_nonnull(strstr(said, "systemctl start pg, stopped by systemctl stop pg"));
     ck_assert_ptr_nonnull(strstr(said, "power    no driver"));
 }

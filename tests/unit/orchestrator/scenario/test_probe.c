@@ -52,7 +52,7 @@ static void expect_unknown(const char *name)
     ck_assert_msg(!at_most(name, 1e12, &value), "%s holds with %g", name, value);
     ck_assert(isnan(value));
     ck_assert_int_eq(probe_complain(&use, value, &err), STATUS_FAILED);
-    ck_assert_msg(strstr(err.message, "not known") != NULL, "%s", err.message);
+    ck_assert_msg(strstr(err.message, ": unknown") != NULL, "%s", err.message);
     ck_assert(json_is_null(probe_json(value)));
 }
 

@@ -319,12 +319,13 @@ START_TEST(roles_are_followed_when_asked)
     set_primary(2);
     ck_assert_int_eq(replay_check(&replay, &err), STATUS_OK);
     ck_assert_int_eq(replay_place(&replay, &state, false, &err), STATUS_REFUSED);
-    ck_assert_str_eq(err.message, "roles moved: n1 was primary in run R1, n1 is standby");
+    ck_assert_str_eq(err.message,
+                     "roles have changed: n1 was primary in run R1, and n1 is now standby");
     replay_done(&replay);
     ck_assert_str_eq(resolved(pinned(true), 5), "0 lot n2 n4 hold 900; 911 rest hold 400; "
                                                 "912 cut n3 peers: n1 n2 n4 n5 hold 3000; ");
-    ck_assert_ptr_nonnull(
-        strstr(json_string_value(json_array_get(replay.differences, 0)), "n3 stands for n1"));
+    ck_assert_ptr_nonnull(strstr(json_string_value(json_array_get(replay.differences, 0)),
+                                 "n3 and the recorded run's primary n1 swap"));
 }
 END_TEST
 
@@ -336,7 +337,8 @@ START_TEST(a_member_that_is_down_is_no_replay)
     members[4].running = false;
     ck_assert_int_eq(replay_check(&replay, &err), STATUS_OK);
     ck_assert_int_eq(replay_place(&replay, &state, true, &err), STATUS_REFUSED);
-    ck_assert_str_eq(err.message, "roles moved: n5 was standby in run R1, n5 is down");
+    ck_assert_str_eq(err.message,
+                     "roles have changed: n5 was standby in run R1, and n5 is now down");
 }
 END_TEST
 
@@ -360,12 +362,12 @@ START_TEST(what_cannot_be_repeated_is_refused)
     replay.topology = &topology;
     json_t *last = json_array_get(record.events, json_array_size(record.events) - 1);
     json_object_del(last, "offset_ms");
-    expect_check_refused("did not keep its offsets");
+    expect_check_refused("did not save the start times");
     json_array_remove(record.events, json_array_size(record.events) - 1);
-    expect_check_refused("step cut did not begin in run R1");
+    expect_check_refused("step cut did not start in run R1");
     json_t *steps = json_object_get(json_object_get(record.start, "scenario"), "method");
     json_object_set_new(json_array_get(steps, 0), "fault", json_string("process.forget"));
-    expect_check_refused("this version has no fault process.forget");
+    expect_check_refused("this version of Ordeal has no fault process.forget");
 }
 END_TEST
 
@@ -397,11 +399,11 @@ START_TEST(what_may_change_the_outcome_is_said)
     ck_assert_int_eq(replay_place(&replay, &state, false, &err), STATUS_OK);
     scenario = load(arena_printf(arena, "%s/s.yaml", folder));
     replay_compare_scenario(&replay, scenario);
-    expect_difference("the version of ordeal was 0.0, is " ORDEAL_VERSION);
-    expect_difference("the promised durability was quorum, is local");
-    expect_difference("PostgreSQL was version 15, is 16");
-    expect_difference("n2 was in the sync set, n2 is not");
-    expect_difference("baseline was {\"for\":1234567890}, is {\"for\":5000}");
+    expect_difference("the version of Ordeal was 0.0 and is now " ORDEAL_VERSION);
+    expect_difference("the promised durability was quorum and is now local");
+    expect_difference("PostgreSQL was version 15 and is now 16");
+    expect_difference("n2 was a synchronous standby, but n2 is not");
+    expect_difference("baseline was {\"for\":1234567890} and is now {\"for\":5000}");
 }
 END_TEST
 
@@ -431,7 +433,7 @@ START_TEST(schedules_are_compared_line_by_line)
                       &difference)); /* written in another order, begun in the same */
     ck_assert(!compare(two, "0 a inject process.freeze n2 {}\n", &difference));
     ck_assert_str_eq(buffer_text(&difference),
-                     "then: 900 a undo process.freeze n2 {}\nnow:  (nothing)\n");
+                     "recorded: 900 a undo process.freeze n2 {}\nreplayed: (nothing)\n");
     /* a parameter that the fault has gained since then */
     ck_assert(compare("0 c inject network.partition n1 {}\n",
                       "0 c inject network.partition n1 {\"dcs-hosts\":false}\n", &difference));

@@ -202,8 +202,8 @@ static const char *const mistakes[][3] = {
      "no node is in zone z"},
     {"", "  - { fault: process.kill, target: n1, with: { proces: backend } }\n",
      "unknown parameter proces, did you mean process?"},
-    {"", "  - { " KILL ", with: { process: backend } }\n", "process is given in target and in"},
-    {"", "  - { " KILL ", for: 10s }\n", "happens at an instant: `for` has no meaning"},
+    {"", "  - { " KILL ", with: { process: backend } }\n", "process is given in both `target` and"},
+    {"", "  - { " KILL ", for: 10s }\n", "is a one-shot fault: `for` is not allowed"},
     {"", "  - { fault: process.freeze, target: n1, with: { process: backend } }\n",
      "lasts until it is undone: `for` is missing"},
     {"", "  - { " KILL ", at: 10 }\n", "at: \"10\" is not a duration: the unit is missing"},
@@ -213,12 +213,13 @@ static const char *const mistakes[][3] = {
      "step a waits for itself through other steps"},
     {"", "  - { name: a, " KILL " }\n  - { name: a, " KILL " }\n", "two steps are named a"},
     {"", "  - { name: Kill, " KILL " }\n", "step name Kill must begin with a letter"},
-    {"", "  - { " KILL ", at: 1s, after: x }\n", "give one of at, after and with-step"},
+    {"", "  - { " KILL ", at: 1s, after: x }\n", "only one of at, after and with-step"},
     {"", "  - { " KILL ", expect: { failover: maybe } }\n", "unknown failover maybe"},
     {"", "  - { power: \"off\", target: n1 }\n", "unknown power off"},
-    {"", "  - { pause: 1s, target: n1 }\n", "target has no meaning in this step"},
+    {"", "  - { pause: 1s, target: n1 }\n", "target is not allowed in this step"},
     {"", "  []\n", ""},
-    {"workload: { rate: 100 }\n", "  - { pause: 1s }\n", "rate: 100 is neither a rate as 300/s"},
+    {"workload: { rate: 100 }\n", "  - { pause: 1s }\n",
+     "rate: 100 is neither a rate such as 300/s"},
     {"workload: { kind: tpcc }\n", "  - { pause: 1s }\n", "tpcc"},
     {"probes: { interval: 0 }\n", "  - { pause: 1s }\n", "interval"},
     {"baseline: { for: 10ms }\n", "  - { pause: 1s }\n", "out of range"},
@@ -226,8 +227,8 @@ static const char *const mistakes[][3] = {
     {"steady-state:\n  - probe: writes.availble\n", "  - { pause: 1s }\n",
      "unknown probe writes.availble, did you mean writes.available?"},
     {"steady-state:\n  - { probe: writes.available, at-least: 1 }\n", "  - { pause: 1s }\n",
-     "is yes or no and takes no bound"},
-    {"steady-state:\n  - probe: writes.rate\n", "  - { pause: 1s }\n", "needs a bound"},
+     "is a yes/no probe and takes no limit"},
+    {"steady-state:\n  - probe: writes.rate\n", "  - { pause: 1s }\n", "needs a limit"},
     {"stop-conditions:\n  - probe: writes.available\n", "  - { pause: 1s }\n",
      "missing key false-for"},
     {"stop-conditions:\n  - { probe: replication.streaming, false-for: 5s }\n",
@@ -269,14 +270,14 @@ START_TEST(exclusive_faults_do_not_overlap)
     load("", ONE TWO("10s"));
     ck_assert_uint_eq(errors.count, 0);
     load("", ONE TWO("9s"));
-    expect_complaint("steps one and two would be active on the same node at once");
+    expect_complaint("steps one and two would be active on the same node at the same time");
 }
 END_TEST
 
 START_TEST(another_schema)
 {
     load_file(write_file("s.yaml", "schema: ordeal/scenario-9\ntitle: x\n"));
-    expect_complaint(":1:9: schema ordeal/scenario-9 is not known here");
+    expect_complaint(":1:9: unknown schema ordeal/scenario-9");
 }
 END_TEST
 

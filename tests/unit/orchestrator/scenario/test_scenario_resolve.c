@@ -141,12 +141,12 @@ START_TEST(mistakes_are_named_once)
         {"method: [{ pause: promise + 24h }]", "is longer than"},
         {"method: [{ " FREEZE ", for: forever }]", "for: forever is neither"},
         {"method: [{ fault: node.reboot, target: n1, for: until-failover }]",
-         "`for` has no meaning"},
+         "`for` is not allowed"},
         {"method: []\nchecks: { recovery: { max: soon } }", "max: soon is neither"},
-        {"method: [{ switchover: no }]", "switchover is either yes or"},
-        {"method: [{ switchover: { to: [n2, n3] } }]", "goes to one standby"},
-        {"method: [{ switchover: { to: primary } }]", "goes to one standby"},
-        {"method: [{ switchover: yes, target: n1 }]", "target has no meaning"},
+        {"method: [{ switchover: no }]", "switchover must be either yes or"},
+        {"method: [{ switchover: { to: [n2, n3] } }]", "needs exactly one standby"},
+        {"method: [{ switchover: { to: primary } }]", "needs exactly one standby"},
+        {"method: [{ switchover: yes, target: n1 }]", "target is not allowed"},
         {"method: [{ pause: 1s, only-if: sunny }]", "only-if"},
     };
 

@@ -76,9 +76,9 @@ START_TEST(by_zone)
     state.primary = &nodes[2];
     ck_assert_str_eq(resolved("zone=of-primary,mode=all"), "n2 n3");
     state.primary = NULL;
-    ck_assert_str_eq(resolved("zone=of-primary"), "empty target: no node fits zone of-primary");
+    ck_assert_str_eq(resolved("zone=of-primary"), "empty target: no node matches zone of-primary");
     ck_assert_str_eq(resolved("role=standby,zone=a"),
-                     "empty target: no node fits role standby in zone a");
+                     "empty target: no node matches role standby in zone a");
 }
 END_TEST
 
@@ -88,7 +88,7 @@ START_TEST(modes)
     ck_assert_uint_eq(strlen(resolved("role=any,mode=50%")), strlen("n1 n2"));
     ck_assert_uint_eq(strlen(resolved("role=any,mode=1%")), strlen("n1"));
     ck_assert_uint_eq(strlen(resolved("role=standby")), strlen("n2"));
-    ck_assert_ptr_nonnull(strstr(resolved("role=standby,mode=3"), "2 nodes are there, 3 are"));
+    ck_assert_ptr_nonnull(strstr(resolved("role=standby,mode=3"), "only 2 nodes match, but 3 are"));
 }
 END_TEST
 
@@ -119,7 +119,8 @@ START_TEST(all_are_not_some)
     const char *zone = resolved("role=standby,zone=a"), *any = resolved("role=any,mode=all");
     members[2].running = true;
     members[2].late = false;
-    ck_assert_str_eq(all, "n3 does not say whether it is a target");
+    ck_assert_str_eq(all,
+                     "n3 did not report its role in time, so it is unknown whether it is a target");
     ck_assert_str_eq(one, "n2");
     ck_assert_ptr_nonnull(strstr(zone, "empty target"));
     ck_assert_str_eq(any, "n1 n2 n3 n4");
@@ -136,7 +137,7 @@ START_TEST(a_target_that_is_gone)
 
     ck_assert_int_eq(target_parse(arena, "primary", &topology, &target, &err), STATUS_OK);
     ck_assert_int_eq(target_resolve(arena, &target, &scope, &found, &err), STATUS_NOT_FOUND);
-    ck_assert_str_eq(err.message, "empty target: no node fits role primary");
+    ck_assert_str_eq(err.message, "empty target: no node matches role primary");
 }
 END_TEST
 
