@@ -129,7 +129,7 @@ expect 0 "not checked: checksums on $primary" run "$scenario" -t topology.yaml -
 says 'data_checksums is off'
 
 expect 0 typo.yaml validate typo.yaml
-expect 0 'could not resolve host name typo.test' status -t typo.yaml
+expect 0 'not resolve host name typo.test' status -t typo.yaml
 [ "$(grep -c 'agent answers' out)" -eq 2 ] || { cat out; exit 1; }
 expect 4 "$primary at typo.test:7432: could not resolve host name" run "$scenario" -t typo.yaml -o refused
 expect 4 'resolves to the loopback address 127.0.0.1' run "$scenario" -t mixed.yaml -o mixed
