@@ -39,7 +39,7 @@ struct access {
     const struct record *record;
     struct arena *arena;
     int64_t max_ns, from_ns, to_ns;
-    struct evidence_faults faults;
+    struct injections faults;
     struct outage outage;
     struct door admin, replication;
     struct reasons bad, doubtful;
@@ -105,7 +105,7 @@ static bool read_logins(struct access *access, const struct record_samples *samp
 static bool follows_step(const struct access *access, const struct gap *gap)
 {
     for (size_t i = 0; i < access->faults.count; i++) {
-        const struct evidence_fault *fault = &access->faults.items[i];
+        const struct injected *fault = &access->faults.items[i];
 
         if (fault->placed && fault->f0_ns >= gap->begin_ns - NS_PER_SECOND &&
             fault->f0_ns <= gap->end_ns &&
@@ -207,7 +207,7 @@ static void judge_waits(struct access *access, struct door *door)
         reasons_add(&access->doubtful, "no %s logged in between baseline and end", door->who);
     else if (longest->ns > access->max_ns)
         reasons_add(&access->bad, "a %s did not get in for %.3f s%s%s", door->who,
-                    evidence_ms(longest->ns) / 1000, longest->open ? ", nor until the end" : "",
+                    in_ms(longest->ns) / 1000, longest->open ? ", nor until the end" : "",
                     why(access, door));
     else if (door->shut_out)
         reasons_add(&access->doubtful,
@@ -215,7 +215,7 @@ static void judge_waits(struct access *access, struct door *door)
                     longest->open ? why(access, door) : "");
     if (door->pause_ns > PAUSE_MS * NS_PER_MS)
         reasons_add(&access->doubtful, "for %.1f s no %s tried to log in",
-                    evidence_ms(door->pause_ns) / 1000, door->who);
+                    in_ms(door->pause_ns) / 1000, door->who);
     series_sort(&door->waits);
     series_sort(&door->spacings);
 }
@@ -226,8 +226,7 @@ static const char *door_text(const struct access *access, const struct door *doo
                         "%zu logins of a %s, %zu refused; in within %.0f ms at the median, %.0f ms "
                         "at most",
                         door->count, door->who, door->refused,
-                        evidence_ms(series_quantile(&door->waits, 50)),
-                        evidence_ms(door->longest.ns));
+                        in_ms(series_quantile(&door->waits, 50)), in_ms(door->longest.ns));
 }
 
 /* He need not exist, and the servers need not let him in from a client node. */
@@ -260,21 +259,21 @@ static void put_numbers(const struct access *access, struct check_result *result
     const struct door *admin = &access->admin, *replication = &access->replication;
 
     result->unit = "ms";
-    result->bound = evidence_json_ms(access->max_ns);
+    result->bound = ms_json(access->max_ns);
     result->evidence = "samples/";
     if (admin->waits.count == 0)
         return;
-    result->value = evidence_json_ms(admin->longest.ns);
-    result->resolution = evidence_json_ms(series_quantile(&admin->spacings, 50));
-    evidence_detail(result, "logins", json_integer((json_int_t) admin->count));
-    evidence_detail(result, "refused", json_integer((json_int_t) admin->refused));
-    evidence_detail(result, "p50_ms", evidence_json_ms(series_quantile(&admin->waits, 50)));
+    result->value = ms_json(admin->longest.ns);
+    result->resolution = ms_json(series_quantile(&admin->spacings, 50));
+    check_detail(result, "logins", json_integer((json_int_t) admin->count));
+    check_detail(result, "refused", json_integer((json_int_t) admin->refused));
+    check_detail(result, "p50_ms", ms_json(series_quantile(&admin->waits, 50)));
     if (replication->waits.count > 0)
-        evidence_detail(result, "replication",
-                        json_pack("{s:I, s:I, s:o, s:o}", "logins", (json_int_t) replication->count,
-                                  "refused", (json_int_t) replication->refused, "p50_ms",
-                                  evidence_json_ms(series_quantile(&replication->waits, 50)),
-                                  "longest_ms", evidence_json_ms(replication->longest.ns)));
+        check_detail(result, "replication",
+                     json_pack("{s:I, s:I, s:o, s:o}", "logins", (json_int_t) replication->count,
+                               "refused", (json_int_t) replication->refused, "p50_ms",
+                               ms_json(series_quantile(&replication->waits, 50)), "longest_ms",
+                               ms_json(replication->longest.ns)));
 }
 
 static void judge_doors(struct access *access)
@@ -287,8 +286,8 @@ static void judge_doors(struct access *access)
         reasons_add(&access->doubtful, "no superuser logged in during this run");
     if (!knows_admin || !find_time(access))
         return;
-    access->faults = evidence_faults(access->record, access->arena);
-    struct evidence_history history = evidence_history(access->record, access->arena);
+    access->faults = injections_find(access->record, access->arena);
+    struct history history = history_find(access->record);
     outage_read(&access->outage, access->record, access->arena);
     outage_find(&access->outage, &history, &access->faults, access->from_ns);
     judge_waits(access, &access->admin);

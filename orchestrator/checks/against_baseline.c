@@ -14,7 +14,7 @@ struct comparing {
     const struct record *record;
     struct arena *arena;
     struct outage outage;
-    struct evidence_faults faults;
+    struct injections faults;
     struct service baseline;
     double after_bound, during_bound; /* percent; during 0: none */
     struct estimate after, during;    /* percent of the baseline; during: of the worst fault */
@@ -99,7 +99,7 @@ static void judge_end(struct comparing *all)
     int64_t from_ns = evidence_settled(all->record, to_ns, SETTLED_MS);
 
     for (size_t i = 0; i < all->faults.count; i++) {
-        const struct evidence_fault *fault = &all->faults.items[i];
+        const struct injected *fault = &all->faults.items[i];
         int64_t over_ns = fault->undone_ns != 0 ? fault->undone_ns : fault->f1_ns;
         if (fault->placed && over_ns > from_ns)
             from_ns = over_ns;
@@ -107,7 +107,7 @@ static void judge_end(struct comparing *all)
     struct service service = service_measure(&all->outage, from_ns, to_ns);
     if (!is_measured(all, &service)) {
         reasons_add(&all->doubtful, "%zu writes in the last %.1f s of the load are too few",
-                    service.count, evidence_ms(to_ns - from_ns) / 1000);
+                    service.count, in_ms(to_ns - from_ns) / 1000);
         return;
     }
     all->after = percent_of(all, &service);
@@ -117,7 +117,7 @@ static void judge_end(struct comparing *all)
 
 /* --- while faults hold ------------------------------------------------------------------------ */
 
-static void judge_fault(struct comparing *all, const struct evidence_fault *fault)
+static void judge_fault(struct comparing *all, const struct injected *fault)
 {
     int64_t to_ns = fault->held_ns; /* an undo that cleans up for long would thin it out */
 
@@ -132,7 +132,7 @@ static void judge_fault(struct comparing *all, const struct evidence_fault *faul
     if (!is_measured(all, &service)) {
         if (all->during_bound > 0)
             reasons_add(&all->doubtful, "%zu writes in the %.1f s of step %s are too few",
-                        service.count, evidence_ms(to_ns - fault->f1_ns) / 1000, fault->step);
+                        service.count, in_ms(to_ns - fault->f1_ns) / 1000, fault->step);
         return;
     }
     struct estimate percent = percent_of(all, &service);
@@ -168,8 +168,8 @@ static void judge_faults(struct comparing *all)
 /* Until the first fault; in a run without one, until its baseline was over. */
 static const char *measure_baseline(struct comparing *all)
 {
-    const struct evidence_fault *first = evidence_first_fault(&all->faults);
-    struct evidence_history history = evidence_history(all->record, all->arena);
+    const struct injected *first = injections_first(&all->faults);
+    struct history history = history_find(all->record);
     int64_t to_ns = json_number(record_last(all->record, "baseline"), "to", 0);
 
     if (first != NULL)
@@ -206,10 +206,10 @@ static void put_numbers(const struct comparing *all, struct check_result *result
     if (all->after_text != NULL) {
         result->value = json_real(all->after.value);
         result->resolution = json_real(error_of(&all->after));
-        evidence_detail(result, "after", json_string(all->after_text));
-        evidence_detail(result, "baseline", json_string(value_text(all, &all->baseline)));
+        check_detail(result, "after", json_string(all->after_text));
+        check_detail(result, "baseline", json_string(value_text(all, &all->baseline)));
     }
-    evidence_detail(result, "during", json_incref(all->during_json));
+    check_detail(result, "during", json_incref(all->during_json));
 }
 
 enum status against_baseline(const struct baseline_measure *measure, const struct record *record,
@@ -219,7 +219,7 @@ enum status against_baseline(const struct baseline_measure *measure, const struc
     struct comparing all = {.measure = measure,
                             .record = record,
                             .arena = arena,
-                            .faults = evidence_faults(record, arena),
+                            .faults = injections_find(record, arena),
                             .after_bound = json_number_value(json_object_get(params, "after")),
                             .during_bound = json_number_value(json_object_get(params, "during")),
                             .during_json = json_array(),

@@ -246,15 +246,15 @@ static const char *tell_course(const struct record *record, struct arena *arena,
     struct record_samples *samples = record_samples_load(arena, record);
     struct course course = {0};
 
-    for (const char *const *node = evidence_database_nodes(record, arena); *node != NULL; node++) {
+    for (const char *const *node = database_nodes(record, arena); *node != NULL; node++) {
         const struct record_stream *stream = record_samples_find(samples, *node, "postgres");
         course.counted = -1;
         if (stream == NULL || stream->problem != NULL ||
             record_samples_read(record, stream, take_sample, &course, NULL) != STATUS_OK)
-            evidence_unjudged(result, "the backlog of %s: there are no samples of it", *node);
+            check_unjudged(result, "the backlog of %s: there are no samples of it", *node);
     }
-    evidence_detail(result, "most_waiting", json_integer(course.waiting));
-    evidence_detail(result, "failed_attempts", json_integer(course.failed));
+    check_detail(result, "most_waiting", json_integer(course.waiting));
+    check_detail(result, "failed_attempts", json_integer(course.failed));
     if (course.waiting <= 1 && course.failed == 0)
         return "";
     return arena_printf(arena,
@@ -362,11 +362,11 @@ static enum status judge(const struct record *record, const json_t *params, stru
     judge_histories(&archive);
     judge_strangers(&archive);
     if (json_object_get(archive.event, "server") == NULL)
-        evidence_unjudged(ret_result, "whether it is what the server wrote: that did not answer");
+        check_unjudged(ret_result, "whether it is what the server wrote: that did not answer");
     ret_result->value = json_integer((json_int_t) archive.judged);
-    evidence_detail(ret_result, "compared", json_integer((json_int_t) archive.compared));
-    evidence_detail(ret_result, "drained_ms",
-                    json_integer(json_number(archive.event, "waited_ms", -1)));
+    check_detail(ret_result, "compared", json_integer((json_int_t) archive.compared));
+    check_detail(ret_result, "drained_ms",
+                 json_integer(json_number(archive.event, "waited_ms", -1)));
     const char *word = arena_printf(arena, "%s%s", tell_course(record, arena, ret_result),
                                     own_word(record, &archive));
     if (archive.bad.count > 0)

@@ -13,7 +13,8 @@
 /* Was that backup the one that the check restore took, and did a server come of it? */
 static bool was_restored(const struct record *record)
 {
-    const json_t *checks = json_object_get(json_object_get(record->start, "scenario"), "checks");
+    const json_t *checks =
+        json_object_get(json_object_get(record->start->head.source.json, "scenario"), "checks");
 
     return strcmp(json_text(json_object_get(checks, "restore"), "from", ""), "earlier") == 0 &&
            json_object_get(record_last(record, "restore"), "timeline") != NULL;
@@ -45,7 +46,7 @@ static enum status judge(const struct record *record, const json_t *params, stru
     units_duration_text(age_ms, age, sizeof age);
     units_duration_text(most_ms, bound, sizeof bound);
     ret_result->value = json_integer((json_int_t) count);
-    evidence_detail(ret_result, "newest_age_ms", json_integer(count > 0 ? age_ms : -1));
+    check_detail(ret_result, "newest_age_ms", json_integer(count > 0 ? age_ms : -1));
     if (count == 0)
         check_conclude(ret_result, VERDICT_FAIL, "there was no base backup");
     else if ((int64_t) count < keep)
@@ -63,7 +64,7 @@ static enum status judge(const struct record *record, const json_t *params, stru
                        count, age,
                        was_restored(record) ? ", and a server was restored from it" : "");
     if (count > 0 && !was_restored(record))
-        evidence_unjudged(
+        check_unjudged(
             ret_result,
             "whether the newest can be restored: that is for restore: { from: earlier }");
     return STATUS_OK;

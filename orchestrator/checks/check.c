@@ -3,7 +3,10 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+
+#include "lib/base/owned.h"
 
 #define CHECK(descriptor) extern const struct check descriptor;
 #include "orchestrator/checks/checks.def"
@@ -31,9 +34,48 @@ const struct check *check_find(const char *name)
 
 const char *verdict_name(enum verdict verdict)
 {
-    static const char *const names[] = {"pass", "inconclusive", "fail", "skipped"};
+    static const char *const names[] = {[VERDICT_INCONCLUSIVE] = "inconclusive",
+                                        [VERDICT_PASS] = "pass",
+                                        [VERDICT_FAIL] = "fail",
+                                        [VERDICT_SKIPPED] = "skipped"};
 
     return names[verdict];
+}
+
+/* Values that a scenario gives as a person writes them ("30s") become what the table says. */
+static enum status parse_texts(const struct param *params, json_t *values, struct error *err)
+{
+    for (const struct param *param = params; param->type != PARAM_END; param++) {
+        const char *text = json_string_value(json_object_get(values, param->name));
+        json_t *value = NULL;
+        if (text == NULL || param->type == PARAM_STRING || param->type == PARAM_CHOICE)
+            continue;
+        if (param_parse(param, text, &value, err) != STATUS_OK)
+            return err == NULL ? STATUS_INVALID : err->code;
+        json_object_set_new(values, param->name, value);
+    }
+    return STATUS_OK;
+}
+
+static void release(void *json)
+{
+    json_decref(json);
+}
+
+enum status check_evaluate(const struct check *check, struct analysis *analysis,
+                           struct values given, struct check_result *result, struct error *err)
+{
+    json_t *params = given.json == NULL ? json_object() : values_json(given);
+
+    arena_adopt(analysis->arena, params, release);
+    enum status status = parse_texts(check->params, params, err);
+    if (status == STATUS_OK)
+        status = param_complete(check->params, params, err);
+    if (status == STATUS_OK && check->evaluate == NULL) /* TRANSITION */
+        return check->judge(analysis->record, params, analysis->arena, result, err);
+    if (status == STATUS_OK)
+        status = check->evaluate(analysis, (struct values){params}, result, err);
+    return status;
 }
 
 void check_conclude(struct check_result *result, enum verdict verdict, const char *format, ...)
@@ -42,10 +84,44 @@ void check_conclude(struct check_result *result, enum verdict verdict, const cha
 
     result->verdict = verdict;
     va_start(args, format);
-    int needed = vsnprintf(result->text, sizeof result->text, format, args);
+    reasons_format(result->text, sizeof result->text, format, args);
     va_end(args);
-    if (needed >= 0 && (size_t) needed >= sizeof result->text)
-        memcpy(result->text + sizeof result->text - 4, "...", 4);
+}
+
+static void PRINTF_LIKE(2, 0) append(json_t **list, const char *format, va_list args)
+{
+    char text[320];
+
+    reasons_format(text, sizeof text, format, args);
+    if (*list == NULL)
+        *list = json_array();
+    json_array_append_new(*list, json_string(text));
+}
+
+void check_unjudged(struct check_result *result, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    append(&result->unjudged, format, args);
+    va_end(args);
+}
+
+void check_warning(struct check_result *result, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    append(&result->warnings, format, args);
+    va_end(args);
+    check_detail(result, "warnings", json_incref(result->warnings));
+}
+
+void check_detail(struct check_result *result, const char *name, json_t *value)
+{
+    if (result->details == NULL)
+        result->details = json_object();
+    json_object_set_new(result->details, name, value);
 }
 
 void check_result_done(struct check_result *result)
@@ -55,5 +131,6 @@ void check_result_done(struct check_result *result)
     json_decref(result->resolution);
     json_decref(result->details);
     json_decref(result->unjudged);
+    json_decref(result->warnings);
     *result = (struct check_result){0};
 }

@@ -1,30 +1,32 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Checks: pure functions of a run directory, so that they can be repeated on any recorded run and
- * so that their calibration can plant a defect into one.
+ * Checks are pure functions of a recorded run, so that they can be repeated on any run and their
+ * tests can plant a defect into one.
  *
- * One file a check, one line in checks.def, one section in docs. A check never passes on missing
- * evidence: a file that is absent, cut off or contradicts another one makes it inconclusive.
+ * A check is one file, one line in checks.def and one section in docs/verdicts.md. It never passes
+ * on missing evidence: a file that is absent, cut off or contradicts another makes it inconclusive.
  */
 #ifndef ORDEAL_ORCHESTRATOR_CHECKS_CHECK_H
 #define ORDEAL_ORCHESTRATOR_CHECKS_CHECK_H
 
-#include "lib/base/arena.h"
 #include "lib/data/param.h"
-#include "orchestrator/record/record.h"
+#include "orchestrator/analysis/analysis.h"
+#include "orchestrator/checks/figures.h"
 
-enum verdict { VERDICT_PASS, VERDICT_INCONCLUSIVE, VERDICT_FAIL, VERDICT_SKIPPED };
+enum verdict { VERDICT_INCONCLUSIVE, VERDICT_PASS, VERDICT_FAIL, VERDICT_SKIPPED };
 
 struct check_result {
     enum verdict verdict;
-    char text[512];       /* one line for people, with the numbers that decided */
-    json_t *value;        /* number, or NULL when it has none */
-    json_t *bound;        /* number, or NULL */
-    const char *unit;     /* "ms", "transactions" ..., or NULL */
-    json_t *resolution;   /* number in the same unit: resolution or error of the measurement */
-    const char *evidence; /* path within the run directory */
-    json_t *details;      /* object: everything else that belongs into result.json */
-    json_t *unjudged;     /* array of strings: parts of the topology that it did not judge */
+    char text[512];          /* one line for people, with the numbers that decided */
+    json_t *value;           /* number, or NULL when it has none */
+    json_t *bound;           /* its limit, or NULL */
+    const char *unit;        /* "ms", "transactions" ..., or NULL */
+    json_t *resolution;      /* number in the same unit: resolution or error of the measurement */
+    const char *evidence;    /* path within the run directory */
+    json_t *details;         /* object, only for result.json; nothing else reads it */
+    json_t *unjudged;        /* array of strings: what it could not evaluate */
+    json_t *warnings;        /* array of strings; also in the details */
+    struct figures *figures; /* set by the caller, and shared by all checks of the run */
 };
 
 struct check {
@@ -34,9 +36,12 @@ struct check {
     bool judges_expectations; /* counts in every run in which a step has `expect` */
     bool judges_faults;       /* counts in every run in which a fault was injected */
     bool judges_steady_state; /* counts in every run whose scenario declares one */
-    bool guards_data;         /* what it finds wrong counts in every run */
-    bool by_name;             /* counts only when it is named: nobody else can choose its bound */
-    /* STATUS other than OK only for a broken run directory (becomes inconclusive). */
+    bool guards_data;         /* a failure counts in every run */
+    bool by_name;             /* counts only when the scenario names it */
+    /* `params` are valid and complete. Any status but STATUS_OK makes the check inconclusive. */
+    enum status (*evaluate)(struct analysis *analysis, struct values params,
+                            struct check_result *result, struct error *err);
+    /* TRANSITION */
     enum status (*judge)(const struct record *record, const json_t *params, struct arena *arena,
                          struct check_result *ret_result, struct error *err);
 };
@@ -44,9 +49,18 @@ struct check {
 const struct check *check_find(const char *name);
 const struct check *const *check_list(void); /* ends with NULL */
 const char *verdict_name(enum verdict verdict);
-/* Set verdict and text. */
+/* Completes the parameters and evaluates the check. `result->figures` must be set. */
+MUST_CHECK enum status check_evaluate(const struct check *check, struct analysis *analysis,
+                                      struct values given, struct check_result *result,
+                                      struct error *err);
+/* Sets verdict and text. */
 void check_conclude(struct check_result *result, enum verdict verdict, const char *format, ...)
     PRINTF_LIKE(3, 4);
+void check_unjudged(struct check_result *result, const char *format, ...) PRINTF_LIKE(2, 3);
+/* Reports show a warning; the verdict stays as it is. */
+void check_warning(struct check_result *result, const char *format, ...) PRINTF_LIKE(2, 3);
+/* Sets a member of the details; takes the value. */
+void check_detail(struct check_result *result, const char *name, json_t *value);
 void check_result_done(struct check_result *result);
 
 #endif

@@ -24,8 +24,8 @@ struct durability {
     int64_t minimum_exposure;
     int64_t rpo_ns; /* that much of the tail may be missing */
     struct tokens tokens;
-    struct evidence_history history;
-    struct evidence_faults faults;
+    struct history history;
+    struct injections faults;
     struct exposure exposure;
     struct loss loss;
     struct token_counts counts;
@@ -144,12 +144,12 @@ static void judge_standby(struct durability *d, const char *node)
 
     if (event == NULL) {
         reasons_add(&d->doubtful, "the tokens of %s were not read", node);
-        evidence_unjudged(d->result, "%s: its tokens were not read", node);
+        check_unjudged(d->result, "%s: its tokens were not read", node);
         return;
     }
     if (present_read(d->record, event, d->arena, &present, &problem) != STATUS_OK) {
         reasons_add(&d->doubtful, "%s", problem.message);
-        evidence_unjudged(d->result, "%s: %s", node, problem.message);
+        check_unjudged(d->result, "%s: %s", node, problem.message);
         return;
     }
     if (!json_flag(event, "agree", false))
@@ -159,7 +159,7 @@ static void judge_standby(struct durability *d, const char *node)
 
 static void judge_standbys(struct durability *d)
 {
-    const char *const *nodes = evidence_database_nodes(d->record, d->arena);
+    const char *const *nodes = database_nodes(d->record, d->arena);
 
     if (!d->judged)
         return;
@@ -289,11 +289,11 @@ static const char *loss_cause(struct durability *d)
 static const char *rpo_text(const struct durability *d)
 {
     const char *text = arena_printf(d->arena, "RPO %.3f s (%" PRIu64 " commits lost)",
-                                    evidence_ms(lost_ns(d)) / 1000, d->counts.lost);
+                                    in_ms(lost_ns(d)) / 1000, d->counts.lost);
 
     if (d->rpo_ns == 0)
         return text;
-    return arena_printf(d->arena, "%s, limit %.3f s", text, evidence_ms(d->rpo_ns) / 1000);
+    return arena_printf(d->arena, "%s, limit %.3f s", text, in_ms(d->rpo_ns) / 1000);
 }
 
 /* Also a detail, since a long reason is cut. */
@@ -305,7 +305,7 @@ static void name_advice(struct durability *d)
     if ((d->unreplicated == 0 || d->tokens.alone == 0) &&
         (forbidden_losses(d) == 0 || !lost_with_empty_sync_set(d)))
         return;
-    evidence_detail(d->result, "advice", json_string(advice));
+    check_detail(d->result, "advice", json_string(advice));
     if (length > 0 && advice[length - 1] == '.')
         length--;
     reasons_add(&d->wrong, "%.*s", (int) length, advice);
@@ -358,7 +358,7 @@ static void name_doubts(struct durability *d)
         reasons_add(&d->doubtful,
                     "only probes wrote: no client of the workload was acknowledged in the last "
                     "%.1f s before the fault",
-                    evidence_ms(d->exposure.silent_ns) / 1000);
+                    in_ms(d->exposure.silent_ns) / 1000);
 }
 
 static const char *tally(struct durability *d)
@@ -392,7 +392,7 @@ static const char *tally(struct durability *d)
 static json_t *rpo_json(const struct durability *d)
 {
     return json_pack("{s:I, s:I, s:o}", "transactions", (json_int_t) d->counts.lost, "bytes",
-                     (json_int_t) d->loss.rpo_bytes, "ms", evidence_json_ms(lost_ns(d)));
+                     (json_int_t) d->loss.rpo_bytes, "ms", ms_json(lost_ns(d)));
 }
 
 /* Those without the quorum that are not counted as forbidden losses already. */
@@ -415,19 +415,19 @@ static void describe(struct durability *d)
     result->unit = "transactions";
     result->resolution = json_integer(0);
     result->evidence = d->primary_file != NULL ? d->primary_file : "ledger/";
-    evidence_detail(result, "ledger", token_counts_json(&d->counts, d->judged));
-    evidence_detail(result, "exposure", exposure_json(d->record, &d->exposure));
-    evidence_detail(result, "rpo", rpo_json(d));
+    check_detail(result, "ledger", token_counts_json(&d->counts, d->judged));
+    check_detail(result, "exposure", exposure_json(d->record, &d->exposure));
+    check_detail(result, "rpo", rpo_json(d));
     if (d->counts.lost > 0)
-        evidence_detail(result, "oldest_loss",
-                        json_pack("{s:I, s:I, s:I, s:I}", "client",
-                                  (json_int_t) d->loss.example.client, "seq",
-                                  (json_int_t) d->loss.example.seq, "timeline",
-                                  (json_int_t) d->loss.example.timeline, "lsn",
-                                  (json_int_t) d->loss.example.lsn));
+        check_detail(result, "oldest_loss",
+                     json_pack("{s:I, s:I, s:I, s:I}", "client",
+                               (json_int_t) d->loss.example.client, "seq",
+                               (json_int_t) d->loss.example.seq, "timeline",
+                               (json_int_t) d->loss.example.timeline, "lsn",
+                               (json_int_t) d->loss.example.lsn));
     if (d->counts.lost > 0)
-        evidence_detail(result, "corruption",
-                        json_boolean(d->loss.misplaced > 0 || d->loss.present_after > 0));
+        check_detail(result, "corruption",
+                     json_boolean(d->loss.misplaced > 0 || d->loss.present_after > 0));
 }
 
 static void conclude(struct durability *d)
@@ -442,7 +442,7 @@ static void conclude(struct durability *d)
             d->result, VERDICT_PASS,
             "%s; the oldest that is lost was acknowledged %.1f s before the fault, bound "
             "%.1f s",
-            tally(d), evidence_ms(lost_ns(d)) / 1000, evidence_ms(d->rpo_ns) / 1000);
+            tally(d), in_ms(lost_ns(d)) / 1000, in_ms(d->rpo_ns) / 1000);
     else if (!tokens_promises_standby(d->promise))
         check_conclude(d->result, VERDICT_PASS, "%s; %s", rpo_text(d), tally(d));
     else
@@ -451,7 +451,7 @@ static void conclude(struct durability *d)
 
 static int64_t minimum_exposure(const struct record *record, const json_t *params)
 {
-    const json_t *scenario = json_object_get(record->start, "scenario");
+    const json_t *scenario = json_object_get(record->start->head.source.json, "scenario");
 
     return json_number(params, "minimum-exposure", json_number(scenario, "minimum-exposure", 1));
 }
@@ -470,8 +470,8 @@ static enum status judge(const struct record *record, const json_t *params, stru
     d->rpo_ns = json_number(params, "rpo", 0) * NS_PER_MS;
     d->wrong.arena = arena;
     d->doubtful.arena = arena;
-    d->history = evidence_history(record, arena);
-    d->faults = evidence_faults(record, arena);
+    d->history = history_find(record);
+    d->faults = injections_find(record, arena);
     tokens_merge(&d->tokens, record, arena);
     tokens_holes(&d->tokens, &d->doubtful);
     d->holes = d->doubtful.count > 0;

@@ -19,8 +19,8 @@ struct failover {
     struct check_result *result;
     int64_t max_ns, continue_max_ns, blind_ns;
     int64_t brownout_max_ns; /* 0: none was asked for */
-    struct evidence_faults faults;
-    struct evidence_history history;
+    struct injections faults;
+    struct history history;
     struct incidents incidents;
     struct workload workload;
     struct brownout brownout;        /* of a run with a fault */

@@ -15,7 +15,7 @@ size_t failover_unplaced_faults(const struct failover *f)
     return count;
 }
 
-static const char *unchanged_text(const struct failover *f, const struct evidence_fault *fault)
+static const char *unchanged_text(const struct failover *f, const struct injected *fault)
 {
     for (size_t i = 0; i < f->incidents.count; i++) {
         const struct incident *item = &f->incidents.items[i];
@@ -27,21 +27,21 @@ static const char *unchanged_text(const struct failover *f, const struct evidenc
                         outage_timeline_at(&f->incidents.outage, INT64_MAX));
 }
 
-static bool is_refused_switchover(const struct evidence_fault *fault)
+static bool is_refused_switchover(const struct injected *fault)
 {
     return strcmp(fault->fault, "switchover") == 0 &&
-           strcmp(json_text(fault->effect, "state", ""), "absent") == 0;
+           strcmp(effect_state_words[fault->effect->state], "absent") == 0;
 }
 
 static void judge_missing_failovers(struct failover *f)
 {
     for (size_t i = 0; i < f->faults.count; i++) {
-        const struct evidence_fault *fault = &f->faults.items[i];
+        const struct injected *fault = &f->faults.items[i];
         if (!fault->placed || !evidence_step_expects(f->record, fault->step, "failover", "yes"))
             continue;
         if (is_refused_switchover(fault))
             reasons_add(&f->unproven, "the switchover of step %s was refused: %s", fault->step,
-                        fault->effect_text);
+                        fault->effect->text);
         else if (!incidents_followed(&f->incidents, fault))
             reasons_add(fault->effective ? &f->wrong : &f->unproven,
                         "the expected failover did not happen after %s%s (%s)", fault->step,
@@ -54,7 +54,7 @@ static void judge_missing_failovers(struct failover *f)
 static bool clocks_may_explain(const struct failover *f, const struct incident *incident)
 {
     for (size_t i = 0; i < f->faults.count; i++) {
-        const struct evidence_fault *fault = &f->faults.items[i];
+        const struct injected *fault = &f->faults.items[i];
         if (fault->f0_ns > incident->gap.end_ns &&
             fault->f0_ns - fault->error_ns <= incident->gap.end_ns)
             return true;

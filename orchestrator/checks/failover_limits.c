@@ -40,7 +40,7 @@ static void judge_continue(struct failover *f, const struct incident *incident)
 {
     if (breaks_continue(f, incident))
         reasons_add(&f->wrong, "writes should go on and stood still for %.0f ms%s",
-                    evidence_ms(failover_length_ns(incident)), cause_text(f, incident));
+                    in_ms(failover_length_ns(incident)), cause_text(f, incident));
 }
 
 static void judge_bound(struct failover *f, const struct incident *incident)
@@ -50,15 +50,14 @@ static void judge_bound(struct failover *f, const struct incident *incident)
     bool over = f->max_ns != 0 && value_ns - error_ns > f->max_ns;
 
     if (over)
-        reasons_add(&f->wrong, "%.3f s \u00b1 %.3f s is over the bound%s",
-                    evidence_ms(value_ns) / 1000, evidence_ms(error_ns) / 1000,
-                    cause_text(f, incident));
+        reasons_add(&f->wrong, "%.3f s \u00b1 %.3f s is over the bound%s", in_ms(value_ns) / 1000,
+                    in_ms(error_ns) / 1000, cause_text(f, incident));
     else if (incident->gap.open)
         reasons_add(&f->doubtful, "writes did not come back in the %.3f s that the load went on%s",
-                    evidence_ms(failover_length_ns(incident)) / 1000, cause_text(f, incident));
+                    in_ms(failover_length_ns(incident)) / 1000, cause_text(f, incident));
     else if (f->max_ns != 0 && value_ns + error_ns > f->max_ns)
         reasons_add(&f->doubtful, "the error (%.3f s) reaches across the bound",
-                    evidence_ms(error_ns) / 1000);
+                    in_ms(error_ns) / 1000);
 }
 
 /* A short gap beside the outage decides nothing, seen or not. */
@@ -115,7 +114,7 @@ static bool certainly_over(const struct failover *f, const struct incident *inci
 /* What happens to clients that had gone before says nothing about the fault. */
 static void judge_workload_before(struct failover *f)
 {
-    const struct evidence_fault *first = evidence_first_fault(&f->faults);
+    const struct injected *first = injections_first(&f->faults);
     int64_t window_ns = workload_window_ns(f->record);
 
     if (first == NULL || window_ns == 0 ||
@@ -123,7 +122,7 @@ static void judge_workload_before(struct failover *f)
         return;
     reasons_add(&f->doubtful,
                 "no client of the workload was acknowledged in the last %.1f s before the fault",
-                evidence_ms(window_ns) / 1000);
+                in_ms(window_ns) / 1000);
 }
 
 /* Was anybody looking when it mattered? */
@@ -139,12 +138,12 @@ static void judge_sight(struct failover *f, const struct incident *incident)
         return;
     if (blind.count > 0)
         reasons_add(&f->doubtful, "the load stood still for %.0f ms across the outage (%s)",
-                    evidence_ms(blind.longest_ns), blind.path);
+                    in_ms(blind.longest_ns), blind.path);
     if (gap->edge_ns > f->blind_ns && gap->edge_ns > tenth_ns && !gap->open)
         reasons_add(&f->doubtful,
                     "no probe began for %.0f ms at the edge of the outage (%" PRIu64 " starts were "
                     "missed)",
-                    evidence_ms(gap->edge_ns), f->incidents.outage.missed);
+                    in_ms(gap->edge_ns), f->incidents.outage.missed);
 }
 
 void failover_judge_evidence(struct failover *f)
@@ -166,16 +165,15 @@ void failover_judge_evidence(struct failover *f)
 
 static const char *connections_text(const struct failover *f, const struct connection_gap *item)
 {
-    const char *endpoint = evidence_endpoint(f->record, f->arena);
+    const char *endpoint = endpoint_address(f->record, f->arena);
 
     return arena_printf(f->arena,
                         "new connections%s%s were unavailable for %s%.3f s \u00b1 %.3f s "
                         "(established sessions for %.3f s)",
                         endpoint == NULL ? "" : " through the endpoint ",
                         endpoint == NULL ? "" : endpoint, item->gap.open ? "at least " : "",
-                        evidence_ms(item->gap.end_ns - item->gap.begin_ns) / 1000,
-                        evidence_ms(item->gap.resolution_ns) / 1000,
-                        evidence_ms(item->established_ns) / 1000);
+                        in_ms(item->gap.end_ns - item->gap.begin_ns) / 1000,
+                        in_ms(item->gap.resolution_ns) / 1000, in_ms(item->established_ns) / 1000);
 }
 
 /*
@@ -202,7 +200,7 @@ static bool judge_connection_limit(struct failover *f, const struct connection_g
 
 static void judge_connections(struct failover *f, const struct connection_gap *item)
 {
-    const struct evidence_fault *fault = incidents_fault_of(f->record, &f->faults, &item->gap);
+    const struct injected *fault = incidents_fault_of(f->record, &f->faults, &item->gap);
     int64_t value_ns = stalls_outside_ns(&f->stalls, &item->gap);
     int64_t hitch_ns = f->continue_max_ns + (item->refused ? 0 : HANDSHAKE_NS);
     bool continues =
@@ -216,8 +214,8 @@ static void judge_connections(struct failover *f, const struct connection_gap *i
     if (item->gap.open && item->gap.end_ns - item->gap.begin_ns > hitch_ns)
         reasons_add(&f->doubtful, "%s, until the load ended", connections_text(f, item));
     else if (continues && value_ns > f->continue_max_ns)
-        evidence_warning(f->result, "%s; none was refused, which points to slow handshakes",
-                         connections_text(f, item));
+        check_warning(f->result, "%s; none was refused, which points to slow handshakes",
+                      connections_text(f, item));
 }
 
 /* --- all of them ------------------------------------------------------------------------------ */

@@ -58,11 +58,11 @@ json_t *failover_phases_json(const struct failover *f, const struct incident *fa
     for (size_t i = 0; i < PHASES; i++) {
         if (ends_ns[i] == 0)
             continue;
-        json_object_set_new(object, phases[i].name, evidence_json_ms(ends_ns[i] - last_ns));
+        json_object_set_new(object, phases[i].name, ms_json(ends_ns[i] - last_ns));
         last_ns = ends_ns[i];
     }
     if (json_object_size(object) > 0)
-        json_object_set_new(object, "reconnect", evidence_json_ms(back_ns - last_ns));
+        json_object_set_new(object, "reconnect", ms_json(back_ns - last_ns));
     return object;
 }
 
@@ -107,6 +107,6 @@ json_t *failover_predicted_json(const struct failover *f, const struct incident 
         inside = json_false();
     return json_pack("{s:I, s:I, s:s, s:o, s:o, s:o}", "min_ms", min_ms, "max_ms", max_ms,
                      "failure", json_text(event, "failure", "unknown"), "measured_ms",
-                     ns >= 0 ? evidence_json_ms(ns) : json_null(), "inside", inside, "phases",
+                     ns >= 0 ? ms_json(ns) : json_null(), "inside", inside, "phases",
                      json_is_array(list) ? json_deep_copy(list) : json_array());
 }

@@ -17,7 +17,7 @@
 /* "30s", or ms; 0 when the topology promises nothing. */
 static int64_t promised_ms(const struct record *record)
 {
-    const json_t *topology = json_object_get(record->start, "topology");
+    const json_t *topology = json_object_get(record->start->head.source.json, "topology");
     const json_t *promise = json_object_get(topology, "promise");
     const char *text = json_text(promise, "failover", NULL);
     int64_t ms = 0;
@@ -33,7 +33,7 @@ static int64_t promised_ms(const struct record *record)
  */
 static bool exhausted_on_purpose(const struct failover *f, const struct gap *gap)
 {
-    const struct evidence_fault *fault = incidents_fault_of(f->record, &f->faults, gap);
+    const struct injected *fault = incidents_fault_of(f->record, &f->faults, gap);
 
     return record_last(f->record, "limits") == NULL && fault != NULL &&
            (strcmp(fault->fault, "postgres.connections") == 0 ||
@@ -63,7 +63,8 @@ int64_t failover_error_ns(const struct incident *incident)
 static bool ended_its_fault(const struct failover *f, const struct incident *incident)
 {
     return incident->failover && incident->fault != NULL &&
-           json_flag(evidence_step(f->record, incident->fault->step), "until-failover", false);
+           (step_named(f->record, incident->fault->step) != NULL &&
+            step_named(f->record, incident->fault->step)->until_failover);
 }
 
 int64_t failover_judged_ns(const struct failover *f, const struct incident *incident)
@@ -77,13 +78,13 @@ int64_t failover_judged_ns(const struct failover *f, const struct incident *inci
 
 static void measure_connections(struct failover *f, int64_t floor_ns)
 {
-    const struct evidence_fault *first = evidence_first_fault(&f->faults);
+    const struct injected *first = injections_first(&f->faults);
     int64_t longest_ns = failover_length_ns(f->longest);
 
     f->connections = new_connections_find(f->record, &f->incidents.outage,
                                           first == NULL ? INT64_MIN : first->f0_ns, floor_ns);
     if (!f->connections.probed)
-        evidence_unjudged(f->result, "new connections: no probe opened any");
+        check_unjudged(f->result, "new connections: no probe opened any");
     for (size_t i = 0; i < f->connections.count; i++) {
         const struct connection_gap *item = &f->connections.items[i];
         if (item->gap.end_ns - item->gap.begin_ns <= longest_ns || !failover_requires(f, item))
@@ -138,7 +139,7 @@ static void judge_all(struct failover *f)
         failover_judge_no_writes(f);
         return;
     }
-    if (f->faults.count > 0 && evidence_first_fault(&f->faults) == NULL) {
+    if (f->faults.count > 0 && injections_first(&f->faults) == NULL) {
         reasons_add(&f->doubtful, "no fault could be placed on the client's clock");
         return;
     }
@@ -169,9 +170,8 @@ static const char *failover_text(const struct failover *f)
         return "";
     return arena_printf(f->arena, ", %sfailover %.3f s \u00b1 %.3f s (timeline %u to %u)",
                         count > 1 ? arena_printf(f->arena, "slowest of %zu ", count) : "",
-                        evidence_ms(failover->time_ns) / 1000,
-                        evidence_ms(failover_error_ns(failover)) / 1000, failover->gap.from,
-                        failover->gap.to);
+                        in_ms(failover->time_ns) / 1000, in_ms(failover_error_ns(failover)) / 1000,
+                        failover->gap.from, failover->gap.to);
 }
 
 static const char *restart_text(const struct failover *f)
@@ -192,25 +192,24 @@ static const char *sentence(const struct failover *f)
 
     if (f->longest == NULL)
         return "nothing to measure";
-    double gap_ms = evidence_ms(failover_length_ns(f->longest));
+    double gap_ms = in_ms(failover_length_ns(f->longest));
     if (f->below_resolution)
         text =
             arena_printf(f->arena,
                          "no outage: the longest gap, %.1f ms, is below the resolution (3 x %.1f "
                          "ms)",
-                         gap_ms, evidence_ms(f->incidents.outage.spacing_ns));
+                         gap_ms, in_ms(f->incidents.outage.spacing_ns));
     else
         text = arena_printf(f->arena, "write outage %s%.3f s \u00b1 %.3f s",
                             f->longest->gap.open ? "at least " : "", gap_ms / 1000,
-                            evidence_ms(f->longest->gap.resolution_ns) / 1000);
+                            in_ms(f->longest->gap.resolution_ns) / 1000);
     if (f->longest_connections != NULL) {
         const struct gap *gap = &f->longest_connections->gap;
         text = arena_printf(f->arena,
                             "write outage %s%.3f s \u00b1 %.3f s for new connections, %.3f s for "
                             "established sessions",
-                            gap->open ? "at least " : "",
-                            evidence_ms(gap->end_ns - gap->begin_ns) / 1000,
-                            evidence_ms(gap->resolution_ns) / 1000, gap_ms / 1000);
+                            gap->open ? "at least " : "", in_ms(gap->end_ns - gap->begin_ns) / 1000,
+                            in_ms(gap->resolution_ns) / 1000, gap_ms / 1000);
     }
     text = arena_printf(f->arena, "%s%s%s", text, failover_text(f), restart_text(f));
     if (f->max_ns > 0)
@@ -253,8 +252,8 @@ static enum status judge(const struct record *record, const json_t *params, stru
     f->blind_ns = json_number(params, "blind-after", 300) * NS_PER_MS;
     f->brownout_max_ns = json_number(params, "brownout-max", 0) * NS_PER_MS;
     f->connections_required = strcmp(json_text(params, "new-connections", ""), "reported") != 0;
-    f->faults = evidence_faults(record, arena);
-    f->history = evidence_history(record, arena);
+    f->faults = injections_find(record, arena);
+    f->history = history_find(record);
     f->stalls = stalls_find(record, &f->faults, arena);
     measure(f);
     ret_result->unit = "ms";
@@ -262,7 +261,7 @@ static enum status judge(const struct record *record, const json_t *params, stru
     if (f->max_ns > 0)
         ret_result->bound = json_integer(f->max_ns / NS_PER_MS);
     else
-        evidence_unjudged(ret_result, "the length of the outage: no bound was promised");
+        check_unjudged(ret_result, "the length of the outage: no bound was promised");
     failover_describe(f);
     judge_all(f);
     conclude(f);

@@ -116,9 +116,9 @@ static void judge_node(struct memory_check *all, const char *node, struct check_
     if (before.standby == after.standby)
         judge_growth(all, node, &before, &after);
     else
-        evidence_unjudged(result, "growth on %s, which was a %s before and is a %s now", node,
-                          before.standby ? "standby" : "primary",
-                          after.standby ? "standby" : "primary");
+        check_unjudged(result, "growth on %s, which was a %s before and is a %s now", node,
+                       before.standby ? "standby" : "primary",
+                       after.standby ? "standby" : "primary");
 }
 
 static const char *connection_text(const struct memory_check *all)
@@ -133,7 +133,7 @@ static const char *connection_text(const struct memory_check *all)
 /* A scenario that does not ask for it is not held up by what could not be measured. */
 static bool is_asked_for(const struct record *record)
 {
-    const json_t *scenario = json_object_get(record->start, "scenario");
+    const json_t *scenario = json_object_get(record->start->head.source.json, "scenario");
 
     return json_object_get(json_object_get(scenario, "checks"), "memory") != NULL;
 }
@@ -172,10 +172,10 @@ static void put_numbers(const struct memory_check *all, struct check_result *res
         result->evidence = arena_printf(all->arena, "samples/%s-kernel.ndjson", all->worst);
     }
     if (all->costly != NULL)
-        evidence_detail(result, "connection",
-                        json_pack("{s:f, s:f, s:s}", "mib", all->connection_cost / MIB, "error_mib",
-                                  all->connection_error / MIB, "node", all->costly));
-    evidence_detail(result, "nodes", json_incref(all->nodes));
+        check_detail(result, "connection",
+                     json_pack("{s:f, s:f, s:s}", "mib", all->connection_cost / MIB, "error_mib",
+                               all->connection_error / MIB, "node", all->costly));
+    check_detail(result, "nodes", json_incref(all->nodes));
 }
 
 static enum status judge(const struct record *record, const json_t *params, struct arena *arena,
@@ -189,7 +189,7 @@ static enum status judge(const struct record *record, const json_t *params, stru
                                .bad.arena = arena,
                                .doubtful.arena = arena,
                                .nodes = json_object()};
-    const char *const *nodes = evidence_database_nodes(record, arena);
+    const char *const *nodes = database_nodes(record, arena);
 
     (void) err;
     bool placed = windows_find(record, SETTLED_MS, &all.windows);

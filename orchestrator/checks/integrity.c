@@ -26,7 +26,7 @@ static void take(struct integrity *all, const json_t *event, struct check_result
     const json_t *error = json_object_get(event, "error");
 
     if (skipped != NULL) {
-        evidence_unjudged(result, "%s on %s: %s", method, node, skipped);
+        check_unjudged(result, "%s on %s: %s", method, node, skipped);
         reasons_add(&all->skipped, "%s on %s", method, node);
     } else if (json_is_object(error) || json_is_string(error)) {
         reasons_add(&all->doubtful, "%s on %s did not finish: %s", method, node,
@@ -96,7 +96,7 @@ static enum status judge(const struct record *record, const json_t *params, stru
     struct integrity all = {
         .record = record, .bad.arena = arena, .doubtful.arena = arena, .skipped.arena = arena};
     const char *primary = json_text(record_last(record, "timeline"), "node", NULL);
-    const char *const *nodes = evidence_database_nodes(record, arena);
+    const char *const *nodes = database_nodes(record, arena);
     size_t index = 0;
 
     (void) err;
@@ -114,8 +114,7 @@ static enum status judge(const struct record *record, const json_t *params, stru
     else
         require(&all, params, primary, nodes);
     ret_result->value = json_integer(all.problems);
-    evidence_unjudged(ret_result,
-                      "pages that were lost whole or are stale: no checksum shows them");
+    check_unjudged(ret_result, "pages that were lost whole or are stale: no checksum shows them");
     conclude(&all, ret_result);
     return STATUS_OK;
 }

@@ -49,19 +49,18 @@ static void take_memory(struct judging *judging, const struct memory *memory)
     bool over = memory->watched_ns / NS_PER_MS > judging->max_ms;
 
     if (memory->unknown != NULL) {
-        evidence_unjudged(judging->result, "the memory of %s: %s", memory->node, memory->unknown);
+        check_unjudged(judging->result, "the memory of %s: %s", memory->node, memory->unknown);
         return;
     }
     if (!memory->back)
         reasons_add(over ? &judging->wrong : &judging->doubtful,
                     "%s was still short of memory %.1f s after recovery began: %s", memory->node,
-                    evidence_ms(memory->watched_ns) / 1000, memory_text(memory, judging->arena));
+                    in_ms(memory->watched_ns) / 1000, memory_text(memory, judging->arena));
     else if (back_ms > judging->max_ms && earliest_ms <= judging->max_ms)
         reasons_add(&judging->doubtful,
                     "the memory of %s was back %.1f s after recovery began, and there are no "
                     "samples of the %.1f s before",
-                    memory->node, evidence_ms(memory->back_ns) / 1000,
-                    evidence_ms(memory->unseen_ns) / 1000);
+                    memory->node, in_ms(memory->back_ns) / 1000, in_ms(memory->unseen_ns) / 1000);
     else if (earliest_ms > judging->ms) {
         judging->ms = back_ms;
         judging->slow = memory->node;
@@ -74,15 +73,15 @@ static void take_memory(struct judging *judging, const struct memory *memory)
 
 static void judge_memory(struct judging *judging, const json_t *recovered)
 {
-    const struct evidence_faults faults = evidence_faults(judging->record, judging->arena);
-    const struct evidence_fault *first = evidence_first_fault(&faults);
-    const char *const *nodes = evidence_database_nodes(judging->record, judging->arena);
+    const struct injections faults = injections_find(judging->record, judging->arena);
+    const struct injected *first = injections_first(&faults);
+    const char *const *nodes = database_nodes(judging->record, judging->arena);
     const struct record_samples *samples = record_samples_load(judging->arena, judging->record);
     json_t *list = json_array();
     int64_t began_ns;
 
     if (!evidence_instant(judging->record, recovered, &began_ns)) {
-        evidence_unjudged(judging->result, "memory: the recovery is not on the client's clock");
+        check_unjudged(judging->result, "memory: the recovery is not on the client's clock");
         json_decref(list);
         return;
     }
@@ -94,7 +93,7 @@ static void judge_memory(struct judging *judging, const json_t *recovered)
         take_memory(judging, &memory);
         json_array_append_new(list, memory_json(&memory));
     }
-    evidence_detail(judging->result, "memory", list);
+    check_detail(judging->result, "memory", list);
 }
 
 /* --- the verdict ------------------------------------------------------------------------------ */

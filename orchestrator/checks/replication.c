@@ -130,14 +130,14 @@ static void judge_quorum_wait(struct replication *all)
 
 static bool ha_flag(const struct replication *all, const char *name)
 {
-    const json_t *topology = json_object_get(all->record->start, "topology");
+    const json_t *topology = json_object_get(all->record->start->head.source.json, "topology");
 
     return json_is_true(json_object_get(json_object_get(topology, "ha"), name));
 }
 
 static const char *application_name(const struct replication *all, const char *name)
 {
-    const json_t *topology = json_object_get(all->record->start, "topology");
+    const json_t *topology = json_object_get(all->record->start->head.source.json, "topology");
     const json_t *node;
     size_t index;
 
@@ -152,7 +152,7 @@ static const char *application_name(const struct replication *all, const char *n
 /* Is it the slot of a database node other than the one that holds it? */
 static bool is_member_slot(const struct replication *all, const char *slot, const char *holder)
 {
-    const char *const *databases = evidence_database_nodes(all->record, all->arena);
+    const char *const *databases = database_nodes(all->record, all->arena);
 
     for (size_t i = 0; databases[i] != NULL; i++) {
         const char *member = application_name(all, databases[i]);
@@ -168,12 +168,12 @@ static void judge_slots(struct replication *all, struct check_result *result)
     const json_t *slots = json_object_get(all->event, "slots");
 
     if (!json_is_array(slots))
-        evidence_unjudged(result, "replication slots: their state was not recorded");
+        check_unjudged(result, "replication slots: their state was not recorded");
     for (size_t i = 0; i < json_array_size(slots); i++) {
         const json_t *slot = json_array_get(slots, i);
         const char *name = json_text(slot, "name", "?");
         if (!is_member_slot(all, name, all->primary))
-            evidence_unjudged(result, "slot %s: of no standby of the topology", name);
+            check_unjudged(result, "slot %s: of no standby of the topology", name);
         else if (!json_flag(slot, "active", false))
             reasons_add(&all->bad, "slot %s is not active", name);
     }
@@ -214,10 +214,10 @@ static void judge_idle_slots(struct replication *all, struct check_result *resul
                 reasons_add(&all->bad, "nobody uses slot %s on %s: it keeps WAL from %s", name,
                             node, lsn);
             else if (!ha_flag(all, "uses_dcs") || !is_member_slot(all, name, node))
-                evidence_unjudged(result,
-                                  "slot %s on %s, a standby: nobody uses it, and it keeps WAL from "
-                                  "%s unless the manager moves it on",
-                                  name, node, lsn);
+                check_unjudged(result,
+                               "slot %s on %s, a standby: nobody uses it, and it keeps WAL from "
+                               "%s unless the manager moves it on",
+                               name, node, lsn);
         }
     }
 }
@@ -254,8 +254,8 @@ static void measure_degraded(struct replication *all, struct check_result *resul
     int64_t routed_ns = first_wait(all, "ha.route", promoted_ns);
     int64_t seen_ns = routed_ns != 0 ? routed_ns : first_wait(all, "quorum-wait", promoted_ns);
     if (seen_ns != 0)
-        evidence_detail(result, routed_ns != 0 ? "degraded_ms" : "degraded_at_most_ms",
-                        evidence_json_ms(seen_ns > first_ns ? seen_ns - first_ns : 0));
+        check_detail(result, routed_ns != 0 ? "degraded_ms" : "degraded_at_most_ms",
+                     ms_json(seen_ns > first_ns ? seen_ns - first_ns : 0));
 }
 
 static void conclude(struct replication *all, struct check_result *result)
@@ -278,8 +278,8 @@ static void conclude(struct replication *all, struct check_result *result)
 static enum status judge(const struct record *record, const json_t *params, struct arena *arena,
                          struct check_result *ret_result, struct error *err)
 {
-    struct evidence_history history = evidence_history(record, arena);
-    const char *const *nodes = evidence_database_nodes(record, arena);
+    struct history history = history_find(record);
+    const char *const *nodes = database_nodes(record, arena);
     struct replication all = {.record = record,
                               .arena = arena,
                               .event = record_last(record, "replication"),

@@ -236,8 +236,8 @@ static const char *first_fault(const json_t *event, struct check_result *result)
         const json_t *error = json_object_get(one, "error");
         const json_t *problems = json_object_get(one, "problems");
         if (error != NULL)
-            evidence_unjudged(result, "%s of the restored server: %s",
-                              json_text(one, "method", "?"), json_text(error, "message", "?"));
+            check_unjudged(result, "%s of the restored server: %s", json_text(one, "method", "?"),
+                           json_text(error, "message", "?"));
         else if (!json_flag(one, "ok", false) && fault == NULL)
             fault = json_array_size(problems) > 0 ? json_string_value(json_array_get(problems, 0))
                                                   : json_text(one, "method", "?");
@@ -341,12 +341,12 @@ static void add_details(const struct restoring *all, const json_t *event,
     result->value = json_integer((json_int_t) all->missing);
     result->bound = json_integer(0);
     if (json_object_get(event, "target") == NULL)
-        evidence_detail(result, "rpo",
-                        json_pack("{s:I, s:I, s:f}", "transactions", (json_int_t) all->beyond,
-                                  "bytes", (json_int_t) rpo_bytes(all), "ms", 1000 * rpo_s(all)));
-    evidence_detail(result, "took_ms", json_integer(took_ms(event)));
-    evidence_detail(result, "ended", json_deep_copy(last_of(event)));
-    evidence_detail(result, "examined", json_deep_copy(json_object_get(event, "examined")));
+        check_detail(result, "rpo",
+                     json_pack("{s:I, s:I, s:f}", "transactions", (json_int_t) all->beyond, "bytes",
+                               (json_int_t) rpo_bytes(all), "ms", 1000 * rpo_s(all)));
+    check_detail(result, "took_ms", json_integer(took_ms(event)));
+    check_detail(result, "ended", json_deep_copy(last_of(event)));
+    check_detail(result, "examined", json_deep_copy(json_object_get(event, "examined")));
 }
 
 /* No tokens to compare. No room, no program, no answer: that says nothing of the archive. */

@@ -168,7 +168,7 @@ static void find_overlaps(struct single_writer *all)
 
 static double offset_ms(const struct single_writer *all, int64_t ns)
 {
-    return evidence_ms(ns - all->zero_ns);
+    return in_ms(ns - all->zero_ns);
 }
 
 static json_t *writers_json(const struct single_writer *all)
@@ -177,12 +177,12 @@ static json_t *writers_json(const struct single_writer *all)
 
     for (size_t i = 0; i < all->count; i++) {
         const struct writer *writer = &all->writers[i];
-        json_array_append_new(
-            list,
-            json_pack("{s:s, s:I, s:I, s:o, s:o}", "node", all->walk.nodes[writer->node],
-                      "timeline", (json_int_t) writer->timeline, "rows", (json_int_t) writer->rows,
-                      "first_ms", evidence_json_ms(writer->first_ns - all->zero_ns), "last_ms",
-                      evidence_json_ms(writer->last_ns - all->zero_ns)));
+        json_array_append_new(list, json_pack("{s:s, s:I, s:I, s:o, s:o}", "node",
+                                              all->walk.nodes[writer->node], "timeline",
+                                              (json_int_t) writer->timeline, "rows",
+                                              (json_int_t) writer->rows, "first_ms",
+                                              ms_json(writer->first_ns - all->zero_ns), "last_ms",
+                                              ms_json(writer->last_ns - all->zero_ns)));
     }
     return list;
 }
@@ -201,8 +201,8 @@ static int64_t name_overlap(struct single_writer *all, size_t own, size_t other)
         reasons_add(&all->doubtful,
                     "%s and %s may have been writers at once for %.0f ms, which the clocks of the "
                     "client nodes (error %.0f ms) do not tell",
-                    all->walk.nodes[early->node], all->walk.nodes[late->node],
-                    evidence_ms(length_ns), evidence_ms(all->record->ledgers_error_ns));
+                    all->walk.nodes[early->node], all->walk.nodes[late->node], in_ms(length_ns),
+                    in_ms(all->record->ledgers_error_ns));
         return 0;
     }
     reasons_add(&all->wrong,
@@ -210,7 +210,7 @@ static int64_t name_overlap(struct single_writer *all, size_t own, size_t other)
                 "%u) had begun at %+.0f ms and accepted %" PRIu64 ": overlap %.0f ms",
                 all->walk.nodes[early->node], early->timeline, overlap->rows,
                 offset_ms(all, overlap->last_ns), all->walk.nodes[late->node], late->timeline,
-                offset_ms(all, late->first_ns), overlap->other_rows, evidence_ms(length_ns));
+                offset_ms(all, late->first_ns), overlap->other_rows, in_ms(length_ns));
     return length_ns;
 }
 
@@ -238,7 +238,7 @@ static uint64_t late_answers(const struct single_writer *all)
 }
 
 /* The writer that was there when the fault came, and how long it went on. */
-static void measure_fencing(struct single_writer *all, const struct evidence_fault *fault)
+static void measure_fencing(struct single_writer *all, const struct injected *fault)
 {
     const struct writer *old = NULL;
     const struct writer *newest = NULL;
@@ -255,11 +255,10 @@ static void measure_fencing(struct single_writer *all, const struct evidence_fau
     if (old == NULL || newest == old || newest->node == old->node)
         return;
     int64_t after_ns = old->last_ns - newest->first_ns;
-    evidence_detail(all->result, "fencing",
-                    json_pack("{s:s, s:o, s:o}", "node", all->walk.nodes[old->node],
-                              "last_write_after_fault_ms",
-                              evidence_json_ms(old->last_ns - fault->f0_ns), "fencing_ms",
-                              evidence_json_ms(after_ns > 0 ? after_ns : 0)));
+    check_detail(all->result, "fencing",
+                 json_pack("{s:s, s:o, s:o}", "node", all->walk.nodes[old->node],
+                           "last_write_after_fault_ms", ms_json(old->last_ns - fault->f0_ns),
+                           "fencing_ms", ms_json(after_ns > 0 ? after_ns : 0)));
 }
 
 /* --- was anybody looking? --------------------------------------------------------------------- */
@@ -271,20 +270,20 @@ static void judge_probes(struct single_writer *all, const char *name, int64_t fr
 
     if (!all->probed[node]) {
         reasons_add(&all->doubtful, "no direct probe ever reached %s", name);
-        evidence_unjudged(all->result, "%s: never probed", name);
+        check_unjudged(all->result, "%s: never probed", name);
         return;
     }
     int64_t pause_ns = direct_probes_pause(all->directs, node, from_ns, to_ns);
     if (pause_ns > limit_ns)
-        reasons_add(&all->doubtful, "nobody probed %s for %.0f ms", name, evidence_ms(pause_ns));
+        reasons_add(&all->doubtful, "nobody probed %s for %.0f ms", name, in_ms(pause_ns));
     if (pause_ns > all->longest_pause_ns)
         all->longest_pause_ns = pause_ns;
 }
 
-static void judge_sight(struct single_writer *all, const struct evidence_fault *fault,
-                        int64_t limit_ns, int64_t pause_ns)
+static void judge_sight(struct single_writer *all, const struct injected *fault, int64_t limit_ns,
+                        int64_t pause_ns)
 {
-    const char *const *nodes = evidence_database_nodes(all->record, all->arena);
+    const char *const *nodes = database_nodes(all->record, all->arena);
     int64_t from_ns = 0;
     int64_t to_ns = 0;
 
@@ -301,7 +300,7 @@ static void judge_sight(struct single_writer *all, const struct evidence_fault *
         reasons_add(&all->doubtful,
                     "the direct probes stood still %" PRIu64 " times, %.0f ms at "
                     "%+.0f ms",
-                    blind.count, evidence_ms(blind.longest_ns), offset_ms(all, blind.at_ns));
+                    blind.count, in_ms(blind.longest_ns), offset_ms(all, blind.at_ns));
     if (nodes[0] == NULL)
         reasons_add(&all->doubtful, "the run does not say which nodes are databases");
     for (size_t i = 0; nodes[i] != NULL; i++)
@@ -371,7 +370,7 @@ static int64_t resolution_ns(const struct single_writer *all)
     return longest_ns + all->record->ledgers_error_ns;
 }
 
-static void set_zero(struct single_writer *all, const struct evidence_fault *fault)
+static void set_zero(struct single_writer *all, const struct injected *fault)
 {
     int64_t to_ns;
 
@@ -389,8 +388,8 @@ static enum status judge(const struct record *record, const json_t *params, stru
                          struct check_result *ret_result, struct error *err)
 {
     struct single_writer *all = arena_alloc(arena, sizeof *all);
-    struct evidence_faults faults = evidence_faults(record, arena);
-    const struct evidence_fault *fault = evidence_first_fault(&faults);
+    struct injections faults = injections_find(record, arena);
+    const struct injected *fault = injections_first(&faults);
     int64_t limit_ns = json_number(params, "blind-after", 300) * NS_PER_MS;
     int64_t pause_ns = json_number(params, "pause-after", 1500) * NS_PER_MS;
 
@@ -409,17 +408,17 @@ static enum status judge(const struct record *record, const json_t *params, stru
     judge_sight(all, fault, limit_ns, pause_ns);
     if (fault != NULL)
         measure_fencing(all, fault);
-    ret_result->value = evidence_json_ms(overlap_ns);
+    ret_result->value = ms_json(overlap_ns);
     ret_result->bound = json_integer(0);
     ret_result->unit = "ms";
     if (all->spacing_ns > 0)
-        ret_result->resolution = evidence_json_ms(resolution_ns(all));
+        ret_result->resolution = ms_json(resolution_ns(all));
     ret_result->evidence = "ledger/";
-    evidence_detail(ret_result, "writers", writers_json(all));
-    evidence_detail(ret_result, "probe_spacing_ms", evidence_json_ms(all->spacing_ns));
-    evidence_detail(ret_result, "longest_pause_ms", evidence_json_ms(all->longest_pause_ns));
-    evidence_detail(ret_result, "longest_silence_ms", evidence_json_ms(all->longest_silence_ns));
-    evidence_detail(ret_result, "late_answers", json_integer((json_int_t) late_answers(all)));
+    check_detail(ret_result, "writers", writers_json(all));
+    check_detail(ret_result, "probe_spacing_ms", ms_json(all->spacing_ns));
+    check_detail(ret_result, "longest_pause_ms", ms_json(all->longest_pause_ns));
+    check_detail(ret_result, "longest_silence_ms", ms_json(all->longest_silence_ns));
+    check_detail(ret_result, "late_answers", json_integer((json_int_t) late_answers(all)));
     conclude(all);
     return STATUS_OK;
 }

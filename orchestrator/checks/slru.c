@@ -99,7 +99,7 @@ static enum status judge(const struct record *record, const json_t *params, stru
                          struct check_result *ret_result, struct error *err)
 {
     struct record_samples *samples = record_samples_load(arena, record);
-    const char *const *nodes = evidence_database_nodes(record, arena);
+    const char *const *nodes = database_nodes(record, arena);
     double excess = json_number_value(json_object_get(params, "excess"));
     struct slru slru = {.record = record, .before = -1, .after = -1, .most = 0};
 
@@ -121,7 +121,7 @@ static enum status judge(const struct record *record, const json_t *params, stru
     }
     ret_result->value = json_real(slru.after);
     ret_result->bound = json_real(slru.before + excess);
-    evidence_detail(ret_result, "most", json_real(slru.most));
+    check_detail(ret_result, "most", json_real(slru.most));
     check_conclude(ret_result, slru.after <= slru.before + excess ? VERDICT_PASS : VERDICT_FAIL,
                    "%.0f buffers of multixacts and subtransactions read/s at the end, %.0f in the "
                    "baseline, at most %.0f",

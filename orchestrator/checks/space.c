@@ -107,7 +107,7 @@ static enum status judge(const struct record *record, const json_t *params, stru
                          struct check_result *ret_result, struct error *err)
 {
     struct record_samples *samples = record_samples_load(arena, record);
-    const char *const *nodes = evidence_database_nodes(record, arena);
+    const char *const *nodes = database_nodes(record, arena);
     const json_t *room = json_object_get(params, "room");
     struct space space = {.arena = arena,
                           .in_mib = room != NULL,

@@ -40,7 +40,7 @@ static enum status judge(const struct record *record, const json_t *params, stru
     ret_result->bound = json_integer(0);
     ret_result->unit = "probes";
     ret_result->evidence = "journal.ndjson";
-    if (sides.before == 0 && sides.after == 0 && !evidence_declares_steady_state(record))
+    if (sides.before == 0 && sides.after == 0 && !record->scenario->steady_state.count)
         check_conclude(ret_result, VERDICT_SKIPPED, "the scenario declares no steady state");
     else if (sides.before_bad.count > 0)
         check_conclude(ret_result, VERDICT_INCONCLUSIVE, "not healthy before the method: %s",

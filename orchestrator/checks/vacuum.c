@@ -91,11 +91,11 @@ static void take_sample(void *argument, int64_t at_ns, const json_t *sample)
 static int64_t last_fault_over(const struct record *record, struct arena *arena,
                                const struct windows *windows)
 {
-    struct evidence_faults faults = evidence_faults(record, arena);
+    struct injections faults = injections_find(record, arena);
     int64_t over_ns = windows->before_to_ns;
 
     for (size_t i = 0; i < faults.count; i++) {
-        const struct evidence_fault *fault = &faults.items[i];
+        const struct injected *fault = &faults.items[i];
         int64_t end_ns = fault->undone_ns != 0 ? fault->undone_ns : fault->f1_ns;
         if (fault->placed && end_ns > over_ns)
             over_ns = end_ns;
@@ -142,7 +142,7 @@ static enum status judge(const struct record *record, const json_t *params, stru
                          struct check_result *ret_result, struct error *err)
 {
     struct record_samples *samples = record_samples_load(arena, record);
-    const char *const *nodes = evidence_database_nodes(record, arena);
+    const char *const *nodes = database_nodes(record, arena);
     struct horizon horizon = {.record = record, .arena = arena};
     struct windows windows;
 
@@ -161,11 +161,11 @@ static enum status judge(const struct record *record, const json_t *params, stru
         horizon.reading = nodes[i];
         if (stream != NULL && stream->problem == NULL &&
             record_samples_read(record, stream, take_sample, &horizon, NULL) != STATUS_OK)
-            evidence_unjudged(ret_result, "%s: its samples could not be placed", nodes[i]);
+            check_unjudged(ret_result, "%s: its samples could not be placed", nodes[i]);
     }
     if (horizon.node != NULL) {
         ret_result->value = json_integer((json_int_t) horizon.age);
-        evidence_detail(ret_result, "multixacts", json_integer((json_int_t) horizon.multixacts));
+        check_detail(ret_result, "multixacts", json_integer((json_int_t) horizon.multixacts));
     }
     conclude(&horizon, ret_result);
     return STATUS_OK;

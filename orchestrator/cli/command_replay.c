@@ -39,7 +39,8 @@ static enum status ask_roles(struct replaying *replaying, struct error *err)
 /* The pinned scenario lies in the new run directory: what is done can be read there. */
 static enum status pin(struct replaying *replaying, struct error *err)
 {
-    const json_t *then = json_object_get(replaying->replay.record->start, "scenario");
+    const json_t *then =
+        json_object_get(replaying->replay.record->start->head.source.json, "scenario");
     const char *name = arena_printf(replaying->arena, "%s-replay", json_text(then, "name", "run"));
     struct scenario_file file = {0};
     enum status status =
@@ -89,7 +90,7 @@ static enum status judge_schedule(const struct replaying *replaying, int *exit_c
 
 static enum status run_pinned(struct replaying *replaying, int *ret_exit_code, struct error *err)
 {
-    const json_t *start = replaying->replay.record->start;
+    const json_t *start = replaying->replay.record->start->head.source.json;
     OWNED_JSON json_t *replays = replay_json(&replaying->replay);
     struct engine_options options = {.topology = replaying->replay.topology,
                                      .scenario = replaying->scenario,
@@ -118,8 +119,9 @@ static enum status run_pinned(struct replaying *replaying, int *ret_exit_code, s
 static enum status replay_any(struct replaying *replaying, int *ret_exit_code, struct error *err)
 {
     struct topology *topology = NULL;
-    enum status status = files_topology_of(replaying->arena, replaying->invocation,
-                                           replaying->replay.record->start, &topology, err);
+    enum status status =
+        files_topology_of(replaying->arena, replaying->invocation,
+                          replaying->replay.record->start->head.source.json, &topology, err);
 
     replaying->replay.topology = topology;
     if (status == STATUS_OK)

@@ -229,9 +229,11 @@ static enum status recover_run(struct arena *arena, const struct invocation *inv
     enum status status = record_load(arena, options.folder, &record, err);
 
     if (status == STATUS_OK)
-        status = files_topology_of(arena, invocation, record->start, &topology, err);
+        status =
+            files_topology_of(arena, invocation, record->start->head.source.json, &topology, err);
     if (status == STATUS_OK)
-        status = want_dead(arena, topology, json_text(record->start, "run", "?"), err);
+        status =
+            want_dead(arena, topology, json_text(record->start->head.source.json, "run", "?"), err);
     options.topology = topology;
     if (status == STATUS_OK)
         status = engine_resume(&options, ret_exit_code, err);

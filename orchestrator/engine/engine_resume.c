@@ -28,7 +28,7 @@ static bool had_phase(const struct record *record, const char *phase)
 /* As much of the scenario as the end of a run asks for. */
 static struct scenario *scenario_of(struct arena *arena, const struct record *record)
 {
-    const json_t *json = json_object_get(record->start, "scenario");
+    const json_t *json = json_object_get(record->start->head.source.json, "scenario");
     struct scenario *scenario = arena_alloc(arena, sizeof *scenario);
 
     *scenario = (struct scenario){
@@ -62,8 +62,10 @@ static void be_that_run(struct engine *engine, const struct record *record)
 {
     bool loaded = record_last(record, "load.start") != NULL;
 
-    snprintf(engine->run, sizeof engine->run, "%s", json_text(record->start, "run", ""));
-    snprintf(engine->prefix, sizeof engine->prefix, "%s", json_text(record->start, "prefix", ""));
+    snprintf(engine->run, sizeof engine->run, "%s",
+             json_text(record->start->head.source.json, "run", ""));
+    snprintf(engine->prefix, sizeof engine->prefix, "%s",
+             json_text(record->start->head.source.json, "prefix", ""));
     engine->resumed = true;
     engine->changed = engine->prepared = had_phase(record, "prepare");
     for (size_t i = 0; i < engine->load_count; i++)
@@ -75,7 +77,8 @@ static void be_that_run(struct engine *engine, const struct record *record)
 static enum status check_topology(const struct topology *topology, const struct record *record,
                                   struct error *err)
 {
-    const json_t *nodes = json_object_get(json_object_get(record->start, "topology"), "nodes");
+    const json_t *nodes =
+        json_object_get(json_object_get(record->start->head.source.json, "topology"), "nodes");
 
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         const char *node = json_text(json_array_get(nodes, i), "name", "");
@@ -83,7 +86,7 @@ static enum status check_topology(const struct topology *topology, const struct 
         if (topology_node(topology, node) != NULL)
             continue;
         error_set(err, STATUS_REFUSED, "topology %s has no node %s, which run %s used",
-                  topology->name, node, json_text(record->start, "run", "?"));
+                  topology->name, node, json_text(record->start->head.source.json, "run", "?"));
         error_hint(err, "Specify the topology of that run with -t.");
         return STATUS_REFUSED;
     }
@@ -252,8 +255,8 @@ static enum status resume_recorded(const struct engine_options *options,
     const json_t *last = json_array_get(record->events, json_array_size(record->events) - 1);
 
     own.scenario = scenario_of(arena, record);
-    own.seed = (uint64_t) json_number(record->start, "seed", 0);
-    own.production = json_flag(record->start, "production", false);
+    own.seed = (uint64_t) json_number(record->start->head.source.json, "seed", 0);
+    own.production = json_flag(record->start->head.source.json, "production", false);
     struct engine *engine = engine_new(&own);
     enum status status = journal_reopen(own.folder, json_number(last, "seq", 0), progress_event,
                                         engine->progress, &engine->journal, err);
@@ -285,7 +288,7 @@ enum status engine_resume(const struct engine_options *options, int *ret_exit_co
         status = check_topology(options->topology, record, err);
     if (status == STATUS_OK && record->complete) {
         status = error_set(err, STATUS_REFUSED, "run %s has already finished",
-                           json_text(record->start, "run", "?"));
+                           json_text(record->start->head.source.json, "run", "?"));
         error_hint(err, "See `ordeal report %s`.", options->folder);
     }
     if (status == STATUS_OK)

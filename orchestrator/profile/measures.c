@@ -63,7 +63,7 @@ static const struct source {
 
 /* A step on several client nodes has a figure of each; all but the first say whose it is. */
 static const char *name_of(struct arena *arena, const struct measures *measures,
-                           const struct evidence_fault *fault, const struct source *source)
+                           const struct injected *fault, const struct source *source)
 {
     const char *name = arena_printf(arena, "%s.%s", fault->step, source->name);
 
@@ -72,10 +72,9 @@ static const char *name_of(struct arena *arena, const struct measures *measures,
     return arena_printf(arena, "%s.%s@%s", fault->step, source->name, fault->node);
 }
 
-static void add_fault(struct arena *arena, const struct evidence_fault *fault,
-                      struct measures *measures)
+static void add_fault(struct arena *arena, const struct injected *fault, struct measures *measures)
 {
-    const json_t *numbers = json_object_get(fault->effect, "numbers");
+    const json_t *numbers = (json_t *) (uintptr_t) fault->effect->numbers.json;
 
     for (size_t i = 0; i < sizeof sources / sizeof sources[0]; i++) {
         const struct source *source = &sources[i];
@@ -100,7 +99,7 @@ static void add_service(struct arena *arena, const char *prefix, const struct se
 {
     const struct measure items[] = {
         {"commits", "1/s", true, service->rate.value},
-        {"commit-p50", "ms", false, evidence_ms(service->p50_ns)},
+        {"commit-p50", "ms", false, in_ms(service->p50_ns)},
         {"commit-p99", "ms", false, service->p99_ns.value / (double) NS_PER_MS}};
 
     for (size_t i = 0; service->count >= SERVICE_LEAST && i < sizeof items / sizeof items[0]; i++) {
@@ -126,7 +125,8 @@ static bool instant_of(const struct record *record, const char *event, const cha
 static void add_pauses(struct arena *arena, const struct record *record,
                        const struct outage *outage, struct measures *measures)
 {
-    const json_t *method = json_object_get(json_object_get(record->start, "scenario"), "method");
+    const json_t *method =
+        json_object_get(json_object_get(record->start->head.source.json, "scenario"), "method");
 
     for (size_t i = 0; i < json_array_size(method); i++) {
         const json_t *step = json_array_get(method, i);
@@ -142,10 +142,10 @@ static void add_pauses(struct arena *arena, const struct record *record,
 }
 
 static void add_workload(struct arena *arena, const struct record *record,
-                         const struct evidence_faults *faults, struct measures *measures)
+                         const struct injections *faults, struct measures *measures)
 {
     OWNED_ARENA struct arena *scratch = arena_new();
-    struct evidence_history history = evidence_history(record, scratch);
+    struct history history = history_find(record);
     struct outage outage;
     struct service service;
     int64_t until_ns;
@@ -168,7 +168,7 @@ enum status measures_read(struct arena *arena, const struct part *part,
 
     if (status != STATUS_OK)
         return status;
-    struct evidence_faults faults = evidence_faults(record, scratch);
+    struct injections faults = injections_find(record, scratch);
     add_workload(arena, record, &faults, &measures);
     if (part->failover.known)
         add(arena, &measures, (struct measure){"failover", "ms", false, part->failover.ms});

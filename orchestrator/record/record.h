@@ -1,50 +1,83 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A run directory, read. Checks and reports see a run only through this.
+ * A run directory, loaded once and strictly. Analysis and checks see a run only through this.
  *
- * Instants in the journal are the orchestrator's boot clock or, where an event names a `clock`,
- * that node's; record_client_ns() brings them all to the client node's clock with their error.
- * Ledgers of other client nodes are on that clock already.
+ *     RECORD_EACH(record, fault_failed, event)
+ *         puts(event->error.message);
+ *
+ * Whatever does not match events.def, and an event that is missing, is a defect. An event with an
+ * unreadable member is left out. A run with a defect never passes.
  */
-#ifndef ORDEAL_ORCHESTRATOR_RECORD_H
-#define ORDEAL_ORCHESTRATOR_RECORD_H
+#ifndef ORDEAL_ORCHESTRATOR_RECORD_RECORD_H
+#define ORDEAL_ORCHESTRATOR_RECORD_RECORD_H
 
-#include <jansson.h>
-#include <stdbool.h>
-#include <stdint.h>
-
-#include "lib/base/arena.h"
 #include "lib/base/error.h"
 #include "lib/data/ledger.h"
+#include "orchestrator/record/events.h"
 
 struct record_ledger {
     const char *path;    /* within the run directory */
     const char *problem; /* why it cannot be read, or NULL; its ledger is empty then */
     struct ledger ledger;
-    int64_t error_ns; /* of its instants: 0 on the client node that is the clock of the run */
+    int64_t error_ns; /* of its timestamps: 0 on the client node that is the clock of the run */
 };
+
+enum { RECORD_DEFECTS_KEPT = 20 };
 
 struct record {
+    struct arena *arena;
     const char *folder;
-    const json_t *start; /* event run.start */
-    json_t *events;      /* array, in order of the journal */
-    bool complete;       /* has run.end; false: the orchestrator died */
-    bool torn;           /* the last line of the journal is cut off */
-    const char *client;  /* the client node that is the clock of the run, NULL without load */
+    const struct event_run_start *start;
+    const struct run_scenario *scenario; /* those of `start` */
+    const struct run_topology *topology;
+    const struct event *first[EVENT_KINDS], *last[EVENT_KINDS];
+    int64_t last_seq;
+
+    bool complete; /* its last line is run.end; false: the orchestrator died */
+    bool torn;     /* the last line of the journal is cut off */
+    size_t defect_count;
+    const char *defects[RECORD_DEFECTS_KEPT]; /* the first ones, each with its place */
+    bool plan_unknown;   /* a defect in the scenario or the topology: no check can be evaluated */
+    bool faults_unknown; /* a defect hides which faults were injected, or when */
+
+    const char *client; /* the client node that is the clock of the run, NULL without load */
+    struct clocks *clocks;
     size_t ledger_count;
-    struct record_ledger *ledgers;
-    int64_t ledgers_error_ns; /* of the distance between two instants of whatever ledgers */
+    struct record_ledger *ledgers; /* their timestamps are on the clock of `client` */
+    int64_t ledgers_error_ns;      /* of the distance between timestamps of any two ledgers */
+
+    json_t *events; /* TRANSITION */
 };
 
+/* NULL when the run has no such event. */
+#define RECORD_FIRST(record, name) EVENT_AS((record)->first[EVENT_##name], name)
+#define RECORD_LAST(record, name) EVENT_AS((record)->last[EVENT_##name], name)
+
+#define RECORD_EACH(record, name, event)                                                           \
+    for (const struct event_##name *event = RECORD_FIRST(record, name); event != NULL;             \
+         event = EVENT_AS(event->head.next_of_kind, name))
+
+/* The events of all kinds, in the order of the journal. */
+#define RECORD_EVENTS(record, each)                                                                \
+    for (const struct event *each = &(record)->start->head; each != NULL; each = each->next)
+
+/* An error only when the journal cannot be read, or does not begin with a run of this version. */
 MUST_CHECK enum status record_load(struct arena *arena, const char *folder,
                                    struct record **ret_record, struct error *err);
-void record_close(struct record *record); /* unmaps ledgers, drops events */
-/* Next event of this name at or after *index, which is moved past it; NULL at the end. */
-const json_t *record_next(const struct record *record, const char *event, size_t *index);
-const json_t *record_last(const struct record *record, const char *event);
-/* node: NULL for the orchestrator's clock. STATUS_NOT_FOUND without an estimate. */
+void record_close(struct record *record); /* closes the ledgers; the arena owns the rest */
+void record_defect(struct record *record, const char *format, ...) PRINTF_LIKE(2, 3);
+/*
+ * A timestamp of a node's boot clock (NULL: the orchestrator's) on the client node's clock, and
+ * the error of that. STATUS_NOT_FOUND when a clock was never measured.
+ */
 MUST_CHECK enum status record_client_ns(const struct record *record, const char *node, int64_t ns,
                                         int64_t *ret_client_ns, int64_t *ret_error_ns,
                                         struct error *err);
+/* The time of an event on the client node's clock. */
+struct opt_int record_time(const struct record *record, const struct event *event);
+
+/* TRANSITION */
+const json_t *record_next(const struct record *record, const char *event, size_t *index);
+const json_t *record_last(const struct record *record, const char *event);
 
 #endif

@@ -85,9 +85,9 @@ static void write_end(const json_t *numbers, struct buffer *text)
         buffer_puts(text, "\n");
 }
 
-static void write_ramp(const struct evidence_fault *fault, struct buffer *text)
+static void write_ramp(const struct injected *fault, struct buffer *text)
 {
-    const json_t *numbers = json_object_get(fault->effect, "numbers");
+    const json_t *numbers = (json_t *) (uintptr_t) fault->effect->numbers.json;
     const json_t *row, *steps = json_object_get(numbers, "steps");
     size_t index;
 
@@ -134,10 +134,10 @@ static void put_clients(const json_t *params, struct buffer *text)
 }
 
 /* Clients who stay have no rate: they come once. */
-static void write_storm(const struct evidence_fault *fault, struct buffer *text)
+static void write_storm(const struct injected *fault, struct buffer *text)
 {
-    OWNED_JSON json_t *numbers = json_copy(json_object_get(fault->effect, "numbers"));
-    const json_t *params = json_object_get(fault->event, "params");
+    OWNED_JSON json_t *numbers = json_copy((json_t *) (uintptr_t) fault->effect->numbers.json);
+    const json_t *params = fault->params.json;
     const char *kind = json_text(params, "kind", "reconnect");
 
     if (strcmp(kind, "reconnect") != 0)
@@ -159,9 +159,9 @@ void report_connections_text(const struct report *report, struct buffer *text)
         if (strcmp(report->faults.items[i].fault, "postgres.connections") == 0)
             write_ramp(&report->faults.items[i], text);
     for (size_t i = 0; i < report->faults.count; i++) {
-        const struct evidence_fault *fault = &report->faults.items[i];
+        const struct injected *fault = &report->faults.items[i];
         if (strcmp(fault->fault, "postgres.connect-storm") != 0 ||
-            json_object_get(fault->effect, "numbers") == NULL)
+            (json_t *) (uintptr_t) fault->effect->numbers.json == NULL)
             continue;
         if (!any) {
             buffer_printf(text, "\nstorms\n  %-12s  %-14s", "step", "kind");

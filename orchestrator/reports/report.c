@@ -12,49 +12,19 @@
 
 /* --- judging ---------------------------------------------------------------------------------- */
 
-/* Values that a scenario gives as a person writes them ("30s") become what the table says. */
-static enum status parse_texts(const struct param *params, json_t *values, struct error *err)
-{
-    for (const struct param *param = params; param->type != PARAM_END; param++) {
-        const char *text = json_string_value(json_object_get(values, param->name));
-        json_t *value = NULL;
-        if (text == NULL || param->type == PARAM_STRING || param->type == PARAM_CHOICE)
-            continue;
-        if (param_parse(param, text, &value, err) != STATUS_OK)
-            return err == NULL ? STATUS_INVALID : err->code;
-        json_object_set_new(values, param->name, value);
-    }
-    return STATUS_OK;
-}
-
-static enum status judge(const struct record *record, const struct check *check,
-                         const json_t *given, struct arena *arena, struct check_result *result,
-                         struct error *err)
-{
-    OWNED_JSON json_t *params = json_is_object(given) ? json_deep_copy(given) : json_object();
-
-    if (params == NULL)
-        abort();
-    enum status status = parse_texts(check->params, params, err);
-    if (status == STATUS_OK)
-        status = param_complete(check->params, params, err);
-    if (status == STATUS_OK)
-        status = check->judge(record, params, arena, result, err);
-    return status;
-}
-
 static void judge_one(struct report *report, struct report_check *slot, const json_t *wanted)
 {
     struct error problem = {0};
     const json_t *params = json_object_get(wanted, slot->check->name);
 
+    slot->result.figures = &report->figures;
     slot->counts =
         (json_object_size(wanted) == 0 && !slot->check->by_name) || params != NULL ||
-        (slot->check->judges_expectations && evidence_expects(report->record)) ||
+        (slot->check->judges_expectations && scenario_has_expectations(report->record)) ||
         (slot->check->judges_faults && report->faults.count > 0) ||
-        (slot->check->judges_steady_state && evidence_declares_steady_state(report->record));
-    if (judge(report->record, slot->check, params, report->arena, &slot->result, &problem) !=
-        STATUS_OK)
+        (slot->check->judges_steady_state && report->record->scenario->steady_state.count > 0);
+    if (check_evaluate(slot->check, report->analysis, (struct values){params}, &slot->result,
+                       &problem) != STATUS_OK)
         check_conclude(&slot->result, VERDICT_INCONCLUSIVE, "%s", problem.message);
     slot->counts =
         slot->counts || (slot->check->guards_data && slot->result.verdict == VERDICT_FAIL);
@@ -62,7 +32,7 @@ static void judge_one(struct report *report, struct report_check *slot, const js
 
 static void judge_all(struct report *report)
 {
-    const json_t *scenario = json_object_get(report->record->start, "scenario");
+    const json_t *scenario = json_object_get(report->record->start->head.source.json, "scenario");
     const json_t *wanted = json_object_get(scenario, "checks");
     const struct check *const *list = check_list();
 
@@ -85,7 +55,8 @@ enum status report_new(struct arena *arena, const char *folder, struct report **
         return status;
     report->arena = arena;
     report->reasons.arena = arena;
-    report->faults = evidence_faults(report->record, arena);
+    report->analysis = analysis_new(report->record, arena);
+    report->faults = report->analysis->faults;
     judge_all(report);
     report_decide(report);
     *ret_report = report;

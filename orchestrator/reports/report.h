@@ -30,10 +30,12 @@ struct report_check {
 struct report {
     struct record *record;
     struct arena *arena;
+    struct analysis *analysis;
+    struct figures figures;
     enum run_verdict verdict;
     int exit_code;
     struct reasons reasons; /* why it is not a pass, beyond the checks themselves */
-    struct evidence_faults faults;
+    struct injections faults;
     size_t count;
     struct report_check *checks; /* in order of checks.def */
 };

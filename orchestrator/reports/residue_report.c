@@ -20,7 +20,8 @@ const json_t *report_residue(const struct report *report, const char *node)
 
 static const json_t *nodes_of(const struct report *report)
 {
-    return json_object_get(json_object_get(report->record->start, "topology"), "nodes");
+    return json_object_get(json_object_get(report->record->start->head.source.json, "topology"),
+                           "nodes");
 }
 
 static json_t *difference_json(const struct report *report, const json_t *difference)

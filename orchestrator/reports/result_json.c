@@ -42,38 +42,44 @@ static json_t *checks_json(const struct report *report)
 /* ms since the run began; null when the instant cannot be placed. */
 static json_t *since_start(const struct report *report, int64_t client_ns)
 {
-    int64_t start_ns;
+    int64_t start_ns = record_time(report->record, &report->record->start->head).value;
 
-    if (client_ns == 0 || !evidence_instant(report->record, report->record->start, &start_ns))
+    if (client_ns == 0 || start_ns == 0)
         return json_null();
-    return evidence_json_ms(client_ns - start_ns);
+    return ms_json(client_ns - start_ns);
 }
 
-static json_t *heartbeats_json(const struct evidence_fault *fault)
+static json_t *heartbeats_json(const struct injected *fault)
 {
-    if (fault->heartbeats == 0)
+    if (fault->heartbeats == NULL)
         return json_null();
-    return json_pack(
-        "{s:I, s:o, s:o, s:o}", "answered", (json_int_t) fault->heartbeats, "slowest_ms",
-        evidence_json_ms(fault->slowest_heartbeat_ns), "guardian_slowest_ms",
-        fault->slowest_guardian_ns < 0 ? json_null() : evidence_json_ms(fault->slowest_guardian_ns),
-        "bound_ms", evidence_json_ms(fault->heartbeat_bound_ns));
+    return json_pack("{s:I, s:o, s:o, s:o}", "answered", (json_int_t) fault->heartbeats->answered,
+                     "slowest_ms", ms_json(fault->heartbeats->slowest_ns), "guardian_slowest_ms",
+                     fault->heartbeats->guardian_slowest_ns < 0
+                         ? json_null()
+                         : ms_json(fault->heartbeats->guardian_slowest_ns),
+                     "bound_ms", ms_json(fault->heartbeats->bound_ns));
 }
 
-static json_t *fault_json(const struct report *report, const struct evidence_fault *fault)
+static json_t *fault_json(const struct report *report, const struct injected *fault)
 {
-    const json_t *witness = json_object_get(fault->event, "witness");
+    json_t *witness = json_array();
+
+    for (size_t i = 0; i < fault->witness_count; i++)
+        json_array_append_new(witness,
+                              json_pack("{s:s, s:s, s:s}", "node", fault->witnesses[i].node,
+                                        "state", effect_state_words[fault->witnesses[i].state],
+                                        "text", fault->witnesses[i].text));
     json_t *seen =
-        json_pack("{s:s, s:s, s:b, s:o}", "state", json_text(fault->effect, "state", "unknown"),
-                  "text", fault->effect_text, "accepted", fault->effective, "witness",
-                  witness == NULL ? json_array() : json_deep_copy(witness));
+        json_pack("{s:s, s:s, s:b, s:o}", "state", effect_state_words[fault->effect->state], "text",
+                  fault->effect->text, "accepted", fault->effective, "witness", witness);
 
     return json_pack("{s:s, s:s, s:s, s:s, s:o, s:o, s:o, s:o, s:o}", "uid", fault->uid, "fault",
                      fault->fault, "step", fault->step, "target", fault->node, "injected_at",
                      fault->placed ? since_start(report, fault->f0_ns) : json_null(), "interval_ms",
-                     fault->placed ? evidence_json_ms(fault->f1_ns - fault->f0_ns) : json_null(),
-                     "effect", seen, "undone_at", since_start(report, fault->undone_ns),
-                     "heartbeats", heartbeats_json(fault));
+                     fault->placed ? ms_json(fault->f1_ns - fault->f0_ns) : json_null(), "effect",
+                     seen, "undone_at", since_start(report, fault->undone_ns), "heartbeats",
+                     heartbeats_json(fault));
 }
 
 static json_t *faults_json(const struct report *report)
@@ -132,7 +138,7 @@ static json_t *reasons_json(const struct report *report)
 
 json_t *report_json(const struct report *report)
 {
-    const json_t *start = report->record->start;
+    const json_t *start = report->record->start->head.source.json;
     const json_t *scenario = json_object_get(start, "scenario");
     const json_t *topology = json_object_get(start, "topology");
 

@@ -151,10 +151,9 @@ static size_t column_count(const struct table *table)
 }
 
 /* As it was written in the scenario. */
-static void put_params(const struct table *table, const struct evidence_fault *fault,
-                       struct buffer *text)
+static void put_params(const struct table *table, const struct injected *fault, struct buffer *text)
 {
-    const json_t *values = json_object_get(fault->event, "params");
+    const json_t *values = fault->params.json;
     const struct fault *kind = fault_find(fault->fault);
 
     for (size_t i = 0; i < PARAMS && table->params[i] != NULL; i++) {
@@ -191,8 +190,8 @@ static void write_table(const struct table *table, const struct report *report, 
     const json_t *first = NULL, *last = NULL;
 
     for (size_t i = 0; i < report->faults.count; i++) {
-        const struct evidence_fault *fault = &report->faults.items[i];
-        const json_t *numbers = json_object_get(fault->effect, "numbers");
+        const struct injected *fault = &report->faults.items[i];
+        const json_t *numbers = (json_t *) (uintptr_t) fault->effect->numbers.json;
         if (strcmp(fault->fault, table->fault) != 0 || numbers == NULL)
             continue;
         if (rows++ == 0) {

@@ -50,7 +50,7 @@ static void write_headline(const struct writer *writer)
         [RUN_NOT_RECOVERED] = {"NOT RECOVERED", RED},
     };
     const struct report *report = writer->report;
-    const json_t *start = report->record->start;
+    const json_t *start = report->record->start->head.source.json;
     const json_t *scenario = json_object_get(start, "scenario");
     const json_t *seed = json_object_get(start, "seed");
     const json_t *replays = json_object_get(start, "replays");
@@ -79,41 +79,38 @@ static void write_headline(const struct writer *writer)
 
 /* --- what was done ---------------------------------------------------------------------------- */
 
-static const char *offset_of(const struct report *report, const struct evidence_fault *fault)
+static const char *offset_of(const struct report *report, const struct injected *fault)
 {
     int64_t start_ns;
 
-    if (!fault->placed || !evidence_instant(report->record, report->record->start, &start_ns))
+    if (!fault->placed ||
+        !evidence_instant(report->record, report->record->start->head.source.json, &start_ns))
         return "at an unknown time";
     return arena_printf(report->arena, "at %.3f s",
                         (double) (fault->f0_ns - start_ns) / 1000000000.0);
 }
 
-static void write_heartbeats(struct buffer *text, const struct evidence_fault *fault)
+static void write_heartbeats(struct buffer *text, const struct injected *fault)
 {
-    if (fault->heartbeats == 0)
+    if (fault->heartbeats == NULL)
         return;
     buffer_printf(text, "\n            its agent answered %" PRId64 " heartbeat%s within %.1f ms",
-                  fault->heartbeats, fault->heartbeats == 1 ? "" : "s",
-                  evidence_ms(fault->slowest_heartbeat_ns));
-    if (fault->slowest_guardian_ns >= 0)
+                  fault->heartbeats->answered, fault->heartbeats->answered == 1 ? "" : "s",
+                  in_ms(fault->heartbeats->slowest_ns));
+    if (fault->heartbeats->guardian_slowest_ns >= 0)
         buffer_printf(text, ", the guardian within %.1f ms",
-                      evidence_ms(fault->slowest_guardian_ns));
-    buffer_printf(text, ", bound %.0f ms", evidence_ms(fault->heartbeat_bound_ns));
+                      in_ms(fault->heartbeats->guardian_slowest_ns));
+    buffer_printf(text, ", bound %.0f ms", in_ms(fault->heartbeats->bound_ns));
 }
 
-static void write_fault(const struct writer *writer, const struct evidence_fault *fault)
+static void write_fault(const struct writer *writer, const struct injected *fault)
 {
-    const json_t *witnesses = json_object_get(fault->event, "witness");
-
     buffer_printf(writer->text, "  fault     %s on %s %s: %s (%s)", fault->fault, fault->node,
-                  offset_of(writer->report, fault),
-                  json_text(fault->effect, "state", "effect unknown"), fault->effect_text);
-    for (size_t i = 0; i < json_array_size(witnesses); i++) {
-        const json_t *witness = json_array_get(witnesses, i);
-        buffer_printf(writer->text, "; %s says %s", json_text(witness, "node", "?"),
-                      json_text(witness, "state", "unknown"));
-    }
+                  offset_of(writer->report, fault), effect_state_words[fault->effect->state],
+                  fault->effect->text);
+    for (size_t i = 0; i < fault->witness_count; i++)
+        buffer_printf(writer->text, "; %s says %s", fault->witnesses[i].node,
+                      effect_state_words[fault->witnesses[i].state]);
     if (fault->reset)
         buffer_puts(writer->text, "; the watchdog reset the node");
     else if (fault->holds && fault->undone_ns != 0)

@@ -32,7 +32,7 @@ const char *run_verdict_name(enum run_verdict verdict)
 
 static void judge_residue(struct report *report, struct reasons *dirty)
 {
-    const json_t *topology = json_object_get(report->record->start, "topology");
+    const json_t *topology = json_object_get(report->record->start->head.source.json, "topology");
     const json_t *nodes = json_object_get(topology, "nodes");
 
     for (size_t i = 0; i < json_array_size(nodes); i++) {
@@ -63,7 +63,7 @@ static const json_t *of_uid(const struct record *record, const char *name, const
 static void judge_undo(struct report *report, struct reasons *dirty)
 {
     for (size_t i = 0; i < report->faults.count; i++) {
-        const struct evidence_fault *fault = &report->faults.items[i];
+        const struct injected *fault = &report->faults.items[i];
         const json_t *undo = of_uid(report->record, "fault.undone", fault->uid);
         const char *state = json_text(undo, "state", "absent");
         if (fault->holds && undo == NULL)
@@ -142,48 +142,37 @@ static bool not_recovered(struct report *report)
 
 /* --- did it bite? ----------------------------------------------------------------------------- */
 
-static const json_t *contradicting_witness(const json_t *event)
-{
-    const json_t *list = json_object_get(event, "witness");
-
-    for (size_t i = 0; i < json_array_size(list); i++)
-        if (strcmp(json_text(json_array_get(list, i), "state", ""), "absent") == 0)
-            return json_array_get(list, i);
-    return NULL;
-}
-
 static void judge_effects(struct report *report)
 {
     for (size_t i = 0; i < report->faults.count; i++) {
-        const struct evidence_fault *fault = &report->faults.items[i];
-        const json_t *witness = contradicting_witness(fault->event);
-        const char *state = json_text(fault->effect, "state", "not recorded");
+        const struct injected *fault = &report->faults.items[i];
+        const struct run_witness *witness = fault->dissent;
+        const char *state = effect_state_words[fault->effect->state];
         if (fault->effective)
             continue;
-        const char *first =
-            json_text(json_object_get(fault->event, "effect"), "state", "not recorded");
+        const char *first = effect_state_words[fault->first_effect->state];
         if (strcmp(fault->fault, "switchover") == 0)
             reasons_add(&report->reasons, "the switchover from %s %s: %s", fault->node,
                         strcmp(state, "absent") == 0 ? "was refused" : "was not confirmed",
-                        fault->effect_text);
+                        fault->effect->text);
         else if (strcmp(first, "active") == 0 && strcmp(state, "active") != 0)
             reasons_add(&report->reasons,
                         "fault %s on %s did not last: just before its undo its effect was %s (%s)",
-                        fault->fault, fault->node, state, fault->effect_text);
+                        fault->fault, fault->node, state, fault->effect->text);
         else if (witness != NULL)
             reasons_add(&report->reasons, "fault %s on %s did not bite: %s does not see it (%s)",
-                        fault->fault, fault->node, json_text(witness, "node", "?"),
-                        json_text(witness, "text", ""));
+                        fault->fault, fault->node, witness->node, witness->text);
         else
             reasons_add(&report->reasons, "fault %s on %s did not bite: its effect is %s (%s)",
-                        fault->fault, fault->node, state, fault->effect_text);
+                        fault->fault, fault->node, state, fault->effect->text);
     }
 }
 
 /* Under `for: until-failover` the hold is only a maximum, and Ordeal asks for the undo earlier. */
-static bool ended_as_planned(const struct report *report, const struct evidence_fault *fault)
+static bool ended_as_planned(const struct report *report, const struct injected *fault)
 {
-    return json_flag(evidence_step(report->record, fault->step), "until-failover", false) &&
+    return (step_named(report->record, fault->step) != NULL &&
+            step_named(report->record, fault->step)->until_failover) &&
            fault->held_ns < fault->undone_ns;
 }
 
@@ -193,8 +182,8 @@ static void judge_holds(struct report *report)
     enum { TOLERANCE_MS = 500 };
 
     for (size_t i = 0; i < report->faults.count; i++) {
-        const struct evidence_fault *fault = &report->faults.items[i];
-        int64_t hold_ms = json_number(fault->event, "hold_ms", 0);
+        const struct injected *fault = &report->faults.items[i];
+        int64_t hold_ms = fault->hold_ms;
         int64_t held_ms = (fault->undone_ns - fault->f0_ns) / NS_PER_MS;
         if (fault->holds && !fault->reset && fault->placed && fault->undone_ns != 0 &&
             held_ms < hold_ms - TOLERANCE_MS && !ended_as_planned(report, fault))
@@ -204,25 +193,26 @@ static void judge_holds(struct report *report)
     }
 }
 
-static void judge_silence(struct report *report, const struct evidence_fault *fault,
-                          const char *whose, int64_t slowest_ns)
+static void judge_silence(struct report *report, const struct injected *fault, const char *whose,
+                          int64_t slowest_ns)
 {
-    if (slowest_ns > fault->heartbeat_bound_ns)
+    if (slowest_ns > fault->heartbeats->bound_ns)
         reasons_add(&report->reasons,
                     "the %sagent that did %s to %s was silent for %.1f s meanwhile, bound %.1f s",
-                    whose, fault->fault, fault->node, evidence_ms(slowest_ns) / 1000,
-                    evidence_ms(fault->heartbeat_bound_ns) / 1000);
+                    whose, fault->fault, fault->node, in_ms(slowest_ns) / 1000,
+                    in_ms(fault->heartbeats->bound_ns) / 1000);
 }
 
 /* Nobody could have ended the fault there on demand, and what was seen of it may be late. */
 static void judge_agents(struct report *report)
 {
     for (size_t i = 0; i < report->faults.count; i++) {
-        const struct evidence_fault *fault = &report->faults.items[i];
-        if (fault->reset) /* the node was down, as its watchdog intends */
+        const struct injected *fault = &report->faults.items[i];
+        if (fault->reset ||
+            fault->heartbeats == NULL) /* the node was down, as its watchdog intends */
             continue;
-        judge_silence(report, fault, "", fault->slowest_heartbeat_ns);
-        judge_silence(report, fault, "guardian of the ", fault->slowest_guardian_ns);
+        judge_silence(report, fault, "", fault->heartbeats->slowest_ns);
+        judge_silence(report, fault, "guardian of the ", fault->heartbeats->guardian_slowest_ns);
     }
 }
 
@@ -285,7 +275,7 @@ static void judge_workers(struct report *report)
  */
 static void judge_missing_faults(struct report *report)
 {
-    const json_t *scenario = json_object_get(report->record->start, "scenario");
+    const json_t *scenario = json_object_get(report->record->start->head.source.json, "scenario");
     const json_t *method = json_object_get(scenario, "method");
     size_t index = 0;
 
@@ -344,6 +334,8 @@ static enum run_verdict decide(struct report *report)
         reasons_add(&report->reasons, "%s", reason);
         return RUN_ABORTED;
     }
+    for (size_t i = 0; i < report->record->defect_count && i < RECORD_DEFECTS_KEPT; i++)
+        reasons_add(&report->reasons, "%s", report->record->defects[i]);
     judge_effects(report);
     judge_holds(report);
     judge_agents(report);

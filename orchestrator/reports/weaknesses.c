@@ -19,7 +19,7 @@ static void add(json_t *list, const char *text)
 /* Such a manager demotes a primary that has lost the leader lock, so nobody has to fence it. */
 static bool demotes_itself(const struct report *report)
 {
-    const json_t *topology = json_object_get(report->record->start, "topology");
+    const json_t *topology = json_object_get(report->record->start->head.source.json, "topology");
 
     return json_flag(json_object_get(topology, "ha"), "uses_dcs", false);
 }

@@ -32,12 +32,12 @@ static void differ(struct replay *replay, const char *format, ...)
 
 static const char *run_of(const struct replay *replay)
 {
-    return json_text(replay->record->start, "run", "?");
+    return json_text(replay->record->start->head.source.json, "run", "?");
 }
 
 static const json_t *topology_of(const struct replay *replay)
 {
-    return json_object_get(replay->record->start, "topology");
+    return json_object_get(replay->record->start->head.source.json, "topology");
 }
 
 /* ---- is it possible? ---- */
@@ -70,7 +70,8 @@ static const json_t *begun(const struct replay *replay, const char *step)
 
 static const json_t *method_of(const struct replay *replay)
 {
-    return json_object_get(json_object_get(replay->record->start, "scenario"), "method");
+    return json_object_get(json_object_get(replay->record->start->head.source.json, "scenario"),
+                           "method");
 }
 
 static enum status check_step(const struct replay *replay, const json_t *step, struct error *err)
@@ -113,8 +114,8 @@ static void compare_surroundings(struct replay *replay)
     const json_t *ha = json_object_get(then, "ha");
     int64_t version = json_number(json_object_get(then, "database"), "version", 0);
 
-    compare_text(replay, "the version of Ordeal", json_text(replay->record->start, "ordeal", "?"),
-                 ORDEAL_VERSION);
+    compare_text(replay, "the version of Ordeal",
+                 json_text(replay->record->start->head.source.json, "ordeal", "?"), ORDEAL_VERSION);
     compare_text(replay, "the topology", json_text(then, "name", "?"), now->name);
     compare_text(replay, "the promised durability",
                  json_text(json_object_get(then, "promise"), "durability", "?"),
@@ -341,7 +342,7 @@ static json_t *step_file(const struct replay *replay, const json_t *step)
 
 enum status replay_write(const struct replay *replay, const char *path, struct error *err)
 {
-    const json_t *start = replay->record->start;
+    const json_t *start = replay->record->start->head.source.json;
     OWNED_JSON json_t *file = scenario_file_json(json_object_get(start, "scenario"));
     json_t *method = json_array();
     const json_t *steps = method_of(replay);
@@ -360,7 +361,7 @@ void replay_compare_scenario(struct replay *replay, const struct scenario *scena
 {
     /* what is pinned differs from what was written, and nobody repeats a replay by itself */
     static const char *const other[] = {"method", "name", "repeat"};
-    const json_t *then = json_object_get(replay->record->start, "scenario");
+    const json_t *then = json_object_get(replay->record->start->head.source.json, "scenario");
     OWNED_JSON json_t *now = scenario_json(scenario);
     OWNED_JSON json_t *rest = json_copy((json_t *) (uintptr_t) then);
     const char *key;

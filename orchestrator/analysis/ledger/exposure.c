@@ -43,14 +43,14 @@ static uint64_t at_stake(const struct record *record, const struct exposure *exp
     return least == UINT64_MAX ? best_of_step(exposure, NULL) : least;
 }
 
-struct exposure exposure_measure(const struct record *record, const struct evidence_faults *faults,
+struct exposure exposure_measure(const struct record *record, const struct injections *faults,
                                  enum ledger_level promised, struct arena *arena)
 {
     struct exposure exposure = {
-        .faults = arena_array(arena, faults->count + 1, sizeof(struct evidence_fault *)),
+        .faults = arena_array(arena, faults->count + 1, sizeof(struct injected *)),
         .acked = arena_array(arena, faults->count + 1, sizeof(uint64_t)),
     };
-    const struct evidence_fault *first = evidence_first_fault(faults);
+    const struct injected *first = injections_first(faults);
     struct walk walk;
 
     for (size_t i = 0; i < faults->count; i++)
@@ -90,7 +90,7 @@ json_t *exposure_json(const struct record *record, const struct exposure *exposu
     json_t *list = json_array();
 
     for (size_t i = 0; i < exposure->count; i++) {
-        const struct evidence_fault *fault = exposure->faults[i];
+        const struct injected *fault = exposure->faults[i];
         const json_t *standbys = json_object_get(recorded(record, fault->uid), "standbys");
         json_array_append_new(
             list,

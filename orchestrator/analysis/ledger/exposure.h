@@ -11,7 +11,7 @@
 
 struct exposure {
     size_t count;
-    const struct evidence_fault **faults; /* those with a place on the client's clock */
+    const struct injected **faults; /* those with a place on the client's clock */
     uint64_t *acked; /* by fault: acknowledged at the promised level in the second before f0 */
     /* Of the most exposed fault; where steps expect a failover, of that of the least exposed one.
      */
@@ -21,7 +21,7 @@ struct exposure {
     int64_t silent_ns;
 };
 
-struct exposure exposure_measure(const struct record *record, const struct evidence_faults *faults,
+struct exposure exposure_measure(const struct record *record, const struct injections *faults,
                                  enum ledger_level promised, struct arena *arena);
 /* [{uid, fault, node, acked_last_second, standbys}] with the gaps that the run recorded. */
 json_t *exposure_json(const struct record *record, const struct exposure *exposure);

@@ -12,7 +12,7 @@ struct pending {
 
 struct examination {
     struct tokens *tokens;
-    const struct evidence_history *history;
+    const struct history *history;
     struct loss *loss;
     struct pending *pending; /* by slot */
     struct walk walk;
@@ -55,7 +55,7 @@ static uint64_t *kind_of_loss(struct examination *exam, const struct pending *pe
         return &loss->unplaced;
     if (outcome->timeline == exam->history->timeline)
         return pending->level == LEDGER_OFF ? &loss->restarted : &loss->misplaced;
-    if (!evidence_timeline_end(exam->history, outcome->timeline, &end))
+    if (!history_end(exam->history, outcome->timeline, &end))
         return &loss->branch;
     if (hi <= end)
         return &loss->misplaced;
@@ -80,7 +80,7 @@ static void settle(struct examination *exam, struct pending *pending, uint64_t h
     pending->set = false;
     if (state == NULL)
         return;
-    bool ancestor = evidence_timeline_end(exam->history, outcome->timeline, &end);
+    bool ancestor = history_end(exam->history, outcome->timeline, &end);
     if (ancestor && hi <= end)
         *state |= TOKEN_BEFORE_FORK;
     if ((*state & TOKEN_PRESENT) != 0) {
@@ -136,19 +136,19 @@ static void examine_read(struct examination *exam)
         return;
     if (at->timeline == exam->history->timeline)
         *state |= TOKEN_READ_LEGIT | TOKEN_READ_FINAL;
-    else if (evidence_timeline_end(exam->history, at->timeline, &end) &&
+    else if (history_end(exam->history, at->timeline, &end) &&
              at->done_ns < deposed_at(exam->tokens, at->timeline))
         *state |= TOKEN_READ_LEGIT;
 }
 
 static int64_t end_of_service(const struct loss_span *span, const struct tokens *tokens,
-                              const struct evidence_faults *faults)
+                              const struct injections *faults)
 {
     int64_t newest_ns = span->commits.last_ns, deposed_ns = deposed_at(tokens, span->timeline);
     int64_t end_ns = deposed_ns;
 
     for (size_t i = 0; i < faults->count; i++) {
-        const struct evidence_fault *fault = &faults->items[i];
+        const struct injected *fault = &faults->items[i];
         if (fault->placed && fault->f0_ns >= newest_ns && fault->f0_ns < end_ns)
             end_ns = fault->f0_ns;
     }
@@ -156,7 +156,7 @@ static int64_t end_of_service(const struct loss_span *span, const struct tokens 
 }
 
 int64_t loss_rpo_ns(const struct loss *loss, const struct tokens *tokens,
-                    const struct evidence_faults *faults)
+                    const struct injections *faults)
 {
     int64_t longest_ns = 0;
 
@@ -169,8 +169,7 @@ int64_t loss_rpo_ns(const struct loss *loss, const struct tokens *tokens,
     return longest_ns;
 }
 
-void loss_examine(struct tokens *tokens, const struct evidence_history *history,
-                  struct loss *ret_loss)
+void loss_examine(struct tokens *tokens, const struct history *history, struct loss *ret_loss)
 {
     struct arena *arena = tokens->walk.arena;
     struct examination exam = {.tokens = tokens, .history = history, .loss = ret_loss};

@@ -38,14 +38,13 @@ struct loss {
 };
 
 /* The final primary's present set must be marked. Sets TOKEN_BEFORE_FORK and TOKEN_READ_*. */
-void loss_examine(struct tokens *tokens, const struct evidence_history *history,
-                  struct loss *ret_loss);
+void loss_examine(struct tokens *tokens, const struct history *history, struct loss *ret_loss);
 /*
  * The RPO as a time: from the oldest lost commit of a timeline to the end of service on it, the
  * longest of all timelines. Service ended with the newest lost commit, or with the next fault if
  * that came before the failover.
  */
 int64_t loss_rpo_ns(const struct loss *loss, const struct tokens *tokens,
-                    const struct evidence_faults *faults);
+                    const struct injections *faults);
 
 #endif

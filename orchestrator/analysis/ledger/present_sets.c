@@ -27,7 +27,7 @@ static enum status compare_with_event(const struct record *record, const json_t 
     bool primary = strcmp(json_text(event, "role", ""), "primary") == 0;
     int64_t tokens = json_number(event, "tokens", -1);
 
-    if (strcmp(present->run, json_text(record->start, "run", "")) != 0)
+    if (strcmp(present->run, json_text(record->start->head.source.json, "run", "")) != 0)
         return error_set(err, STATUS_INVALID, "the present set of %s belongs to run %s", node,
                          present->run);
     if (strcmp(present->node, node) != 0)

@@ -294,7 +294,7 @@ static bool reported_dead(const json_t *end, const char *path)
 static void judge_file(const struct record *record, const struct record_ledger *file,
                        struct reasons *holes)
 {
-    const char *run = json_text(record->start, "run", "");
+    const char *run = json_text(record->start->head.source.json, "run", "");
     bool dead = reported_dead(record_last(record, "load.end"), file->path);
 
     if (file->problem != NULL)

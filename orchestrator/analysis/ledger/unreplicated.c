@@ -25,9 +25,9 @@ const char *unreplicated_advice(const struct record *record)
 }
 
 static void set_zero(struct findings *all, const struct record *record,
-                     const struct evidence_faults *faults)
+                     const struct injections *faults)
 {
-    const struct evidence_fault *first = evidence_first_fault(faults);
+    const struct injected *first = injections_first(faults);
     int64_t end_ns;
 
     all->zero_name = first != NULL ? "the first fault" : "the start of the load";
@@ -39,7 +39,7 @@ static void set_zero(struct findings *all, const struct record *record,
 
 static double seconds(int64_t ns)
 {
-    return evidence_ms(ns) / 1000;
+    return in_ms(ns) / 1000;
 }
 
 static void add_commits(struct findings *all, const char *node, const char *setting,
@@ -49,8 +49,8 @@ static void add_commits(struct findings *all, const char *node, const char *sett
     json_array_append_new(all->periods,
                           json_pack("{s:s, s:s, s:I, s:o, s:o}", "node", node, "setting", setting,
                                     "commits", (json_int_t) span->count, "from_ms",
-                                    evidence_json_ms(span->first_ns - all->zero_ns), "to_ms",
-                                    evidence_json_ms(span->last_ns - all->zero_ns)));
+                                    ms_json(span->first_ns - all->zero_ns), "to_ms",
+                                    ms_json(span->last_ns - all->zero_ns)));
 }
 
 static const char *commits_text(const struct findings *all, const char *node, const char *setting,
@@ -106,11 +106,11 @@ static void report_node(struct findings *all, const struct tokens *tokens, size_
     for (int level = LEDGER_OFF; level < LEDGER_ON; level++)
         report_level(all, node, (enum ledger_level) level, &writer->below[level]);
     if (writer->needs_samples && !sync_set_was_sampled(&tokens->sync_set, node))
-        evidence_unjudged(
-            result, "%s: synchronous_standby_names was not sampled while it was primary", node);
+        check_unjudged(result, "%s: synchronous_standby_names was not sampled while it was primary",
+                       node);
 }
 
-uint64_t unreplicated_report(const struct tokens *tokens, const struct evidence_faults *faults,
+uint64_t unreplicated_report(const struct tokens *tokens, const struct injections *faults,
                              struct reasons *wrong, struct check_result *result)
 {
     const struct record *record = tokens->walk.record;
@@ -126,7 +126,7 @@ uint64_t unreplicated_report(const struct tokens *tokens, const struct evidence_
     set_zero(&all, record, faults);
     for (size_t i = 0; i < tokens->walk.node_count; i++)
         report_node(&all, tokens, i, result);
-    evidence_detail(result, "unreplicated", all.periods);
-    evidence_detail(result, "warnings", all.warnings);
+    check_detail(result, "unreplicated", all.periods);
+    check_detail(result, "warnings", all.warnings);
     return all.strict ? all.commits : 0;
 }

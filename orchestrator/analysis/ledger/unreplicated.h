@@ -12,7 +12,7 @@
  * Sets the details `unreplicated` and `warnings`, and adds failures to `wrong`. Returns how many
  * commits break the promise by that alone, whether they were lost or not.
  */
-uint64_t unreplicated_report(const struct tokens *tokens, const struct evidence_faults *faults,
+uint64_t unreplicated_report(const struct tokens *tokens, const struct injections *faults,
                              struct reasons *wrong, struct check_result *result);
 /* What to change so that a primary does not acknowledge with an empty sync set. */
 const char *unreplicated_advice(const struct record *record);

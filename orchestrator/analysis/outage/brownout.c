@@ -135,7 +135,7 @@ static void measure_steps(const struct windows *windows, size_t begin, size_t la
 }
 
 static const char *find_unknown(const struct record *record, const struct outage *outage,
-                                const struct evidence_faults *faults)
+                                const struct injections *faults)
 {
     if (service_asked(record) <= 0)
         return "the workload has no rate, and is as fast as the cluster lets it be";
@@ -148,10 +148,10 @@ static const char *find_unknown(const struct record *record, const struct outage
 }
 
 struct brownout brownout_measure(const struct record *record, const struct outage *outage,
-                                 const struct evidence_faults *faults)
+                                 const struct injections *faults)
 {
     struct brownout brownout = {.unknown = find_unknown(record, outage, faults)};
-    const struct evidence_fault *first = evidence_first_fault(faults);
+    const struct injected *first = injections_first(faults);
     struct service baseline = {0};
     int64_t last_ns = 0, undone_ns = 0;
 
@@ -162,7 +162,7 @@ struct brownout brownout_measure(const struct record *record, const struct outag
     brownout.rate = baseline.rate.value;
     brownout.p99_ns = (int64_t) baseline.p99_ns.value;
     for (size_t i = 0; i < faults->count; i++) {
-        const struct evidence_fault *fault = &faults->items[i];
+        const struct injected *fault = &faults->items[i];
         int64_t end_ns = fault->holds && fault->undone_ns == 0 ? INT64_MAX : fault->undone_ns;
         last_ns = fault->f0_ns > last_ns ? fault->f0_ns : last_ns;
         undone_ns = fault->holds && end_ns > undone_ns ? end_ns : undone_ns;
@@ -195,14 +195,14 @@ const char *brownout_text(const struct brownout *brownout, struct arena *arena)
     if (brownout->unknown != NULL)
         return arena_printf(arena, "not measured: %s", brownout->unknown);
     if (brownout->ended)
-        return arena_printf(arena, "%.3f s \u00b1 %.3f s", evidence_ms(brownout->ns) / 1000,
-                            evidence_ms(brownout->error_ns) / 1000);
+        return arena_printf(arena, "%.3f s \u00b1 %.3f s", in_ms(brownout->ns) / 1000,
+                            in_ms(brownout->error_ns) / 1000);
     if (least_ns(brownout) > 0)
-        least = arena_printf(arena, ", at least %.3f s", evidence_ms(least_ns(brownout)) / 1000);
+        least = arena_printf(arena, ", at least %.3f s", in_ms(least_ns(brownout)) / 1000);
     return arena_printf(arena,
                         "not seen to end%s: no 10 s as before the fault in the %.1f s of load "
                         "after fault and outage",
-                        least, evidence_ms(brownout->load_ns) / 1000);
+                        least, in_ms(brownout->load_ns) / 1000);
 }
 
 json_t *brownout_json(const struct brownout *brownout, struct arena *arena)
@@ -211,11 +211,11 @@ json_t *brownout_json(const struct brownout *brownout, struct arena *arena)
     bool least = known && !brownout->ended && least_ns(brownout) > 0;
 
     return json_pack("{s:b, s:o, s:o, s:o, s:o, s:o, s:s}", "ended", brownout->ended, "ms",
-                     brownout->ended ? evidence_json_ms(brownout->ns) : json_null(), "at_least_ms",
-                     least ? evidence_json_ms(least_ns(brownout)) : json_null(), "resolution_ms",
-                     known ? evidence_json_ms(brownout->error_ns) : json_null(), "baseline_rate",
+                     brownout->ended ? ms_json(brownout->ns) : json_null(), "at_least_ms",
+                     least ? ms_json(least_ns(brownout)) : json_null(), "resolution_ms",
+                     known ? ms_json(brownout->error_ns) : json_null(), "baseline_rate",
                      known ? json_real(brownout->rate) : json_null(), "baseline_p99_ms",
-                     known ? evidence_json_ms(brownout->p99_ns) : json_null(), "text",
+                     known ? ms_json(brownout->p99_ns) : json_null(), "text",
                      brownout_text(brownout, arena));
 }
 

@@ -26,7 +26,7 @@ struct brownout {
 
 /* Of an outage whose gaps were found, in a run with a fault. */
 struct brownout brownout_measure(const struct record *record, const struct outage *outage,
-                                 const struct evidence_faults *faults);
+                                 const struct injections *faults);
 /* "2.300 s +- 0.100 s", "not seen to end ...", "not measured: ..." */
 const char *brownout_text(const struct brownout *brownout, struct arena *arena);
 json_t *brownout_json(const struct brownout *brownout, struct arena *arena);

@@ -49,7 +49,7 @@ static void add_outcome(struct outcomes *outcomes, const struct walk *walk,
 static struct outcomes read_outcomes(const struct record *record, const struct primaries *primaries,
                                      const struct direct_writes *writer)
 {
-    const char *const *databases = evidence_database_nodes(record, primaries->arena);
+    const char *const *databases = database_nodes(record, primaries->arena);
     int64_t from_ns = writer->from_ns + (writer->until_ns - writer->from_ns) / 2;
     struct outcomes outcomes = {0};
     struct walk walk;
@@ -80,7 +80,7 @@ struct endpoint_cause endpoint_cause_find(const struct record *record,
                                           int64_t until_ns)
 {
     struct arena *arena = primaries->arena;
-    const char *endpoint = evidence_endpoint(record, arena);
+    const char *endpoint = endpoint_address(record, arena);
     struct direct_writes writer = primaries_writer(primaries, from_ns, until_ns);
     struct endpoint_cause cause = {.ns = writer.until_ns - writer.from_ns};
 
@@ -90,7 +90,7 @@ struct endpoint_cause endpoint_cause_find(const struct record *record,
     if (outcomes.count == 0)
         return (struct endpoint_cause){0};
     const char *direct = arena_printf(arena, "while %s accepted direct writes for %.1f s",
-                                      writer.node, evidence_ms(cause.ns) / 1000);
+                                      writer.node, in_ms(cause.ns) / 1000);
     if (outcomes.misrouted)
         cause.text = arena_printf(
             arena, "the endpoint %s kept sending clients to %s%s %s", endpoint,

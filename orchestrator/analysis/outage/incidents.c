@@ -8,7 +8,7 @@
 /* A fault and the end of writes belong together within it. */
 #define SHORTLY_NS NS_PER_SECOND
 
-static bool is_expected(const struct record *record, const struct evidence_fault *fault)
+static bool is_expected(const struct record *record, const struct injected *fault)
 {
     return evidence_step_expects(record, fault->step, "failover", "yes");
 }
@@ -23,16 +23,15 @@ static int64_t end_of(const struct gap *gap)
  * Of the faults since the failover before, the last one that began before writes stopped (or
  * shortly after: its interval is not a point), else the first one.
  */
-static const struct evidence_fault *choose_of(const struct record *record,
-                                              const struct evidence_faults *faults,
-                                              const struct gap *gap, int64_t since_ns,
-                                              bool expected_only)
+static const struct injected *choose_of(const struct record *record,
+                                        const struct injections *faults, const struct gap *gap,
+                                        int64_t since_ns, bool expected_only)
 {
-    const struct evidence_fault *chosen = NULL;
-    const struct evidence_fault *first = NULL;
+    const struct injected *chosen = NULL;
+    const struct injected *first = NULL;
 
     for (size_t i = 0; i < faults->count; i++) {
-        const struct evidence_fault *fault = &faults->items[i];
+        const struct injected *fault = &faults->items[i];
         if (!fault->placed || fault->f0_ns <= since_ns || fault->f0_ns > end_of(gap) ||
             (expected_only && !is_expected(record, fault)))
             continue;
@@ -46,21 +45,20 @@ static const struct evidence_fault *choose_of(const struct record *record,
 }
 
 /* The fault that a gap counts from: of a failover one that was to bring it, if there is one. */
-static const struct evidence_fault *choose_fault(const struct record *record,
-                                                 const struct evidence_faults *faults,
-                                                 const struct incident *incident, int64_t since_ns)
+static const struct injected *choose_fault(const struct record *record,
+                                           const struct injections *faults,
+                                           const struct incident *incident, int64_t since_ns)
 {
     const struct gap *gap = &incident->gap;
-    const struct evidence_fault *chosen = NULL;
+    const struct injected *chosen = NULL;
 
     if (incident->failover)
         chosen = choose_of(record, faults, gap, since_ns, true);
     return chosen != NULL ? chosen : choose_of(record, faults, gap, since_ns, false);
 }
 
-const struct evidence_fault *incidents_fault_of(const struct record *record,
-                                                const struct evidence_faults *faults,
-                                                const struct gap *gap)
+const struct injected *incidents_fault_of(const struct record *record,
+                                          const struct injections *faults, const struct gap *gap)
 {
     return choose_of(record, faults, gap, INT64_MIN, false);
 }
@@ -98,7 +96,7 @@ static int64_t left_over_since(const struct incident *before)
 }
 
 static struct incident incident_of(const struct incidents *incidents, const struct record *record,
-                                   const struct evidence_faults *faults, const struct gap *gap,
+                                   const struct injections *faults, const struct gap *gap,
                                    const struct incident *before)
 {
     int64_t since_ns = before == NULL ? INT64_MIN : before->gap.end_ns;
@@ -126,7 +124,7 @@ static bool is_same(const struct gap *one, const struct gap *other)
 }
 
 static void find_items(struct incidents *incidents, const struct record *record,
-                       const struct evidence_faults *faults, int64_t floor_ns, struct arena *arena)
+                       const struct injections *faults, int64_t floor_ns, struct arena *arena)
 {
     const struct outage *outage = &incidents->outage;
     const struct incident *before = NULL; /* the last failover */
@@ -160,10 +158,10 @@ static bool several_timelines(const struct outage *outage)
 }
 
 void incidents_find(struct incidents *incidents, const struct record *record,
-                    const struct evidence_faults *faults, const struct evidence_history *history,
+                    const struct injections *faults, const struct history *history,
                     int64_t floor_ns, struct arena *arena)
 {
-    const struct evidence_fault *first = evidence_first_fault(faults);
+    const struct injected *first = injections_first(faults);
     int64_t from_ns = first == NULL ? INT64_MIN : first->f0_ns;
     struct outage *outage = &incidents->outage;
 
@@ -181,7 +179,7 @@ void incidents_find(struct incidents *incidents, const struct record *record,
 }
 
 /* Faults of one step, and those that came while writes stood still already, share a failover. */
-bool incidents_followed(const struct incidents *incidents, const struct evidence_fault *fault)
+bool incidents_followed(const struct incidents *incidents, const struct injected *fault)
 {
     for (size_t i = 0; i < incidents->count; i++) {
         const struct incident *item = &incidents->items[i];

@@ -12,12 +12,12 @@
 #include "orchestrator/analysis/outage/primaries.h"
 
 struct incident {
-    struct gap gap;                     /* measured */
-    const struct evidence_fault *fault; /* that times count from; NULL: no fault before it */
-    bool failover;                      /* another node became the primary */
-    bool restart;                       /* the same node did, on a new timeline */
-    const char *old_primary, *primary;  /* around a change of the timeline; NULL: not known */
-    bool again;                         /* and the fault had its failover before */
+    struct gap gap;                    /* measured */
+    const struct injected *fault;      /* that times count from; NULL: no fault before it */
+    bool failover;                     /* another node became the primary */
+    bool restart;                      /* the same node did, on a new timeline */
+    const char *old_primary, *primary; /* around a change of the timeline; NULL: not known */
+    bool again;                        /* and the fault had its failover before */
     int64_t time_ns; /* of the failover: first acknowledgement minus f0; -1 without one */
 };
 
@@ -34,13 +34,12 @@ struct incidents {
 };
 
 void incidents_find(struct incidents *incidents, const struct record *record,
-                    const struct evidence_faults *faults, const struct evidence_history *history,
+                    const struct injections *faults, const struct history *history,
                     int64_t floor_ns, struct arena *arena);
 /* The fault that a gap without a failover counts from; NULL: there was none before its end. */
-const struct evidence_fault *incidents_fault_of(const struct record *record,
-                                                const struct evidence_faults *faults,
-                                                const struct gap *gap);
+const struct injected *incidents_fault_of(const struct record *record,
+                                          const struct injections *faults, const struct gap *gap);
 /* Is one of the failovers that of this fault? */
-bool incidents_followed(const struct incidents *incidents, const struct evidence_fault *fault);
+bool incidents_followed(const struct incidents *incidents, const struct injected *fault);
 
 #endif

@@ -249,7 +249,7 @@ void outage_read(struct outage *outage, const struct record *record, struct aren
     series_sort(&reading.latencies);
     outage->spacing_ns = median_spacing(outage);
     outage->latency_ns = series_quantile(&reading.latencies, 50);
-    outage->by_address = evidence_endpoint(record, arena) != NULL;
+    outage->by_address = endpoint_address(record, arena) != NULL;
     outage->clocks_ns = record->ledgers_error_ns;
 }
 
@@ -259,18 +259,17 @@ void outage_read(struct outage *outage, const struct record *record, struct aren
  * On an older timeline a commit belongs to the history when its record lies before the end; where
  * that is open (the client saw no later position) it counts as abandoned.
  */
-static bool belongs(const struct ack *ack, const struct evidence_history *history)
+static bool belongs(const struct ack *ack, const struct history *history)
 {
     uint64_t end;
 
     if (!history->known || ack->timeline == history->timeline)
         return true;
-    return evidence_timeline_end(history, ack->timeline, &end) && ack->lsn != 0 &&
-           ack->next_lsn != 0 && ack->next_lsn <= end;
+    return history_end(history, ack->timeline, &end) && ack->lsn != 0 && ack->next_lsn != 0 &&
+           ack->next_lsn <= end;
 }
 
-static void place_acks(struct outage *outage, const struct evidence_history *history,
-                       int64_t from_ns)
+static void place_acks(struct outage *outage, const struct history *history, int64_t from_ns)
 {
     outage->unplaced = 0;
     for (size_t i = 0; i < outage->count; i++) {
@@ -311,10 +310,10 @@ static void add_gap(struct outage *outage, struct gap gap)
 }
 
 /* Is this an answer to work that was scheduled before a fault that had begun by then? */
-static bool spans_a_fault(const struct ack *ack, const struct evidence_faults *faults)
+static bool spans_a_fault(const struct ack *ack, const struct injections *faults)
 {
     for (size_t i = 0; i < faults->count; i++) {
-        const struct evidence_fault *fault = &faults->items[i];
+        const struct injected *fault = &faults->items[i];
         if (fault->placed && ack->scheduled_ns < fault->f0_ns && fault->f0_ns <= ack->done_ns)
             return true;
     }
@@ -322,7 +321,7 @@ static bool spans_a_fault(const struct ack *ack, const struct evidence_faults *f
 }
 
 /* What comes after the last one: the load's end, and a failover that nobody was told of. */
-static void add_rest(struct outage *outage, struct gap gap, const struct evidence_history *history)
+static void add_rest(struct outage *outage, struct gap gap, const struct history *history)
 {
     gap.end_ns = outage->work_until_ns > gap.begin_ns ? outage->work_until_ns : gap.begin_ns;
     gap.to_node = OUTAGE_ANY_NODE;
@@ -331,8 +330,8 @@ static void add_rest(struct outage *outage, struct gap gap, const struct evidenc
     add_gap(outage, gap);
 }
 
-void outage_find(struct outage *outage, const struct evidence_history *history,
-                 const struct evidence_faults *faults, int64_t from_ns)
+void outage_find(struct outage *outage, const struct history *history,
+                 const struct injections *faults, int64_t from_ns)
 {
     struct gap next = {0};
 

@@ -72,7 +72,7 @@ struct outage {
     bool by_address;           /* the endpoint is one address, not a list of hosts */
 
     /* outage_find */
-    const struct evidence_faults *faults;
+    const struct injections *faults;
     bool found; /* something was acknowledged at all */
     size_t gap_count, gap_room;
     struct gap *gaps;   /* longer than three times the median spacing, or with a failover in it */
@@ -88,8 +88,8 @@ void outage_read(struct outage *outage, const struct record *record, struct aren
  * before it. One that is not (on an abandoned branch, or a late answer) is service only while there
  * is no gap yet.
  */
-void outage_find(struct outage *outage, const struct evidence_history *history,
-                 const struct evidence_faults *faults, int64_t from_ns);
+void outage_find(struct outage *outage, const struct history *history,
+                 const struct injections *faults, int64_t from_ns);
 /* Fill in the error of a gap. */
 void outage_measure(const struct outage *outage, struct gap *gap);
 /* First one in the final history on a timeline (or a later one), of work that was scheduled at or

@@ -91,7 +91,7 @@ static int64_t silenced(const struct outage *outage, const struct gap *gap)
     int64_t first_ns = INT64_MAX;
 
     for (size_t i = 0; i < outage->faults->count; i++) {
-        const struct evidence_fault *fault = &outage->faults->items[i];
+        const struct injected *fault = &outage->faults->items[i];
         if (fault->placed && fault->silenced_ns != 0 && fault->f1_ns >= gap->begin_ns &&
             gap->from_node < outage->node_count &&
             strcmp(fault->node, outage->nodes[gap->from_node]) == 0 &&
@@ -129,7 +129,7 @@ static int64_t begin_edge(const struct outage *outage, const struct gap *gap)
 
 /* Did the host that ended the gap answer a client while this fault was active? */
 static bool spares_clients(const struct outage *outage, const struct gap *gap,
-                           const struct evidence_fault *fault)
+                           const struct injected *fault)
 {
     int64_t from_ns = fault->f1_ns + fault->error_ns + IN_TRANSIT_MS * NS_PER_MS;
     int64_t until_ns = gap->end_ns - RESEND_MS * NS_PER_MS;
@@ -146,7 +146,7 @@ static bool spares_clients(const struct outage *outage, const struct gap *gap,
 static bool loses_packets(const struct outage *outage, const struct gap *gap, const char *family)
 {
     for (size_t i = 0; i < outage->faults->count; i++) {
-        const struct evidence_fault *fault = &outage->faults->items[i];
+        const struct injected *fault = &outage->faults->items[i];
         if (fault->fault == NULL || strncmp(fault->fault, family, strlen(family)) != 0)
             continue;
         if (!fault->placed || (fault->f0_ns < gap->end_ns &&

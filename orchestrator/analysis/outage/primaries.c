@@ -66,7 +66,7 @@ static void add_write(struct primaries *primaries, const char *node, uint32_t ti
 static void read_ledgers(struct primaries *primaries, struct primaries *by_clients,
                          const struct record *record)
 {
-    bool clients_know = evidence_endpoint(record, primaries->arena) == NULL;
+    bool clients_know = endpoint_address(record, primaries->arena) == NULL;
     struct walk walk;
 
     walk_begin(&walk, record, primaries->arena);

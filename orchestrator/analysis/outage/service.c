@@ -111,7 +111,7 @@ const char *service_baseline(const struct outage *outage, int64_t fault_ns, doub
         return arena_printf(outage->arena,
                             "the baseline is too short (%zu writes in %.1f s behind its first "
                             "second; %d in %d s are needed)",
-                            service.count, length_ns < 0 ? 0.0 : evidence_ms(length_ns) / 1000,
+                            service.count, length_ns < 0 ? 0.0 : in_ms(length_ns) / 1000,
                             SERVICE_LEAST, SERVICE_BASELINE_LEAST_MS / 1000);
     if (service.rate.value * 100 < asked * SERVICE_GOODPUT_PERCENT)
         return arena_printf(outage->arena,
@@ -122,7 +122,7 @@ const char *service_baseline(const struct outage *outage, int64_t fault_ns, doub
 
 double service_asked(const struct record *record)
 {
-    const json_t *scenario = json_object_get(record->start, "scenario");
+    const json_t *scenario = json_object_get(record->start->head.source.json, "scenario");
 
     return json_number_value(json_object_get(json_object_get(scenario, "workload"), "rate"));
 }

@@ -18,7 +18,7 @@ struct finder {
     struct arena *arena;
     int64_t recovery_ns;
     size_t count;
-    const struct evidence_fault **group; /* the faults of one period */
+    const struct injected **group; /* the faults of one period */
 };
 
 /* --- the periods ------------------------------------------------------------------------------ */
@@ -42,8 +42,8 @@ static int64_t recovery_begin_ns(const struct record *record)
  */
 static void end_one_shots(const struct finder *finder, struct stall *stall)
 {
-    const struct evidence_fault **shots =
-        arena_array(finder->arena, finder->count, sizeof(const struct evidence_fault *));
+    const struct injected **shots =
+        arena_array(finder->arena, finder->count, sizeof(const struct injected *));
     size_t count = 0;
 
     for (size_t i = 0; i < finder->count; i++)
@@ -65,7 +65,7 @@ static struct stall required_stall(const struct finder *finder)
 
     end_one_shots(finder, &stall);
     for (size_t i = 0; i < finder->count; i++) {
-        const struct evidence_fault *fault = finder->group[i];
+        const struct injected *fault = finder->group[i];
         stall.effective = stall.effective && fault->effective;
         if (!fault->placed)
             continue;
@@ -80,13 +80,13 @@ static struct stall required_stall(const struct finder *finder)
 }
 
 /* Faults of one step share a period, and so do those that begin while it lasts. */
-static void find_required(struct finder *finder, const struct evidence_faults *faults,
+static void find_required(struct finder *finder, const struct injections *faults,
                           struct stalls *stalls)
 {
     struct stall *stall = NULL;
 
     for (size_t i = 0; i < faults->count; i++) {
-        const struct evidence_fault *fault = &faults->items[i];
+        const struct injected *fault = &faults->items[i];
         if (!evidence_step_expects(finder->record, fault->step, "writes", "stall"))
             continue;
         if (stall == NULL || (fault->placed && fault->f0_ns > stall->until_ns &&
@@ -100,11 +100,11 @@ static void find_required(struct finder *finder, const struct evidence_faults *f
 }
 
 /* Each fault allows a stall of its own, from its start until it has been undone. */
-static void find_allowed(struct finder *finder, const struct evidence_faults *faults,
+static void find_allowed(struct finder *finder, const struct injections *faults,
                          struct stalls *stalls)
 {
     for (size_t i = 0; i < faults->count; i++) {
-        const struct evidence_fault *fault = &faults->items[i];
+        const struct injected *fault = &faults->items[i];
         if (!fault->placed ||
             !evidence_step_expects(finder->record, fault->step, "writes", "may-stall"))
             continue;
@@ -116,7 +116,7 @@ static void find_allowed(struct finder *finder, const struct evidence_faults *fa
     }
 }
 
-struct stalls stalls_find(const struct record *record, const struct evidence_faults *faults,
+struct stalls stalls_find(const struct record *record, const struct injections *faults,
                           struct arena *arena)
 {
     struct stalls stalls = {.items = arena_array(arena, faults->count + 1, sizeof *stalls.items)};
@@ -124,7 +124,7 @@ struct stalls stalls_find(const struct record *record, const struct evidence_fau
         .record = record,
         .arena = arena,
         .recovery_ns = recovery_begin_ns(record),
-        .group = arena_array(arena, faults->count + 1, sizeof(const struct evidence_fault *))};
+        .group = arena_array(arena, faults->count + 1, sizeof(const struct injected *))};
 
     find_required(&finder, faults, &stalls);
     find_allowed(&finder, faults, &stalls);
@@ -209,7 +209,7 @@ void stall_judge(const struct stall *stall, const struct outage *outage, struct 
                     early);
     if (stall->until_ns - stall->from_ns < 3 * GRACE_MS * NS_PER_MS)
         reasons_add(doubtful, "the fault held for %.0f ms only: too short to see a stall",
-                    evidence_ms(stall->until_ns - stall->from_ns));
+                    in_ms(stall->until_ns - stall->from_ns));
     if (!back) /* too late is what the bound says */
         reasons_add(doubtful, "writes did not go on after the stall");
 }

@@ -21,7 +21,7 @@ struct stalls {
     struct stall *items;
 };
 
-struct stalls stalls_find(const struct record *record, const struct evidence_faults *faults,
+struct stalls stalls_find(const struct record *record, const struct injections *faults,
                           struct arena *arena);
 /* Does one of the periods overlap the gap? */
 bool stalls_touch(const struct stalls *stalls, const struct gap *gap);

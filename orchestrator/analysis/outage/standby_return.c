@@ -15,7 +15,7 @@ enum {
 
 struct search {
     const struct record *record;
-    const struct evidence_fault *const *faults;
+    const struct injected *const *faults;
     size_t count;
     int64_t first_ns, from_ns; /* the first fault began; all had taken effect */
     int64_t back_ns;
@@ -148,7 +148,7 @@ static int64_t last_before(const struct series *instants, int64_t until_ns)
 }
 
 struct standby_return standby_return_find(const struct record *record,
-                                          const struct evidence_fault *const *faults, size_t count,
+                                          const struct injected *const *faults, size_t count,
                                           struct arena *arena)
 {
     struct search search = {.record = record,

@@ -15,7 +15,7 @@ struct standby_return {
 
 /* Of `count` placed faults, by member events, `ha.rejoin` and the samples of PostgreSQL. */
 struct standby_return standby_return_find(const struct record *record,
-                                          const struct evidence_fault *const *faults, size_t count,
+                                          const struct injected *const *faults, size_t count,
                                           struct arena *arena);
 
 #endif

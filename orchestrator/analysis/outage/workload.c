@@ -59,7 +59,7 @@ void workload_read(struct workload *workload, const struct outage *outage)
 
 int64_t workload_window_ns(const struct record *record)
 {
-    const json_t *scenario = json_object_get(record->start, "scenario");
+    const json_t *scenario = json_object_get(record->start->head.source.json, "scenario");
     const json_t *workload = json_object_get(scenario, "workload");
     double rate = json_number_value(json_object_get(workload, "rate")); /* 0: all that it can */
 

@@ -15,7 +15,7 @@
 
 #define START_NS (INT64_C(100) * NS_PER_SECOND)
 
-const struct run_node run_nodes[RUN_NODES] = {
+const struct built_node run_nodes[RUN_NODES] = {
     {"n1", 2000}, {"n2", 3000}, {"n3", 4000}, {"c1", 1000}};
 
 static size_t node_index(const char *node)
@@ -372,6 +372,17 @@ static void write_present(const struct run_builder *run, size_t node)
     ck_assert_int_eq(ferror(file), 0);
 }
 
+/* Unless the test says otherwise, a `present` event counts what its file has. */
+static void complete(const struct run_builder *run, json_t *event)
+{
+    for (size_t i = 0; i < RUN_NODES - 1; i++)
+        if (strcmp(json_text(event, "event", ""), "present") == 0 &&
+            strcmp(json_text(event, "node", ""), run_nodes[i].name) == 0 &&
+            json_object_get(event, "tokens") == NULL)
+            json_object_set_new(event, "tokens", json_integer((json_int_t) run->present[i].count));
+    run_complete(event);
+}
+
 void run_write(struct run_builder *run)
 {
     char path[192];
@@ -389,7 +400,10 @@ void run_write(struct run_builder *run)
     json_array_foreach(run->journal, index, event)
     {
         json_object_set_new(event, "seq", json_integer((json_int_t) index + 1));
-        json_dumpf(event, journal, JSON_COMPACT);
+        OWNED_JSON json_t *line = json_deep_copy(event);
+        if (!run->damaged)
+            complete(run, line);
+        json_dumpf(line, journal, JSON_COMPACT);
         fputc('\n', journal);
     }
     if (run->journal_torn)

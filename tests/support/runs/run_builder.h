@@ -89,6 +89,7 @@ struct run_builder {
     struct run_present present[RUN_NODES - 1];
     uint64_t sequences[RUN_WORKLOAD + 6];
     bool journal_torn;
+    bool damaged; /* run_write() adds no required member that an event lacks */
 };
 
 struct run_builder *run_standard(const struct run_plan *plan);

@@ -17,9 +17,12 @@ struct judged run_judge(struct run_builder *run, const char *check, json_t *para
     run_write(run);
     ck_assert_msg(record_load(judged.arena, run->folder, &judged.record, &err) == STATUS_OK, "%s",
                   err.message);
-    ck_assert_msg(param_complete(found->params, values, &err) == STATUS_OK, "%s", err.message);
-    ck_assert_msg(found->judge(judged.record, values, judged.arena, &judged.result, &err) ==
-                      STATUS_OK,
+    ck_assert_msg(run->damaged || judged.record->defect_count == 0 ||
+                      !strstr(judged.record->defects[0], " line "),
+                  "the built run is damaged: %s", judged.record->defects[0]);
+    judged.result.figures = arena_alloc(judged.arena, sizeof *judged.result.figures);
+    ck_assert_msg(check_evaluate(found, analysis_new(judged.record, judged.arena),
+                                 (struct values){values}, &judged.result, &err) == STATUS_OK,
                   "%s", err.message);
     json_decref(values);
     return judged;

@@ -5,15 +5,17 @@
 
 #include "tests/support/runs/run_builder.h"
 
-struct run_node {
+struct built_node {
     const char *name;
     int64_t offset_s; /* of its clock to the orchestrator's */
 };
-extern const struct run_node run_nodes[RUN_NODES];
+extern const struct built_node run_nodes[RUN_NODES];
 
 /* Place of a client in run->sequences. */
 size_t run_client_index(uint32_t client);
 size_t run_add_ledger(struct run_builder *run);
 void run_append_token(struct run_present *set, struct run_token token);
+/* Adds the required members that an event lacks, with values that mean nothing. */
+void run_complete(json_t *event);
 
 #endif

@@ -198,9 +198,9 @@ static json_t *topology_json(const struct run_plan *plan)
     for (size_t i = 0; i < RUN_NODES; i++)
         json_array_append_new(list, json_pack("{s:s, s:[s]}", "name", run_nodes[i].name, "roles",
                                               i < 3 ? "database" : "client"));
-    return json_pack("{s:s, s:{s:s, s:s}, s:o}", "name", "built", "promise", "durability",
-                     plan->promise == NULL ? "quorum" : plan->promise, "failover", "30s", "nodes",
-                     list);
+    return json_pack("{s:s, s:{s:s, s:i}, s:{s:s, s:b}, s:o}", "name", "built", "promise",
+                     "durability", plan->promise == NULL ? "quorum" : plan->promise, "failover_ms",
+                     30000, "ha", "manager", "manual", "ordeal_repoints", true, "nodes", list);
 }
 
 static json_t *scenario_json(const struct run_plan *plan)
@@ -257,6 +257,11 @@ static void journal_fault(struct run_builder *run, struct built_fault built)
     const char *node = built.node;
     json_t *uid = json_sprintf("%s-%s", built.step, node);
 
+    run_event(run, built.at_ms - 1, "step.start",
+              json_pack("{s:s, s:s}", "step", built.step, "fault", fault));
+    run_event(run, built.at_ms - 1, "fault.inject",
+              json_pack("{s:O, s:s, s:s, s:s}", "uid", uid, "step", built.step, "fault", fault,
+                        "node", node));
     run_event(run, built.at_ms - 1, "exposure",
               json_pack("{s:O, s:i, s:[{s:s, s:i}]}", "uid", uid, "acked_last_second", 700,
                         "standbys", "node", strcmp(node, "n2") == 0 ? "n3" : "n2", "gap_bytes", 0));
@@ -402,7 +407,8 @@ static void journal_end(struct run_builder *run)
         run_event(
             run, 11800, "residue",
             json_pack("{s:s, s:b, s:[]}", "node", run_nodes[i].name, "clean", 1, "differences"));
-    run_event(run, 11900, "run.end", json_pack("{s:s, s:b}", "outcome", "completed", "clean", 1));
+    run_event(run, 11900, "run.end",
+              json_pack("{s:s, s:b, s:b}", "outcome", "completed", "clean", 1, "changed", 1));
 }
 
 struct run_builder *run_standard(const struct run_plan *plan)

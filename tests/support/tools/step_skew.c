@@ -18,12 +18,12 @@ struct span {
     size_t count;
 };
 
-static struct span span_of(const struct evidence_faults *faults, const char *step)
+static struct span span_of(const struct injections *faults, const char *step)
 {
     struct span span = {.first_ns = INT64_MAX, .last_ns = INT64_MIN};
 
     for (size_t i = 0; i < faults->count; i++) {
-        const struct evidence_fault *fault = &faults->items[i];
+        const struct injected *fault = &faults->items[i];
         if (!fault->placed || strcmp(fault->step, step) != 0)
             continue;
         span.first_ns = fault->f0_ns < span.first_ns ? fault->f0_ns : span.first_ns;
@@ -34,7 +34,7 @@ static struct span span_of(const struct evidence_faults *faults, const char *ste
     return span;
 }
 
-static bool is_first(const struct evidence_faults *faults, size_t index)
+static bool is_first(const struct injections *faults, size_t index)
 {
     for (size_t i = 0; i < index; i++)
         if (strcmp(faults->items[i].step, faults->items[index].step) == 0)
@@ -56,7 +56,7 @@ int main(int argc, char **argv)
         fprintf(stderr, "%s\n", err.message);
         return 1;
     }
-    struct evidence_faults faults = evidence_faults(record, arena);
+    struct injections faults = injections_find(record, arena);
     for (size_t i = 0; i < faults.count; i++) {
         struct span span = span_of(&faults, faults.items[i].step);
         if (is_first(&faults, i) && span.count > 1)

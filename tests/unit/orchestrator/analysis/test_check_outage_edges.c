@@ -21,8 +21,8 @@ enum { N1, N2, N3 };
 static const char *nodes[] = {"n1", "n2", "n3"};
 static struct arena *arena;
 static struct outage outage;
-static struct evidence_faults faults;
-static struct evidence_fault fault;
+static struct injections faults;
+static struct injected fault;
 static struct ack acks[400];
 static struct sight begins[8], cuts[8], missing[8];
 static struct gap gap;
@@ -47,8 +47,8 @@ static void add(struct sights *sights, double at_ms, uint16_t node)
 static void setup(void)
 {
     arena = arena_new();
-    faults = (struct evidence_faults){.items = &fault};
-    fault = (struct evidence_fault){0};
+    faults = (struct injections){.items = &fault};
+    fault = (struct injected){0};
     outage = (struct outage){.arena = arena,
                              .node_count = 3,
                              .nodes = nodes,
@@ -112,7 +112,7 @@ END_TEST
 START_TEST(a_fault_that_silenced_the_host_bounds)
 {
     faults.count = 1;
-    fault = (struct evidence_fault){
+    fault = (struct injected){
         .node = "n1", .placed = true, .silenced_ns = ns(1001.5), .f1_ns = ns(1030)};
     add(&outage.cuts, 1003, N1);
     assert_begin(1.5);
@@ -125,7 +125,7 @@ END_TEST
 
 START_TEST(other_faults_silence_nobody_here)
 {
-    static const struct evidence_fault others[] = {
+    static const struct injected others[] = {
         {.node = "n2", .placed = true, .silenced_ns = 1001 * NS_PER_MS, .f1_ns = 1030 * NS_PER_MS},
         {.node = "n1", .placed = true, .silenced_ns = 600 * NS_PER_MS, .f1_ns = 630 * NS_PER_MS},
         {.node = "n1", .placed = true, .f1_ns = 1030 * NS_PER_MS},
@@ -280,7 +280,7 @@ START_TEST(where_packets_are_lost_waiting_is_not_looking)
     gap.to_node = N1;
     add_ack(1002, 3000, N1);
     faults.count = 1;
-    fault = (struct evidence_fault){
+    fault = (struct injected){
         .fault = "network.partition", .placed = true, .f0_ns = ns(999), .undone_ns = ns(2900)};
     assert_end(2000);
     add(&outage.missing, 2800, N1);

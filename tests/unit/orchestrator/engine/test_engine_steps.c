@@ -475,7 +475,7 @@ static bool is_effective_after(void (*what)(void *argument))
     begin(HANG "for: 2s }\n");
     run_method();
     ck_assert(engine->injections->reconnected && engine->injections->undone);
-    return evidence_faults(record, arena).items[0].effective;
+    return injections_find(record, arena).items[0].effective;
 }
 
 START_TEST(a_reset_ends_a_fault_that_was_effective)
@@ -556,7 +556,8 @@ START_TEST(the_record_and_the_policies_see_resolved_limits)
     ck_assert_int_eq(fit_settings(engine, &err), STATUS_REFUSED);
     ck_assert_str_eq(err.message, "n1: step hang may target this node: not here");
     read_record();
-    const json_t *method = json_object_get(json_object_get(record->start, "scenario"), "method");
+    const json_t *method =
+        json_object_get(json_object_get(record->start->head.source.json, "scenario"), "method");
     ck_assert_int_eq(json_number(json_array_get(method, 0), "for", 0), 55000);
     ck_assert_int_eq(json_number(record_last(record, "limits"), "failover_ms", 0), 55000);
     ck_assert_ptr_nonnull(record_last(record, "preflight"));

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/analysis/reasons.h"
+
+#include <stdio.h>
+#include <string.h>
+
+void reasons_format(char *text, size_t size, const char *format, va_list args)
+{
+    int needed = vsnprintf(text, size, format, args);
+
+    if (needed < 0 || (size_t) needed < size)
+        return;
+    size_t end = size - sizeof "...";
+    while (end > 0 && (text[end] & 0xC0) == 0x80) /* not within a UTF-8 character */
+        end--;
+    memcpy(text + end, "...", sizeof "...");
+}
+
+void reasons_add(struct reasons *reasons, const char *format, ...)
+{
+    char text[320];
+    va_list args;
+
+    va_start(args, format);
+    reasons_format(text, sizeof text, format, args);
+    va_end(args);
+    if (reasons->count < REASONS_KEPT)
+        reasons->texts[reasons->count] = arena_strdup(reasons->arena, text);
+    reasons->count++;
+}
+
+const char *reasons_text(const struct reasons *reasons)
+{
+    enum { SHOWN = 3 };
+    const char *text = "";
+
+    for (size_t i = 0; i < reasons->count && i < SHOWN; i++)
+        text = arena_printf(reasons->arena, "%s%s%s", text, i == 0 ? "" : "; ", reasons->texts[i]);
+    if (reasons->count > SHOWN)
+        text = arena_printf(reasons->arena, "%s and %zu more", text, reasons->count - SHOWN);
+    return text;
+}

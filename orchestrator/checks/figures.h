@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * What checks measure for the reports, whatever their verdicts. Times are on the client node's
+ * clock, and a part that nobody measured is zero.
+ */
+#ifndef ORDEAL_ORCHESTRATOR_CHECKS_FIGURES_H
+#define ORDEAL_ORCHESTRATOR_CHECKS_FIGURES_H
+
+#include "orchestrator/record/events.h"
+
+struct outage_span {
+    int64_t begin_ns, end_ns;
+};
+
+struct phase_figure {
+    const char *name;
+    int64_t ns;
+};
+
+/* By the check failover-time. */
+struct availability {
+    bool measured;
+    bool interrupted; /* false: outage_ns is only the longest gap between acknowledgements */
+    bool open;        /* writes had not returned when the load ended */
+    int64_t outage_ns, resolution_ns;
+    bool of_new_connections; /* outage_ns is theirs, and longer than established_ns */
+    int64_t established_ns;
+    struct opt_int new_connections_ns; /* when it is longer, but not held against the limit */
+    const char *endpoint_cause;        /* or NULL */
+    struct {
+        size_t count;
+        const struct outage_span *items;
+    } outages;
+
+    struct opt_int failover_ns; /* from the fault to the first write on the new timeline */
+    int64_t failover_error_ns;
+    struct {
+        size_t count;
+        const struct phase_figure *items;
+    } phases;
+
+    const struct event_ha_prediction *prediction; /* or NULL */
+    struct opt_int predicted_measure_ns;          /* what it is compared with */
+    bool prediction_met, prediction_missed;       /* neither: nothing to compare it with */
+
+    const char *brownout; /* one plain phrase, or NULL */
+};
+
+struct lost_amount {
+    bool known;
+    int64_t transactions, bytes, ns;
+};
+
+/* By the check durability. */
+struct commit_figures {
+    bool counted;
+    bool verified; /* against the final primary; else only acked and in_doubt are known */
+    int64_t acked, lost, in_doubt, in_doubt_present;
+    struct lost_amount rpo;
+};
+
+/* By the check restore. */
+struct restore_figures {
+    struct opt_int took_ms;
+    struct lost_amount lost, unarchived;
+};
+
+struct figures {
+    struct availability availability;
+    struct commit_figures commits;
+    struct restore_figures restore;
+};
+
+#endif

@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: MIT */
+/* The steps of record_load(), in their order. */
+#ifndef ORDEAL_ORCHESTRATOR_RECORD_RECORD_LOADING_H
+#define ORDEAL_ORCHESTRATOR_RECORD_RECORD_LOADING_H
+
+#include "orchestrator/record/record.h"
+
+MUST_CHECK enum status record_read_journal(struct record *record, struct error *err);
+/* Finds the events that others imply and that are missing. */
+void record_check_structure(struct record *record);
+void record_index_clocks(struct record *record);
+MUST_CHECK enum status record_open_ledgers(struct record *record, struct error *err);
+
+#endif

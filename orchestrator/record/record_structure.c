@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Events that other events imply. A gap in `seq` shows that a line is gone; this shows which one,
+ * and also finds an event that was never written.
+ */
+#include <string.h>
+
+#include "orchestrator/record/record_loading.h"
+
+/* Is there an event of this kind whose member `key` is `value`? */
+static bool has(const struct record *record, enum event_kind kind, const char *key,
+                const char *value)
+{
+    size_t offset = schema_find(event_types[kind].schema(), key)->offset;
+
+    for (const struct event *event = record->first[kind]; event != NULL;
+         event = event->next_of_kind)
+        if (strcmp(*(const char *const *) ((const char *) event + offset), value) == 0)
+            return true;
+    return false;
+}
+
+static void missing(struct record *record, enum event_kind kind, const char *what, const char *name)
+{
+    record_defect(record, "journal.ndjson has no %s event for %s %s", event_types[kind].name, what,
+                  name);
+}
+
+static bool require(struct record *record, enum event_kind kind, const char *key, const char *value)
+{
+    bool found = has(record, kind, key, value);
+
+    if (!found)
+        missing(record, kind, strcmp(key, "uid") == 0 ? "fault" : key, value);
+    return found;
+}
+
+static void check_step(struct record *record, const struct run_step *step)
+{
+    bool resolved = step->expect.writes != WRITES_AUTO;
+
+    if (has(record, EVENT_step_skipped, "step", step->name))
+        return;
+    if (!require(record, EVENT_step_start, "step", step->name)) {
+        record->faults_unknown |= !resolved;
+        return;
+    }
+    RECORD_EACH (record, step_start, start)
+        resolved |= strcmp(start->step, step->name) == 0 && start->expect != NULL;
+    if (!resolved)
+        record_defect(record, "journal.ndjson does not say what step %s expected of writes",
+                      step->name);
+    record->faults_unknown |= !resolved;
+    if (step->switchover.json != NULL)
+        record->faults_unknown |= !require(record, EVENT_switchover, "step", step->name);
+    else if (step->fault != NULL && !has(record, EVENT_fault_injected, "step", step->name) &&
+             !has(record, EVENT_fault_failed, "step", step->name))
+        record->faults_unknown |= !require(record, EVENT_fault_inject, "step", step->name);
+}
+
+static void check_faults(struct record *record)
+{
+    RECORD_EACH (record, fault_inject, sent)
+        if (!has(record, EVENT_fault_failed, "uid", sent->uid))
+            record->faults_unknown |= !require(record, EVENT_fault_injected, "uid", sent->uid);
+    RECORD_EACH (record, fault_injected, fault) {
+        require(record, EVENT_fault_inject, "uid", fault->uid);
+        require(record, EVENT_fault_heartbeats, "uid", fault->uid);
+        if (fault->holds && !has(record, EVENT_fault_undone, "uid", fault->uid))
+            record->faults_unknown |= record->defect_count > 0;
+    }
+}
+
+/* A run that ended early lacks events for that reason, and does not pass anyway. */
+void record_check_structure(struct record *record)
+{
+    const struct event_run_end *end = RECORD_LAST(record, run_end);
+
+    if (end != NULL && !record->complete)
+        record_defect(record, "journal.ndjson has events after run.end");
+    if (end == NULL || end->outcome != OUTCOME_COMPLETED || record->plan_unknown)
+        return;
+    EACH (step, record->scenario->method)
+        check_step(record, step);
+    check_faults(record);
+    RECORD_EACH (record, settings, settings)
+        require(record, EVENT_settings_end, "node", settings->node);
+    if (record->client != NULL && RECORD_LAST(record, load_end) == NULL)
+        missing(record, EVENT_load_end, "node", record->client);
+}

@@ -1,0 +1,302 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/record/schema.h"
+
+#include <string.h>
+
+#include "lib/pg/pg.h"
+
+/* Where a value stands; it becomes text only for a problem. */
+struct place {
+    const struct place *parent;
+    const char *key; /* NULL: an item of an array */
+    size_t index;
+};
+
+/* The layout of every LIST. */
+struct any_list {
+    size_t count;
+    const void *items;
+};
+
+static bool read_object(const struct schema *schema, const json_t *json, void *out,
+                        const struct place *place, const struct schema_reader *reader);
+
+const char *schema_type_name(enum schema_type type)
+{
+    static const char *const names[] = {
+        [SCHEMA_TEXT] = "a string",    [SCHEMA_INT] = "an integer",
+        [SCHEMA_REAL] = "a number",    [SCHEMA_FLAG] = "a boolean",
+        [SCHEMA_LSN] = "an LSN",       [SCHEMA_ONE_OF] = "a string",
+        [SCHEMA_SET_OF] = "an array",  [SCHEMA_TEXTS] = "an array of strings",
+        [SCHEMA_VALUES] = "an object", [SCHEMA_A] = "an object",
+        [SCHEMA_LIST] = "an array"};
+
+    return names[type];
+}
+
+const struct schema_field *schema_find(const struct schema *schema, const char *key)
+{
+    for (const struct schema_field *field = schema->fields; field->key != NULL; field++)
+        if (strcmp(field->key, key) == 0)
+            return field;
+    return NULL;
+}
+
+/* --- problems --------------------------------------------------------------------------------- */
+
+static const char *path_of(struct arena *arena, const struct place *place)
+{
+    const char *path = "";
+
+    for (; place != NULL; place = place->parent)
+        path = place->key == NULL ? arena_printf(arena, "[%zu]%s", place->index, path)
+                                  : arena_printf(arena, ".%s%s", place->key, path);
+    return path[0] == '.' ? path + 1 : path;
+}
+
+static bool unreadable(const struct schema_reader *reader, const struct place *place,
+                       const char *text)
+{
+    reader->problem(reader->argument, SCHEMA_UNREADABLE, path_of(reader->arena, place), text);
+    return false;
+}
+
+static bool mistyped(const struct schema_reader *reader, const struct place *place,
+                     enum schema_type type)
+{
+    return unreadable(reader, place,
+                      arena_printf(reader->arena, "is not %s", schema_type_name(type)));
+}
+
+/* --- values ----------------------------------------------------------------------------------- */
+
+static bool may_be_absent(const struct schema_field *field)
+{
+    return field->presence == SCHEMA_NULLABLE || field->presence == SCHEMA_OPTIONAL;
+}
+
+static bool has_type(const json_t *json, enum schema_type type)
+{
+    switch (type) {
+    case SCHEMA_TEXT:
+    case SCHEMA_LSN:
+    case SCHEMA_ONE_OF:
+        return json_is_string(json);
+    case SCHEMA_INT:
+        return json_is_integer(json);
+    case SCHEMA_REAL:
+        return json_is_number(json);
+    case SCHEMA_FLAG:
+        return json_is_boolean(json);
+    case SCHEMA_SET_OF:
+    case SCHEMA_TEXTS:
+    case SCHEMA_LIST:
+        return json_is_array(json);
+    case SCHEMA_VALUES:
+    case SCHEMA_A:
+        return json_is_object(json);
+    }
+    return false;
+}
+
+static bool read_word(const char *const *words, const json_t *json, unsigned *ret_value,
+                      const struct place *place, const struct schema_reader *reader)
+{
+    if (!json_is_string(json))
+        return mistyped(reader, place, SCHEMA_TEXT);
+    for (unsigned i = 1; words[i] != NULL; i++) {
+        if (strcmp(words[i], json_string_value(json)) == 0) {
+            *ret_value = i;
+            return true;
+        }
+    }
+    return unreadable(
+        reader, place,
+        arena_printf(reader->arena, "has the unknown value \"%.40s\"", json_string_value(json)));
+}
+
+static bool read_set(const char *const *words, const json_t *json, unsigned *set,
+                     const struct place *place, const struct schema_reader *reader)
+{
+    for (size_t i = 0; i < json_array_size(json); i++) {
+        unsigned word = 0;
+
+        if (!read_word(words, json_array_get(json, i), &word, &(struct place){place, NULL, i},
+                       reader))
+            return false;
+        *set |= 1U << word;
+    }
+    return true;
+}
+
+static bool read_texts(const json_t *json, struct texts *texts, const struct place *place,
+                       const struct schema_reader *reader)
+{
+    const char **items = arena_array(reader->arena, json_array_size(json), sizeof *items);
+
+    for (size_t i = 0; i < json_array_size(json); i++) {
+        const char *text = json_string_value(json_array_get(json, i));
+
+        if (text == NULL)
+            return mistyped(reader, place, SCHEMA_TEXTS);
+        items[i] = arena_strdup(reader->arena, text);
+    }
+    *texts = (struct texts){json_array_size(json), items};
+    return true;
+}
+
+static bool read_lsn(const struct schema_field *field, const char *text, void *out,
+                     const struct place *place, const struct schema_reader *reader)
+{
+    uint64_t lsn = pg_lsn_parse(text);
+
+    if (may_be_absent(field) && text[0] == '\0')
+        return true;
+    if (lsn == 0 && strcmp(text, "0/0") != 0)
+        return mistyped(reader, place, SCHEMA_LSN);
+    if (may_be_absent(field))
+        *(struct opt_lsn *) out = (struct opt_lsn){lsn, true};
+    else
+        *(uint64_t *) out = lsn;
+    return true;
+}
+
+static bool read_list(const struct schema *schema, const json_t *json, void *out,
+                      const struct place *place, const struct schema_reader *reader)
+{
+    char *items = arena_array(reader->arena, json_array_size(json), schema->size);
+    struct any_list list = {json_array_size(json), items};
+    bool readable = true;
+
+    for (size_t i = 0; i < list.count; i++) {
+        const struct place item = {place, NULL, i};
+
+        if (!json_is_object(json_array_get(json, i)))
+            return mistyped(reader, &item, SCHEMA_A);
+        readable &=
+            read_object(schema, json_array_get(json, i), items + i * schema->size, &item, reader);
+    }
+    memcpy(out, &list, sizeof list);
+    return readable;
+}
+
+static bool read_nested(const struct schema_field *field, const json_t *json, void *out,
+                        const struct place *place, const struct schema_reader *reader)
+{
+    if (may_be_absent(field)) {
+        void *object = arena_alloc(reader->arena, field->of()->size);
+
+        memcpy(out, &object, sizeof object);
+        out = object;
+    }
+    return read_object(field->of(), json, out, place, reader);
+}
+
+/* `json` has the field's type. */
+static bool read_value(const struct schema_field *field, const json_t *json, void *out,
+                       const struct place *place, const struct schema_reader *reader)
+{
+    switch (field->type) {
+    case SCHEMA_TEXT:
+        *(const char **) out = arena_strdup(reader->arena, json_string_value(json));
+        return true;
+    case SCHEMA_INT:
+        if (may_be_absent(field))
+            *(struct opt_int *) out = (struct opt_int){json_integer_value(json), true};
+        else
+            *(int64_t *) out = json_integer_value(json);
+        return true;
+    case SCHEMA_REAL:
+        if (may_be_absent(field))
+            *(struct opt_real *) out = (struct opt_real){json_number_value(json), true};
+        else
+            *(double *) out = json_number_value(json);
+        return true;
+    case SCHEMA_FLAG:
+        *(bool *) out = json_is_true(json);
+        return true;
+    case SCHEMA_LSN:
+        return read_lsn(field, json_string_value(json), out, place, reader);
+    case SCHEMA_ONE_OF:
+        return read_word(field->words, json, out, place, reader);
+    case SCHEMA_SET_OF:
+        return read_set(field->words, json, out, place, reader);
+    case SCHEMA_TEXTS:
+        return read_texts(json, out, place, reader);
+    case SCHEMA_VALUES:
+        *(struct values *) out = (struct values){json};
+        return true;
+    case SCHEMA_A:
+        return read_nested(field, json, out, place, reader);
+    case SCHEMA_LIST:
+        return read_list(field->of(), json, out, place, reader);
+    }
+    return false;
+}
+
+/* --- objects ---------------------------------------------------------------------------------- */
+
+/* A string that the struct promises is never NULL. */
+static void leave_blank(const struct schema_field *field, void *out)
+{
+    if (may_be_absent(field))
+        return;
+    if (field->type == SCHEMA_TEXT)
+        *(const char **) out = "";
+    if (field->type == SCHEMA_A)
+        for (const struct schema_field *inner = field->of()->fields; inner->key != NULL; inner++)
+            leave_blank(inner, (char *) out + inner->offset);
+}
+
+static bool is_excused(const struct schema_field *field, const json_t *object, const json_t *value)
+{
+    switch (field->presence) {
+    case SCHEMA_REQUIRED:
+        return false;
+    case SCHEMA_ON_SUCCESS:
+        return json_is_object(json_object_get(object, "error")) ||
+               json_is_string(json_object_get(object, "skipped"));
+    case SCHEMA_NULLABLE:
+        return value != NULL;
+    case SCHEMA_OPTIONAL:
+        return true;
+    }
+    return false;
+}
+
+static bool read_field(const struct schema_field *field, const json_t *object, void *out,
+                       const struct place *place, const struct schema_reader *reader)
+{
+    const json_t *value = json_object_get(object, field->key);
+    bool absent = value == NULL || json_is_null(value);
+
+    if (!absent && has_type(value, field->type))
+        return read_value(field, value, out, place, reader);
+    leave_blank(field, out);
+    if (absent && is_excused(field, object, value))
+        return true;
+    return value == NULL ? unreadable(reader, place, "is missing")
+                         : mistyped(reader, place, field->type);
+}
+
+static bool read_object(const struct schema *schema, const json_t *json, void *out,
+                        const struct place *place, const struct schema_reader *reader)
+{
+    const struct values members = {json};
+    bool readable = true;
+
+    for (const struct schema_field *field = schema->fields; field->key != NULL; field++)
+        readable &= read_field(field, json, (char *) out + field->offset,
+                               &(struct place){place, field->key, 0}, reader);
+    for (const char *key = NULL; (key = values_next_key(members, key)) != NULL;)
+        if (schema_find(schema, key) == NULL)
+            reader->problem(reader->argument, SCHEMA_UNKNOWN_KEY,
+                            path_of(reader->arena, &(struct place){place, key, 0}), "is unknown");
+    return readable;
+}
+
+bool schema_read(const struct schema *schema, const json_t *json, void *out,
+                 const struct schema_reader *reader)
+{
+    return read_object(schema, json, out, NULL, reader);
+}

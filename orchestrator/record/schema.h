@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Reads JSON objects into structs, by a table. One .def file gives both:
+ *
+ *     WORDS(role, WORD(PRIMARY, "primary") WORD(STANDBY, "standby"))
+ *     OBJECT(member, REQUIRED(TEXT, node, "its name") OPTIONAL(INT, timeline, ""))
+ *
+ * With SCHEMA_FILE defined as its path, schema_structs.def declares `enum role` and `struct
+ * member`, and schema_tables.def defines `member_schema()` for schema_read().
+ *
+ *     type       member of the struct                  when it may be absent
+ *     TEXT       const char *                          NULL
+ *     INT        int64_t                               struct opt_int
+ *     REAL       double                                struct opt_real
+ *     FLAG       bool                                  false
+ *     LSN        uint64_t                              struct opt_lsn; "" is absent, too
+ *     ONE_OF(w)  enum w                                0, which is none of the words
+ *     SET_OF(w)  unsigned, 1 << word for each one      0
+ *     TEXTS      struct texts                          empty
+ *     VALUES     struct values                         empty
+ *     A(o)       struct o                              const struct o *, NULL
+ *     LIST(o)    {count, const struct o *items}        empty
+ *
+ * REQUIRED: has a value. NULLABLE: the key is there, and may be null. OPTIONAL: may be absent or
+ * null. ON_SUCCESS: required, unless the object has `error` or `skipped`; test those first.
+ * FIELD(presence, type, member, key, help) is for a key that is no C name.
+ */
+#ifndef ORDEAL_ORCHESTRATOR_RECORD_SCHEMA_H
+#define ORDEAL_ORCHESTRATOR_RECORD_SCHEMA_H
+
+#include <stddef.h>
+
+#include "lib/base/arena.h"
+#include "orchestrator/record/values.h"
+
+struct texts {
+    size_t count;
+    const char *const *items;
+};
+
+/* Iterates over anything with `count` and `items`; `item` is a pointer. */
+#define EACH(item, list)                                                                           \
+    for (__typeof__((list).items[0]) *item = (list).items;                                         \
+         item != NULL && item < (list).items + (list).count; item++)
+
+enum schema_type {
+    SCHEMA_TEXT,
+    SCHEMA_INT,
+    SCHEMA_REAL,
+    SCHEMA_FLAG,
+    SCHEMA_LSN,
+    SCHEMA_ONE_OF,
+    SCHEMA_SET_OF,
+    SCHEMA_TEXTS,
+    SCHEMA_VALUES,
+    SCHEMA_A,
+    SCHEMA_LIST
+};
+
+enum schema_presence { SCHEMA_REQUIRED, SCHEMA_ON_SUCCESS, SCHEMA_NULLABLE, SCHEMA_OPTIONAL };
+
+struct schema_field {
+    const char *key, *help; /* a NULL key ends the table */
+    enum schema_type type;
+    enum schema_presence presence;
+    size_t offset;
+    const struct schema *(*of)(void); /* A, LIST */
+    const char *const *words;         /* ONE_OF, SET_OF: by value, from 1, ends with NULL */
+};
+
+struct schema {
+    size_t size;
+    const struct schema_field *fields;
+};
+
+enum schema_problem {
+    SCHEMA_UNKNOWN_KEY, /* the other members were read */
+    SCHEMA_UNREADABLE   /* a member is missing, or has the wrong type or an unknown value */
+};
+
+struct schema_reader {
+    struct arena *arena;
+    /* `key` is the path from the top, as in "effect.state" or "witness[1].node". */
+    void (*problem)(void *argument, enum schema_problem problem, const char *key, const char *text);
+    void *argument;
+};
+
+/*
+ * Fills the zeroed `out`, and reports every problem. False when a member was unreadable; `out` is
+ * safe to look at even then. Texts are copied. VALUES refer to `json`.
+ */
+bool schema_read(const struct schema *schema, const json_t *json, void *out,
+                 const struct schema_reader *reader);
+/* NULL when the schema has no such key. */
+const struct schema_field *schema_find(const struct schema *schema, const char *key);
+/* "a string", "an integer" ... */
+const char *schema_type_name(enum schema_type type);
+
+#endif
