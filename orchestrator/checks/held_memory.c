@@ -7,8 +7,8 @@
 #include "lib/base/units.h"
 #include "lib/data/json.h"
 #include "orchestrator/analysis/evidence.h"
-#include "orchestrator/analysis/memory_levels.h"
-#include "orchestrator/analysis/windows.h"
+#include "orchestrator/analysis/samples/memory_levels.h"
+#include "orchestrator/analysis/samples/windows.h"
 
 enum {
     SETTLED_MS = 3000,    /* of the end of the load: what it is at the end */

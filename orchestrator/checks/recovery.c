@@ -9,7 +9,7 @@
 #include "lib/base/units.h"
 #include "lib/data/json.h"
 #include "orchestrator/analysis/evidence.h"
-#include "orchestrator/analysis/memory.h"
+#include "orchestrator/analysis/samples/memory.h"
 
 /* "n2, n3": items are texts, or objects with a node and what is wrong with it. */
 static const char *names_of(const json_t *list, struct arena *arena)

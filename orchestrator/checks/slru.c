@@ -9,7 +9,7 @@
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 #include "orchestrator/analysis/evidence.h"
-#include "orchestrator/analysis/windows.h"
+#include "orchestrator/analysis/samples/windows.h"
 #include "orchestrator/record/record_samples.h"
 
 enum { SETTLED_MS = 5000 };

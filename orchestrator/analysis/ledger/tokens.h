@@ -9,7 +9,7 @@
 #define ORDEAL_ORCHESTRATOR_CHECKS_TOKENS_H
 
 #include "orchestrator/analysis/evidence.h"
-#include "orchestrator/analysis/sync_set.h"
+#include "orchestrator/analysis/samples/sync_set.h"
 #include "orchestrator/analysis/walk.h"
 
 enum { /* low bits of a token's state */

@@ -6,7 +6,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
-#include "orchestrator/analysis/outage/standby_return.h"
+#include "orchestrator/analysis/samples/standby_return.h"
 
 enum {
     GRACE_MS = 100,

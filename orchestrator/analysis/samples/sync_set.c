@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "orchestrator/analysis/sync_set.h"
+#include "orchestrator/analysis/samples/sync_set.h"
 
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "orchestrator/analysis/windows.h"
+#include "orchestrator/analysis/samples/windows.h"
 
 #include "lib/data/json.h"
 #include "orchestrator/analysis/evidence.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "orchestrator/analysis/outage/standby_return.h"
+#include "orchestrator/analysis/samples/standby_return.h"
 
 #include <string.h>
 

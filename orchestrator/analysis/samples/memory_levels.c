@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "orchestrator/analysis/memory_levels.h"
+#include "orchestrator/analysis/samples/memory_levels.h"
 
 #include "lib/data/json.h"
 #include "orchestrator/analysis/series.h"

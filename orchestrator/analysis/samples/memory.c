@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "orchestrator/analysis/memory.h"
+#include "orchestrator/analysis/samples/memory.h"
 
 #include <stdio.h>
 
