@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 #include "lib/base/arena.h"
 
+#include <errno.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/uio.h>
+#include <unistd.h>
 
 enum { BLOCK_SIZE = 16 * 1024, ALIGNMENT = 16 };
 
@@ -25,10 +28,23 @@ struct arena {
     struct adopted *adopted;
 };
 
+/* Allocates nothing. */
+static _Noreturn void out_of_memory(void)
+{
+    static char text[] = ": out of memory\n";
+    const struct iovec parts[] = {
+        {program_invocation_short_name, strlen(program_invocation_short_name)},
+        {text, sizeof text - 1}};
+
+    while (writev(STDERR_FILENO, parts, 2) < 0 && errno == EINTR)
+        continue;
+    abort();
+}
+
 static void *checked(void *memory)
 {
     if (memory == NULL)
-        abort();
+        out_of_memory();
     return memory;
 }
 
@@ -54,7 +70,7 @@ void arena_free(struct arena *arena)
 void *arena_alloc(struct arena *arena, size_t size)
 {
     if (size > SIZE_MAX / 2)
-        abort();
+        out_of_memory();
     size = (size + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT;
     struct block *block = arena->blocks;
     if (block == NULL || block->size - block->used < size) {
@@ -74,7 +90,7 @@ void *arena_array(struct arena *arena, size_t count, size_t size)
     size_t total;
 
     if (__builtin_mul_overflow(count, size, &total))
-        abort();
+        out_of_memory();
     return arena_alloc(arena, total);
 }
 

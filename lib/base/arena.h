@@ -2,9 +2,9 @@
 /*
  * Memory for one run, request or parse, freed as a whole.
  *
- * An allocation never fails: when the process has no memory left it aborts, since nothing that
- * Ordeal could do then is safer than its guardian taking over. Memory is zeroed and aligned for
- * any type.
+ * An allocation never fails: when the process has no memory left it says so on stderr and aborts,
+ * since nothing that Ordeal could do then is safer than its guardian taking over. Memory is zeroed
+ * and aligned for any type.
  */
 #ifndef ORDEAL_LIB_ARENA_H
 #define ORDEAL_LIB_ARENA_H

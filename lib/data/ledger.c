@@ -171,14 +171,39 @@ static bool all_zero(const unsigned char *bytes, size_t length)
     return length == 0 || (bytes[0] == 0 && memcmp(bytes, bytes + 1, length - 1) == 0);
 }
 
-static enum status scan(const char *path, struct ledger *ledger, struct error *err)
+void ledger_release(const struct ledger *ledger, size_t index)
+{
+    /* A page fault also maps neighboring pages, so the range reaches into the adjacent blocks. */
+    const size_t margin = (size_t) 4 << 20;
+    size_t middle = index * sizeof(struct ledger_record) / margin * margin;
+    size_t from = middle > 2 * margin ? middle - 2 * margin : 0;
+    size_t to = middle + 2 * margin < ledger->map_size ? middle + 2 * margin : ledger->map_size;
+
+    if (ledger->map != NULL && from < to)
+        madvise((char *) ledger->map + from, to - from, MADV_DONTNEED);
+}
+
+static void examine_tail(struct ledger *ledger)
+{
+    const unsigned char *tail = (const unsigned char *) &ledger->records[ledger->count];
+    size_t length = (size_t) ((const unsigned char *) ledger->map + ledger->map_size - tail);
+    size_t first = length < sizeof(struct ledger_record) ? length : sizeof(struct ledger_record);
+
+    ledger->damaged = !all_zero(tail + first, length - first);
+    ledger->torn_tail = ledger->damaged || !all_zero(tail, first);
+    madvise(ledger->map, ledger->map_size, MADV_DONTNEED);
+}
+
+static enum status scan(const char *path, struct ledger *ledger, ledger_visitor *visit,
+                        void *argument, struct error *err)
 {
     size_t room = (ledger->map_size - LEDGER_HEADER_SIZE) / sizeof(struct ledger_record);
-    const unsigned char *base = (const unsigned char *) ledger->map + LEDGER_HEADER_SIZE;
 
-    ledger->records = (const struct ledger_record *) base;
+    ledger->records = (const void *) ((const char *) ledger->map + LEDGER_HEADER_SIZE);
     for (; ledger->count < room; ledger->count++) {
         const struct ledger_record *record = &ledger->records[ledger->count];
+        if (ledger->count % LEDGER_BLOCK == 0)
+            ledger_release(ledger, ledger->count);
         if (ledger_crc(record) != record->crc)
             break;
         if (!in_range(record, ledger->header.node_count))
@@ -187,31 +212,33 @@ static enum status scan(const char *path, struct ledger *ledger, struct error *e
                              "(kind %d, class %d, node %d)",
                              ledger->count, path, record->kind, record->class, record->node);
         ledger->ended = record->kind == LEDGER_END;
+        if (visit != NULL)
+            visit(argument, ledger, record);
     }
-    size_t used = ledger->count * sizeof(struct ledger_record);
-    ledger->torn_tail = !all_zero(base + used, ledger->map_size - LEDGER_HEADER_SIZE - used);
+    examine_tail(ledger);
     return STATUS_OK;
 }
 
-enum status ledger_open(const char *path, struct ledger *ret_ledger, struct error *err)
+enum status ledger_open_visiting(const char *path, ledger_visitor *visit, void *argument,
+                                 struct ledger *ret_ledger, struct error *err)
 {
     OWNED_FD int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
     struct stat info;
 
     if (fd < 0 || fstat(fd, &info) != 0)
-        return error_system(err, "opening ledger %s", path);
+        return error_system(err, "could not open ledger %s", path);
     if (!S_ISREG(info.st_mode) || info.st_size < LEDGER_HEADER_SIZE)
         return error_set(err, STATUS_INVALID, "%s is too short for a ledger (%lld bytes)", path,
                          (long long) info.st_size);
 
     struct ledger ledger = {.map_size = (size_t) info.st_size};
-    ledger.map = mmap(NULL, ledger.map_size, PROT_READ, MAP_PRIVATE | MAP_POPULATE, fd, 0);
+    ledger.map = mmap(NULL, ledger.map_size, PROT_READ, MAP_PRIVATE, fd, 0);
     if (ledger.map == MAP_FAILED)
-        return error_system(err, "mapping ledger %s", path);
+        return error_system(err, "could not map ledger %s", path);
     memcpy(&ledger.header, ledger.map, sizeof(ledger.header));
     enum status status = check_header(path, &ledger.header, err);
     if (status == STATUS_OK)
-        status = scan(path, &ledger, err);
+        status = scan(path, &ledger, visit, argument, err);
     if (status != STATUS_OK) {
         ledger_close(&ledger);
         return status;
@@ -220,21 +247,9 @@ enum status ledger_open(const char *path, struct ledger *ret_ledger, struct erro
     return STATUS_OK;
 }
 
-enum status ledger_shift(struct ledger *ledger, int64_t by_ns, struct error *err)
+enum status ledger_open(const char *path, struct ledger *ret_ledger, struct error *err)
 {
-    /* the mapping is private: the file does not see it */
-    struct ledger_record *records =
-        (struct ledger_record *) (void *) ((char *) ledger->map + LEDGER_HEADER_SIZE);
-
-    if (mprotect(ledger->map, ledger->map_size, PROT_READ | PROT_WRITE) != 0)
-        return error_system(err, "making a ledger writable in memory");
-    for (size_t i = 0; i < ledger->count; i++) {
-        int64_t *instants[] = {&records[i].scheduled_ns, &records[i].sent_ns, &records[i].done_ns};
-        for (size_t k = 0; k < sizeof instants / sizeof instants[0]; k++)
-            if (*instants[k] != 0)
-                *instants[k] += by_ns;
-    }
-    return STATUS_OK;
+    return ledger_open_visiting(path, NULL, NULL, ret_ledger, err);
 }
 
 void ledger_close(struct ledger *ledger)

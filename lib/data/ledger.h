@@ -99,13 +99,14 @@ struct ledger_header {
 };
 _Static_assert(sizeof(struct ledger_header) <= LEDGER_HEADER_SIZE, "header fits");
 
-/* A whole file in memory (mapped); records point into the mapping. */
+/* A mapped file; records point into the mapping, and are resident only once they are read. */
 struct ledger {
     struct ledger_header header;
     size_t count;
     const struct ledger_record *records;
     bool ended;     /* its last record is LEDGER_END */
     bool torn_tail; /* stopped at a bad CRC, and something else than zeros is there or after it */
+    bool damaged;   /* a torn tail of more than one record: no interrupted write explains it */
     void *map;
     size_t map_size;
 };
@@ -115,12 +116,18 @@ struct ledger {
  * ends is no error. Classes, phases, roles and nodes of the records are in range.
  */
 MUST_CHECK enum status ledger_open(const char *path, struct ledger *ret_ledger, struct error *err);
+/* The same, and calls `visit` for each record in the pass that verifies the CRCs. */
+typedef void ledger_visitor(void *argument, const struct ledger *ledger,
+                            const struct ledger_record *record);
+MUST_CHECK enum status ledger_open_visiting(const char *path, ledger_visitor *visit, void *argument,
+                                            struct ledger *ret_ledger, struct error *err);
 void ledger_close(struct ledger *ledger);
 /*
- * Put all instants so much later, in memory alone: the clock of another client node. The records'
- * CRCs stay those of the file.
+ * Gives back the resident memory of the records just before `index`; they stay readable. A reader
+ * that calls it every LEDGER_BLOCK records, and at the end, keeps a few megabytes resident.
  */
-MUST_CHECK enum status ledger_shift(struct ledger *ledger, int64_t by_ns, struct error *err);
+enum { LEDGER_BLOCK = 32768 };
+void ledger_release(const struct ledger *ledger, size_t index);
 uint32_t ledger_crc(const struct ledger_record *record);
 const char *ledger_class_name(enum ledger_class class); /* "acked", "weak", "in-doubt" ... */
 const char *ledger_level_name(enum ledger_level level); /* "on" ... "unknown" */

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/analysis/blind.h"
 
+#include "orchestrator/analysis/series.h"
+
 struct silence {
     struct blind *blind;
     const char *path;
@@ -12,7 +14,7 @@ static void note(const struct silence *silence, int64_t begin_ns, int64_t end_ns
     struct blind *blind = silence->blind;
     int64_t length_ns = end_ns - begin_ns;
 
-    if (length_ns <= silence->limit_ns || end_ns < silence->from_ns || begin_ns > silence->to_ns)
+    if (length_ns <= silence->limit_ns)
         return;
     blind->count++;
     blind->total_ns += (end_ns < silence->to_ns ? end_ns : silence->to_ns) -
@@ -24,32 +26,17 @@ static void note(const struct silence *silence, int64_t begin_ns, int64_t end_ns
     blind->path = silence->path;
 }
 
-static bool has_role(const struct ledger *ledger, unsigned roles)
+static void look_at(const struct silence *silence, const struct record_ledger *file)
 {
-    for (size_t i = 0; i < ledger->count; i++)
-        if (ledger->records[i].kind == LEDGER_SESSION &&
-            (roles & (1U << ledger->records[i].flags)) != 0)
-            return true;
-    return false;
-}
+    size_t i = series_lower_bound(file->beats_ns, file->beat_count, sizeof *file->beats_ns,
+                                  silence->from_ns);
+    int64_t last_ns = i == 0 ? silence->from_ns : file->beats_ns[i - 1];
 
-static bool is_sign_of_life(const struct ledger_record *record)
-{
-    return record->kind == LEDGER_BEAT || record->kind == LEDGER_END;
-}
-
-static void look_at(const struct silence *silence, const struct ledger *ledger)
-{
-    int64_t last_ns = 0;
-
-    for (size_t i = 0; i < ledger->count; i++) {
-        const struct ledger_record *record = &ledger->records[i];
-        if (!is_sign_of_life(record))
-            continue;
-        note(silence, last_ns == 0 ? silence->from_ns : last_ns, record->done_ns);
-        last_ns = record->done_ns;
+    for (; i < file->beat_count && last_ns <= silence->to_ns; i++) {
+        note(silence, last_ns, file->beats_ns[i]);
+        last_ns = file->beats_ns[i];
     }
-    note(silence, last_ns == 0 ? silence->from_ns : last_ns, silence->to_ns);
+    note(silence, last_ns, silence->to_ns);
 }
 
 struct blind blind_find(const struct record *record, unsigned roles, int64_t from_ns, int64_t to_ns,
@@ -60,8 +47,8 @@ struct blind blind_find(const struct record *record, unsigned roles, int64_t fro
     for (size_t i = 0; i < record->ledger_count; i++) {
         const struct record_ledger *file = &record->ledgers[i];
         const struct silence silence = {&blind, file->path, from_ns, to_ns, limit_ns};
-        if (has_role(&file->ledger, roles))
-            look_at(&silence, &file->ledger);
+        if ((file->roles & roles) != 0)
+            look_at(&silence, file);
     }
     return blind;
 }
@@ -72,16 +59,13 @@ bool blind_span(const struct record *record, int64_t *ret_from_ns, int64_t *ret_
     int64_t to_ns = INT64_MIN;
 
     for (size_t i = 0; i < record->ledger_count; i++) {
-        const struct ledger *ledger = &record->ledgers[i].ledger;
-        for (size_t j = 0; j < ledger->count; j++) {
-            const struct ledger_record *at = &ledger->records[j];
-            if (!is_sign_of_life(at))
-                continue;
-            if (at->done_ns < from_ns)
-                from_ns = at->done_ns;
-            if (at->done_ns > to_ns)
-                to_ns = at->done_ns;
-        }
+        const struct record_ledger *file = &record->ledgers[i];
+        if (file->beat_count == 0)
+            continue;
+        if (file->beats_ns[0] < from_ns)
+            from_ns = file->beats_ns[0];
+        if (file->beats_ns[file->beat_count - 1] > to_ns)
+            to_ns = file->beats_ns[file->beat_count - 1];
     }
     if (from_ns > to_ns)
         return false;

@@ -101,31 +101,6 @@ static void open_file(struct walk *walk)
     walk->unknown = unknown_index(header);
 }
 
-static const char *node_of_server(const struct walk *walk, uint64_t identity)
-{
-    for (size_t i = 0; i < walk->server_count; i++)
-        if (walk->servers[i].identity == identity)
-            return walk->servers[i].node;
-    return NULL;
-}
-
-static void read_servers(struct walk *walk, const struct ledger *ledger)
-{
-    int unknown = unknown_index(&ledger->header);
-
-    for (size_t i = 0; i < ledger->count; i++) {
-        const struct ledger_record *at = &ledger->records[i];
-        if (at->kind != LEDGER_SESSION || at->lsn == 0 || at->node == unknown ||
-            node_of_server(walk, at->lsn) != NULL)
-            continue;
-        size_t count = walk->server_count++;
-        if ((count & (count - 1)) == 0) /* full at each power of two */
-            walk->servers = arena_grow(walk->arena, walk->servers, count,
-                                       count == 0 ? 1 : 2 * count, sizeof *walk->servers);
-        walk->servers[count] = (struct walk_server){at->lsn, ledger->header.nodes[at->node]};
-    }
-}
-
 /* After a restart, the endpoint may reach a server before a direct probe has identified it. */
 static void identify_node(struct walk *walk)
 {
@@ -136,12 +111,9 @@ static void identify_node(struct walk *walk)
             walk->node = walk->client->node;
         return;
     }
-    for (size_t i = 0; !walk->servers_read && i < walk->record->ledger_count; i++)
-        read_servers(walk, &walk->record->ledgers[i].ledger);
-    walk->servers_read = true;
-    const char *name = node_of_server(walk, at->lsn);
-    if (name != NULL)
-        walk->node = walk_node(walk, name);
+    EACH (server, walk->record->servers)
+        if (server->identity == at->lsn)
+            walk->node = walk_node(walk, server->node);
 }
 
 static void follow_session(struct walk *walk)
@@ -163,20 +135,51 @@ static void follow_session(struct walk *walk)
     }
 }
 
+/* Releases the records that were read, and finds the next ones. False after the last. */
+static bool next_block(struct walk *walk)
+{
+    for (; walk->file < walk->record->ledger_count; walk->file++) {
+        const struct ledger *ledger = &walk->record->ledgers[walk->file].ledger;
+        size_t left = ledger->count - walk->next;
+
+        ledger_release(ledger, walk->next);
+        if (left > 0) {
+            if (walk->next == 0)
+                open_file(walk);
+            walk->block_end = walk->next + (left < LEDGER_BLOCK ? left : LEDGER_BLOCK);
+            return true;
+        }
+        walk->next = walk->block_end = 0;
+    }
+    return false;
+}
+
+/* 0 stands for no timestamp. */
+static int64_t shift(int64_t ns, int64_t by_ns)
+{
+    return ns == 0 ? 0 : ns + by_ns;
+}
+
+static void read_record(struct walk *walk)
+{
+    const struct record_ledger *file = &walk->record->ledgers[walk->file];
+    const struct ledger_record *stored = &file->ledger.records[walk->next++];
+
+    walk->at = stored;
+    if (file->shift_ns == 0)
+        return;
+    walk->shifted = *stored;
+    walk->shifted.scheduled_ns = shift(stored->scheduled_ns, file->shift_ns);
+    walk->shifted.sent_ns = shift(stored->sent_ns, file->shift_ns);
+    walk->shifted.done_ns = shift(stored->done_ns, file->shift_ns);
+    walk->at = &walk->shifted;
+}
+
 bool walk_next(struct walk *walk)
 {
-    const struct record *record = walk->record;
-
-    while (walk->file < record->ledger_count &&
-           walk->next >= record->ledgers[walk->file].ledger.count) {
-        walk->file++;
-        walk->next = 0;
-    }
-    if (walk->file >= record->ledger_count)
+    if (walk->next == walk->block_end && !next_block(walk))
         return false;
-    if (walk->next == 0)
-        open_file(walk);
-    walk->at = &record->ledgers[walk->file].ledger.records[walk->next++];
+    read_record(walk);
     walk->node = walk->map[walk->at->node];
     if (walk->at->kind == LEDGER_BEAT || walk->at->kind == LEDGER_END || walk->at->client == 0) {
         walk->slot = SIZE_MAX;

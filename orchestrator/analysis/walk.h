@@ -32,11 +32,6 @@ struct walk_client {
     bool connected;
 };
 
-struct walk_server {
-    uint64_t identity;
-    const char *node;
-};
-
 struct walk {
     const struct record *record;
     struct arena *arena;
@@ -48,20 +43,19 @@ struct walk {
     size_t table_size;
     uint64_t shared; /* records of a client that stands in two files */
 
-    bool servers_read; /* on the first session with an unknown node */
-    size_t server_count;
-    struct walk_server *servers;
-
-    size_t file, next;
-    int unknown; /* the file's index of LEDGER_UNKNOWN_NODE, or -1 */
+    size_t file;
+    size_t next, block_end; /* indexes of records in that file */
+    int unknown;            /* the file's index of LEDGER_UNKNOWN_NODE, or -1 */
     uint16_t map[LEDGER_NODES_MAX];
     uint32_t last_id;
     size_t last_slot;
 
-    const struct ledger_record *at;
-    size_t slot;                /* of the client, SIZE_MAX for records of the worker itself */
-    struct walk_client *client; /* NULL likewise */
-    uint16_t node;              /* of the record */
+    struct ledger_record shifted; /* `at`, when its file has another clock than the run */
+
+    const struct ledger_record *at; /* on the clock of the run; valid until the next call */
+    size_t slot;                    /* of the client, SIZE_MAX for records of the worker itself */
+    struct walk_client *client;     /* NULL likewise */
+    uint16_t node;                  /* of the record */
 };
 
 void walk_begin(struct walk *walk, const struct record *record, struct arena *arena);

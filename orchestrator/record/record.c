@@ -23,9 +23,12 @@ enum status record_load(struct arena *arena, const char *folder, struct record *
     record_check_structure(record);
     record_index_clocks(record);
     status = record_open_ledgers(record, err);
-    if (status == STATUS_OK)
-        *ret_record = record;
-    return status;
+    if (status != STATUS_OK)
+        return status;
+    record_check_ledgers(record);
+    record_read_present_sets(record);
+    *ret_record = record;
+    return STATUS_OK;
 }
 
 void record_close(struct record *record)

@@ -15,11 +15,36 @@
 #include "lib/data/ledger.h"
 #include "orchestrator/record/events.h"
 
+/* Numbers of ledger records. A role is the one in the record's own `flags`. */
+struct ledger_counts {
+    size_t kinds[LEDGER_END + 1];
+    size_t outcomes[LEDGER_DIRECT + 1][LEDGER_UNSENT + 1]; /* by role and class */
+};
+
+/* Read its records with walk_next(), which converts their timestamps and keeps memory small. */
 struct record_ledger {
     const char *path;    /* within the run directory */
-    const char *problem; /* why it cannot be read, or NULL; its ledger is empty then */
+    const char *problem; /* why it cannot be used, or NULL; its ledger is empty then */
     struct ledger ledger;
-    int64_t error_ns; /* of its timestamps: 0 on the client node that is the clock of the run */
+    int64_t shift_ns; /* converts its timestamps to the clock of the run */
+    int64_t error_ns; /* of that: 0 on the client node that is the clock of the run */
+    struct ledger_counts counts;
+    unsigned roles; /* 1 << role for each role that had a session */
+    size_t beat_count;
+    int64_t *beats_ns; /* of its beats and its end, ascending, on the clock of the run */
+};
+
+/* A server that some session identified; see ledger_server.h. */
+struct record_server {
+    uint64_t identity;
+    const char *node;
+};
+
+/* The file that a `present` or `restore` event names. */
+struct record_present {
+    const struct event_present *event; /* NULL for the restored server */
+    const char *problem;               /* why `set` is unknown, or NULL */
+    struct present set;
 };
 
 enum { RECORD_DEFECTS_KEPT = 20 };
@@ -43,8 +68,25 @@ struct record {
     const char *client; /* the client node that is the clock of the run, NULL without load */
     struct clocks *clocks;
     size_t ledger_count;
-    struct record_ledger *ledgers; /* their timestamps are on the clock of `client` */
-    int64_t ledgers_error_ns;      /* of the distance between timestamps of any two ledgers */
+    struct record_ledger *ledgers;
+    int64_t ledgers_error_ns;           /* of the distance between timestamps of any two ledgers */
+    struct ledger_counts ledger_counts; /* of all ledgers together */
+    struct {
+        size_t count;
+        struct record_server *items;
+    } servers;
+    /*
+     * A ledger is missing, unreadable or cut off, and no dead worker explains it. The records that
+     * are there still hold, but the absence of a record (an outage, say) proves nothing.
+     */
+    bool ledgers_damaged;
+    struct texts ledger_problems; /* that damage in words; also a load without a recorded end */
+
+    struct {
+        size_t count;
+        struct record_present *items;
+    } present_sets;                        /* one for each `present` event, in their order */
+    const struct record_present *restored; /* of the last `restore` event; NULL: it names no file */
 
     json_t *events; /* TRANSITION */
 };

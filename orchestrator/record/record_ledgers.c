@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* Opens the ledgers of a run, and puts their timestamps on one clock. */
+/* Opens the ledgers of a run, summarizes them, and finds the offsets of their clocks. */
 #include <dirent.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/data/ledger_server.h"
 #include "orchestrator/record/record_loading.h"
 
 static int is_ledger(const struct dirent *entry)
@@ -14,40 +15,114 @@ static int is_ledger(const struct dirent *entry)
     return dot != NULL && strcmp(dot, ".ledger") == 0;
 }
 
-/* Every client node has a clock of its own; checks compare instants of all of them. */
-static enum status set_clock(const struct record *record, struct record_ledger *slot,
-                             struct error *err)
-{
-    const struct ledger *ledger = &slot->ledger;
-    int64_t at_ns = 0, client_ns = 0;
+struct first_pass {
+    struct record *record;
+    struct record_ledger *file;
+    int64_t first_ns; /* the first timestamp, on the ledger's own clock */
+};
 
-    for (size_t i = 0; i < ledger->count && at_ns == 0; i++)
-        at_ns = ledger->records[i].done_ns;
-    if (record->client == NULL || at_ns == 0 ||
-        strcmp(ledger->header.client_node, record->client) == 0)
+static void note_server(struct record *record, uint64_t identity, const char *node)
+{
+    size_t count = record->servers.count;
+
+    for (size_t i = count; i > 0; i--)
+        if (record->servers.items[i - 1].identity == identity)
+            return;
+    if (identity == 0 || strcmp(node, LEDGER_UNKNOWN_NODE) == 0)
+        return;
+    if ((count & (count - 1)) == 0) /* full at each power of two */
+        record->servers.items =
+            arena_grow(record->arena, record->servers.items, count, count == 0 ? 1 : 2 * count,
+                       sizeof(struct record_server));
+    record->servers.items[record->servers.count++] =
+        (struct record_server){identity, arena_strdup(record->arena, node)};
+}
+
+static void note_beat(const struct first_pass *pass, const struct ledger *ledger, int64_t at_ns)
+{
+    struct record_ledger *file = pass->file;
+
+    if (file->beats_ns == NULL) /* pages that are never written take no memory */
+        file->beats_ns = arena_array(pass->record->arena,
+                                     ledger->map_size / sizeof(struct ledger_record), sizeof at_ns);
+    if (at_ns > (file->beat_count == 0 ? 0 : file->beats_ns[file->beat_count - 1]))
+        file->beats_ns[file->beat_count++] = at_ns;
+}
+
+static void summarize(void *argument, const struct ledger *ledger, const struct ledger_record *at)
+{
+    struct first_pass *pass = argument;
+    struct record_ledger *file = pass->file;
+
+    file->counts.kinds[at->kind]++;
+    if (pass->first_ns == 0)
+        pass->first_ns = at->done_ns;
+    if (at->kind == LEDGER_OUTCOME && at->flags <= LEDGER_DIRECT) {
+        file->counts.outcomes[at->flags][at->class]++;
+    } else if (at->kind == LEDGER_SESSION) {
+        file->roles |= 1U << at->flags;
+        note_server(pass->record, at->lsn, ledger->header.nodes[at->node]);
+    } else if (at->kind == LEDGER_BEAT || at->kind == LEDGER_END) {
+        note_beat(pass, ledger, at->done_ns);
+    }
+}
+
+/* Every client node has a clock of its own; checks compare timestamps of all of them. */
+static enum status set_clock(const struct first_pass *pass, struct error *err)
+{
+    const struct record *record = pass->record;
+    struct record_ledger *file = pass->file;
+    int64_t client_ns = 0;
+
+    if (record->client == NULL || pass->first_ns == 0)
         return STATUS_OK;
-    enum status status = record_client_ns(record, ledger->header.client_node, at_ns, &client_ns,
-                                          &slot->error_ns, err);
-    return status == STATUS_OK ? ledger_shift(&slot->ledger, client_ns - at_ns, err) : status;
+    enum status status = record_client_ns(record, file->ledger.header.client_node, pass->first_ns,
+                                          &client_ns, &file->error_ns, err);
+    if (status != STATUS_OK)
+        return status;
+    file->shift_ns = client_ns - pass->first_ns;
+    for (size_t i = 0; i < file->beat_count; i++)
+        file->beats_ns[i] += file->shift_ns;
+    return STATUS_OK;
+}
+
+static enum status read_ledger(struct record *record, struct record_ledger *file, struct error *err)
+{
+    struct first_pass pass = {.record = record, .file = file};
+    const char *path = arena_printf(record->arena, "%s/%s", record->folder, file->path);
+    enum status status = ledger_open_visiting(path, summarize, &pass, &file->ledger, err);
+
+    if (status != STATUS_OK)
+        return status;
+    if (strcmp(file->ledger.header.run, record->start->run) != 0)
+        return error_set(err, STATUS_INVALID, "it belongs to run %s", file->ledger.header.run);
+    return set_clock(&pass, err);
+}
+
+static void add_counts(struct ledger_counts *sum, const struct ledger_counts *counts)
+{
+    for (int kind = 0; kind <= LEDGER_END; kind++)
+        sum->kinds[kind] += counts->kinds[kind];
+    for (int role = 0; role <= LEDGER_DIRECT; role++)
+        for (int class = 0; class <= LEDGER_UNSENT; class ++)
+            sum->outcomes[role][class] += counts->outcomes[role][class];
 }
 
 static void open_ledger(struct arena *arena, struct record *record, const char *name)
 {
-    struct record_ledger *slot = &record->ledgers[record->ledger_count++];
+    struct record_ledger *file = &record->ledgers[record->ledger_count++];
+    size_t servers = record->servers.count;
     struct error problem = {0};
 
-    slot->path = arena_printf(arena, "ledger/%s", name);
-    enum status status = ledger_open(arena_printf(arena, "%s/%s", record->folder, slot->path),
-                                     &slot->ledger, &problem);
-    if (status == STATUS_OK) {
-        status = set_clock(record, slot, &problem);
-        if (status != STATUS_OK)
-            ledger_close(&slot->ledger);
+    file->path = arena_printf(arena, "ledger/%s", name);
+    if (read_ledger(record, file, &problem) == STATUS_OK) {
+        add_counts(&record->ledger_counts, &file->counts);
+        return;
     }
-    if (status != STATUS_OK) {
-        *slot = (struct record_ledger){.path = slot->path};
-        slot->problem = arena_strdup(arena, problem.message);
-    }
+    ledger_close(&file->ledger);
+    record->servers.count = servers;
+    *file =
+        (struct record_ledger){.path = file->path, .problem = arena_strdup(arena, problem.message)};
 }
 
 /* The two worst clocks: one instant may come from each. */
@@ -79,7 +154,7 @@ enum status record_open_ledgers(struct record *record, struct error *err)
     if (count < 0 && errno == ENOENT)
         return STATUS_OK;
     if (count < 0)
-        return error_system(err, "reading %s", folder);
+        return error_system(err, "could not read directory %s", folder);
     record->ledgers = arena_array(arena, (size_t) count + 1, sizeof *record->ledgers);
     for (int i = 0; i < count; i++) {
         open_ledger(arena, record, names[i]->d_name);
