@@ -217,17 +217,10 @@ static void look_again(struct single_fault *single)
     }
 }
 
-static bool never(void *argument)
+static enum status await_answers(struct single_fault *single, int64_t deadline_ns,
+                                 struct error *err)
 {
-    const struct single_fault *single = argument;
-
-    return !single->begun;
-}
-
-static enum status wait_until(struct single_fault *single, int64_t deadline_ns,
-                              bool (*over)(void *argument), struct error *err)
-{
-    enum status status = cluster_wait(single->cluster, over, single, deadline_ns, err);
+    enum status status = cluster_wait(single->cluster, all_answered, single, deadline_ns, err);
 
     return status == STATUS_TIMEOUT ? STATUS_OK : status;
 }
@@ -235,12 +228,12 @@ static enum status wait_until(struct single_fault *single, int64_t deadline_ns,
 /* The time of the fault, or until a signal ends it early. */
 static enum status hold(struct single_fault *single, struct error *err)
 {
-    enum status status = wait_until(single, deadline_in_ms(single->hold_ms), never, err);
+    enum status status = cluster_pause(single->cluster, single->hold_ms, err);
 
     if (status != STATUS_OK)
         return status;
     look_again(single);
-    return wait_until(single, deadline_in_ms(LOOK_PATIENCE_MS), all_answered, err);
+    return await_answers(single, deadline_in_ms(LOOK_PATIENCE_MS), err);
 }
 
 /* ---- undo ---- */
@@ -266,7 +259,7 @@ static void undo_all(struct single_fault *single)
     struct cluster_request *requests = arena_array(single->arena, count, sizeof *requests);
     struct error error = {0};
 
-    if (wait_until(single, deadline_in_ms(IN_FLIGHT_MS), all_answered, &error) != STATUS_OK)
+    if (await_answers(single, deadline_in_ms(IN_FLIGHT_MS), &error) != STATUS_OK)
         command_fail(&error);
     for (size_t i = 0; i < count; i++)
         requests[i] = (struct cluster_request){.node = single->on[i].agent,

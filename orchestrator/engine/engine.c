@@ -39,19 +39,6 @@ void engine_routine_note(struct engine *engine, const char *format, ...)
     journal_note(engine->journal, "%s", text);
 }
 
-static bool never(void *argument)
-{
-    (void) argument;
-    return false;
-}
-
-enum status engine_pause(struct engine *engine, int64_t ms, struct error *err)
-{
-    enum status status = cluster_wait(engine->cluster, never, NULL, deadline_in_ms(ms), err);
-
-    return status == STATUS_TIMEOUT ? STATUS_OK : status;
-}
-
 json_t *engine_params(const struct engine *engine)
 {
     return json_pack("{s:s}", "run", engine->run);

@@ -206,7 +206,7 @@ static enum status wait_replayed(struct engine *engine, uint64_t lsn, struct err
                 "the standbys did not replay up to the primary's WAL position within %d s",
                 REPLAY_MS / 1000);
         if (status == STATUS_OK)
-            status = engine_pause(engine, REPLAY_LOOK_MS, err);
+            status = cluster_pause(engine->cluster, REPLAY_LOOK_MS, err);
         if (status != STATUS_OK)
             return status;
     }

@@ -86,7 +86,7 @@ static enum status wait_streaming(struct engine *engine, const char *node, struc
             return error_set(err, STATUS_TIMEOUT, "%s is not streaming %d s after it was started",
                              node, STREAM_MS / 1000);
         if (status == STATUS_OK)
-            status = engine_pause(engine, LOOK_MS, err);
+            status = cluster_pause(engine->cluster, LOOK_MS, err);
         if (status != STATUS_OK)
             return status;
     }

@@ -442,7 +442,7 @@ enum status load_baseline(struct engine *engine, struct error *err)
         return status;
     int64_t from_ns = engine->loads[0].now_ns;
     int64_t acked = acked_total(engine);
-    status = engine_pause(engine, engine->scenario->baseline_ms, err);
+    status = cluster_pause(engine->cluster, engine->scenario->baseline_ms, err);
     if (status != STATUS_OK)
         return status;
     load_expect_move(engine, &engine->writer);

@@ -198,7 +198,7 @@ static enum status turn(struct engine *engine, char last[1024], struct error *er
     enum status status = attend(engine, last, err);
 
     if (status == STATUS_OK)
-        status = engine_pause(engine, ATTEND_MS, err);
+        status = cluster_pause(engine->cluster, ATTEND_MS, err);
     if (status == STATUS_OK && engine->failed.code != STATUS_OK) {
         *err = engine->failed;
         status = engine->failed.code;

@@ -160,7 +160,7 @@ static enum status confirm(struct engine *engine, int64_t began_ns, int64_t dead
                                     "whose", engine->ha.driver->whose));
             return error_set(err, STATUS_TIMEOUT, "the cluster has not recovered: %s", why.message);
         }
-        status = engine_pause(engine, LOOK_MS, err);
+        status = cluster_pause(engine->cluster, LOOK_MS, err);
         if (status != STATUS_OK)
             return status;
     }
@@ -218,7 +218,7 @@ static enum status load_the_recovered(struct engine *engine, struct error *err)
 {
     if (!engine_completed(engine) || engine->load_count == 0 || !engine->loads[0].running)
         return STATUS_OK;
-    enum status status = engine_pause(engine, recovery_load_ms(engine->scenario), err);
+    enum status status = cluster_pause(engine->cluster, recovery_load_ms(engine->scenario), err);
     journal_event(engine->journal, "calm.end", json_object());
     return status;
 }

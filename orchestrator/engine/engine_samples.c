@@ -165,7 +165,7 @@ void samples_end(struct engine *engine)
             journal_note(engine->journal, "a sampler did not stop within %d s", STOP_MS / 1000);
             break;
         }
-        if (engine_pause(engine, LOOK_MS, &error) != STATUS_OK)
+        if (cluster_pause(engine->cluster, LOOK_MS, &error) != STATUS_OK)
             break;
     }
 }

@@ -95,8 +95,6 @@ bool engine_unsupported(const struct engine *engine, int exit_code);
 void engine_phase(struct engine *engine, const char *phase);
 /* A note that reports no problem, so that only --verbose shows it. */
 void engine_routine_note(struct engine *engine, const char *format, ...) PRINTF_LIKE(2, 3);
-/* Turn the loop for so long; STATUS_ABORTED as every blocking call. */
-MUST_CHECK enum status engine_pause(struct engine *engine, int64_t ms, struct error *err);
 /* {"run": ...}, for methods that change a node. */
 json_t *engine_params(const struct engine *engine);
 bool engine_hurried(const struct engine *engine);   /* by a second signal: undo, and nothing else */

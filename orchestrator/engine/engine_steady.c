@@ -70,7 +70,7 @@ enum status steady_state(struct engine *engine, enum steady_when when, int64_t d
             if (!told)
                 journal_note(engine->journal, "waiting for a steady state: %s", err->message);
             told = true;
-            if (engine_pause(engine, LOOK_MS, &interrupted) == STATUS_OK)
+            if (cluster_pause(engine->cluster, LOOK_MS, &interrupted) == STATUS_OK)
                 continue;
             *err = interrupted;
             status = interrupted.code;
