@@ -22,7 +22,8 @@ static enum status check_protocol(const json_t *params, struct error *err)
 
     if (protocol == RPC_PROTOCOL)
         return STATUS_OK;
-    error_set(err, STATUS_PROTOCOL, "the orchestrator speaks protocol %lld, this agent %d",
+    error_set(err, STATUS_PROTOCOL,
+              "the orchestrator uses protocol version %lld, but this agent uses version %d",
               (long long) protocol, RPC_PROTOCOL);
     error_hint(err, "Install the same version of ordeal and ordeald.");
     return STATUS_PROTOCOL;

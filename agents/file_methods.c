@@ -36,7 +36,7 @@ static int open_spool(const char *spool, struct error *err)
     int fd = open(spool, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 
     if (fd < 0)
-        error_system(err, "opening %s", spool);
+        error_system(err, "could not open %s", spool);
     return fd;
 }
 
@@ -49,7 +49,7 @@ static enum status list_folder(int fd, const char *prefix, json_t *files, struct
 
     if (folder == NULL) {
         close(fd);
-        return error_system(err, "listing a spool");
+        return error_system(err, "could not list the spool directory");
     }
     while ((entry = readdir(folder)) != NULL)
         if (entry->d_name[0] != '.' &&
@@ -103,13 +103,13 @@ static enum status open_file(const char *spool, const char *name, int *ret_fd, s
     OWNED_FD int fd = openat(folder, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     if (fd < 0 || fstat(fd, info) != 0) {
         int errnum = errno;
-        error_system(err, "opening %s in the spool", name);
+        error_system(err, "could not open %s in the spool", name);
         if (err != NULL && errnum == ENOENT)
             err->code = STATUS_NOT_FOUND;
         return errnum == ENOENT ? STATUS_NOT_FOUND : STATUS_SYSTEM;
     }
     if (!S_ISREG(info->st_mode))
-        return error_set(err, STATUS_REFUSED, "%s in the spool is no file", name);
+        return error_set(err, STATUS_REFUSED, "%s in the spool is not a regular file", name);
     *ret_fd = take_fd(&fd);
     return STATUS_OK;
 }
@@ -125,11 +125,11 @@ static enum status file_read(const struct method_call *call, json_t **ret_result
     if (status != STATUS_OK)
         return status;
     if (offset < 0)
-        return error_set(err, STATUS_INVALID, "offset %lld", (long long) offset);
+        return error_set(err, STATUS_INVALID, "invalid offset %lld", (long long) offset);
     OWNED_MEMORY unsigned char *data = malloc(READ_MAX);
     ssize_t count = data == NULL ? -1 : pread(fd, data, READ_MAX, offset);
     if (count < 0)
-        return error_system(err, "reading %s in the spool", name);
+        return error_system(err, "could not read %s in the spool", name);
     *ret_result = json_pack("{s:o, s:I, s:b}", "data", encode(data, (size_t) count), "size",
                             (json_int_t) info.st_size, "end", offset + count >= info.st_size);
     return STATUS_OK;
@@ -142,10 +142,10 @@ static enum status remove_folder(int outer_fd, const char *name, struct error *e
     OWNED_FD int fd = openat(outer_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 
     if (fd < 0)
-        return error_system(err, "opening folder %s of a spool", name);
+        return error_system(err, "could not open spool directory %s", name);
     enum status status = remove_files(fd, err);
     if (status == STATUS_OK && unlinkat(outer_fd, name, AT_REMOVEDIR) != 0)
-        status = error_system(err, "removing folder %s of a spool", name);
+        status = error_system(err, "could not remove spool directory %s", name);
     return status;
 }
 
@@ -156,13 +156,13 @@ static enum status remove_files(int folder_fd, struct error *err)
     const struct dirent *entry;
 
     if (folder == NULL)
-        return error_system(err, "listing a spool");
+        return error_system(err, "could not list the spool directory");
     while ((entry = readdir(folder)) != NULL) {
         if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
             unlinkat(folder_fd, entry->d_name, 0) == 0)
             continue;
         if (errno != EISDIR || remove_folder(folder_fd, entry->d_name, err) != STATUS_OK)
-            return error_system(err, "removing %s of a spool", entry->d_name);
+            return error_system(err, "could not remove %s from the spool", entry->d_name);
     }
     return STATUS_OK;
 }
@@ -174,10 +174,10 @@ enum status spool_remove(const char *state_folder, const char *run, struct error
     OWNED_FD int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 
     if (fd < 0)
-        return errno == ENOENT ? STATUS_OK : error_system(err, "opening %s", path);
+        return errno == ENOENT ? STATUS_OK : error_system(err, "could not open %s", path);
     enum status status = remove_files(fd, err);
     if (status == STATUS_OK && rmdir(path) != 0)
-        status = error_system(err, "removing %s", path);
+        status = error_system(err, "could not remove %s", path);
     return status;
 }
 

@@ -94,8 +94,8 @@ static void tell(struct job *job, json_t *answer)
     if (connection == NULL)
         json_decref(answer);
     else if (rpc_send(connection->rpc, rpc_notification("job.done", answer), &err) != STATUS_OK)
-        log_line(LOG_WARNING, "answer of job %lld (%s): %s", (long long) job->id, job->method->name,
-                 err.message);
+        log_line(LOG_WARNING, "could not send the result of job %lld (%s): %s", (long long) job->id,
+                 job->method->name, err.message);
 }
 
 static json_t *error_answer(const struct error *err)
@@ -113,10 +113,10 @@ static json_t *conclude(const struct job *job, int wait_status)
         json_parse_text(job->said.data, job->said.length, &answer, &err) == STATUS_OK)
         return answer;
     if (WIFSIGNALED(wait_status))
-        error_set(&err, STATUS_INTERNAL, "%s was ended by signal %d", job->method->name,
+        error_set(&err, STATUS_INTERNAL, "%s was terminated by signal %d", job->method->name,
                   WTERMSIG(wait_status));
     else
-        error_set(&err, STATUS_INTERNAL, "%s ended without a result", job->method->name);
+        error_set(&err, STATUS_INTERNAL, "%s exited without a result", job->method->name);
     return error_answer(&err);
 }
 
@@ -171,7 +171,7 @@ static void on_deadline(void *argument)
     job->timer = 0;
     if (job->told)
         return;
-    error_set(&err, STATUS_TIMEOUT, "%s did not end in time and was killed", job->method->name);
+    error_set(&err, STATUS_TIMEOUT, "%s timed out and was killed", job->method->name);
     tell(job, error_answer(&err));
     give_up(job);
 }
@@ -198,7 +198,7 @@ static enum status fork_job(struct agent *agent, const struct method *method, co
     int ends[2];
 
     if (pipe2(ends, O_CLOEXEC) != 0)
-        return error_system(err, "making a pipe");
+        return error_system(err, "could not create a pipe");
     struct child_work work = {.method = method,
                               .call = {.session = agent->session,
                                        .state_folder = agent->options->state,
@@ -222,7 +222,7 @@ enum status job_start(struct agent *agent, const struct method *method, const js
     int64_t timeout_ms = timeout_of(method, params);
 
     if (job_count(agent) >= JOBS_MAX)
-        return error_set(err, STATUS_REFUSED, "%d jobs are running already", JOBS_MAX);
+        return error_set(err, STATUS_REFUSED, "%d jobs are already running", JOBS_MAX);
     struct job *job = calloc(1, sizeof *job);
     if (job == NULL)
         abort();
@@ -257,7 +257,7 @@ void jobs_call_off(struct agent *agent, const char *method, const char *uid)
             continue;
         /* first: once it is pending the kernel runs no instruction of it any more */
         give_up(job);
-        error_set(&err, STATUS_CONFLICT, "%s was called off by an undo", method);
+        error_set(&err, STATUS_CONFLICT, "%s was canceled by an undo request", method);
         tell(job, error_answer(&err));
     }
 }

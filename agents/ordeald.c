@@ -26,12 +26,20 @@ enum { EXIT_USAGE = 64, EXIT_BROKEN = 70, LOOKUP_MS = 6000 };
 
 static const char usage_text[] =
     "usage: ordeald --node NAME --listen HOST:PORT --ca FILE --certificate FILE --key FILE\n"
-    "               --state FOLDER [--protect PATH]...\n"
+    "               --state DIR [--protect PATH]...\n"
     "       ordeald --version\n"
     "\n"
-    "The agent of Ordeal on one node. FOLDER keeps the journal of open faults; it must not lie on\n"
-    "a volume under test. A volume on the file system of a --protect PATH is refused as well.\n"
-    "HOST is an IP address or a host name; of several addresses the first IPv4 one is used.\n";
+    "Runs Ordeal's agent on this node.\n"
+    "\n"
+    "  --node NAME         name of this node in the topology\n"
+    "  --listen HOST:PORT  IP address or host name, and port; if the name has several\n"
+    "                      addresses, the first IPv4 address is used\n"
+    "  --ca FILE           certificate of the CA\n"
+    "  --certificate FILE  certificate of this agent\n"
+    "  --key FILE          private key of this agent\n"
+    "  --state DIR         directory for the journal of open faults; it must not be on\n"
+    "                      a volume under test\n"
+    "  --protect PATH      refuse to test any volume on the file system of PATH\n";
 
 static const struct option option_names[] = {
     {"node", required_argument, NULL, 'n'},    {"listen", required_argument, NULL, 'l'},
@@ -47,7 +55,7 @@ static enum status parse_listen(struct arena *arena, const char *text,
 
     if (colon == NULL || colon == text || units_integer(colon + 1, &port, NULL) != STATUS_OK ||
         port < 1 || port > UINT16_MAX)
-        return error_set(err, STATUS_USAGE, "--listen '%s' is no ADDRESS:PORT", text);
+        return error_set(err, STATUS_USAGE, "--listen '%s' is not in the form HOST:PORT", text);
     bool bracketed = text[0] == '[' && colon[-1] == ']';
     options->address = bracketed ? arena_strndup(arena, text + 1, (size_t) (colon - text) - 2)
                                  : arena_strndup(arena, text, (size_t) (colon - text));
@@ -62,7 +70,7 @@ static enum status resolve_listen(struct arena *arena, struct agent_options *opt
 
     host_lookup_all(arena, &lookup, 1, deadline_in_ms(LOOKUP_MS));
     if (lookup.count == 0)
-        return error_set(err, STATUS_UNREACHABLE, "--listen: cannot resolve host name %s: %s",
+        return error_set(err, STATUS_UNREACHABLE, "--listen: could not resolve host name %s: %s",
                          lookup.host, lookup.problem);
     options->address = lookup.addresses[0];
     return STATUS_OK;
@@ -94,8 +102,7 @@ static enum status check_complete(const struct agent_options *options, int argc,
     if (options->node == NULL || options->address == NULL || options->files.ca == NULL ||
         options->files.certificate == NULL || options->files.key == NULL || options->state == NULL)
         return error_set(err, STATUS_USAGE,
-                         "--node, --listen, --ca, --certificate, --key and "
-                         "--state are needed");
+                         "--node, --listen, --ca, --certificate, --key and --state are required");
     return STATUS_OK;
 }
 
@@ -160,8 +167,8 @@ static enum status become_guardian(struct arena *arena, struct agent_options *op
         arguments[count++] =
             arena_printf(arena, "--listen=[%s]:%d", options->address, options->port);
     execv(guardian, arguments);
-    error_system(err, "starting the guardian %s", guardian);
-    error_hint(err, "Install ordeal-guardian beside ordeald.");
+    error_system(err, "could not start the guardian %s", guardian);
+    error_hint(err, "Install ordeal-guardian in the same directory as ordeald.");
     return STATUS_SYSTEM;
 }
 

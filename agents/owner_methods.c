@@ -33,7 +33,7 @@ static void ask_fault(const struct method_call *call, const struct fault_context
     const struct fault *fault = fault_find(name);
     struct error err = {0};
     enum status status = fault == NULL
-                             ? error_set(&err, STATUS_NOT_FOUND, "no fault '%.64s'", name)
+                             ? error_set(&err, STATUS_NOT_FOUND, "unknown fault '%.64s'", name)
                              : permission_of_fault(call->state_folder, fault, context,
                                                    json_object_get(wanted, "params"),
                                                    json_number(wanted, "hold_ms", 0), true, &err);
@@ -87,7 +87,8 @@ static enum status node_halt(const struct method_call *call, json_t **ret_result
     if (written != STATUS_OK) {
         if (err != NULL)
             *err = unwritten;
-        error_detail(err, status == STATUS_OK ? "what was active is undone" : "nothing is undone");
+        error_detail(err, status == STATUS_OK ? "the active faults were undone"
+                                              : "the active faults could not be undone either");
         return written;
     }
     if (status == STATUS_OK)

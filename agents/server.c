@@ -61,7 +61,7 @@ void agent_notify(struct agent *agent, const char *method, json_t *params)
     if (connection == NULL)
         json_decref(params);
     else if (rpc_send(connection->rpc, rpc_notification(method, params), &err) != STATUS_OK)
-        log_line(LOG_WARNING, "notification %s: %s", method, err.message);
+        log_line(LOG_WARNING, "could not send notification %s: %s", method, err.message);
 }
 
 void agent_on_session_end(struct agent *agent, void (*call)(void *argument), void *argument)
@@ -110,11 +110,11 @@ static enum status refuse_second(const struct agent *agent, struct error *err)
 
     if (!connected && !holds_faults(agent))
         return STATUS_OK;
-    error_set(err, STATUS_CONFLICT, "node %s serves run %s%s", agent->options->node,
+    error_set(err, STATUS_CONFLICT, "node %s is in use by run %s%s", agent->options->node,
               agent->session->run, connected ? "" : ", whose faults are still open");
     error_hint(err,
-               connected ? "Wait until that run ends, or end its orchestrator."
-                         : "Its leases lapse within %lld ms; try again then.",
+               connected ? "Wait until that run ends, or stop its orchestrator."
+                         : "The leases of that run expire within %lld ms; try again then.",
                (long long) agent->session->lease_ms);
     return STATUS_CONFLICT;
 }
@@ -129,8 +129,7 @@ static enum status check_volume(const struct agent *agent, const char *name, con
         return STATUS_OK; /* a volume that is not there cannot hold anything */
     if (stat(agent->options->state, &own) == 0 && own.st_dev == volume.st_dev) {
         error_set(err, STATUS_REFUSED,
-                  "the state folder %s lies on volume %s (%s), which is under "
-                  "test",
+                  "the state directory %s is on volume %s (%s), which is under test",
                   agent->options->state, name, path);
         error_hint(err, "Start ordeald with --state on another file system.");
         return STATUS_REFUSED;
@@ -153,7 +152,8 @@ static enum status check_volumes(const struct agent *agent, const json_t *params
     json_object_foreach(volumes, name, path)
     {
         if (!json_is_string(path))
-            return error_set(err, STATUS_INVALID, "session.open: volume '%.64s' is no path", name);
+            return error_set(err, STATUS_INVALID, "session.open: volume '%.64s' is not a path",
+                             name);
         enum status status = check_volume(agent, name, json_string_value(path), err);
         if (status != STATUS_OK)
             return status;
@@ -193,7 +193,8 @@ static enum status new_session(struct agent *agent, const json_t *params, struct
     agent->session = session;
     agent->session_params = json_deep_copy(params);
     adopt(agent);
-    log_line(LOG_INFO, "session of run %s from %s", session->run, session->control_address);
+    log_line(LOG_INFO, "opened a session for run %s from %s", session->run,
+             session->control_address);
     return STATUS_OK;
 }
 
@@ -208,9 +209,10 @@ enum status agent_open_session(struct agent *agent, const json_t *params, struct
         return status == STATUS_OK ? new_session(agent, params, err) : status;
     }
     if (!json_equal(agent->session_params, params))
-        return error_set(err, STATUS_CONFLICT, "run %s is open here with other parameters", run);
+        return error_set(err, STATUS_CONFLICT,
+                         "run %s is already open on this node with different parameters", run);
     adopt(agent);
-    log_line(LOG_INFO, "run %s is back from %s", run, agent->session->control_address);
+    log_line(LOG_INFO, "run %s reconnected from %s", run, agent->session->control_address);
     return STATUS_OK;
 }
 
@@ -229,8 +231,9 @@ static enum status call_method(struct agent *agent, const struct method *method,
         return error_set(err, STATUS_REFUSED, "%s needs a session; open one first", method->name);
     const char *run = json_text(params, "run", NULL);
     if (!method->no_session && run != NULL && strcmp(run, agent->session->run) != 0)
-        return error_set(err, STATUS_CONFLICT, "%s for run %s, but run %s is open", method->name,
-                         run, agent->session->run);
+        return error_set(err, STATUS_CONFLICT,
+                         "%s was requested for run %s, but the open session belongs to run %s",
+                         method->name, run, agent->session->run);
     enum status status =
         permission_of_method(agent->options->state, agent->session, method->name, params, err);
     if (status != STATUS_OK)
@@ -277,7 +280,7 @@ static void on_lonely(void *argument)
 {
     struct agent *agent = argument;
 
-    log_line(LOG_WARNING, "the orchestrator of run %s does not come back", agent->session->run);
+    log_line(LOG_WARNING, "the orchestrator of run %s did not reconnect", agent->session->run);
     agent_end_session(agent);
 }
 
@@ -311,7 +314,7 @@ static void on_message(void *argument, struct rpc *rpc, json_t *message)
     json_t *answer = carry_out(connection->agent, message);
     connection->agent->serving = NULL;
     if (answer != NULL && rpc_send(rpc, answer, &err) != STATUS_OK)
-        log_line(LOG_WARNING, "answering %s: %s", connection->peer, err.message);
+        log_line(LOG_WARNING, "could not respond to %s: %s", connection->peer, err.message);
 }
 
 static void on_closed(void *argument, struct rpc *rpc, const struct error *reason)
@@ -368,7 +371,7 @@ static void accept_connection(void *argument, short events)
     if (fd < 0)
         return;
     if (connection_count(agent) >= CONNECTIONS_MAX) {
-        log_line(LOG_WARNING, "more than %d connections; one is closed", CONNECTIONS_MAX);
+        log_line(LOG_WARNING, "more than %d connections; closing one", CONNECTIONS_MAX);
         return;
     }
     struct connection *connection = calloc(1, sizeof *connection);
@@ -395,7 +398,7 @@ static void on_fault_closed(void *argument, const char *uid, const char *by, con
 {
     struct agent *agent = argument;
 
-    log_line(LOG_INFO, "fault %s of run %s is closed by %s: %s", uid, run, by, state);
+    log_line(LOG_INFO, "fault %s of run %s was closed by %s: %s", uid, run, by, state);
     if (strcmp(by, "agent") == 0)
         return;
     /* an injection that still looks whether it bites would look for what is gone */
@@ -434,7 +437,7 @@ static void on_terminate(void *argument, int number)
 {
     struct agent *agent = argument;
 
-    log_line(LOG_INFO, "signal %d", number);
+    log_line(LOG_INFO, "received signal %d", number);
     loop_stop(agent->loop);
 }
 
@@ -442,7 +445,7 @@ static void on_terminate(void *argument, int number)
 static void protect_self(void)
 {
     if (mlockall(MCL_CURRENT | MCL_FUTURE) != 0)
-        log_line(LOG_WARNING, "memory is not locked: %s", strerror(errno));
+        log_line(LOG_WARNING, "could not lock memory: %s", strerror(errno));
 }
 
 static enum status prepare(struct agent *agent, struct error *err)
@@ -505,7 +508,7 @@ static void tell_ready(void)
     OWNED_FD int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (fd < 0 || sendto(fd, ready, sizeof ready - 1, MSG_NOSIGNAL, (struct sockaddr *) &address,
                          (socklen_t) (offsetof(struct sockaddr_un, sun_path) + length)) < 0)
-        log_line(LOG_WARNING, "the service manager is not told that we are ready: %s",
+        log_line(LOG_WARNING, "could not notify the service manager of readiness: %s",
                  strerror(errno));
 }
 

@@ -41,7 +41,7 @@ static enum status write_once(const struct method_call *call, struct error *err)
             call->deadline_ns, NULL, err);
     if (status == STATUS_OK)
         return STATUS_OK;
-    error_context(err, "writing to the restored server");
+    error_context(err, "could not write to the restored server");
     if (err != NULL && status == STATUS_DATABASE)
         err->code = STATUS_FAILED;
     return status == STATUS_DATABASE ? STATUS_FAILED : status;

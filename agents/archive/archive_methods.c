@@ -80,15 +80,15 @@ enum status archive_backup(const struct method_call *call, json_t **ret_result, 
     int64_t begun_ns = clock_boot_ns();
 
     if (has_tablespaces(call->session))
-        return error_set(err, STATUS_UNSUPPORTED,
-                         "%s has tablespaces outside its data folder, and restores of those are "
-                         "not made",
-                         call->session->node);
+        return error_set(
+            err, STATUS_UNSUPPORTED,
+            "%s has tablespaces outside its data directory; restoring them is not supported",
+            call->session->node);
     enum status status =
         make_backup(call, json_argv(arena, json_object_get(call->params, "argv")), &result, err);
 
     if (status != STATUS_OK)
-        return error_context(err, "making a base backup of %s", call->session->node);
+        return error_context(err, "could not take a base backup of %s", call->session->node);
     *ret_result =
         json_pack("{s:I}", "took_ms", (json_int_t) ((clock_boot_ns() - begun_ns) / NS_PER_MS));
     return STATUS_OK;
@@ -105,11 +105,11 @@ static enum status ask_archiver(const struct method_call *call, json_t **ret_res
                      call->deadline_ns, &result, err);
 
     if (status != STATUS_OK)
-        return error_context(err, "asking the archiver");
+        return error_context(err, "could not query the archiver");
     *ret_result = json_pack("{s:s}", "text", buffer_text(&result.output));
     return *ret_result != NULL
                ? STATUS_OK
-               : error_set(err, STATUS_PROTOCOL, "what the archiver prints is no text");
+               : error_set(err, STATUS_PROTOCOL, "the archiver's output is not valid text");
 }
 
 /*
@@ -122,7 +122,8 @@ static enum status clean(const struct method_call *call, json_t **ret_result, st
     struct error failed = {0};
 
     if (name == NULL || strncmp(name, "/ordeal-", 8) != 0)
-        return error_set(err, STATUS_INVALID, "archive.clean: %s is no folder of Ordeal's", folder);
+        return error_set(err, STATUS_INVALID,
+                         "archive.clean: directory %s was not created by Ordeal", folder);
     while (postgres_files_remove(call->session, folder, call->deadline_ns, &failed) != STATUS_OK)
         if (!postgres_wait_turn(call->deadline_ns)) {
             *err = failed;

@@ -113,7 +113,7 @@ static enum status fetch(const struct method_call *call, const struct session *s
     if (status == STATUS_OK)
         status = postgres_run(session, argv, NULL, call->deadline_ns, &result, err);
     if (status != STATUS_OK)
-        return error_context(err, "fetching the last backup");
+        return error_context(err, "could not fetch the latest backup");
     return STATUS_OK;
 }
 
@@ -144,7 +144,7 @@ static enum status explain(const struct session *session, struct error *err)
         process_run(&(struct process_spec){.argv = argv, .timeout_ms = CLEAN_MS}, &result, NULL);
     const char *log = status == STATUS_OK ? buffer_text(&result.output) : "";
 
-    error_set(err, STATUS_FAILED, "the restored server ended during its recovery%s",
+    error_set(err, STATUS_FAILED, "the restored server exited during recovery%s",
               last_words(arena, log));
     error_detail(err, "%s", strlen(log) > DETAIL ? log + strlen(log) - DETAIL : log);
     return STATUS_FAILED;
@@ -322,7 +322,7 @@ static enum status judge_room(const struct session *session, enum status status,
     if (status != STATUS_FAILED || statvfs(parent, &info) != 0 ||
         (int64_t) info.f_bavail * (int64_t) info.f_frsize >= LEAST_ROOM)
         return status;
-    return error_set(err, STATUS_REFUSED, "%s has no room for a restore", parent);
+    return error_set(err, STATUS_REFUSED, "not enough free space in %s for a restore", parent);
 }
 
 /* The copy of all data goes whatever happens, in what is left of the time after `within_ms`. */
@@ -344,6 +344,7 @@ enum status archive_restore(const struct method_call *call, json_t **ret_result,
             *err = removal;
         status = status == STATUS_OK ? removal.code : status;
     }
-    return status == STATUS_OK ? STATUS_OK
-                               : error_context(err, "restoring on %s", call->session->node);
+    return status == STATUS_OK
+               ? STATUS_OK
+               : error_context(err, "could not restore the backup on %s", call->session->node);
 }

@@ -87,11 +87,11 @@ static enum status read_object(struct scan *scan, const char *object, size_t roo
     snprintf(path, sizeof path, "%s/%s", scan->folder, object);
     OWNED_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0 || fstat(fd, &info) != 0)
-        return error_system(err, "opening %s", path);
+        return error_system(err, "could not open %s", path);
     OWNED_MEMORY unsigned char *packed = malloc((size_t) info.st_size + 1);
     ssize_t length = packed == NULL ? -1 : read(fd, packed, (size_t) info.st_size);
     if (length != info.st_size)
-        return error_system(err, "reading %s", path);
+        return error_system(err, "could not read %s", path);
     scan->bytes += length;
     return unpack(object, packed, (size_t) length, scan->content, room, ret_length, err);
 }
@@ -175,7 +175,7 @@ static void scan_history(struct scan *scan, const char *object, const char *name
     json_t *text = status == STATUS_OK ? json_stringn((const char *) scan->content, length) : NULL;
 
     if (status == STATUS_OK && text == NULL)
-        status = error_set(&error, STATUS_PROTOCOL, "it is no text");
+        status = error_set(&error, STATUS_PROTOCOL, "the file is not valid text");
     put(scan, status == STATUS_OK
                   ? json_pack("{s:s, s:s, s:o}", "name", name, "object", object, "history", text)
                   : json_pack("{s:s, s:s, s:s, s:b}", "name", name, "object", object, "problem",
@@ -306,7 +306,7 @@ static enum status read_folder(struct scan *scan, int64_t wait_ms, int64_t *ret_
     enum status status = wait_for(scan, wait_ms, ret_waited_ms, err);
 
     if (status == STATUS_OK && access(scan->folder, R_OK) != 0)
-        status = error_system(err, "reading folder %s", scan->folder);
+        status = error_system(err, "could not read directory %s", scan->folder);
     if (status == STATUS_OK)
         walk(scan, "", 0, scan_object, scan);
     return status;
@@ -327,9 +327,10 @@ static enum status fetch(const struct scan *scan, const char *name, const char *
         postgres_run(scan->call->session, argv, NULL, scan->call->deadline_ns, &result, err);
 
     if (status == STATUS_FAILED && result.exit_code == json_number(params, "missing", 1))
-        return error_set(err, STATUS_NOT_FOUND, "the archiver has no %s", name);
+        return error_set(err, STATUS_NOT_FOUND, "%s is not in the archive", name);
     if (status == STATUS_OK && access(path, R_OK) != 0)
-        return error_set(err, STATUS_FAILED, "the archiver said that it had brought %s", name);
+        return error_set(err, STATUS_FAILED, "the archiver reported success but did not fetch %s",
+                         name);
     return status;
 }
 
@@ -364,7 +365,7 @@ static enum status read_one(struct scan *scan, const char *name, int64_t until_n
     if (status != STATUS_OK)
         return status;
     scan_object(scan, name);
-    return unlink(path) == 0 ? STATUS_OK : error_system(err, "removing %s", path);
+    return unlink(path) == 0 ? STATUS_OK : error_system(err, "could not remove %s", path);
 }
 
 /*
@@ -409,7 +410,7 @@ static enum status scan_all(struct scan *scan, json_t **ret_result, struct error
     OWNED_FILE FILE *file = fopen(path, "we");
 
     if (file == NULL)
-        return error_system(err, "creating %s", path);
+        return error_system(err, "could not create %s", path);
     scan->content = arena_alloc(arena, scan->segment_bytes);
     scan->file = file;
     scan->arena = arena;
@@ -417,7 +418,7 @@ static enum status scan_all(struct scan *scan, json_t **ret_result, struct error
                              ? read_through(scan, wait_ms, &waited_ms, err)
                              : read_folder(scan, wait_ms, &waited_ms, err);
     if (status == STATUS_OK && fflush(file) != 0)
-        status = error_system(err, "writing %s", path);
+        status = error_system(err, "could not write %s", path);
     if (status != STATUS_OK)
         return status;
     *ret_result = json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I}", "file", name, "segments",
@@ -437,7 +438,8 @@ enum status archive_scan(const struct method_call *call, json_t **ret_result, st
     enum status status = STATUS_OK;
 
     if (strlen(scan.first) != WAL_NAME_SIZE - 1 || scan.segment_bytes < HISTORY_MAX)
-        return error_set(err, STATUS_INVALID, "archive.scan: \"%s\" is no segment", scan.first);
+        return error_set(err, STATUS_INVALID, "archive.scan: \"%s\" is not a WAL segment name",
+                         scan.first);
     if (copied)
         status = postgres_files_remove(call->session, scan.folder, call->deadline_ns, err);
     if (copied && status == STATUS_OK)

@@ -48,10 +48,11 @@ enum status archive_wal(const struct method_call *call, json_t **ret_result, str
     OWNED_DIR DIR *entries = opendir(folder);
 
     if (strlen(first) != WAL_NAME_SIZE - 1 || strlen(last) != WAL_NAME_SIZE - 1)
-        return error_set(err, STATUS_INVALID, "archive.wal: \"%s\" to \"%s\" are no segments",
+        return error_set(err, STATUS_INVALID,
+                         "archive.wal: \"%s\" to \"%s\" is not a valid range of WAL segments",
                          first, last);
     if (entries == NULL)
-        return error_system(err, "opening %s", folder);
+        return error_system(err, "could not open %s", folder);
     json_t *segments = json_object();
     for (const struct dirent *entry; (entry = readdir(entries)) != NULL;) {
         const char *name = entry->d_name;

@@ -25,7 +25,7 @@ static enum status set_variables(const char *variables, struct error *err)
     for (char *value; (value = strsep(&rest, " ")) != NULL;) {
         const char *name = strsep(&value, "=");
         if (value != NULL && setenv(name, value, 1) != 0)
-            return error_system(err, "setting %s", name);
+            return error_system(err, "could not set environment variable %s", name);
     }
     return STATUS_OK;
 }
@@ -36,14 +36,15 @@ static enum status start(struct slow_store *store, int64_t deadline_ns, struct e
         mmap(NULL, sizeof *board, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 
     if (board == MAP_FAILED)
-        return error_system(err, "sharing memory with the proxy");
+        return error_system(err, "could not map shared memory for the proxy");
     store->board = board;
     enum status status = process_fork(serve, store, &store->process, err);
     while (status == STATUS_OK && board->numbers[PROXY_READY] == 0 &&
            postgres_wait_turn(deadline_ns))
         continue;
     if (status == STATUS_OK && board->numbers[PROXY_READY] <= 0)
-        return error_set(err, STATUS_SYSTEM, "the proxy for a slow store does not listen");
+        return error_set(err, STATUS_SYSTEM,
+                         "the proxy that throttles the object storage is not listening");
     return status;
 }
 
@@ -56,7 +57,7 @@ enum status slow_store_begin(const struct session *session, int64_t bytes_per_se
     *store = (struct slow_store){.process.pidfd = -1};
     if (store_way_find(json_text(session->archive, "tool", ""),
                        json_text(session->archive, "config", ""), &way, &why) != STATUS_OK)
-        return error_set(err, STATUS_UNSUPPORTED, "only a store in S3 can be made slow: %s",
+        return error_set(err, STATUS_UNSUPPORTED, "only S3 object storage can be throttled: %s",
                          why.message);
     store->proxy = store_way_proxy(way);
     store->proxy.rate = bytes_per_second;

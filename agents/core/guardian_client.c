@@ -26,14 +26,14 @@ static enum status dial(const char *state_folder, int *ret_fd, struct error *err
     OWNED_FD int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 
     if (folder < 0)
-        return error_system(err, "opening folder %s", state_folder);
+        return error_system(err, "could not open directory %s", state_folder);
     if (fd < 0)
-        return error_system(err, "making a socket");
+        return error_system(err, "could not create a socket");
     /* the folder's name may be longer than an address can be */
     snprintf(address.sun_path, sizeof address.sun_path, "/proc/self/fd/%d/guardian.sock", folder);
     if (connect(fd, (struct sockaddr *) &address, sizeof address) != 0) {
-        error_system(err, "connecting to the guardian at %s/guardian.sock", state_folder);
-        error_hint(err, "Agents are started by 'ordeald', which starts the guardian first.");
+        error_system(err, "could not connect to the guardian at %s/guardian.sock", state_folder);
+        error_hint(err, "Start the agent with 'ordeald', which starts the guardian first.");
         return STATUS_SYSTEM;
     }
     *ret_fd = take_fd(&fd);
@@ -55,7 +55,7 @@ static enum status receive(int fd, struct buffer *input, struct error *err)
         return guardian_gone(err);
     if (count > 0)
         buffer_append(input, chunk, (size_t) count);
-    return input->overflow ? error_set(err, STATUS_PROTOCOL, "the guardian says too much")
+    return input->overflow ? error_set(err, STATUS_PROTOCOL, "the guardian's response is too long")
                            : STATUS_OK;
 }
 
@@ -101,7 +101,7 @@ static enum status await(int fd, short events, int64_t deadline_ns, struct error
 
     while (poll(&ready, 1, deadline_left_ms(deadline_ns)) <= 0)
         if (deadline_passed(deadline_ns))
-            return error_set(err, STATUS_TIMEOUT, "no answer from the guardian in time");
+            return error_set(err, STATUS_TIMEOUT, "the guardian did not respond in time");
     return STATUS_OK;
 }
 
@@ -183,7 +183,7 @@ enum status guardian_ask(struct guardian_connection *connection, const char *req
 
     buffer_printf(&text, "%s\n%s", request, body != NULL ? body : "");
     if (text.overflow)
-        return error_set(err, STATUS_INVALID, "a record that is too long");
+        return error_set(err, STATUS_INVALID, "the fault record is too long");
     enum status status = transmit(connection->fd, text.data, text.length, deadline_ns, err);
     return status != STATUS_OK ? status : read_answer(connection, deadline_ns, lines, err);
 }

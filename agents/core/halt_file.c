@@ -84,7 +84,8 @@ json_t *halt_json(const struct halt *halt)
 
 static enum status sync_names(int folder, const char *state_folder, struct error *err)
 {
-    return fsync(folder) == 0 ? STATUS_OK : error_system(err, "syncing folder %s", state_folder);
+    return fsync(folder) == 0 ? STATUS_OK
+                              : error_system(err, "could not sync directory %s", state_folder);
 }
 
 static enum status write_text(int folder, const char *reason, const char *by, struct error *err)
@@ -94,11 +95,11 @@ static enum status write_text(int folder, const char *reason, const char *by, st
         openat(folder, file_name, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
 
     if (fd < 0)
-        return error_system(err, "creating the file %s", file_name);
+        return error_system(err, "could not create the emergency stop file %s", file_name);
     take_text(halt.reason, sizeof halt.reason, reason, strlen(reason));
     take_text(halt.by, sizeof halt.by, by, strlen(by));
     if (dprintf(fd, "%s\nby %s\n", halt.reason, halt.by) < 0)
-        return error_system(err, "writing the file %s", file_name);
+        return error_system(err, "could not write the emergency stop file %s", file_name);
     return STATUS_OK;
 }
 
@@ -108,14 +109,14 @@ enum status halt_write(const char *state_folder, const char *reason, const char 
     OWNED_FD int folder = open(state_folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
     if (folder < 0)
-        return error_system(err, "opening folder %s", state_folder);
+        return error_system(err, "could not open directory %s", state_folder);
     enum status status = write_text(folder, reason, by, err);
     if (status != STATUS_OK)
-        return error_context(err, "folder %s", state_folder);
+        return error_context(err, "directory %s", state_folder);
     /* closed before, so that whoever waits for its text does not wait for the disk */
     OWNED_FD int fd = openat(folder, file_name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0 || fsync(fd) != 0)
-        return error_system(err, "syncing %s/%s", state_folder, file_name);
+        return error_system(err, "could not sync %s/%s", state_folder, file_name);
     return sync_names(folder, state_folder, err);
 }
 
@@ -124,8 +125,8 @@ enum status halt_remove(const char *state_folder, struct error *err)
     OWNED_FD int folder = open(state_folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
     if (folder < 0)
-        return error_system(err, "opening folder %s", state_folder);
+        return error_system(err, "could not open directory %s", state_folder);
     if (unlinkat(folder, file_name, 0) != 0 && errno != ENOENT)
-        return error_system(err, "removing %s/%s", state_folder, file_name);
+        return error_system(err, "could not remove %s/%s", state_folder, file_name);
     return sync_names(folder, state_folder, err);
 }

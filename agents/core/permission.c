@@ -95,9 +95,11 @@ static enum status check_lever(const char *state_folder, struct error *err)
 
     if (!halt_read(state_folder, &halt))
         return STATUS_OK;
-    error_set(err, STATUS_REFUSED, "the node is halted by %s since %s%s%s", halt.by, halt.since,
-              halt.reason[0] != '\0' ? ": " : "", halt.reason);
-    error_hint(err, "`ordeal resume` releases all nodes; on this one, remove %s/halt.",
+    error_set(err, STATUS_REFUSED, "the emergency stop is active on this node, set by %s at %s%s%s",
+              halt.by, halt.since, halt.reason[0] != '\0' ? ": " : "", halt.reason);
+    error_hint(err,
+               "Run `ordeal resume` to release it on all nodes, or remove %s/halt to release it on "
+               "this node.",
                state_folder);
     return STATUS_REFUSED;
 }

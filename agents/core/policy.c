@@ -79,13 +79,13 @@ static void check_values(const struct yaml_node *root, const struct policy_file 
     const struct policy *policy = &file->policy;
 
     if (file->schema != NULL && strcmp(file->schema, schema_name) != 0)
-        yaml_complain(errors, yaml_get(root, "schema"), "schema %s is not known, expected %s",
+        yaml_complain(errors, yaml_get(root, "schema"), "unknown schema %s, expected %s",
                       file->schema, schema_name);
     for (size_t i = 0; policy->faults != NULL && policy->faults[i] != NULL; i++)
         check_fault(errors, yaml_get(root, "faults"), policy->faults[i]);
     for (size_t i = 0; policy->protected_paths != NULL && policy->protected_paths[i] != NULL; i++)
         if (policy->protected_paths[i][0] != '/')
-            yaml_complain(errors, yaml_get(root, "protected"), "%s is no absolute path",
+            yaml_complain(errors, yaml_get(root, "protected"), "%s is not an absolute path",
                           policy->protected_paths[i]);
 }
 
@@ -95,8 +95,8 @@ static enum status check_owner(const char *path, const struct stat *info, struct
     if (S_ISREG(info->st_mode) && info->st_uid == 0 && (info->st_mode & 022) == 0)
         return STATUS_OK;
     if (!S_ISREG(info->st_mode))
-        return error_set(err, STATUS_REFUSED, "%s is no file", path);
-    error_set(err, STATUS_REFUSED, "%s may be written by others than root (owner %u, mode %03o)",
+        return error_set(err, STATUS_REFUSED, "%s is not a regular file", path);
+    error_set(err, STATUS_REFUSED, "%s is writable by users other than root (owner %u, mode %03o)",
               path, (unsigned) info->st_uid, (unsigned) info->st_mode & 0777);
     error_hint(err, "chown root %s && chmod go-w %s", path, path);
     return STATUS_REFUSED;
@@ -116,7 +116,7 @@ static enum status read_file(struct arena *arena, struct policy *policy, struct 
     if (errors.count > 0) {
         status = error_set(err, STATUS_REFUSED, "%s", errors.texts[0]);
         if (errors.count > 1)
-            error_detail(err, "%zu things are wrong in all", errors.count);
+            error_detail(err, "the file has %zu errors in total", errors.count);
     }
     if (status != STATUS_OK)
         return status;
@@ -126,9 +126,9 @@ static enum status read_file(struct arena *arena, struct policy *policy, struct 
 
 static enum status refuse_all(struct error *err)
 {
-    error_context(err, "the policy of this node is not valid, and nothing but undoing is allowed");
+    error_context(err, "this node's policy is invalid, so only undoing faults is allowed");
     if (err != NULL && err->hint[0] == '\0')
-        error_hint(err, "Correct the file; docs/agent.md says what may stand in it.");
+        error_hint(err, "Correct the file; docs/agent.md describes its format.");
     if (err != NULL)
         err->code = STATUS_REFUSED;
     return STATUS_REFUSED;
@@ -148,7 +148,7 @@ enum status policy_load(struct arena *arena, const char *state_folder, struct po
         if (status == STATUS_OK)
             status = read_file(arena, &policy, err);
     } else if (errno != ENOENT) {
-        status = error_system(err, "looking at %s", policy.path);
+        status = error_system(err, "could not stat %s", policy.path);
     }
     if (status != STATUS_OK)
         return refuse_all(err);
@@ -163,7 +163,7 @@ enum status policy_allows_run(const struct policy *policy, bool has_key, struct 
     if (!policy->production || has_key)
         return STATUS_OK;
     error_set(err, STATUS_REFUSED, "this is a production node (%s)", policy->path);
-    error_hint(err, "If you mean it, say --production.");
+    error_hint(err, "To run on a production node, pass --production.");
     return STATUS_REFUSED;
 }
 
@@ -172,8 +172,10 @@ enum status policy_allows_change(const struct policy *policy, struct error *err)
     if (policy->target)
         return STATUS_OK;
     error_set(err, STATUS_REFUSED, "this node is not marked as a target (%s%s)", policy->path,
-              policy->there ? "" : " is not there");
-    error_hint(err, "Its owner may write \"schema: %s\" and \"target: yes\" into that file.",
+              policy->there ? "" : " does not exist");
+    error_hint(err,
+               "The node's administrator can allow faults by writing \"schema: %s\" and \"target: "
+               "yes\" to that file.",
                schema_name);
     return STATUS_REFUSED;
 }
@@ -196,9 +198,9 @@ static enum status allows_path(const struct policy *policy, const char *fault, c
         const char *kept = real_path(arena, policy->protected_paths[i]);
         if (!path_is_within(touched, kept) && !path_is_within(kept, touched))
             continue;
-        error_set(err, STATUS_REFUSED, "%s touches %s, and %s is protected", fault, path,
+        error_set(err, STATUS_REFUSED, "%s affects %s, but %s is protected", fault, path,
                   policy->protected_paths[i]);
-        error_hint(err, "Choose another target, or take the path from 'protected' in %s.",
+        error_hint(err, "Choose another target, or remove the path from 'protected' in %s.",
                    policy->path);
         return STATUS_REFUSED;
     }
@@ -212,12 +214,13 @@ enum status policy_allows_fault(const struct policy *policy, const char *fault, 
 
     if (policy->faults != NULL && !fits_any(policy->faults, fault)) {
         error_set(err, STATUS_REFUSED, "the policy of this node does not allow %s", fault);
-        error_hint(err, "Its owner may add it to 'faults' in %s.", policy->path);
+        error_hint(err, "The node's administrator can add the fault to 'faults' in %s.",
+                   policy->path);
         return STATUS_REFUSED;
     }
     if (hold_ms > policy->longest_ms) {
-        error_set(err, STATUS_REFUSED, "%s for %s; this node allows %s", fault,
-                  units_duration_text(hold_ms, asked, sizeof asked),
+        error_set(err, STATUS_REFUSED, "%s is requested for %s, but this node allows at most %s",
+                  fault, units_duration_text(hold_ms, asked, sizeof asked),
                   units_duration_text(policy->longest_ms, allowed, sizeof allowed));
         error_hint(err, "Shorten the step, or raise 'longest' in %s.", policy->path);
         return STATUS_REFUSED;

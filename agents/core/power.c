@@ -71,12 +71,13 @@ enum status power_call(void *argument, const char *word, const char *node, int64
 
     if (program == NULL) {
         error_set(err, STATUS_UNSUPPORTED, "the topology has no power driver for '%s'", word);
-        error_hint(err, "Name the programs under 'power' in the topology, and a node with role "
-                        "'power'.");
+        error_hint(
+            err,
+            "In the topology, set the commands under 'power' and give one node the role 'power'.");
         return STATUS_UNSUPPORTED;
     }
     if (!is_peer(power, node))
-        return error_set(err, STATUS_NOT_FOUND, "power %s: no node '%s'", word, node);
+        return error_set(err, STATUS_NOT_FOUND, "power %s: unknown node '%s'", word, node);
     while (program[count] != NULL)
         count++;
     const char **argv = arena_array(arena, count + 1, sizeof *argv);
@@ -84,7 +85,8 @@ enum status power_call(void *argument, const char *word, const char *node, int64
     for (size_t i = 0; i < count; i++)
         argv[i] = replaced(arena, replaced(arena, program[i], of_node, node), of_instant, instant);
     const struct process_spec spec = {.argv = argv, .timeout_ms = deadline_left_ms(deadline_ns)};
-    enum status status = spec.timeout_ms == 0 ? error_set(err, STATUS_TIMEOUT, "no time is left")
-                                              : process_run(&spec, NULL, err);
+    enum status status = spec.timeout_ms == 0
+                             ? error_set(err, STATUS_TIMEOUT, "the deadline has already passed")
+                             : process_run(&spec, NULL, err);
     return status == STATUS_OK ? STATUS_OK : error_context(err, "power %s %s", word, node);
 }

@@ -33,8 +33,8 @@ static enum status check_run(const char *run, struct error *err)
 
     if (!fine)
         return error_set(err, STATUS_INVALID,
-                         "run '%s': 1 to %d of letters, digits, '.', '_' and '-' are allowed", run,
-                         RUN_LENGTH_MAX);
+                         "invalid run name '%s': use 1 to %d letters, digits, '.', '_' and '-'",
+                         run, RUN_LENGTH_MAX);
     return STATUS_OK;
 }
 
@@ -51,13 +51,15 @@ static enum status read_parts(const json_t *params, struct parts *parts, struct 
     if (status != STATUS_OK)
         return status;
     if (parts->protocol != RPC_PROTOCOL) {
-        error_set(err, STATUS_PROTOCOL, "session.open: protocol %d, this agent speaks %d",
+        error_set(err, STATUS_PROTOCOL,
+                  "session.open: protocol version %d was requested, but this agent uses version %d",
                   parts->protocol, RPC_PROTOCOL);
         error_hint(err, "Install the same version of ordeal and ordeald.");
         return STATUS_PROTOCOL;
     }
     if (parts->lease_ms < LEASE_MIN_MS || parts->lease_ms > LEASE_MAX_MS)
-        return error_set(err, STATUS_INVALID, "session.open: lease_ms %lld is not in %d to %d",
+        return error_set(err, STATUS_INVALID,
+                         "session.open: lease_ms %lld is not between %d and %d",
                          (long long) parts->lease_ms, LEASE_MIN_MS, LEASE_MAX_MS);
     return check_run(parts->run, err);
 }
@@ -69,7 +71,7 @@ static enum status read_text(const json_t *value, const char *what, const char *
                              struct error *err)
 {
     if (value != NULL && !json_is_null(value) && !json_is_string(value))
-        return error_set(err, STATUS_INVALID, "session.open: %s is no text", what);
+        return error_set(err, STATUS_INVALID, "session.open: %s is not a string", what);
     *ret_text = json_string_value(value);
     return STATUS_OK;
 }
@@ -91,7 +93,7 @@ static enum status read_argv(struct arena *arena, const json_t *value, const cha
     for (size_t i = 0; i < count; i++)
         fine = fine && argv[i] != NULL;
     if (!fine)
-        return error_set(err, STATUS_INVALID, "session.open: %s is no list of words", what);
+        return error_set(err, STATUS_INVALID, "session.open: %s is not a list of strings", what);
     *ret_argv = argv;
     return STATUS_OK;
 }
@@ -128,7 +130,7 @@ static enum status read_node(struct session *session, const json_t *node, bool *
     if (status == STATUS_OK)
         status = read_text(cgroup, "node.cgroup", &session->database.cgroup, err);
     if (status == STATUS_OK && volumes != NULL && !json_is_object(volumes))
-        status = error_set(err, STATUS_INVALID, "session.open: node.volumes is no object");
+        status = error_set(err, STATUS_INVALID, "session.open: node.volumes is not an object");
     session->volumes = volumes;
     *ret_serves_database = serves != 0;
     return status;
@@ -140,7 +142,7 @@ static enum status read_peers(struct session *session, const json_t *peers, stru
     struct fault_peer *list = arena_array(session->arena, count, sizeof *list);
 
     if (count == 0 || count > PEERS_MAX)
-        return error_set(err, STATUS_INVALID, "session.open: peers is no list of 1 to %d nodes",
+        return error_set(err, STATUS_INVALID, "session.open: peers is not a list of 1 to %d nodes",
                          PEERS_MAX);
     for (size_t i = 0; i < count; i++) {
         enum status status = fault_peer_read(json_array_get(peers, i), &list[i], err);
@@ -165,7 +167,7 @@ static enum status read_endpoint(struct session *session, const json_t *endpoint
                   &session->endpoint_port);
 
     if (status == STATUS_OK && !json_is_array(hosts))
-        status = error_set(err, STATUS_INVALID, "session.open: endpoint.hosts is no list");
+        status = error_set(err, STATUS_INVALID, "session.open: endpoint.hosts is not a list");
     if (status != STATUS_OK)
         return status;
     size_t count = json_array_size(hosts);
@@ -174,7 +176,8 @@ static enum status read_endpoint(struct session *session, const json_t *endpoint
         const char *name = json_string_value(json_array_get(hosts, i));
         const struct fault_peer *peer = name == NULL ? NULL : session_peer(session, name);
         if (peer == NULL)
-            return error_set(err, STATUS_INVALID, "session.open: endpoint host '%s' is no peer",
+            return error_set(err, STATUS_INVALID,
+                             "session.open: endpoint host '%s' is not among the peers",
                              name == NULL ? "?" : name);
         list[i] = *peer;
     }
@@ -217,12 +220,14 @@ static enum status read_users(struct session_database *database, const json_t *s
 static enum status check_database(const struct session_database *database, struct error *err)
 {
     if (database->version < 10 || database->version > 99)
-        return error_set(err, STATUS_INVALID, "session.open: database.version %d",
+        return error_set(err, STATUS_INVALID, "session.open: invalid database.version %d",
                          database->version);
     if (database->port < 1 || database->port > UINT16_MAX)
-        return error_set(err, STATUS_INVALID, "session.open: database.port %d", database->port);
+        return error_set(err, STATUS_INVALID, "session.open: invalid database.port %d",
+                         database->port);
     if (database->data[0] != '/' || database->bin[0] != '/')
-        return error_set(err, STATUS_INVALID, "session.open: database.data and bin are absolute");
+        return error_set(err, STATUS_INVALID,
+                         "session.open: database.data and database.bin must be absolute paths");
     return STATUS_OK;
 }
 
@@ -315,7 +320,7 @@ static enum status read_session(struct session *session, const struct parts *par
 static enum status make_folder(const char *path, struct error *err)
 {
     if (mkdir(path, 0700) != 0 && errno != EEXIST)
-        return error_system(err, "creating folder %s", path);
+        return error_system(err, "could not create directory %s", path);
     return STATUS_OK;
 }
 

@@ -26,7 +26,8 @@ enum {
 enum status fault_check_uid(const char *uid, struct error *err)
 {
     if (!journal_uid_valid(uid))
-        return error_set(err, STATUS_INVALID, "uid '%.64s': 1 to 40 of a-z, 0-9 and '-'", uid);
+        return error_set(err, STATUS_INVALID,
+                         "invalid uid '%.64s': use 1 to 40 characters of a-z, 0-9 and '-'", uid);
     return STATUS_OK;
 }
 
@@ -49,7 +50,9 @@ enum status fault_check_supported(const struct fault *fault, const struct fault_
     if (fault->executor == EXECUTE_POWER && context->power == NULL) {
         error_set(err, STATUS_UNSUPPORTED, "node %s has no power driver for %s", context->node,
                   fault->name);
-        error_hint(err, "Name a node with role 'power' and the programs under 'power'.");
+        error_hint(
+            err,
+            "In the topology, set the commands under 'power' and give one node the role 'power'.");
         return STATUS_UNSUPPORTED;
     }
     return fault->supported == NULL ? STATUS_OK : fault->supported(context, params, err);
@@ -60,11 +63,12 @@ enum status fault_check_supported(const struct fault *fault, const struct fault_
 static enum status check_hold(const struct fault_order *order, struct error *err)
 {
     if (order->hold_ms < 0)
-        return error_set(err, STATUS_INVALID, "hold_ms %" PRId64, order->hold_ms);
+        return error_set(err, STATUS_INVALID, "hold_ms must not be negative: %" PRId64,
+                         order->hold_ms);
     if (order->fault->holds && order->hold_ms == 0) {
-        error_set(err, STATUS_INVALID, "%s holds until it is undone and needs hold_ms",
+        error_set(err, STATUS_INVALID, "%s stays active until it is undone, so it needs hold_ms",
                   order->fault->name);
-        error_hint(err, "Give the step a 'for:'.");
+        error_hint(err, "Set the step's duration with 'for:'.");
         return STATUS_INVALID;
     }
     return STATUS_OK;
@@ -98,17 +102,18 @@ static enum status open_record(const struct fault_order *order, const json_t *js
     char request[128];
 
     if (text == NULL)
-        return error_set(err, STATUS_INTERNAL, "a record that is no JSON");
+        return error_set(err, STATUS_INTERNAL, "could not encode the fault record as JSON");
     if (strlen(text) > JOURNAL_RECORD_MAX)
-        return error_set(err, STATUS_REFUSED, "the record has %zu bytes; at most %d are allowed",
-                         strlen(text), JOURNAL_RECORD_MAX);
+        return error_set(err, STATUS_REFUSED,
+                         "the fault record has %zu bytes; at most %d are allowed", strlen(text),
+                         JOURNAL_RECORD_MAX);
     if (order->hold_ms > 0)
         lease_ms = smaller(lease_ms, order->hold_ms + ahead_ms(order));
     snprintf(request, sizeof request, "open %s %" PRId64 " %zu", order->uid, lease_ms,
              strlen(text));
     enum status status = guardian_ask(guardian, request, text, order->deadline_ns, NULL, err);
     if (status == STATUS_CONFLICT)
-        error_hint(err, "Undo the first before the second begins.");
+        error_hint(err, "Undo the active fault before injecting this one.");
     return status;
 }
 
@@ -128,9 +133,9 @@ static enum status give_up(const struct fault_order *order, struct guardian_conn
 {
     struct error undo_error;
 
-    error_context(err, "injecting %s", order->fault->name);
+    error_context(err, "could not inject %s", order->fault->name);
     if (ask(order, guardian, "undo", "", &undo_error) != STATUS_OK)
-        error_detail(err, "and undoing it failed so far: %s", undo_error.message);
+        error_detail(err, "the fault could not be undone yet either: %s", undo_error.message);
     return err == NULL ? STATUS_FAILED : err->code;
 }
 
@@ -296,7 +301,7 @@ enum status fault_inject(const struct fault_order *given_order, const json_t *pa
     if (status == STATUS_OK)
         status = check_hold(&order, err);
     if (status == STATUS_OK && order.at_ns > deadline_in_ms(AHEAD_MS))
-        status = error_set(err, STATUS_INVALID, "at_ns is more than %d ms ahead", AHEAD_MS);
+        status = error_set(err, STATUS_INVALID, "at_ns is more than %d ms in the future", AHEAD_MS);
     if (status != STATUS_OK)
         return status;
     if (order.hold_ms == 0 && order.fault->reversible)

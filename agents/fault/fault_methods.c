@@ -26,7 +26,7 @@ static enum status find_fault(const char *name, const struct fault **ret_fault, 
 {
     *ret_fault = fault_find(name);
     if (*ret_fault == NULL)
-        return error_set(err, STATUS_NOT_FOUND, "no fault '%.64s'", name);
+        return error_set(err, STATUS_NOT_FOUND, "unknown fault '%.64s'", name);
     return STATUS_OK;
 }
 
@@ -103,7 +103,8 @@ static enum status fault_witness(const struct method_call *call, json_t **ret_re
     if (status != STATUS_OK)
         return status;
     if (fault->witness == NULL)
-        return error_set(err, STATUS_UNSUPPORTED, "%s has no witness", fault->name);
+        return error_set(err, STATUS_UNSUPPORTED, "%s cannot be observed from another node",
+                         fault->name);
     status =
         current_context(arena, call, json_text(call->params, "uid", ""), &power, &context, err);
     if (status == STATUS_OK)

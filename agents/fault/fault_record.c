@@ -143,7 +143,7 @@ enum status fault_context_read(struct arena *arena, const json_t *json, const ch
     };
 
     if (context.node == NULL || context.control_address == NULL)
-        return error_set(err, STATUS_INVALID, "a record without node or control_address");
+        return error_set(err, STATUS_INVALID, "the fault record has no node or control_address");
     enum status status = read_peers(arena, peers, &context, err);
     if (status == STATUS_OK)
         status = fault_ha_read(arena, json_object_get(json, "ha"), &context.ha, err);
@@ -200,11 +200,12 @@ enum status fault_record_read(struct arena *arena, const json_t *json, int64_t d
     if (status != STATUS_OK)
         return status;
     if (version != RECORD_VERSION)
-        return error_set(err, STATUS_INVALID, "record %s: version %d is not known", record.uid,
+        return error_set(err, STATUS_INVALID, "fault record %s: unknown version %d", record.uid,
                          version);
     record.fault = fault_find(name);
     if (record.fault == NULL)
-        return error_set(err, STATUS_NOT_FOUND, "record %s: no fault '%s'", record.uid, name);
+        return error_set(err, STATUS_NOT_FOUND, "fault record %s: unknown fault '%s'", record.uid,
+                         name);
     *ret_record = record;
     /* in place: the context points to the power driver beside it */
     return fault_context_read(arena, context, record.uid, deadline_ns, &ret_record->power,
@@ -249,7 +250,7 @@ enum status fault_history_find(const char *state_folder, const char *uid,
     struct journal_damage damage;
 
     if (fd < 0)
-        return error_system(err, "opening %s", path);
+        return error_system(err, "could not open %s", path);
     enum status status = journal_read(fd, look_at, &search, &damage, err);
     if (status != STATUS_OK)
         return status;
@@ -274,7 +275,7 @@ enum status fault_observe_until(const struct fault_record *record, enum effect w
         enum status status = record->fault->observe(&record->context, record->record, &now, err);
         if (status != STATUS_OK) {
             json_decref(seen.numbers);
-            return error_context(err, "observing %s", record->fault->name);
+            return error_context(err, "could not observe %s", record->fault->name);
         }
         json_decref(seen.numbers);
         seen = now;

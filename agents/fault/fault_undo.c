@@ -23,11 +23,11 @@ static enum status read_input(struct buffer *input, struct error *err)
 
     while ((count = read(STDIN_FILENO, chunk, sizeof chunk)) != 0) {
         if (count < 0 && errno != EINTR)
-            return error_system(err, "reading the record");
+            return error_system(err, "could not read the fault record");
         if (count > 0)
             buffer_append(input, chunk, (size_t) count);
     }
-    return input->overflow ? error_set(err, STATUS_INVALID, "a record that is too long")
+    return input->overflow ? error_set(err, STATUS_INVALID, "the fault record is too long")
                            : STATUS_OK;
 }
 
@@ -46,7 +46,7 @@ static enum status undo(const struct fault_record *record, struct observation *r
     enum status status = record->fault->undo(&record->context, record->record, err);
 
     if (status != STATUS_OK)
-        return error_context(err, "undoing %s", record->fault->name);
+        return error_context(err, "could not undo %s", record->fault->name);
     int64_t deadline_ns = must_be_gone(record->fault) ? deadline_in_ms(GONE_MS) : clock_boot_ns();
     struct fault_record after = *record;
     after.context.undone = true;
@@ -55,8 +55,9 @@ static enum status undo(const struct fault_record *record, struct observation *r
         ret_observation->effect == EFFECT_ABSENT)
         return status;
     json_decref(ret_observation->numbers);
-    return error_set(err, STATUS_FAILED, "%s is undone but still %s: %s", record->fault->name,
-                     effect_name(ret_observation->effect), ret_observation->text);
+    return error_set(err, STATUS_FAILED, "%s was undone, but its effect is still %s: %s",
+                     record->fault->name, effect_name(ret_observation->effect),
+                     ret_observation->text);
 }
 
 static enum status undo_input(struct observation *ret_observation, struct error *err)

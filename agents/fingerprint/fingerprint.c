@@ -105,7 +105,7 @@ static const struct {
     {"nft", fingerprint_nft},
     {"iptables", fingerprint_iptables},
     {"tc", fingerprint_tc},
-    {"control groups", fingerprint_cgroups},
+    {"cgroups", fingerprint_cgroups},
     {"sysctls", fingerprint_sysctls},
     {"files", fingerprint_files},
     {"open records", section_open_records},
@@ -136,7 +136,7 @@ static enum status read_kept(const char *path, json_t **ret_kept, struct error *
     if (access(path, F_OK) != 0 || json_read_file(path, ret_kept, &why) == STATUS_OK)
         return STATUS_OK;
     error_set(err, why.code, "%s: %s", path, why.message);
-    return error_hint(err, "Remove that file to take the node as it is."), why.code;
+    return error_hint(err, "Remove that file to accept the node's current state."), why.code;
 }
 
 /* One of another run stays: what that run left must not become what a later one compares with. */
@@ -181,7 +181,7 @@ enum status node_forget(const struct method_call *call, json_t **ret_result, str
         return status;
     bool meant = kept != NULL && (of == NULL || strcmp(json_text(kept, "run", ""), of) == 0);
     if (meant && unlink(path) != 0 && errno != ENOENT)
-        return error_system(err, "removing %s", path);
+        return error_system(err, "could not remove %s", path);
     *ret_result = json_pack("{s:b}", "forgotten", meant);
     return STATUS_OK;
 }

@@ -112,7 +112,7 @@ enum status fingerprint_processes(const struct method_call *call, json_t *finger
     bool own_only = call->session == NULL || !call->session->is_database;
 
     if (folder == NULL)
-        return error_system(err, "opening /proc");
+        return error_system(err, "could not open /proc");
     while ((entry = readdir(folder)) != NULL) {
         OWNED_ARENA struct arena *arena = arena_new();
         pid_t pid = (pid_t) strtol(entry->d_name, NULL, 10);

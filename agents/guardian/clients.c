@@ -41,7 +41,7 @@ enum status clients_listen(struct guardian *guardian, struct error *err)
         guardian->clients[i].fd = guardian->clients[i].pidfd = -1;
     guardian->listen_fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (guardian->listen_fd < 0)
-        return error_system(err, "making a socket");
+        return error_system(err, "could not create a socket");
     /* the state folder's name may be longer than an address can be */
     snprintf(address.sun_path, sizeof address.sun_path, "/proc/self/fd/%d/%s", guardian->folder_fd,
              socket_name);
@@ -50,7 +50,7 @@ enum status clients_listen(struct guardian *guardian, struct error *err)
     int result = bind(guardian->listen_fd, (struct sockaddr *) &address, sizeof address);
     umask(before);
     if (result != 0 || listen(guardian->listen_fd, BACKLOG) != 0)
-        return error_system(err, "listening on %s/%s", guardian->options.state, socket_name);
+        return error_system(err, "could not listen on %s/%s", guardian->options.state, socket_name);
     return STATUS_OK;
 }
 
@@ -91,8 +91,8 @@ static void drop(struct guardian *guardian, struct client *client)
     *client = (struct client){.fd = -1, .pidfd = -1};
     struct record *record = injecting[0] == '\0' ? NULL : records_find(guardian, injecting);
     if (record != NULL && (record->state == RECORD_OPENING || record->state == RECORD_ARMED)) {
-        say("fault %s (%s): its injector has gone before it was injected; undoing", record->uid,
-            record->fault);
+        say("fault %s (%s): the injecting process exited before it finished; undoing the fault",
+            record->uid, record->fault);
         record_undo(guardian, record, "death");
     }
 }
@@ -274,7 +274,7 @@ static bool parse_lease(struct client *client, const char *word, int64_t *ret_le
 {
     if (parse_number(word, INT32_MAX, ret_lease_ms))
         return true;
-    answer(client, "error '%.40s' is no lease in ms", word);
+    answer(client, "error '%.40s' is not a valid lease in ms", word);
     return false;
 }
 
@@ -309,8 +309,8 @@ static void request_open(struct guardian *guardian, struct client *client,
     }
     if (client->injecting[0] != '\0' || client->pidfd < 0) {
         answer(client, "error %s",
-               client->pidfd < 0 ? "the process at this connection cannot be named"
-                                 : "this connection has an open fault already");
+               client->pidfd < 0 ? "could not identify the process on this connection"
+                                 : "this connection already has an open fault");
         return;
     }
     /* the injector's death is waited for, so the record gets a descriptor of its own */
@@ -503,7 +503,7 @@ static bool take_request(struct guardian *guardian, struct client *client)
         return false;
     size_t length = end == NULL ? sizeof line : (size_t) (end - client->input);
     if (length >= sizeof line) {
-        refuse(client, "a request that is too long");
+        refuse(client, "the request is too long");
         return false;
     }
     memcpy(line, client->input, length);
@@ -511,7 +511,7 @@ static bool take_request(struct guardian *guardian, struct client *client)
     int found = find_request(&request, split(line, &request));
     if (found < 0 || (requests[found].body &&
                       !parse_number(request.words[3], JOURNAL_RECORD_MAX, &body_length))) {
-        refuse(client, found < 0 ? "no such request" : "a record that is too long");
+        refuse(client, found < 0 ? "unknown request" : "the fault record is too long");
         return false;
     }
     if (client->input_length < length + 1 + (size_t) body_length)

@@ -121,7 +121,7 @@ static void on_signal(struct guardian *g, void *object, short events)
     (void) events;
     if (read(g->signal_fd, &info, sizeof info) != (ssize_t) sizeof info || g->stopping)
         return;
-    say("signal %u: stopping the agent and undoing what is open", info.ssi_signo);
+    say("received signal %u: stopping the agent and undoing all open faults", info.ssi_signo);
     g->stopping = true;
     supervise_stop(g);
 }
@@ -162,10 +162,10 @@ static void turn(struct guardian *g)
 static void protect_self(void)
 {
     if (mlockall(MCL_CURRENT | MCL_FUTURE) != 0)
-        say("memory is not locked: %s", strerror(errno));
+        say("could not lock memory: %s", strerror(errno));
     /* without CAP_SYS_RESOURCE nothing below the inherited value is allowed */
     if (!own_oom_score_set(-1000) && !own_oom_score_set(0))
-        say("the OOM killer's score is not lowered: %s", strerror(errno));
+        say("could not lower the OOM score: %s", strerror(errno));
 }
 
 static enum status lock_journal(struct guardian *g, struct error *err)
@@ -175,9 +175,9 @@ static enum status lock_journal(struct guardian *g, struct error *err)
     /* an earlier guardian's writer may still be waiting for the disk */
     while (flock(g->journal_fd, LOCK_EX | LOCK_NB) != 0) {
         if (errno != EWOULDBLOCK && errno != EINTR)
-            return error_system(err, "locking the journal");
+            return error_system(err, "could not lock the journal");
         if (deadline_passed(deadline_ns))
-            return error_set(err, STATUS_CONFLICT, "another guardian uses folder %s",
+            return error_set(err, STATUS_CONFLICT, "another guardian is using directory %s",
                              g->options.state);
         poll(NULL, 0, LOCK_RETRY_MS);
     }
@@ -189,16 +189,16 @@ static enum status open_state(struct guardian *g, struct error *err)
     const char *folder = g->options.state;
 
     if (mkdir(folder, 0700) != 0 && errno != EEXIST)
-        return error_system(err, "creating folder %s", folder);
+        return error_system(err, "could not create directory %s", folder);
     g->folder_fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (g->folder_fd < 0)
-        return error_system(err, "opening folder %s", folder);
+        return error_system(err, "could not open directory %s", folder);
     g->journal_fd = openat(g->folder_fd, "journal", O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
     if (g->journal_fd < 0)
-        return error_system(err, "opening %s/journal", folder);
+        return error_system(err, "could not open %s/journal", folder);
     /* the journal's name must be durable before what it says is */
     if (fsync(g->folder_fd) != 0)
-        return error_system(err, "syncing folder %s", folder);
+        return error_system(err, "could not sync directory %s", folder);
     return lock_journal(g, err);
 }
 
@@ -213,7 +213,7 @@ static enum status open_signals(struct guardian *g, struct error *err)
     sigprocmask(SIG_BLOCK, &signals, NULL);
     g->signal_fd = signalfd(-1, &signals, SFD_CLOEXEC);
     if (g->signal_fd < 0)
-        return error_system(err, "making a signalfd");
+        return error_system(err, "could not create a signalfd");
     return STATUS_OK;
 }
 
@@ -264,8 +264,8 @@ int main(int argc, char **argv)
     struct error err;
 
     if (!parse_options(argc, argv, &guardian.options)) {
-        dprintf(STDERR_FILENO, "usage: ordeal-guardian --state FOLDER --ordeald FILE "
-                               "[--undo-timeout MS] -- AGENT-ARGUMENT...\n");
+        dprintf(STDERR_FILENO, "usage: ordeal-guardian --state DIR --ordeald FILE [--undo-timeout "
+                               "MS] -- AGENT-ARGUMENT...\n");
         return EXIT_USAGE;
     }
     protect_self();
@@ -277,7 +277,7 @@ int main(int argc, char **argv)
         turn(&guardian);
     size_t left = records_count(&guardian);
     if (left > 0)
-        say("%zu faults are still open; the next start tries again", left);
+        say("%zu faults are still open; the guardian will undo them at its next start", left);
     writer_stop(&guardian);
     unlinkat(guardian.folder_fd, "guardian.sock", 0);
     return left == 0 ? EXIT_SUCCESS : EXIT_FAILURE;

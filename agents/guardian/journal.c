@@ -101,14 +101,14 @@ enum status journal_parse(const char *text, size_t length, struct journal_line *
     char prefix[PREFIX_LENGTH + 1];
 
     if (length <= PREFIX_LENGTH || memcmp(text, "1 ", 2) != 0)
-        return error_set(err, STATUS_INVALID, "no line of a journal of version 1");
+        return error_set(err, STATUS_INVALID, "the line is not in journal format version 1");
     const char *body = text + PREFIX_LENGTH;
     size_t body_length = length - PREFIX_LENGTH;
     snprintf(prefix, sizeof prefix, "1 %08" PRIx32 " ", crc32c(body, body_length));
     if (memcmp(text, prefix, PREFIX_LENGTH) != 0)
-        return error_set(err, STATUS_INVALID, "a line with a wrong checksum");
+        return error_set(err, STATUS_INVALID, "the line has a wrong checksum");
     if (!parse_body(body, body + body_length, &line))
-        return error_set(err, STATUS_INVALID, "a line of an unknown form");
+        return error_set(err, STATUS_INVALID, "the line has an unknown format");
     *ret_line = line;
     return STATUS_OK;
 }
@@ -119,16 +119,17 @@ static enum status read_whole(int fd, char **ret_text, size_t *ret_length, struc
     size_t length = 0;
 
     if (fstat(fd, &info) != 0)
-        return error_system(err, "looking at the journal");
+        return error_system(err, "could not stat the journal");
     char *text = malloc((size_t) info.st_size + 1);
     if (text == NULL)
-        return error_system(err, "reading the journal of %lld bytes", (long long) info.st_size);
+        return error_system(err, "could not read the journal (%lld bytes)",
+                            (long long) info.st_size);
     while (length < (size_t) info.st_size) {
         ssize_t count = pread(fd, text + length, (size_t) info.st_size - length, (off_t) length);
         if (count < 0 && errno == EINTR)
             continue;
         if (count < 0) {
-            error_system(err, "reading the journal");
+            error_system(err, "could not read the journal");
             free(text);
             return STATUS_SYSTEM;
         }

@@ -18,7 +18,7 @@ static const char lever_name[] = "halt";
 static void pull(struct guardian *guardian)
 {
     if (!guardian->halted)
-        say("the lever is pulled: what is active is undone, and nothing new begins");
+        say("emergency stop: undoing all active faults and rejecting new ones");
     guardian->halted = true;
     clients_lever(guardian, "pulled");
     records_undo_all(guardian, "lever");
@@ -27,7 +27,7 @@ static void pull(struct guardian *guardian)
 static void release(struct guardian *guardian)
 {
     if (guardian->halted)
-        say("the lever is released");
+        say("emergency stop released");
     guardian->halted = false;
     clients_lever(guardian, "released");
 }
@@ -43,7 +43,7 @@ static void look(struct guardian *guardian)
 /* Without its watch the lever would be pulled in vain: then nothing new begins either. */
 static void lose(struct guardian *guardian, const char *why)
 {
-    say("the lever cannot be watched, so that no fault may begin: %s", why);
+    say("could not watch the emergency stop file, so new faults are rejected: %s", why);
     if (guardian->lever_fd >= 0)
         close(guardian->lever_fd);
     guardian->lever_fd = -1;
@@ -54,7 +54,7 @@ static void heed(struct guardian *guardian, const struct inotify_event *event)
     if ((event->mask & IN_Q_OVERFLOW) != 0)
         look(guardian);
     else if ((event->mask & IN_IGNORED) != 0)
-        lose(guardian, "the state folder is gone");
+        lose(guardian, "the state directory was removed");
     else if (event->len == 0 || strcmp(event->name, lever_name) != 0)
         return;
     else if ((event->mask & (IN_CREATE | IN_MOVED_TO)) != 0)
@@ -110,7 +110,8 @@ const char *lever_refusal(struct guardian *guardian)
 {
     take_events(guardian);
     if (guardian->halted)
-        return "this node is halted";
-    return guardian->lever_fd < 0 ? "the lever of this node cannot be watched; its log says why"
+        return "the emergency stop is active on this node";
+    return guardian->lever_fd < 0 ? "the guardian cannot watch this node's emergency stop file; "
+                                    "see its log for the reason"
                                   : NULL;
 }

@@ -55,15 +55,17 @@ static enum status check_record(const char *uid, const char *text, struct error 
     char inside[JOURNAL_UID_SIZE], name[NAME_SIZE];
 
     if (!journal_uid_valid(uid))
-        return error_set(err, STATUS_INVALID, "a uid is 1 to 40 of a-z, 0-9 and '-'");
+        return error_set(err, STATUS_INVALID,
+                         "a uid must have 1 to 40 characters of a-z, 0-9 and '-'");
     for (const char *c = text; *c != '\0'; c++)
         if ((unsigned char) *c < ' ')
-            return error_set(err, STATUS_INVALID, "a record is one line of JSON");
+            return error_set(err, STATUS_INVALID, "a fault record must be one line of JSON");
     if (!member_is_object(text) || !member_text(text, "uid", inside, sizeof inside) ||
         strcmp(inside, uid) != 0 || !member_text(text, "run", name, sizeof name) ||
         strchr(name, ' ') != NULL || !member_text(text, "fault", name, sizeof name) ||
         strchr(name, ' ') != NULL)
-        return error_set(err, STATUS_INVALID, "a record has members uid, run and fault");
+        return error_set(err, STATUS_INVALID,
+                         "a fault record must have the keys uid, run and fault");
     return STATUS_OK;
 }
 
@@ -89,12 +91,12 @@ static struct record *add_record(struct guardian *guardian, const char *uid, con
     struct record *record = free_slot(guardian);
 
     if (record == NULL) {
-        error_set(err, STATUS_REFUSED, "%d faults are open already", RECORDS_MAX);
+        error_set(err, STATUS_REFUSED, "%d faults are already open", RECORDS_MAX);
         return NULL;
     }
     if (asprintf(&record->text, "%.*s", (int) length, text) < 0) {
         record->text = NULL;
-        error_system(err, "keeping a record of %zu bytes", length);
+        error_system(err, "could not allocate a fault record of %zu bytes", length);
         return NULL;
     }
     snprintf(record->uid, sizeof record->uid, "%s", uid);
@@ -147,9 +149,9 @@ static enum status empty_journal(struct guardian *guardian, struct error *err)
     struct stat info;
 
     if (fstat(guardian->journal_fd, &info) != 0)
-        return error_system(err, "looking at the journal");
+        return error_system(err, "could not stat the journal");
     if (info.st_size > HISTORY_MAX && ftruncate(guardian->journal_fd, 0) != 0)
-        return error_system(err, "emptying the journal");
+        return error_system(err, "could not truncate the journal");
     return STATUS_OK;
 }
 
@@ -164,14 +166,14 @@ enum status records_replay(struct guardian *guardian, struct error *err)
     if (status != STATUS_OK)
         return status;
     if (damage.lines > 0)
-        say("the journal has %zu damaged lines, which were skipped; the last: %s", damage.lines,
+        say("skipped %zu damaged lines of the journal; last error: %s", damage.lines,
             damage.last.message);
     if (damage.lines == 0 && records_count(guardian) == 0)
         status = empty_journal(guardian, err);
     if (status != STATUS_OK)
         return status;
     if (replay.failed)
-        return error_set(err, STATUS_INVALID, "the journal: %s", replay.error.message);
+        return error_set(err, STATUS_INVALID, "journal: %s", replay.error.message);
     for (int i = 0; i < RECORDS_MAX; i++)
         if (guardian->records[i].state != RECORD_FREE)
             record_undo(guardian, &guardian->records[i], guardian->records[i].who);
@@ -196,7 +198,8 @@ static enum status check_exclusion(const struct guardian *guardian, const char *
     if (!member_is_there(text, "excludes"))
         return STATUS_OK;
     if (!member_text(text, "excludes", excludes, sizeof excludes))
-        return error_set(err, STATUS_INVALID, "a record's excludes is a plain text of at most %d",
+        return error_set(err, STATUS_INVALID,
+                         "'excludes' in a fault record must be a plain string of at most %d bytes",
                          NAME_SIZE - 1);
     if (excludes[0] == '\0')
         return STATUS_OK;
@@ -204,7 +207,7 @@ static enum status check_exclusion(const struct guardian *guardian, const char *
     for (int i = 0; i < RECORDS_MAX; i++) {
         const struct record *other = &guardian->records[i];
         if (other->state != RECORD_FREE && strcmp(other->excludes, excludes) == 0)
-            return error_set(err, STATUS_CONFLICT, "%s excludes %s, which is %s (%s)", fault,
+            return error_set(err, STATUS_CONFLICT, "%s conflicts with %s, which is %s (%s)", fault,
                              other->fault, state_names[other->state], other->uid);
     }
     return STATUS_OK;
@@ -216,7 +219,7 @@ enum status records_open(struct guardian *guardian, const char *uid, int64_t lea
     struct record *record = NULL;
 
     if (records_find(guardian, uid) != NULL)
-        return error_set(err, STATUS_EXISTS, "fault %s is open already", uid);
+        return error_set(err, STATUS_EXISTS, "fault %s is already open", uid);
     enum status status = check_record(uid, text, err);
     if (status == STATUS_OK)
         status = check_exclusion(guardian, text, err);
@@ -323,7 +326,7 @@ static void opened(struct guardian *guardian, struct record *record, int errnum)
 {
     if (errnum != 0) {
         char reason[REASON_SIZE];
-        snprintf(reason, sizeof reason, "writing the journal: %s", strerror(errnum));
+        snprintf(reason, sizeof reason, "could not write the journal: %s", strerror(errnum));
         say("fault %s: %s", record->uid, reason);
         clients_opened(guardian, record, reason);
         record_free(record);
@@ -343,7 +346,7 @@ static void closed(struct guardian *guardian, struct record *record, int errnum)
         char reason[REASON_SIZE];
         /* over, but a start after this would not know: it stays visible until the journal says so
          */
-        snprintf(reason, sizeof reason, "writing the journal: %s", strerror(errnum));
+        snprintf(reason, sizeof reason, "could not write the journal: %s", strerror(errnum));
         forget_injector(record); /* who says that it is over is at work no more */
         undo_failed(guardian, record, reason);
         return;
@@ -420,7 +423,7 @@ void records_tick(struct guardian *guardian, int64_t now_ns)
         struct record *record = &guardian->records[i];
         bool held = record->state == RECORD_ARMED || record->state == RECORD_INJECTED;
         if (held && now_ns >= record->deadline_ns) {
-            say("fault %s (%s): its lease has lapsed; undoing", record->uid, record->fault);
+            say("fault %s (%s): lease expired; undoing the fault", record->uid, record->fault);
             record_undo(guardian, record, "lease");
         } else if (record->state == RECORD_UNDOING)
             undo_tick(guardian, record, now_ns);

@@ -27,7 +27,7 @@ static _Noreturn void run_agent(const struct guardian *guardian)
         memcpy(argv + 2, arguments, count * sizeof *argv);
         execv(argv[0], argv);
     }
-    say("executing %s: %s", guardian->options.ordeald, strerror(errno));
+    say("could not execute %s: %s", guardian->options.ordeald, strerror(errno));
     _exit(127);
 }
 
@@ -42,16 +42,16 @@ static void start_agent(struct guardian *guardian)
         guardian->agent.pid = pid;
         return;
     }
-    say("starting the agent: %s", strerror(errno));
+    say("could not start the agent: %s", strerror(errno));
     guardian->agent_retry_ns = deadline_in_ms(BACKOFF_MAX_MS);
 }
 
 static void report_end(int status)
 {
     if (WIFSIGNALED(status))
-        say("the agent was ended by signal %d", WTERMSIG(status));
+        say("the agent was terminated by signal %d", WTERMSIG(status));
     else
-        say("the agent exited with %d", WEXITSTATUS(status));
+        say("the agent exited with code %d", WEXITSTATUS(status));
 }
 
 static void on_agent_dead(struct guardian *guardian, void *object, short events)

@@ -22,7 +22,7 @@ static _Noreturn void run_helper(const struct guardian *guardian, int input, int
 
     if (dup2(input, 0) >= 0 && dup2(output, 1) >= 0)
         execv(argv[0], argv);
-    dprintf(output, "executing %s: %s\n", guardian->options.ordeald, strerror(errno));
+    dprintf(output, "could not execute %s: %s\n", guardian->options.ordeald, strerror(errno));
     _exit(127);
 }
 
@@ -35,7 +35,7 @@ void undo_failed(struct guardian *guardian, struct record *record, const char *r
     snprintf(record->said, sizeof record->said, "%s", reason);
     record->state = RECORD_FAILED;
     record->retry_ns = deadline_in_ms(pause_ms < RETRY_MAX_MS ? pause_ms : RETRY_MAX_MS);
-    say("fault %s (%s): undoing failed at attempt %u, again in %lld ms: %s", record->uid,
+    say("fault %s (%s): undo attempt %u failed, retrying in %lld ms: %s", record->uid,
         record->fault, record->attempts, (long long) deadline_left_ms(record->retry_ns), reason);
     clients_changed(guardian, record);
 }
@@ -64,11 +64,11 @@ void undo_start(struct guardian *guardian, struct record *record)
 
     record->attempts++;
     if (pipe2(input, O_CLOEXEC) != 0) {
-        start_failed(guardian, record, "making a pipe");
+        start_failed(guardian, record, "could not create a pipe");
         return;
     }
     if (pipe2(output, O_CLOEXEC) != 0) {
-        start_failed(guardian, record, "making a pipe");
+        start_failed(guardian, record, "could not create a pipe");
         close(input[0]), close(input[1]);
         return;
     }
@@ -77,7 +77,7 @@ void undo_start(struct guardian *guardian, struct record *record)
     if (pid == 0)
         run_helper(guardian, input[0], output[1]);
     if (pid < 0)
-        start_failed(guardian, record, "starting the undo helper");
+        start_failed(guardian, record, "could not start the undo helper");
     close(input[0]), close(input[1]), close(output[1]);
     if (pid < 0) {
         close(output[0]);
@@ -136,10 +136,11 @@ static void on_helper_dead(struct guardian *guardian, void *object, short events
         return;
     }
     if (WIFSIGNALED(status))
-        snprintf(reason, sizeof reason, "the helper was ended by signal %d", WTERMSIG(status));
+        snprintf(reason, sizeof reason, "the undo helper was terminated by signal %d",
+                 WTERMSIG(status));
     else
         snprintf(reason, sizeof reason, "%s",
-                 record->said[0] != '\0' ? record->said : "the helper did not say why");
+                 record->said[0] != '\0' ? record->said : "the undo helper gave no reason");
     undo_failed(guardian, record, reason);
 }
 
@@ -155,8 +156,7 @@ void undo_tick(struct guardian *guardian, struct record *record, int64_t now_ns)
     (void) guardian;
     if (now_ns < record->helper_deadline_ns)
         return;
-    say("fault %s (%s): the undo helper is over its deadline; killing it", record->uid,
-        record->fault);
+    say("fault %s (%s): the undo helper timed out; killing it", record->uid, record->fault);
     signal_child(&record->helper, SIGKILL);
     record->helper_deadline_ns = INT64_MAX;
 }

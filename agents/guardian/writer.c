@@ -92,7 +92,7 @@ enum status writer_start(struct guardian *guardian, struct error *err)
     int ends[2];
 
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0)
-        return error_system(err, "making a channel to the journal's writer");
+        return error_system(err, "could not create a socket pair for the journal writer");
     pid_t pid = fork_child(&guardian->writer.pidfd);
     if (pid == 0) {
         close(ends[0]);
@@ -101,7 +101,7 @@ enum status writer_start(struct guardian *guardian, struct error *err)
     close(ends[1]);
     if (pid < 0) {
         close(ends[0]);
-        return error_system(err, "starting the journal's writer");
+        return error_system(err, "could not start the journal writer");
     }
     guardian->writer.pid = pid;
     guardian->writer_fd = ends[0];
@@ -134,7 +134,7 @@ static void replace_writer(struct guardian *guardian)
 {
     struct error err;
 
-    say("the journal's writer died; starting another");
+    say("the journal writer exited; restarting it");
     close(guardian->writer_fd);
     guardian->writer_fd = -1;
     signal_child(&guardian->writer, SIGKILL);

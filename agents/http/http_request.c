@@ -42,7 +42,8 @@ static enum status check_request(const struct http_request *request, struct erro
     if (request->path[0] != '/' || !consists_of(request->path, LETTERS_AND_DIGITS "/-_"))
         return error_set(err, STATUS_INVALID, "'%s' is not a plain absolute path", request->path);
     if (request->port < 1 || request->port > PORT_MAX)
-        return error_set(err, STATUS_INVALID, "port %d is not in 1 to %d", request->port, PORT_MAX);
+        return error_set(err, STATUS_INVALID, "port %d is not between 1 and %d", request->port,
+                         PORT_MAX);
     if (request->timeout_ms < 1)
         return error_set(err, STATUS_INVALID, "timeout_ms must be at least 1");
     if ((request->user == NULL) != (request->password_file == NULL))
@@ -129,7 +130,7 @@ static enum status failed(CURLcode result, const char *problem, struct http_answ
     else if (result == CURLE_PEER_FAILED_VERIFICATION)
         answer->failure = "certificate";
     if (answer->body.overflow)
-        return error_set(err, STATUS_PROTOCOL, "the answer is longer than %d bytes",
+        return error_set(err, STATUS_PROTOCOL, "the response is longer than %d bytes",
                          HTTP_ANSWER_MAX);
     return error_set(err, result == CURLE_OPERATION_TIMEDOUT ? STATUS_TIMEOUT : STATUS_UNREACHABLE,
                      "%s", problem[0] != '\0' ? problem : curl_easy_strerror(result));
@@ -149,7 +150,7 @@ enum status http_request_send(const struct http_request *request, struct http_an
 
     answer->failure = "other";
     if (curl == NULL || headers == NULL || route == NULL)
-        return error_set(err, STATUS_FAILED, "libcurl cannot be initialised");
+        return error_set(err, STATUS_FAILED, "could not initialize libcurl");
     enum status status = request->user != NULL ? authenticate(curl, request, err) : STATUS_OK;
     if (status != STATUS_OK)
         return status;

@@ -125,17 +125,17 @@ static enum status make_file(struct ledger_writer *writer, const char *path,
 {
     writer->fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (writer->fd < 0)
-        return error_system(err, "creating ledger %s", path);
+        return error_system(err, "could not create ledger %s", path);
     errno = posix_fallocate(writer->fd, 0, LEDGER_HEADER_SIZE + FIRST_SIZE);
     if (errno != 0) {
-        error_system(err, "allocating %d bytes for ledger %s", LEDGER_HEADER_SIZE + FIRST_SIZE,
-                     path);
-        error_hint(err, "Make room on the volume of the agent's state folder.");
+        error_system(err, "could not allocate %d bytes for ledger %s",
+                     LEDGER_HEADER_SIZE + FIRST_SIZE, path);
+        error_hint(err, "Free some space on the volume that holds the agent's state directory.");
         return STATUS_SYSTEM;
     }
     ssize_t length = pwrite(writer->fd, header, sizeof(*header), 0);
     if (length != (ssize_t) sizeof(*header) || fsync(writer->fd) != 0)
-        return error_system(err, "writing the header of ledger %s", path);
+        return error_system(err, "could not write the header of ledger %s", path);
     return STATUS_OK;
 }
 
@@ -143,12 +143,12 @@ static enum status start_flusher(struct ledger_writer *writer, struct error *err
 {
     writer->notify = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (writer->notify < 0)
-        return error_system(err, "making an eventfd");
+        return error_system(err, "could not create an eventfd");
     writer->state = mmap(NULL, sizeof(*writer->state), PROT_READ | PROT_WRITE,
                          MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (writer->state == MAP_FAILED) {
         writer->state = NULL;
-        return error_system(err, "mapping the flusher's state");
+        return error_system(err, "could not map shared memory for the ledger's flush process");
     }
     atomic_store(&writer->state->written, LEDGER_HEADER_SIZE);
     atomic_store(&writer->state->durable, LEDGER_HEADER_SIZE);
@@ -186,7 +186,7 @@ enum status ledger_writer_open(const char *path, const struct ledger_header *hea
     if (status == STATUS_OK)
         status = start_flusher(writer, err);
     if (status == STATUS_OK && !map_next_window(writer))
-        status = error_system(err, "mapping ledger %s", path);
+        status = error_system(err, "could not map ledger %s", path);
     if (status != STATUS_OK) {
         release(writer);
         return status;
@@ -257,10 +257,10 @@ enum status ledger_writer_close(struct ledger_writer *writer, int64_t deadline_n
         status =
             error_set(err, STATUS_SYSTEM, "the last flush of the ledger failed: %s",
                       ledger_writer_failed(writer) != 0 ? strerror(ledger_writer_failed(writer))
-                                                        : "the process that flushes it is gone");
+                                                        : "the flush process has exited");
     if (status == STATUS_OK &&
         (ftruncate(writer->fd, (off_t) writer->position) != 0 || fsync(writer->fd) != 0))
-        status = error_system(err, "cutting the ledger to its length");
+        status = error_system(err, "could not truncate the ledger");
     release(writer);
     return status;
 }

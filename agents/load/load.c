@@ -192,7 +192,7 @@ static json_t *ended_file(const char *spool, const char *client_node, unsigned n
     snprintf(path, sizeof(path), "%s/%s", spool, name);
     if (ledger_open(path, &ledger, &err) != STATUS_OK)
         return ended_worker(name, false, err.message);
-    json_t *ended = ended_worker(name, ledger.ended, "the worker did not end in order");
+    json_t *ended = ended_worker(name, ledger.ended, "the worker did not exit cleanly");
     ledger_close(&ledger);
     return ended;
 }
@@ -265,12 +265,13 @@ static void on_worker_ended(void *argument, short events)
     process->ended = true;
     load->alive--;
     if (WIFSIGNALED(wait_status))
-        log_line(LOG_WARNING, "load worker %u was ended by signal %d", plan->number,
+        log_line(LOG_WARNING, "load worker %u was terminated by signal %d", plan->number,
                  WTERMSIG(wait_status));
     else if (counters->error[0] != '\0')
         log_line(LOG_WARNING, "load worker %u: %s", plan->number, counters->error);
     if (counters->problem[0] != '\0')
-        log_line(LOG_WARNING, "load worker %u, connecting: %s", plan->number, counters->problem);
+        log_line(LOG_WARNING, "load worker %u could not connect: %s", plan->number,
+                 counters->problem);
     finish_if_over(load);
 }
 
@@ -287,14 +288,15 @@ static enum status start_worker(struct load *load, size_t index, struct error *e
     int control = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 
     if (control < 0)
-        return error_system(err, "making an eventfd");
+        return error_system(err, "could not create an eventfd");
     process->load = load;
     process->order = (struct worker_order){
         .plan = &load->plan, .index = index, .shared = load->shared, .control = control};
     enum status status = process_fork(worker_main, &process->order, &process->process, err);
     if (status != STATUS_OK) {
         close(control);
-        return error_context(err, "starting load worker %u", load->plan.workers[index].number);
+        return error_context(err, "could not start load worker %u",
+                             load->plan.workers[index].number);
     }
     load->started++;
     load->alive++;
@@ -360,7 +362,7 @@ static enum status plan_session(struct load *load, const struct session *session
     enum status status = STATUS_OK;
 
     if (!session->has_database)
-        return error_set(err, STATUS_INVALID, "the topology has no database to load");
+        return error_set(err, STATUS_INVALID, "the topology has no database for the workload");
     plan->run = arena_strdup(load->arena, session->run);
     plan->client_node = arena_strdup(load->arena, session->node);
     plan->managed = session->endpoint_managed;
@@ -374,7 +376,7 @@ static enum status plan_session(struct load *load, const struct session *session
     for (size_t i = 0; i < session->endpoint_count; i++) {
         int node = load_plan_node(plan, session->endpoint[i].name);
         if (node < 0)
-            return error_set(err, STATUS_INVALID, "endpoint host %s is no node",
+            return error_set(err, STATUS_INVALID, "endpoint host %s is not a node of the topology",
                              session->endpoint[i].name);
         plan->endpoint[plan->endpoint_count++] = (uint16_t) node;
     }
@@ -387,7 +389,7 @@ static enum status make_shared(struct load *load, struct error *err)
                       MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 
     if (page == MAP_FAILED)
-        return error_system(err, "mapping the page of the load workers");
+        return error_system(err, "could not map shared memory for the load workers");
     load->shared = page;
     atomic_store(&load->shared->route, load->plan.route);
     return STATUS_OK;

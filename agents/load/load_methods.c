@@ -55,7 +55,8 @@ static enum status start(const struct method_call *call, json_t **ret_result, st
                                    .seed = (uint64_t) json_number(call->params, "seed", 1)};
 
     if (current != NULL && !load_is_orphan(current))
-        return error_set(err, STATUS_CONFLICT, "load runs already on %s", call->session->node);
+        return error_set(err, STATUS_CONFLICT, "the workload is already running on %s",
+                         call->session->node);
     if (current != NULL) { /* of a session that is over */
         load_kill(current);
         current = NULL;
@@ -65,7 +66,7 @@ static enum status start(const struct method_call *call, json_t **ret_result, st
     enum status status =
         load_start(call->agent, call->session, &request, on_end, NULL, &current, err);
     if (status != STATUS_OK)
-        return error_context(err, "starting load");
+        return error_context(err, "could not start the workload");
     follow_session(call->agent);
     *ret_result = json_pack("{s:o}", "files", load_files(current));
     return STATUS_OK;
@@ -78,7 +79,7 @@ static enum status route(const struct method_call *call, json_t **ret_result, st
 
     if (!call->session->endpoint_managed)
         return error_set(err, STATUS_INVALID,
-                         "the endpoint is not managed: clients try all its hosts");
+                         "the endpoint is not managed by Ordeal: clients try all of its hosts");
     if (host != NULL && session_peer(call->session, host) == NULL)
         return error_set(err, STATUS_INVALID, "no node \"%s\" in this topology", host);
     if (current != NULL && !load_is_orphan(current)) {

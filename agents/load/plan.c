@@ -24,33 +24,34 @@ enum {
 };
 
 static const struct param workload_params[] = {
-    {"kind", PARAM_CHOICE, .choices = "ledger", .fallback = "ledger", .help = "what it does"},
+    {"kind", PARAM_CHOICE, .choices = "ledger", .fallback = "ledger", .help = "kind of workload"},
     {"clients", PARAM_INTEGER, .fallback = "16", .minimum = 1, .maximum = LOAD_CLIENTS_MAX,
-     .help = "connections that write at the same time"},
+     .help = "number of connections that write concurrently"},
     {"rate", PARAM_RATE, .fallback = "100/s", .minimum = 0, .maximum = 1000000,
-     .help = "transactions a second of all clients; 0: as many as possible"},
+     .help = "transactions per second across all clients; 0 means unlimited"},
     {"rows", PARAM_INTEGER, .fallback = "1", .minimum = 1, .maximum = 1000,
-     .help = "rows that a transaction inserts"},
+     .help = "rows inserted per transaction"},
     {"payload", PARAM_SIZE, .fallback = "64B", .minimum = 0, .maximum = 1048576,
-     .help = "bytes of text in a row"},
+     .help = "bytes of text per row"},
     {"first_client", PARAM_INTEGER, .fallback = "1", .minimum = 1,
      .maximum = LOAD_FIRST_PROBE - LOAD_CLIENTS_MAX, .help = "number of the first client"},
     {"drain", PARAM_DURATION, .fallback = "5s", .minimum = 0, .maximum = 600000,
-     .help = "at the end, how long to wait for what is in flight"},
+     .help = "how long to wait for transactions in flight when the workload stops"},
     {"commit_timeout", PARAM_DURATION, .fallback = "10s", .minimum = 100, .maximum = 3600000,
-     .help = "a commit without an answer is left, in doubt, after this"},
+     .help = "how long to wait for a commit before recording it as in doubt"},
     {0}};
 
 static const struct param probe_params[] = {
     {"interval_ms", PARAM_INTEGER, .fallback = "4", .minimum = 1, .maximum = 60000,
-     .help = "a write through the endpoint this often"},
+     .help = "interval between writes through the endpoint"},
     {"connections", PARAM_INTEGER, .fallback = "8", .minimum = 1, .maximum = 64,
-     .help = "warm connections to each host, which share these writes"},
+     .help = "warm connections per host, which share these writes"},
     {"direct_interval_ms", PARAM_INTEGER, .fallback = "20", .minimum = 1, .maximum = 60000,
-     .help = "a write to each database node this often"},
+     .help = "interval between direct writes to each database node"},
     {"first_client", PARAM_INTEGER, .fallback = "1000000", .minimum = LOAD_FIRST_PROBE,
      .maximum = 2000000000, .help = "number of the first probe"},
-    {"nodes", PARAM_NODES, .help = "database nodes to write to directly; absent: the endpoint's"},
+    {"nodes", PARAM_NODES,
+     .help = "database nodes to write to directly; default: the endpoint's hosts"},
     {0}};
 
 static enum status complete(const char *what, const struct param *params, const json_t *given,
@@ -111,9 +112,10 @@ static enum status plan_workload(struct load_plan *plan, const json_t *values, s
     uint32_t first = (uint32_t) json_number(values, "first_client", 0);
 
     if ((uint64_t) group.rows * (group.payload + 128) > LOAD_STATEMENT_MAX)
-        return error_set(err, STATUS_INVALID,
-                         "workload: %u rows of %u bytes make a statement of more than %d bytes",
-                         group.rows, group.payload, LOAD_STATEMENT_MAX);
+        return error_set(
+            err, STATUS_INVALID,
+            "workload: a statement with %u rows of %u bytes exceeds the limit of %d bytes",
+            group.rows, group.payload, LOAD_STATEMENT_MAX);
     plan->drain_ms = json_number(values, "drain", 0);
     plan->commit_timeout_ms = json_number(values, "commit_timeout", 0);
     while (group.offset < group.of) {
@@ -267,7 +269,7 @@ static enum status plan_route(struct load_plan *plan, const json_t *route, struc
     plan->route = host != NULL ? load_plan_node(plan, host) : -1;
     if (plan->route < 0)
         return error_set(err, STATUS_INVALID, "route: no node %s in this topology",
-                         host != NULL ? host : "(none named)");
+                         host != NULL ? host : "(not specified)");
     return STATUS_OK;
 }
 
@@ -294,7 +296,8 @@ enum status load_plan_fill(struct load_plan *plan, struct arena *arena,
             status = plan_probes(plan, values, last, err);
     }
     if (status == STATUS_OK && plan->worker_count == 0)
-        status = error_set(err, STATUS_INVALID, "neither a workload nor probes to start");
+        status = error_set(err, STATUS_INVALID,
+                           "nothing to start: the request has neither a workload nor probes");
     for (size_t i = 0; status == STATUS_OK && i < plan->worker_count; i++) {
         plan->workers[i].number = last + 1 + (unsigned) i;
         plan->workers[i].path = arena_printf(arena, "%s/%s-worker-%u.ledger", spool,

@@ -25,7 +25,7 @@ enum status resolver_open(struct resolver *resolver, struct error *err)
     int ends[2];
 
     if (pipe2(ends, O_CLOEXEC) != 0 || fcntl(ends[0], F_SETFL, O_NONBLOCK) != 0)
-        return error_system(err, "making the pipe for host name lookups");
+        return error_system(err, "could not create the pipe for host name lookups");
     *resolver = (struct resolver){.answers = ends[0], .writer = ends[1]};
     return STATUS_OK;
 }

@@ -45,7 +45,7 @@ bool worker_record(struct worker *worker, struct ledger_record record)
 {
     if (ledger_append(worker->ledger, record))
         return true;
-    worker_break(worker, "ledger %s has no room for a record", worker->own->path);
+    worker_break(worker, "ledger %s has no space for another record", worker->own->path);
     return false;
 }
 
@@ -67,7 +67,7 @@ static void watch(struct worker *worker, int fd, uint32_t events, uint64_t data)
     /* the number of a closed socket comes back, and then it is not registered any more */
     if (epoll_ctl(worker->epoll, EPOLL_CTL_MOD, fd, &event) != 0 &&
         (errno != ENOENT || epoll_ctl(worker->epoll, EPOLL_CTL_ADD, fd, &event) != 0))
-        worker_break(worker, "watching descriptor %d: %s", fd, strerror(errno));
+        worker_break(worker, "could not watch descriptor %d: %s", fd, strerror(errno));
 }
 
 void worker_watch(struct worker *worker, int fd, uint32_t events, size_t index, uint32_t generation)
@@ -133,7 +133,7 @@ static void on_event(struct worker *worker, int control, const struct epoll_even
         break;
     case SOURCE_FLUSHER:
         epoll_ctl(worker->epoll, EPOLL_CTL_DEL, ledger_writer_flusher(worker->ledger), NULL);
-        worker_break(worker, "the process that flushes ledger %s is gone", worker->own->path);
+        worker_break(worker, "the flush process of ledger %s has exited", worker->own->path);
         break;
     case SOURCE_RESOLVER:
         on_resolved(worker);
@@ -259,7 +259,7 @@ static enum status open_loop(struct worker *worker, int control, struct error *e
     worker->epoll = epoll_create1(EPOLL_CLOEXEC);
     worker->clock = timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
     if (worker->epoll < 0 || worker->clock < 0)
-        return error_system(err, "making the event loop of a load worker");
+        return error_system(err, "could not create the event loop of a load worker");
     if (resolver_open(&worker->resolver, err) != STATUS_OK)
         return STATUS_SYSTEM;
     watch(worker, worker->resolver.answers, EPOLLIN, SOURCE_RESOLVER);
@@ -280,10 +280,10 @@ static enum status reserve_tokens(struct worker *worker, struct error *err)
     uint64_t position = ledger_writer_position(worker->ledger);
     while (!ledger_writer_durable(worker->ledger, position)) {
         if (ledger_writer_failed(worker->ledger) != 0 || deadline_passed(deadline_ns))
-            return error_set(err, STATUS_SYSTEM,
-                             "the first tokens of ledger %s did not reach the disk in %d ms (%s)",
-                             worker->own->path, RESERVE_WAIT_MS,
-                             strerror(ledger_writer_failed(worker->ledger)));
+            return error_set(
+                err, STATUS_SYSTEM,
+                "the initial reservation in ledger %s was not flushed to disk within %d ms (%s)",
+                worker->own->path, RESERVE_WAIT_MS, strerror(ledger_writer_failed(worker->ledger)));
         poll(&event, 1, deadline_left_ms(deadline_ns));
         ledger_writer_notified(worker->ledger);
         ledger_writer_ask(worker->ledger);

@@ -99,12 +99,12 @@ enum status log_access_open(const struct log_access *access, const char *path, c
     char real[PATH_MAX] = "";
 
     if (handle < 0 || fstat(handle, ret_info) != 0 || readlink(link, real, sizeof real - 1) < 0)
-        return error_system(err, "opening a matching file");
+        return error_system(err, "could not open a matching file");
     const char *reason = objection(access, real, written, ret_info);
     if (reason != NULL)
-        return error_set(err, STATUS_REFUSED, "a matching file is not read: %s", reason);
+        return error_set(err, STATUS_REFUSED, "skipped a matching file: %s", reason);
     *ret_fd = open(link, O_RDONLY | O_CLOEXEC);
-    return *ret_fd >= 0 ? STATUS_OK : error_system(err, "opening a matching file");
+    return *ret_fd >= 0 ? STATUS_OK : error_system(err, "could not open a matching file");
 }
 
 enum status log_access_unit(const char *unit, const char *own, struct error *err)
@@ -121,5 +121,5 @@ enum status log_access_unit(const char *unit, const char *own, struct error *err
         return STATUS_OK;
     return error_set(
         err, STATUS_REFUSED,
-        "unit %s is not read: it neither runs PostgreSQL or Patroni nor is named after them", unit);
+        "skipped unit %s: it neither runs PostgreSQL or Patroni nor is named after them", unit);
 }

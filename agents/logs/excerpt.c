@@ -113,8 +113,10 @@ void excerpt_finish(struct excerpt *excerpt, struct buffer *text)
 {
     flush(excerpt);
     if (excerpt->probes > 0)
-        excerpt_note(excerpt, "%lld errors are left out: Ordeal's probes of a read-only server",
-                     (long long) excerpt->probes);
+        excerpt_note(
+            excerpt,
+            "%lld errors omitted: they were caused by Ordeal's probes of a read-only server",
+            (long long) excerpt->probes);
     const char *head = buffer_text(&excerpt->head);
     size_t length = excerpt->head.length;
 

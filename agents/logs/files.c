@@ -160,7 +160,7 @@ static void copy(const struct log_file *file, int64_t from, int64_t to, struct e
         ssize_t length = pread(file->fd, chunk,
                                (size_t) (to - from < CHUNK_BYTES ? to - from : CHUNK_BYTES), from);
         if (length <= 0) {
-            excerpt_note(excerpt, "%s cannot be read beyond byte %lld", file->path,
+            excerpt_note(excerpt, "could not read %s beyond byte %lld", file->path,
                          (long long) from);
             return;
         }

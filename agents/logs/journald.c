@@ -77,7 +77,7 @@ enum status journald_read(const char *match, int64_t since_wall_ns, int64_t dead
     if (access("/run/systemd/journal/socket", F_OK) != 0)
         return error_set(err, STATUS_UNSUPPORTED, "journald is not running on this node");
     if (pipe2(ends, O_CLOEXEC) != 0)
-        return error_system(err, "creating a pipe");
+        return error_system(err, "could not create a pipe");
     OWNED_FD int input = ends[0];
     query.output = ends[1];
     snprintf(query.since, sizeof query.since, "--since=@%lld.%06lld",

@@ -148,11 +148,11 @@ static enum status write_log(struct arena *arena, const struct session *session,
         return status;
     OWNED_FILE FILE *file = fopen(path, "we");
     if (file == NULL)
-        return error_system(err, "creating %s", path);
+        return error_system(err, "could not create %s", path);
     excerpt_finish(excerpt, &text);
     redact_write(buffer_text(&text), text.length, read_secrets(arena, session), file);
     if (fflush(file) != 0 || ferror(file))
-        return error_system(err, "writing %s", path);
+        return error_system(err, "could not write %s", path);
     *ret_result =
         json_pack("{s:s, s:I}", "file", name, "cut_bytes", (json_int_t) excerpt->cut_bytes);
     return STATUS_OK;

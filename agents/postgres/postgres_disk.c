@@ -62,7 +62,7 @@ enum status postgres_control(struct arena *arena, const struct session *session,
         .checksums = strtoul(line_value(arena, output, "Data page checksum version"), NULL, 10) > 0,
     };
     if (control.timeline == 0 || control.system_identifier[0] == '\0')
-        return error_set(err, STATUS_PROTOCOL, "pg_controldata of %s names no timeline",
+        return error_set(err, STATUS_PROTOCOL, "pg_controldata reports no timeline for %s",
                          session->database.data);
     *ret_control = control;
     return STATUS_OK;

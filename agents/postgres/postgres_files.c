@@ -28,12 +28,13 @@ enum status postgres_files_lock(const struct session *session, int64_t deadline_
 
     *ret_fd = fd;
     if (fd < 0)
-        return errno == ENOENT ? STATUS_OK : error_system(err, "opening %s", parent);
+        return errno == ENOENT ? STATUS_OK : error_system(err, "could not open %s", parent);
     while (flock(fd, LOCK_EX | LOCK_NB) != 0) {
         if (errno != EWOULDBLOCK && errno != EINTR)
-            return error_system(err, "locking %s", parent);
+            return error_system(err, "could not lock %s", parent);
         if (!postgres_wait_turn(deadline_ns))
-            return error_set(err, STATUS_TIMEOUT, "another copy or start of %s still goes on",
+            return error_set(err, STATUS_TIMEOUT,
+                             "another copy or start of PostgreSQL on %s is still in progress",
                              session->node);
     }
     return STATUS_OK;
@@ -62,7 +63,7 @@ static enum status read_file(const char *path, struct buffer *text, struct error
     while (fd >= 0 && (length = read(fd, chunk, sizeof chunk)) > 0)
         buffer_append(text, chunk, (size_t) length);
     if (fd < 0 || length < 0)
-        return error_system(err, "reading %s", path);
+        return error_system(err, "could not read %s", path);
     if (text->overflow)
         return error_set(err, STATUS_INVALID, "%s is larger than %d bytes", path, FILE_MAX);
     return STATUS_OK;
@@ -87,7 +88,7 @@ static enum status copy_kept(struct arena *arena, const struct session *session,
     struct stat info;
 
     if (folder == NULL)
-        return error_system(err, "opening %s", from);
+        return error_system(err, "could not open %s", from);
     for (struct dirent *entry; (entry = readdir(folder)) != NULL;) {
         const char *path = arena_printf(arena, "%s/%s", from, entry->d_name);
         if (!is_kept(entry->d_name) || lstat(path, &info) != 0 || !S_ISREG(info.st_mode))
@@ -116,7 +117,7 @@ enum status postgres_files_create(const struct session *session, const char *pat
     if (status != STATUS_OK)
         return status;
     if ((mkdir(path, 0700) != 0 && errno != EEXIST) || lchown(path, uid, gid) != 0)
-        return error_system(err, "creating %s", path);
+        return error_system(err, "could not create %s", path);
     return STATUS_OK;
 }
 
@@ -124,10 +125,10 @@ enum status postgres_files_create(const struct session *session, const char *pat
 static enum status create_parent(const char *path, uid_t uid, gid_t gid, struct error *err)
 {
     if (mkdir(path, 0755) != 0)
-        return errno == EEXIST ? STATUS_OK : error_system(err, "creating %s", path);
+        return errno == EEXIST ? STATUS_OK : error_system(err, "could not create %s", path);
     OWNED_FD int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0 || fchmod(fd, 0755) != 0 || fchown(fd, uid, gid) != 0)
-        return error_system(err, "giving %s to its owner", path);
+        return error_system(err, "could not change the owner of %s", path);
     return STATUS_OK;
 }
 
@@ -159,7 +160,7 @@ enum status postgres_files_keep(struct arena *arena, const struct session *sessi
     if (status == STATUS_OK)
         status = copy_kept(arena, session, session->database.data, begun, err);
     if (status == STATUS_OK && rename(begun, folder) != 0)
-        status = error_system(err, "renaming %s", begun);
+        status = error_system(err, "could not rename %s", begun);
     return status;
 }
 
@@ -204,7 +205,7 @@ static enum status write_auto_conf(struct arena *arena, const struct session *se
     const char *path = arena_printf(arena, "%s/postgresql.auto.conf", session->database.data);
 
     if (access(path, F_OK) == 0 && read_file(path, &old, err) != STATUS_OK)
-        return error_context(err, "settings of %s", session->node);
+        return error_context(err, "could not read the settings of %s", session->node);
     for (const char *line = buffer_text(&old); *line != '\0';) {
         size_t length = strcspn(line, "\n");
         if (!sets(line, "primary_conninfo") && !sets(line, "primary_slot_name")) {
@@ -232,7 +233,7 @@ enum status postgres_files_make_standby(struct arena *arena, const struct sessio
                                      err);
     if (status == STATUS_OK && unlink(arena_printf(arena, "%s/recovery.signal", data)) != 0 &&
         errno != ENOENT)
-        status = error_system(err, "removing recovery.signal of %s", data);
+        status = error_system(err, "could not remove recovery.signal on %s", data);
     /* slots that it had as a primary would keep WAL for ever; a stopped server forgets them so */
     if (status == STATUS_OK)
         status = postgres_files_empty(session, arena_printf(arena, "%s/pg_replslot", data),
@@ -259,6 +260,6 @@ enum status postgres_files_remove(const struct session *session, const char *pat
     enum status status = postgres_files_empty(session, path, deadline_ns, err);
 
     if (status == STATUS_OK && rmdir(path) != 0 && errno != ENOENT)
-        return error_system(err, "removing %s", path);
+        return error_system(err, "could not remove %s", path);
     return status;
 }

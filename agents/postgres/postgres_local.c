@@ -102,7 +102,8 @@ enum status postgres_run(const struct session *session, const char *const *argv,
     if (passfile != NULL)
         snprintf(pass_variable, sizeof pass_variable, "PGPASSFILE=%s", passfile);
     if (left_ms == 0)
-        return error_set(err, STATUS_TIMEOUT, "no time left to run %s", argv[0]);
+        return error_set(err, STATUS_TIMEOUT, "the deadline passed before %s could be run",
+                         argv[0]);
     struct process_spec spec = {
         .argv = argv, .env = env, .user = session->database.owner, .timeout_ms = left_ms};
     return process_run(&spec, ret_result, err);
@@ -158,7 +159,7 @@ enum status postgres_peer(const struct session *session, const char *name,
     const struct fault_peer *peer = session_peer(session, name);
 
     if (peer == NULL)
-        return error_set(err, STATUS_NOT_FOUND, "no node is called \"%s\"", name);
+        return error_set(err, STATUS_NOT_FOUND, "unknown node \"%s\"", name);
     *ret_peer = peer;
     return STATUS_OK;
 }
@@ -171,7 +172,8 @@ enum status postgres_owner(const struct session *session, uid_t *ret_uid, gid_t 
     const struct passwd *entry = getpwnam(session->database.owner);
 
     if (entry == NULL)
-        return error_set(err, STATUS_NOT_FOUND, "no user %s on this host", session->database.owner);
+        return error_set(err, STATUS_NOT_FOUND, "user %s does not exist on this host",
+                         session->database.owner);
     *ret_uid = entry->pw_uid;
     *ret_gid = entry->pw_gid;
     return STATUS_OK;
@@ -205,10 +207,10 @@ enum status postgres_write_file(const struct session *session, const char *path,
     unlink(temporary);
     OWNED_FD int fd = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (fd < 0)
-        return error_system(err, "creating %s", temporary);
+        return error_system(err, "could not create %s", temporary);
     if (fchown(fd, uid, gid) != 0 || write_whole(fd, text, length) != STATUS_OK ||
         rename(temporary, path) != 0) {
-        status = error_system(err, "writing %s", path);
+        status = error_system(err, "could not write %s", path);
         unlink(temporary);
     }
     return status;
@@ -252,7 +254,7 @@ static enum status write_passfile(const struct session *session, const char *pat
     if (status == STATUS_OK)
         status = pass_line(&text, database->replication, database->replication_password_file, err);
     if (status == STATUS_OK && text.overflow)
-        status = error_set(err, STATUS_INVALID, "passwords too long for %s", path);
+        status = error_set(err, STATUS_INVALID, "the passwords are too long for %s", path);
     if (status == STATUS_OK)
         status = postgres_write_file(session, path, buffer_text(&text), text.length, err);
     if (text.data != NULL)
@@ -336,8 +338,9 @@ enum status postgres_require_stopped(const struct session *session, struct error
         return status;
     if (processes.count == 0)
         return STATUS_OK;
-    error_set(err, STATUS_REFUSED, "PostgreSQL runs in %s: %s, pid %d", session->database.data,
-              pg_class_name(processes.items[0].class), (int) processes.items[0].id.pid);
+    error_set(err, STATUS_REFUSED, "PostgreSQL is running in %s: %s, pid %d",
+              session->database.data, pg_class_name(processes.items[0].class),
+              (int) processes.items[0].id.pid);
     error_hint(err, "Stop or fence it first.");
     return STATUS_REFUSED;
 }
@@ -386,7 +389,8 @@ enum status postgres_wait_reaped(const struct session *session, int64_t deadline
 
     while (pid > 1 && kill(pid, 0) == 0 && process_identify(pid, &id, NULL) != STATUS_OK)
         if (!postgres_wait_turn(deadline_ns))
-            return error_set(err, STATUS_TIMEOUT, "the old postmaster %d is dead but not reaped",
+            return error_set(err, STATUS_TIMEOUT,
+                             "the old postmaster %d has exited, but its parent has not reaped it",
                              (int) pid);
     return STATUS_OK;
 }

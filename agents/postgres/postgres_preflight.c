@@ -208,7 +208,7 @@ enum status postgres_preflight(const struct method_call *call, json_t **ret_resu
     if (status == STATUS_OK)
         status = keep_databases(call->session, facts, err);
     if (status != STATUS_OK)
-        return error_context(err, "preflight of %s", call->session->node);
+        return error_context(err, "could not run the preflight on %s", call->session->node);
     add_logins(call, facts);
     add_volumes(call->session, facts);
     if (ask_database(call, facts, &ignored) != STATUS_OK)

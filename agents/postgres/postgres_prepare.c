@@ -24,10 +24,11 @@ struct schema {
 
 static enum status refuse_foreign(PGconn *connection, const char *comment, struct error *err)
 {
-    error_set(err, STATUS_REFUSED,
-              "database %s has a schema ordeal that is not ours, its comment is \"%s\"",
-              PQdb(connection), comment);
-    error_hint(err, "Rename that schema, or name another database for the workload.");
+    error_set(
+        err, STATUS_REFUSED,
+        "database %s has a schema \"ordeal\" that Ordeal did not create; its comment is \"%s\"",
+        PQdb(connection), comment);
+    error_hint(err, "Rename that schema, or choose another database for the workload.");
     return STATUS_REFUSED;
 }
 
@@ -151,7 +152,7 @@ enum status postgres_prepare(const struct method_call *call, json_t **ret_result
     if (status == STATUS_OK)
         status = (away ? drop : make)(connection, call, ret_result, err);
     if (status != STATUS_OK)
-        return error_context(err, "%s the schema of the workload on %s",
-                             away ? "removing" : "making", session->node);
+        return error_context(err, "could not %s the workload's schema on %s",
+                             away ? "drop" : "create", session->node);
     return STATUS_OK;
 }

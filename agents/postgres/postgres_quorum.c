@@ -65,7 +65,7 @@ static enum status begin_commit(struct commit *commit, struct error *err)
 static enum status take_answer(struct commit *commit, bool *ret_over, struct error *err)
 {
     if (PQflush(commit->session) < 0 || PQconsumeInput(commit->session) != 1)
-        return error_set(err, STATUS_UNREACHABLE, "connection lost before the commit's answer");
+        return error_set(err, STATUS_UNREACHABLE, "connection lost while waiting for the commit");
     *ret_over = false;
     while (!PQisBusy(commit->session)) {
         OWNED_PG_RESULT PGresult *result = PQgetResult(commit->session);
@@ -187,7 +187,7 @@ enum status postgres_quorum_wait(const struct method_call *call, json_t **ret_re
     if (status == STATUS_OK)
         status = postgres_in_recovery(watcher, call->deadline_ns, &in_recovery, err);
     if (status == STATUS_OK && in_recovery)
-        status = error_set(err, STATUS_REFUSED, "it is in recovery");
+        status = error_set(err, STATUS_REFUSED, "the server is in recovery");
     if (status == STATUS_OK)
         status = begin_commit(&commit, err);
     if (status == STATUS_OK)
@@ -197,6 +197,6 @@ enum status postgres_quorum_wait(const struct method_call *call, json_t **ret_re
     if (status == STATUS_OK && commit.ack_ns == 0)
         status = give_up(&commit, err);
     if (status != STATUS_OK)
-        return error_context(err, "watching a commit on %s", session->node);
+        return error_context(err, "could not verify synchronous commit on %s", session->node);
     return STATUS_OK;
 }

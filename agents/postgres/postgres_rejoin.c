@@ -69,7 +69,7 @@ static enum status prepare_source(struct rejoin *rejoin, struct error *err)
     if (status == STATUS_OK)
         status = postgres_in_recovery(connection, deadline_ns, &in_recovery, err);
     if (status == STATUS_OK && in_recovery)
-        status = error_set(err, STATUS_REFUSED, "%s is no primary", rejoin->source->name);
+        status = error_set(err, STATUS_REFUSED, "%s is not a primary", rejoin->source->name);
     if (status == STATUS_OK)
         status = postgres_slot_ensure(connection, rejoin->slot, deadline_ns, err);
     if (status == STATUS_OK)
@@ -96,7 +96,7 @@ static enum status begin(struct rejoin *rejoin, int *ret_lock, struct error *err
     if (status == STATUS_OK)
         status = postgres_peer(rejoin->session, source, &rejoin->source, err);
     if (status == STATUS_OK && strcmp(source, rejoin->session->node) == 0)
-        status = error_set(err, STATUS_INVALID, "%s cannot be its own source", source);
+        status = error_set(err, STATUS_INVALID, "%s cannot replicate from itself", source);
     rejoin->slot = postgres_slot_name(rejoin->arena, rejoin->session);
     if (status == STATUS_OK)
         status = postgres_files_parents(rejoin->arena, rejoin->session, err);
@@ -110,7 +110,8 @@ static enum status begin(struct rejoin *rejoin, int *ret_lock, struct error *err
     if (status == STATUS_OK)
         rejoin->left = postgres_stopped_archive(rejoin->session, rejoin->call->deadline_ns);
     if (rejoin->left.left > 0)
-        log_line(LOG_WARNING, "%d files of WAL were never archived, and go with the old data",
+        log_line(LOG_WARNING,
+                 "%d WAL files were never archived and will be discarded with the old data",
                  rejoin->left.left);
     return status;
 }
@@ -183,7 +184,7 @@ enum status postgres_rewind(const struct method_call *call, json_t **ret_result,
     if (status == STATUS_OK)
         status = finish(&rejoin, err);
     if (status != STATUS_OK)
-        return error_context(err, "rewinding %s", call->session->node);
+        return error_context(err, "could not rewind %s", call->session->node);
     *ret_result = answer(&rejoin, "rewind");
     return STATUS_OK;
 }
@@ -334,9 +335,9 @@ static enum status swap(struct rejoin *rejoin, const char *fresh, const char *ol
     const char *data = rejoin->session->database.data;
 
     if (access(data, F_OK) == 0 && rename(data, old) != 0)
-        return error_system(err, "renaming %s", data);
+        return error_system(err, "could not rename %s", data);
     if (rename(fresh, data) != 0)
-        return error_system(err, "renaming %s", fresh);
+        return error_system(err, "could not rename %s", fresh);
     return STATUS_OK;
 }
 
@@ -378,7 +379,7 @@ enum status postgres_rebuild(const struct method_call *call, json_t **ret_result
     if (status == STATUS_OK)
         status = finish(&rejoin, err);
     if (status != STATUS_OK)
-        return error_context(err, "rebuilding %s", call->session->node);
+        return error_context(err, "could not rebuild %s", call->session->node);
     *ret_result = answer(&rejoin, from_archive(&rejoin) ? "archive" : "rebuild");
     return STATUS_OK;
 }

@@ -38,7 +38,7 @@ static enum status owe_start(int runs, const char *name, struct error *err)
         return status;
     OWNED_FD int file = openat(runs, name, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (file < 0 || write(file, boot_id, strlen(boot_id)) != (ssize_t) strlen(boot_id))
-        return error_system(err, "writing down that PostgreSQL is to be started again");
+        return error_system(err, "could not record the pending restart of PostgreSQL");
     return STATUS_OK;
 }
 
@@ -89,7 +89,7 @@ enum status postgres_restart(const struct session *session, int64_t deadline_ns,
     enum status status = STATUS_OK;
 
     if (runs < 0)
-        return error_system(err, "opening the folder around %s", session->spool);
+        return error_system(err, "could not open the parent directory of %s", session->spool);
     if (flock(runs, LOCK_EX | LOCK_NB) != 0)
         return error_set(err, STATUS_CONFLICT, "PostgreSQL on %s is being restarted or fenced",
                          session->node);

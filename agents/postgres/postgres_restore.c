@@ -49,7 +49,7 @@ static enum status check_mounted(const struct session *session, struct error *er
             continue;
         enum status status = disk_open(point, &fd, err);
         if (status != STATUS_OK)
-            return error_context(err, "volume %s, where the data folder belongs", name);
+            return error_context(err, "volume %s, which holds the data directory", name);
     }
     return STATUS_OK;
 }
@@ -60,12 +60,12 @@ static enum status check_empty(const struct session *session, struct error *err)
     OWNED_DIR DIR *folder = opendir(data);
 
     if (folder == NULL)
-        return errno == ENOENT ? STATUS_OK : error_system(err, "opening %s", data);
+        return errno == ENOENT ? STATUS_OK : error_system(err, "could not open %s", data);
     for (const struct dirent *entry; (entry = readdir(folder)) != NULL;)
         if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
             return postgres_half_restored(session)
                        ? STATUS_OK
-                       : error_set(err, STATUS_REFUSED, "%s is not empty: there is %s", data,
+                       : error_set(err, STATUS_REFUSED, "%s is not empty: it contains %s", data,
                                    entry->d_name);
     return STATUS_OK;
 }
@@ -105,7 +105,7 @@ static enum status fetch(const struct method_call *call, struct arena *arena, st
         status = postgres_write_file(session, arena_printf(arena, "%s/recovery.signal", data), "",
                                      0, err);
     if (status == STATUS_OK && unlink(marker) != 0)
-        status = error_system(err, "removing %s", marker);
+        status = error_system(err, "could not remove %s", marker);
     return status;
 }
 
@@ -129,7 +129,7 @@ enum status postgres_restore(const struct method_call *call, json_t **ret_result
     if (status == STATUS_OK)
         status = fetch(call, arena, err);
     if (status != STATUS_OK)
-        return error_context(err, "restoring %s", session->node);
+        return error_context(err, "could not restore %s", session->node);
     *ret_result = json_object();
     return STATUS_OK;
 }

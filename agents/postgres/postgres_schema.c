@@ -19,7 +19,7 @@ enum status postgres_schema_of(PGconn *connection, const char *run, int64_t dead
     if (status != STATUS_OK)
         return status;
     if (PQntuples(result) == 0)
-        return error_set(err, STATUS_NOT_FOUND, "database %s has no schema of run %s",
+        return error_set(err, STATUS_NOT_FOUND, "database %s has no workload schema for run %s",
                          PQdb(connection), run);
     snprintf(ret_name, POSTGRES_SCHEMA_SIZE, "%s", PQgetvalue(result, 0, 0));
     return STATUS_OK;

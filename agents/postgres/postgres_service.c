@@ -58,9 +58,9 @@ static enum status wait_all_gone(const struct session *session, int64_t deadline
         if (process_wait_gone(processes.items[0].id, deadline_ns, NULL) == STATUS_OK)
             continue;
         name_processes(&processes, &text);
-        error_set(err, STATUS_TIMEOUT, "PostgreSQL on %s still runs: %s", session->node,
+        error_set(err, STATUS_TIMEOUT, "PostgreSQL on %s is still running: %s", session->node,
                   buffer_text(&text));
-        error_hint(err, "Fencing (postgres.fence) kills what is left.");
+        error_hint(err, "Fencing (postgres.fence) kills the remaining processes.");
         return STATUS_TIMEOUT;
     }
 }
@@ -84,7 +84,7 @@ static enum status prepare_log(const struct session *session, const char *path, 
         return status;
     OWNED_FD int fd = open(path, O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (fd < 0 || fchown(fd, uid, gid) != 0)
-        return error_system(err, "creating the server's log %s", path);
+        return error_system(err, "could not create the server log %s", path);
     return STATUS_OK;
 }
 
@@ -126,7 +126,7 @@ static void explain_from_log(const char *path, off_t begun_at, struct error *err
     text[length] = '\0';
     const char *line = telling_line(text);
     error_detail(err, "%.*s", (int) strcspn(line, "\n"), line);
-    error_hint(err, "The server's log is %s.", path);
+    error_hint(err, "See the server log, %s.", path);
 }
 
 static enum status run_start(const struct session *session, const char *log, int64_t deadline_ns,
@@ -203,10 +203,10 @@ static enum status wait_accepting(const struct session *session, int64_t deadlin
             return status;
         }
         if (!postmaster_alive(session))
-            return error_set(err, STATUS_FAILED, "PostgreSQL on %s ended while it started",
+            return error_set(err, STATUS_FAILED, "PostgreSQL on %s exited during startup",
                              session->node);
     } while (postgres_wait_turn(deadline_ns));
-    return error_set(err, STATUS_TIMEOUT, "PostgreSQL on %s accepts no connection: %s",
+    return error_set(err, STATUS_TIMEOUT, "PostgreSQL on %s does not accept connections: %s",
                      session->node, last.message);
 }
 
@@ -224,7 +224,8 @@ static enum status start_stopped(const struct session *session, int64_t deadline
     const char *version = arena_printf(arena, "%s/PG_VERSION", session->database.data);
 
     if (access(version, F_OK) != 0)
-        return error_set(err, STATUS_NOT_FOUND, "no PostgreSQL data in %s", session->database.data);
+        return error_set(err, STATUS_NOT_FOUND, "%s is not a PostgreSQL data directory",
+                         session->database.data);
     /* children of a dead postmaster hold its shared memory: nothing starts before they are gone */
     enum status status = wait_all_gone(session, deadline_ns, err);
     if (status == STATUS_OK)
@@ -250,7 +251,7 @@ enum status postgres_start(const struct method_call *call, json_t **ret_result, 
                          : start_stopped(session, call->deadline_ns, err);
 
     if (status != STATUS_OK)
-        return error_context(err, "starting PostgreSQL on %s", session->node);
+        return error_context(err, "could not start PostgreSQL on %s", session->node);
     *ret_result = since("started_ns", already);
     return STATUS_OK;
 }
@@ -297,8 +298,8 @@ enum status postgres_stop(const struct method_call *call, json_t **ret_result, s
     struct pg_processes processes = {0};
 
     if (strcmp(mode, "smart") != 0 && strcmp(mode, "fast") != 0 && strcmp(mode, "immediate") != 0)
-        return error_set(err, STATUS_INVALID, "mode \"%s\" is none of smart, fast, immediate",
-                         mode);
+        return error_set(err, STATUS_INVALID,
+                         "invalid shutdown mode \"%s\": use smart, fast or immediate", mode);
     enum status status = list(arena, session, &processes, err);
     bool already = status == STATUS_OK && processes.count == 0;
     if (status == STATUS_OK && postgres_postmaster(&processes) != NULL)
@@ -308,7 +309,7 @@ enum status postgres_stop(const struct method_call *call, json_t **ret_result, s
     if (status == STATUS_OK)
         status = wait_all_gone(session, call->deadline_ns, err);
     if (status != STATUS_OK)
-        return error_context(err, "stopping PostgreSQL on %s (%s)", session->node, mode);
+        return error_context(err, "could not stop PostgreSQL on %s (%s)", session->node, mode);
     *ret_result = since("stopped_ns", already);
     return STATUS_OK;
 }
@@ -378,7 +379,8 @@ static enum status kill_all(const struct session *session, int64_t deadline_ns, 
             return status;
         if (deadline_passed(deadline_ns)) {
             name_processes(&processes, &text);
-            return error_set(err, STATUS_TIMEOUT, "killed but not gone: %s", buffer_text(&text));
+            return error_set(err, STATUS_TIMEOUT, "processes are still running after SIGKILL: %s",
+                             buffer_text(&text));
         }
         status = kill_round(&processes, deadline_ns, killed, err);
         if (status != STATUS_OK)
@@ -434,7 +436,7 @@ static enum status wait_port_closed(const struct session *session, int64_t deadl
             problem == EHOSTUNREACH)
             return STATUS_OK;
     } while (postgres_wait_turn(deadline_ns));
-    return error_set(err, STATUS_TIMEOUT, "port %d of %s is not seen closed: %s",
+    return error_set(err, STATUS_TIMEOUT, "could not confirm that port %d of %s is closed: %s",
                      session->database.port, session->address,
                      problem == 0 ? "a connection was accepted" : strerror(problem));
 }
@@ -455,7 +457,7 @@ static enum status kill_for_good(const struct session *session, int64_t deadline
         if (status != STATUS_OK || last)
             return status;
         if (!postgres_wait_turn(deadline_ns))
-            return error_set(err, STATUS_TIMEOUT, "somebody restarts it again and again");
+            return error_set(err, STATUS_TIMEOUT, "another process keeps restarting the server");
     }
 }
 
@@ -473,7 +475,7 @@ enum status postgres_fence(const struct method_call *call, json_t **ret_result, 
     if (status == STATUS_OK && !postmaster_hangs(session, hanging))
         status = wait_port_closed(session, call->deadline_ns, err);
     if (status != STATUS_OK)
-        return error_context(err, "fencing PostgreSQL on %s", session->node);
+        return error_context(err, "could not fence PostgreSQL on %s", session->node);
     *ret_result = json_pack("{s:I, s:I, s:I}", "fenced_ns", (json_int_t) clock_boot_ns(), "killed",
                             killed, "hanging", hanging);
     return STATUS_OK;

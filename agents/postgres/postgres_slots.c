@@ -32,7 +32,7 @@ enum status postgres_slot_ensure(PGconn *connection, const char *name, int64_t d
     if (same_state(status, err, "42710")) /* somebody was faster */
         return STATUS_OK;
     if (status != STATUS_OK)
-        return error_context(err, "making slot %s", name);
+        return error_context(err, "could not create slot %s", name);
     return STATUS_OK;
 }
 
@@ -55,7 +55,7 @@ static enum status drop(PGconn *connection, const char *name, int64_t deadline_n
             return error_set(err, STATUS_TIMEOUT, "slot %s is still in use", name);
     }
     if (status != STATUS_OK && !same_state(status, err, "42704")) /* gone already */
-        return error_context(err, "dropping slot %s", name);
+        return error_context(err, "could not drop slot %s", name);
     return STATUS_OK;
 }
 
@@ -82,7 +82,7 @@ static enum status ensure_all(PGconn *connection, const json_t *names, int64_t d
     json_array_foreach(names, i, item)
     {
         if (!json_is_string(item))
-            return error_set(err, STATUS_INVALID, "ensure[%zu] is no slot name", i);
+            return error_set(err, STATUS_INVALID, "ensure[%zu] is not a valid slot name", i);
     }
     json_array_foreach(names, i, item)
     {
@@ -134,7 +134,8 @@ enum status postgres_slots(const struct method_call *call, json_t **ret_result, 
             " FROM pg_replication_slots",
             call->deadline_ns, &slots, err);
     if (status != STATUS_OK)
-        return error_context(err, "slots of %s", call->session->node);
+        return error_context(err, "could not update the replication slots on %s",
+                             call->session->node);
     *ret_result = json_pack("{s:O, s:O}", "slots", slots, "dropped", dropped);
     return STATUS_OK;
 }

@@ -38,7 +38,7 @@ static enum status alter_system(PGconn *connection, const char *setting, const c
     char *literal = PQescapeLiteral(connection, value, strlen(value));
 
     if (literal == NULL)
-        return error_set(err, STATUS_INVALID, "a value of %s cannot be quoted", setting);
+        return error_set(err, STATUS_INVALID, "the value of %s cannot be quoted", setting);
     buffer_printf(&sql, "ALTER SYSTEM SET %s = %s", setting, literal);
     PQfreemem(literal);
     return pg_query(connection, buffer_text(&sql), deadline_ns, NULL, err);
@@ -59,7 +59,7 @@ static enum status reload_until(PGconn *connection, const char *setting, const c
             return STATUS_OK;
         if (status == STATUS_OK && !postgres_wait_turn(deadline_ns))
             status = error_set(err, STATUS_TIMEOUT,
-                               "%s has not taken its new value after the reload", setting);
+                               "the new value of %s did not take effect after the reload", setting);
     }
     return status;
 }
@@ -126,15 +126,16 @@ static enum status wait_still(PGconn *connection, int64_t deadline_ns, struct re
         snprintf(replayed, sizeof replayed, "%s", view->replay_lsn);
     } while (postgres_wait_turn(deadline_ns));
     if (view->receiving) {
-        error_set(err, STATUS_TIMEOUT, "the walreceiver still runs, status \"%s\"", view->status);
-        error_hint(err, "A frozen walreceiver ends when it is thawed.");
+        error_set(err, STATUS_TIMEOUT, "the walreceiver is still running, with status \"%s\"",
+                  view->status);
+        error_hint(err, "A frozen walreceiver exits when it is thawed.");
         return STATUS_TIMEOUT;
     }
     if (!position_known(view))
         return error_set(err, STATUS_TIMEOUT,
-                         "replay stands at %s and has not reached the end of its WAL",
+                         "replay is at %s and has not reached the end of the standby's WAL",
                          view->replay_lsn);
-    return error_set(err, STATUS_TIMEOUT, "replay still moves at %s", view->replay_lsn);
+    return error_set(err, STATUS_TIMEOUT, "replay is still advancing, now at %s", view->replay_lsn);
 }
 
 static enum status stop_receiver(const struct method_call *call, PGconn *connection,
@@ -205,8 +206,8 @@ enum status postgres_receiver(const struct method_call *call, json_t **ret_resul
         status = source == NULL ? stop_receiver(call, connection, ret_result, err)
                                 : point_receiver(call, connection, source, ret_result, err);
     if (status != STATUS_OK)
-        return error_context(err, "setting the source of %s to %s", call->session->node,
-                             source != NULL ? source : "none");
+        return error_context(err, "could not set the upstream server of %s to %s",
+                             call->session->node, source != NULL ? source : "none");
     return STATUS_OK;
 }
 
@@ -236,7 +237,8 @@ static enum status wait_promoted(PGconn *connection, int64_t deadline_ns, struct
         if (status != STATUS_OK || !in_recovery)
             return status;
     } while (postgres_wait_turn(deadline_ns));
-    return error_set(err, STATUS_TIMEOUT, "promotion was asked for, but it is still in recovery");
+    return error_set(err, STATUS_TIMEOUT,
+                     "promotion was requested, but the server is still in recovery");
 }
 
 /* Where the timeline before ended: the last line of the new history. */
@@ -307,7 +309,7 @@ enum status postgres_promote(const struct method_call *call, json_t **ret_result
     if (status == STATUS_OK)
         status = current_timeline(connection, call->deadline_ns, &timeline, err);
     if (status != STATUS_OK)
-        return error_context(err, "promoting %s", session->node);
+        return error_context(err, "could not promote %s", session->node);
     history = postgres_history(session, timeline);
     struct error unmarked = {0}; /* it leads all the same */
     if (pg_lsn_parse(fork_lsn(history)) % WAL_SEGMENT_LEAST == 0 &&
@@ -315,7 +317,7 @@ enum status postgres_promote(const struct method_call *call, json_t **ret_result
         log_error(&unmarked);
     checkpoint_behind(connection);
     if (fork_lsn(history)[0] == '\0')
-        return error_set(err, STATUS_FAILED, "%s was promoted, but timeline %u has no history",
+        return error_set(err, STATUS_FAILED, "%s was promoted, but timeline %u has no history file",
                          session->node, timeline);
     *ret_result =
         json_pack("{s:I, s:I, s:s, s:O}", "promoted_ns", (json_int_t) promoted_ns, "timeline",

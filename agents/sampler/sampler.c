@@ -81,7 +81,7 @@ static void on_worker_ended(void *argument, short events)
         finish(sampler);
         return;
     }
-    log_line(LOG_WARNING, "the sampler ended (%s %d) and is started again",
+    log_line(LOG_WARNING, "the sampler exited (%s %d); restarting it",
              WIFSIGNALED(wait_status) ? "signal" : "exit code",
              WIFSIGNALED(wait_status) ? WTERMSIG(wait_status) : WEXITSTATUS(wait_status));
     sampler->restart_timer =
@@ -94,7 +94,7 @@ static enum status share_page(struct sampler *sampler, struct error *err)
         void *page =
             mmap(NULL, sizeof *backend, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
         if (page == MAP_FAILED)
-            return error_system(err, "mapping the page of the sampler");
+            return error_system(err, "could not map shared memory for the sampler");
         backend = page;
     }
     sampler->order.backend = backend;
@@ -112,7 +112,7 @@ static enum status start_worker(struct sampler *sampler, struct error *err)
     enum status status = process_fork(sampler_worker_main, &sampler->order, &sampler->process, err);
 
     if (status != STATUS_OK)
-        return error_context(err, "starting the sampler");
+        return error_context(err, "could not start the sampler");
     sampler->watch = loop_watch(agent_loop(sampler->agent), sampler->process.pidfd, POLLIN,
                                 on_worker_ended, sampler);
     return STATUS_OK;
@@ -157,8 +157,9 @@ enum status sampler_start(struct agent *agent, const struct sampler_order *order
                                 .on_end = on_end,
                                 .argument = argument};
     sampler->order.control = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    enum status status = sampler->order.control < 0 ? error_system(err, "making an eventfd")
-                                                    : share_page(sampler, err);
+    enum status status = sampler->order.control < 0
+                             ? error_system(err, "could not create an eventfd")
+                             : share_page(sampler, err);
     if (status == STATUS_OK)
         status = start_worker(sampler, err);
     if (status != STATUS_OK) {

@@ -79,7 +79,7 @@ static enum status start(const struct method_call *call, json_t **ret_result, st
     if (status == STATUS_OK && json_number(call->params, "logins_ms", 0) != 0)
         status = read_logins(call, &order.logins_ms, err);
     if (status == STATUS_OK && already && sampler_stopping(current))
-        status = error_set(err, STATUS_CONFLICT, "the sampler of %s is just ending",
+        status = error_set(err, STATUS_CONFLICT, "the sampler on %s is shutting down",
                            call->session->node);
     if (status == STATUS_OK && !already)
         status = sampler_start(call->agent, &order, on_end, NULL, &current, err);
@@ -122,7 +122,7 @@ static enum status survey(const struct method_call *call, json_t **ret_result, s
     struct pg_memory_sum sums[PG_CLASSES];
 
     if (!call->session->is_database)
-        return error_set(err, STATUS_INVALID, "%s serves no database", call->session->node);
+        return error_set(err, STATUS_INVALID, "%s is not a database node", call->session->node);
     enum status status = pg_memory_survey(call->session->database.data, sums, err);
     if (status != STATUS_OK)
         return status;

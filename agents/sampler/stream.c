@@ -47,7 +47,7 @@ static enum status take_up(struct stream *stream, const char *path, struct error
     struct stat info;
 
     if (fstat(stream->fd, &info) != 0)
-        return error_system(err, "looking at %s", path);
+        return error_system(err, "could not stat %s", path);
     size_t room = 2 * stream->half_size;
     OWNED_MEMORY char *tail = calloc(1, room + 1);
     if (tail == NULL)
@@ -55,14 +55,14 @@ static enum status take_up(struct stream *stream, const char *path, struct error
     off_t from = info.st_size > (off_t) room ? info.st_size - (off_t) room : 0;
     ssize_t count = pread(stream->fd, tail, room, from);
     if (count < 0)
-        return error_system(err, "reading %s", path);
+        return error_system(err, "could not read %s", path);
     size_t end = 0;
     const char *line = last_line(tail, (size_t) count, &end);
     stream->size = from + (off_t) end;
     stream->last_ns = end > 0 ? instant_of(line) : 0;
     stream->missed = stream->last_ns > 0 ? "restart" : NULL;
     if (stream->size < info.st_size && ftruncate(stream->fd, stream->size) != 0)
-        return error_system(err, "cutting an unfinished line off %s", path);
+        return error_system(err, "could not truncate an incomplete line in %s", path);
     return STATUS_OK;
 }
 
@@ -86,7 +86,7 @@ enum status stream_open(const char *path, const char *intro, int64_t period_ms, 
     snprintf(stream.intro, sizeof stream.intro, "%s", intro);
     stream.fd = open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (stream.fd < 0)
-        return error_system(err, "opening %s", path);
+        return error_system(err, "could not open %s", path);
     enum status status = take_up(&stream, path, err);
     if (status != STATUS_OK) {
         close(stream.fd);

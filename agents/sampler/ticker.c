@@ -38,7 +38,7 @@ enum status ticker_start(struct ticker *ticker, const char *what, struct error *
     pthread_attr_setstacksize(&attributes, ticker->stack_bytes);
     errno = pthread_create(&ticker->thread, &attributes, run, ticker);
     pthread_attr_destroy(&attributes);
-    return errno == 0 ? STATUS_OK : error_system(err, "starting the thread that %s", what);
+    return errno == 0 ? STATUS_OK : error_system(err, "could not start the thread that %s", what);
 }
 
 void ticker_join(struct ticker *ticker, int64_t deadline_ns)

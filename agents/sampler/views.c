@@ -120,7 +120,7 @@ static enum status put_answer(struct views *views, const char *name, const char 
     if (status != STATUS_OK)
         return status;
     if (PQntuples(result) != 1 || PQgetisnull(result, 0, 0))
-        return error_set(err, STATUS_INTERNAL, "the %s gave no row", name);
+        return error_set(err, STATUS_INTERNAL, "the %s returned no row", name);
     line_key(&views->line, name);
     line_json(&views->line, PQgetvalue(result, 0, 0), (size_t) PQgetlength(result, 0, 0));
     return STATUS_OK;
@@ -179,5 +179,5 @@ enum status views_start(struct views *views, struct error *err)
     views->ticker.tick = sample;
     views->ticker.end = end;
     views->ticker.argument = views;
-    return ticker_start(&views->ticker, "asks PostgreSQL", err);
+    return ticker_start(&views->ticker, "queries PostgreSQL", err);
 }

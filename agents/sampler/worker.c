@@ -117,7 +117,8 @@ static enum status start_writer(struct worker *worker, struct error *err)
     pthread_attr_setstacksize(&attributes, WRITER_STACK_SIZE);
     errno = pthread_create(&worker->writer, &attributes, write_streams, worker);
     pthread_attr_destroy(&attributes);
-    return errno == 0 ? STATUS_OK : error_system(err, "starting the thread that writes samples");
+    return errno == 0 ? STATUS_OK
+                      : error_system(err, "could not start the thread that writes samples");
 }
 
 /* --- opening ---------------------------------------------------------------------------------- */
@@ -315,12 +316,12 @@ static enum status start_threads(struct worker *worker, struct error *err)
     if (status == STATUS_OK && worker->has_database)
         status = views_start(&worker->views, err);
     if (status == STATUS_OK && worker->has_database)
-        status = ticker_start(&worker->memory_ticker, "looks at PostgreSQL's memory", err);
+        status = ticker_start(&worker->memory_ticker, "samples PostgreSQL's memory", err);
     if (status == STATUS_OK && has_stream(worker->order, SAMPLER_VOLUMES))
-        status = ticker_start(&worker->volumes_ticker, "looks at volumes", err);
+        status = ticker_start(&worker->volumes_ticker, "samples the volumes", err);
     for (int i = 0; i < SAMPLER_STREAMS && status == STATUS_OK; i++)
         if (is_door(worker->order, i))
-            status = ticker_start(&worker->doors[i].ticker, "logs in", err);
+            status = ticker_start(&worker->doors[i].ticker, "tests logins", err);
     return status;
 }
 
@@ -331,7 +332,7 @@ static enum status work(struct worker *worker, struct error *err)
     if (status != STATUS_OK)
         return status;
     if (mlockall(MCL_CURRENT | MCL_FUTURE) != 0)
-        log_line(LOG_WARNING, "the sampler's memory is not locked: %s", strerror(errno));
+        log_line(LOG_WARNING, "could not lock the sampler's memory: %s", strerror(errno));
     status = start_threads(worker, err);
     if (status != STATUS_OK)
         return status;

@@ -61,13 +61,13 @@ static enum status require_space(struct verify *verify, struct error *err)
     int64_t needed = strtoll(text, NULL, 10) / 10 * 11 + SPARE_BYTES;
     const char *parent = postgres_parent(verify->arena, verify->session);
     if (statvfs(parent, &info) != 0)
-        return error_system(err, "asking for the free space of %s", parent);
+        return error_system(err, "could not get the free space of %s", parent);
     int64_t available = (int64_t) info.f_bavail * (int64_t) info.f_frsize;
     if (available >= needed)
         return STATUS_OK;
-    error_set(err, STATUS_REFUSED, "%s has %lld bytes free, a base backup needs %lld", parent,
+    error_set(err, STATUS_REFUSED, "%s has %lld bytes free, but a base backup needs %lld", parent,
               (long long) available, (long long) needed);
-    error_hint(err, "Free some space, or leave the verification of this node out.");
+    error_hint(err, "Free some space, or skip the verification of this node.");
     return STATUS_REFUSED;
 }
 
@@ -168,7 +168,7 @@ enum status postgres_verify(const struct method_call *call, json_t **ret_result,
         status = removed;
     }
     if (status != STATUS_OK)
-        return error_context(err, "verifying a base backup of %s", call->session->node);
+        return error_context(err, "could not verify a base backup of %s", call->session->node);
     const char *first = json_string_value(json_array_get(problems, 0));
     *ret_result = json_pack("{s:I, s:b, s:s?, s:O}", "files", verify.files, "ok", first == NULL,
                             "text", first, "problems", problems);
@@ -199,7 +199,7 @@ static enum status make_extension(PGconn *connection, int64_t deadline_ns, struc
     if (status != STATUS_OK)
         return status;
     if (in_recovery) {
-        error_set(err, STATUS_UNSUPPORTED, "database %s has no extension amcheck",
+        error_set(err, STATUS_UNSUPPORTED, "extension amcheck is not installed in database %s",
                   PQdb(connection));
         error_hint(err, "Check the primary first, or create the extension there.");
         return STATUS_UNSUPPORTED;
@@ -308,7 +308,8 @@ enum status postgres_amcheck(const struct method_call *call, json_t **ret_result
             *err = removal;
     }
     if (status != STATUS_OK)
-        return error_context(err, "pg_amcheck of %s on %s", database, call->session->node);
+        return error_context(err, "could not run pg_amcheck in database %s on %s", database,
+                             call->session->node);
     *ret_result = json_pack("{s:I, s:O}", "relations", relations, "problems", problems);
     return STATUS_OK;
 }

@@ -83,9 +83,10 @@ static void check_page(struct scan *scan, const char *name, const unsigned char 
         return;
     scan->bad++;
     if (json_array_size(scan->problems) < POSTGRES_PROBLEMS_MAX)
-        json_array_append_new(scan->problems,
-                              json_sprintf("%s block %u: checksum %04X, stored is %04X", name,
-                                           block, expected, stored));
+        json_array_append_new(
+            scan->problems,
+            json_sprintf("%s block %u: calculated checksum %04X, stored checksum %04X", name, block,
+                         expected, stored));
 }
 
 /* "16384", "16384.2", "16384_vm", "16384_fsm.1": the segment's number, -1 for any other file. */
@@ -117,16 +118,16 @@ static enum status scan_file(struct scan *scan, const char *path, const char *na
     OWNED_FILE FILE *file = fopen(path, "re");
 
     if (file == NULL)
-        return error_system(err, "opening %s", path);
+        return error_system(err, "could not open %s", path);
     for (size_t length; (length = fread(page, 1, PAGE_SIZE, file)) > 0; block++) {
         if (length < PAGE_SIZE)
-            return error_set(err, STATUS_FAILED, "%s ends within block %u", path, block);
+            return error_set(err, STATUS_FAILED, "%s ends in the middle of block %u", path, block);
         check_page(scan, name, page, block);
         if (block % 1024 == 0 && deadline_passed(scan->deadline_ns))
             return error_set(err, STATUS_TIMEOUT, "stopped at %s block %u after %lld blocks", path,
                              block, (long long) scan->blocks);
     }
-    return ferror(file) ? error_system(err, "reading %s", path) : STATUS_OK;
+    return ferror(file) ? error_system(err, "could not read %s", path) : STATUS_OK;
 }
 
 static enum status scan_folder(struct scan *scan, struct arena *arena, const char *folder,
@@ -135,7 +136,7 @@ static enum status scan_folder(struct scan *scan, struct arena *arena, const cha
     OWNED_DIR DIR *entries = opendir(folder);
 
     if (entries == NULL)
-        return error_system(err, "opening %s", folder);
+        return error_system(err, "could not open %s", folder);
     for (struct dirent *entry; (entry = readdir(entries)) != NULL;) {
         long segment = segment_of(entry->d_name);
         if (segment < 0)
@@ -176,12 +177,14 @@ static enum status check_database(const struct method_call *call, const char *da
     enum status status = json_read_file(noted, &databases, err);
 
     if (status != STATUS_OK) {
-        error_hint(err, "postgres.preflight of this node writes it, before the server is stopped.");
+        error_hint(err, "The preflight of this node (postgres.preflight) writes this file; run it "
+                        "before the server is stopped.");
         return status;
     }
     int64_t oid = json_number(databases, database, 0);
     if (oid == 0)
-        return error_set(err, STATUS_NOT_FOUND, "no database \"%s\" when the run began", database);
+        return error_set(err, STATUS_NOT_FOUND,
+                         "database \"%s\" did not exist when the run started", database);
     return scan_folder(
         scan, arena,
         arena_printf(arena, "%s/base/%lld", call->session->database.data, (long long) oid), err);
@@ -210,7 +213,8 @@ static enum status check_all(const struct method_call *call, struct scan *scan, 
         return STATUS_OK;
     }
     if (status == STATUS_OK && (scan->blocks < 0 || scan->bad < 0))
-        return error_set(err, STATUS_PROTOCOL, "pg_checksums did not say what it scanned");
+        return error_set(err, STATUS_PROTOCOL,
+                         "pg_checksums did not report how many blocks it scanned");
     return status;
 }
 
@@ -226,7 +230,8 @@ enum status postgres_checksums(const struct method_call *call, json_t **ret_resu
         status = strcmp(scope, "all") == 0 ? check_all(call, &scan, err)
                                            : check_database(call, scope, &scan, err);
     if (status != STATUS_OK)
-        return error_context(err, "checksums of %s (%s)", call->session->node, scope);
+        return error_context(err, "could not verify the checksums on %s (%s)", call->session->node,
+                             scope);
     *ret_result = json_pack("{s:I, s:I, s:s, s:O}", "blocks", scan.blocks, "bad", scan.bad, "scope",
                             scope, "problems", problems);
     return STATUS_OK;

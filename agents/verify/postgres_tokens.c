@@ -139,19 +139,20 @@ static enum status take_message(void *argument, const char *data, size_t length,
     reader->at = data;
     reader->end = data + length;
     if (!reader->header_seen && !take_header(reader))
-        return error_set(err, STATUS_PROTOCOL, "not a binary COPY");
+        return error_set(err, STATUS_PROTOCOL, "the COPY data is not in binary format");
     reader->header_seen = true;
     while (reader->at < reader->end) {
         if (reader->ended || !take_i16(reader, &columns) || (columns != -1 && columns != COLUMNS))
-            return error_set(err, STATUS_PROTOCOL, "a row of the journal cannot be read");
+            return error_set(err, STATUS_PROTOCOL, "could not parse a row of ordeal.journal");
         reader->ended = columns == -1;
         if (reader->ended)
             continue;
         if (!take_row(reader, &row))
-            return error_set(err, STATUS_PROTOCOL, "a row of the journal cannot be read");
+            return error_set(err, STATUS_PROTOCOL, "could not parse a row of ordeal.journal");
         if (!present_fold_row(reader->fold, &row))
             return error_set(err, STATUS_FAILED,
-                             "rows of the journal come out of order, or cannot be written");
+                             "the rows of ordeal.journal arrived out of order, or could not be "
+                             "written to the file");
     }
     return STATUS_OK;
 }
@@ -191,7 +192,8 @@ static enum status require_plan(PGconn *connection, const struct scan *scan, int
             return STATUS_OK;
     if (status != STATUS_OK)
         return status;
-    return error_set(err, STATUS_DATABASE, "the journal is not read by \"%s\"", scan->node_type);
+    return error_set(err, STATUS_DATABASE, "the query plan for ordeal.journal does not use \"%s\"",
+                     scan->node_type);
 }
 
 static enum status copy_rows(PGconn *connection, const char *source, int64_t deadline_ns,
@@ -204,9 +206,9 @@ static enum status copy_rows(PGconn *connection, const char *source, int64_t dea
                     deadline_ns, take_message, &reader, err);
 
     if (status == STATUS_OK && !reader.ended)
-        status = error_set(err, STATUS_PROTOCOL, "the copy of the journal has no end");
+        status = error_set(err, STATUS_PROTOCOL, "the COPY data of ordeal.journal has no trailer");
     if (status == STATUS_OK && !present_fold_end(fold))
-        status = error_system(err, "writing the present set");
+        status = error_system(err, "could not write the list of commits present on this node");
     return status;
 }
 
@@ -241,14 +243,16 @@ static enum status write_header(FILE *file, const struct session *session, const
                 session->run, session->node, json_text(state, "system_identifier", ""),
                 (long long) json_number(state, "timeline", 0), in_recovery ? "yes" : "no", lsn);
 
-    return written > 0 ? STATUS_OK : error_system(err, "writing the present set");
+    return written > 0
+               ? STATUS_OK
+               : error_system(err, "could not write the list of commits present on this node");
 }
 
 static enum status finish_file(FILE *file, uint64_t tokens, struct error *err)
 {
     if (fprintf(file, "end tokens=%llu\n", (unsigned long long) tokens) < 0 || fflush(file) != 0 ||
         fsync(fileno(file)) != 0)
-        return error_system(err, "writing the present set");
+        return error_system(err, "could not write the list of commits present on this node");
     return STATUS_OK;
 }
 
@@ -329,7 +333,7 @@ static enum status write_present(const struct method_call *call, const json_t *s
     OWNED_PG PGconn *connection = NULL;
 
     if (file == NULL)
-        return error_system(err, "creating %s", path);
+        return error_system(err, "could not create %s", path);
     enum status status = postgres_connect(session, NULL, session->database.workload_database,
                                           call->deadline_ns, &connection, err);
     if (status == STATUS_OK)
@@ -351,8 +355,8 @@ static enum status attempt(const struct method_call *call, const char *path,
         OWNED_JSON json_t *state = NULL;
         status = postgres_state(call, &state, err);
         if (status == STATUS_OK && !json_flag(state, "accepting", false))
-            status = error_set(err, STATUS_UNREACHABLE, "PostgreSQL does not answer: %s",
-                               json_text(state, "error", "it is down"));
+            status = error_set(err, STATUS_UNREACHABLE, "PostgreSQL is not responding: %s",
+                               json_text(state, "error", "the server is down"));
         if (status == STATUS_OK)
             status = write_present(call, state, path, ret_outcome, err);
         if (status != STATUS_DATABASE || strcmp(err->detail, "40001") != 0)
@@ -372,10 +376,10 @@ enum status postgres_tokens(const struct method_call *call, json_t **ret_result,
     enum status status = attempt(call, begun, &outcome, err);
 
     if (status == STATUS_OK && rename(begun, path) != 0)
-        status = error_system(err, "renaming %s", begun);
+        status = error_system(err, "could not rename %s", begun);
     if (status != STATUS_OK) {
         unlink(begun);
-        return error_context(err, "reading the journal of %s", session->node);
+        return error_context(err, "could not read ordeal.journal on %s", session->node);
     }
     *ret_result =
         json_pack("{s:s, s:I, s:I, s:I}", "file", name, "tokens", (json_int_t) outcome.tokens,

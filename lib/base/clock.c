@@ -42,12 +42,12 @@ enum status clock_boot_id(char ret_boot_id[BOOT_ID_SIZE], struct error *err)
     int fd = open(path, O_RDONLY | O_CLOEXEC);
 
     if (fd < 0)
-        return error_system(err, "opening %s", path);
+        return error_system(err, "could not open %s", path);
     char text[BOOT_ID_SIZE];
     ssize_t length = read(fd, text, BOOT_ID_SIZE - 1);
     close(fd);
     if (length != BOOT_ID_SIZE - 1)
-        return error_set(err, STATUS_SYSTEM, "%s holds no boot id", path);
+        return error_set(err, STATUS_SYSTEM, "%s does not contain a boot id", path);
     text[BOOT_ID_SIZE - 1] = '\0';
     memcpy(ret_boot_id, text, BOOT_ID_SIZE);
     return STATUS_OK;

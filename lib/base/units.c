@@ -89,7 +89,7 @@ static enum status scale(const struct number *number, const struct unit *unit, c
     if (__builtin_mul_overflow(number->digits, unit->factor, &product))
         return error_set(err, STATUS_INVALID, "%s is too large", text);
     if (product % number->divisor != 0)
-        return error_set(err, STATUS_INVALID, "%s is finer than this value can be", text);
+        return error_set(err, STATUS_INVALID, "%s is more precise than this value allows", text);
     *ret_value = product / number->divisor;
     return STATUS_OK;
 }
@@ -160,7 +160,7 @@ enum status units_percentage(const char *text, double *ret_percent, struct error
 
     if (!read_number(text, &number) || strcmp(number.rest, "%") != 0) {
         error_set(err, STATUS_INVALID, "\"%s\" is not a percentage", text);
-        error_hint(err, "Write it as 80%%.");
+        error_hint(err, "Write a number and a percent sign: 80%%.");
         return STATUS_INVALID;
     }
     *ret_percent = (double) number.digits / (double) number.divisor;

@@ -107,7 +107,7 @@ static enum status parse_boolean(const char *text, json_t **ret_value, struct er
     else if (strcmp(text, "no") == 0 || strcmp(text, "false") == 0)
         *ret_value = json_false();
     else
-        return error_set(err, STATUS_INVALID, "not yes or no: \"%s\"", text);
+        return error_set(err, STATUS_INVALID, "expected yes or no, not \"%s\"", text);
     return STATUS_OK;
 }
 
@@ -177,7 +177,7 @@ static enum status parse_value(const struct param *param, const char *text, json
     case PARAM_CHOICE:
         *ret_value = json_string(text);
         if (*ret_value == NULL)
-            return error_set(err, STATUS_INVALID, "not UTF-8");
+            return error_set(err, STATUS_INVALID, "not valid UTF-8");
         return STATUS_OK;
     case PARAM_END:
         break;
@@ -241,7 +241,7 @@ static enum status check_value(const struct param *param, const json_t *value, s
         return error_set(err, STATUS_INVALID, "parameter %s: not a %s", param->name,
                          param_type_name(param->type));
     if (param->type == PARAM_CHOICE && !is_choice(param->choices, json_string_value(value)))
-        return error_set(err, STATUS_INVALID, "parameter %s: \"%s\" is none of %s", param->name,
+        return error_set(err, STATUS_INVALID, "parameter %s: \"%s\" is not one of %s", param->name,
                          json_string_value(value), param->choices);
     if (param->type == PARAM_NODES)
         return check_nodes(param, value, err);

@@ -77,7 +77,8 @@ static bool next_event(struct reader *reader, yaml_event_t *event)
     if (yaml_parser_parse(&reader->parser, event))
         return true;
     const char *problem = reader->parser.problem;
-    fail_at(reader, reader->parser.problem_mark, problem != NULL ? problem : "cannot be read");
+    fail_at(reader, reader->parser.problem_mark,
+            problem != NULL ? problem : "could not parse the file");
     return false;
 }
 
@@ -257,11 +258,11 @@ static enum status read_bytes(const char *path, struct buffer *bytes, struct err
     size_t count;
 
     if (file == NULL)
-        return error_system(err, "opening %s", path);
+        return error_system(err, "could not open %s", path);
     while ((count = fread(block, 1, sizeof block, file)) > 0)
         buffer_append(bytes, block, count);
     if (ferror(file))
-        return error_system(err, "reading %s", path);
+        return error_system(err, "could not read %s", path);
     if (bytes->overflow)
         return error_set(err, STATUS_INVALID, "%s is larger than %d bytes", path, FILE_MAX);
     return STATUS_OK;
@@ -281,7 +282,7 @@ enum status yaml_load(struct arena *arena, const char *path, struct yaml_node **
     if (status != STATUS_OK)
         return status;
     if (!yaml_parser_initialize(&reader.parser))
-        return error_set(err, STATUS_INTERNAL, "no memory for the YAML parser");
+        return error_set(err, STATUS_INTERNAL, "could not allocate the YAML parser");
     yaml_parser_set_input_string(&reader.parser, (const unsigned char *) buffer_text(&bytes),
                                  bytes.length);
     struct yaml_node *root = read_document(&reader);
@@ -367,7 +368,7 @@ static void complain_unknown(struct yaml_errors *errors, const struct yaml_node 
     if (near != NULL)
         yaml_complain(errors, at, "unknown %s %s, did you mean %s?", what, at->text, near);
     else
-        yaml_complain(errors, at, "unknown %s %s, known are: %s", what, at->text,
+        yaml_complain(errors, at, "unknown %s %s, expected one of: %s", what, at->text,
                       buffer_text(&list));
 }
 
@@ -573,7 +574,8 @@ static void complain_param(struct yaml_errors *errors, const struct yaml_node *k
         words[count++] = params->name;
     words[count] = NULL;
     if (count == 0)
-        yaml_complain(errors, key, "unknown parameter %s: there are none", key->text);
+        yaml_complain(errors, key, "unknown parameter %s: no parameters are accepted here",
+                      key->text);
     else
         complain_unknown(errors, key, "parameter", words);
 }

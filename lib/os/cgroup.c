@@ -75,7 +75,7 @@ static enum status create_in(const struct hierarchies *found, const char *root, 
         snprintf(part, sizeof(part), "%.*s", (int) length, path);
         hierarchy_file(name, root, part, "");
         if (mkdir(name, 0755) < 0 && errno != EEXIST)
-            return error_system(err, "cannot create control group %s", name);
+            return error_system(err, "could not create cgroup %s", name);
         if (found->version == CGROUP_V2 && length < whole)
             enable_controllers(root, part);
     }
@@ -248,11 +248,10 @@ enum status cgroup_of_in(struct arena *arena, const char *controller, pid_t pid,
     }
     if (file == NULL || ferror(file)) /* ESRCH: it has ended since its folder was found */
         return errno == ENOENT || errno == ESRCH
-                   ? error_set(err, STATUS_NOT_FOUND, "there is no process %d", (int) pid)
-                   : error_system(err, "cannot read %s", name);
-    return error_set(err, STATUS_UNSUPPORTED,
-                     "process %d is in no control group of the controller \"%s\"", (int) pid,
-                     controller);
+                   ? error_set(err, STATUS_NOT_FOUND, "process %d does not exist", (int) pid)
+                   : error_system(err, "could not read %s", name);
+    return error_set(err, STATUS_UNSUPPORTED, "process %d is not in a cgroup of controller \"%s\"",
+                     (int) pid, controller);
 }
 
 enum status cgroup_of(struct arena *arena, pid_t pid, const char **ret_path, struct error *err)

@@ -58,7 +58,7 @@ static enum status check_path(const char *path, struct error *err)
 {
     if (path[0] == '\0' || path[0] == '/' || strstr(path, "..") != NULL ||
         strlen(path) > HIERARCHY_PATH / 2)
-        return error_set(err, STATUS_INVALID, "\"%s\" is not a path of a control group", path);
+        return error_set(err, STATUS_INVALID, "\"%s\" is not a valid cgroup path", path);
     return STATUS_OK;
 }
 
@@ -70,7 +70,7 @@ enum status hierarchies_for(const char *path, struct hierarchies *ret_found, str
         return status;
     *ret_found = hierarchies_find();
     if (ret_found->version == CGROUP_NONE) {
-        error_set(err, STATUS_UNSUPPORTED, "no control group hierarchy is mounted");
+        error_set(err, STATUS_UNSUPPORTED, "no cgroup hierarchy is mounted");
         error_hint(err, "Mount cgroup2 on /sys/fs/cgroup.");
         return STATUS_UNSUPPORTED;
     }
@@ -102,7 +102,7 @@ enum status hierarchy_read(const char *root, const char *path, const char *file,
     OWNED_FD int fd = open(name, O_RDONLY | O_CLOEXEC);
     ssize_t length = fd < 0 ? -1 : read(fd, text, size - 1);
     if (length < 0)
-        return error_system(err, "cannot read %s", name);
+        return error_system(err, "could not read %s", name);
     text[length] = '\0';
     return STATUS_OK;
 }
@@ -115,7 +115,7 @@ enum status hierarchy_write(const char *root, const char *path, const char *file
     hierarchy_file(name, root, path, file);
     OWNED_FD int fd = open(name, O_WRONLY | O_CLOEXEC);
     if (fd < 0 || write(fd, text, strlen(text)) < 0)
-        return error_system(err, "cannot write \"%s\" to %s", text, name);
+        return error_system(err, "could not write \"%s\" to %s", text, name);
     return STATUS_OK;
 }
 
@@ -123,8 +123,7 @@ enum status hierarchy_need(const char *controller, bool wanted, struct error *er
 {
     if (!wanted || cgroup_has(controller))
         return STATUS_OK;
-    error_set(err, STATUS_UNSUPPORTED, "the control group controller \"%s\" is not there",
-              controller);
-    error_hint(err, "Mount it, or enable it in the kernel's configuration.");
+    error_set(err, STATUS_UNSUPPORTED, "cgroup controller \"%s\" is not available", controller);
+    error_hint(err, "Mount the controller, or enable it in the kernel configuration.");
     return STATUS_UNSUPPORTED;
 }

@@ -78,8 +78,8 @@ enum status cgroup_freeze(const char *path, bool frozen, int64_t deadline_ns, st
         if (status != STATUS_OK || now == frozen)
             return status;
         if (deadline_passed(deadline_ns))
-            return error_set(err, STATUS_TIMEOUT, "control group %s is still %s", path,
-                             now ? "frozen" : "not wholly frozen");
+            return error_set(err, STATUS_TIMEOUT, "cgroup %s is still %s", path,
+                             now ? "frozen" : "not completely frozen");
         wait_a_little();
     }
     return status;
@@ -108,7 +108,7 @@ enum status cgroup_create_in(const char *controller, const char *path, struct er
         return status;
     hierarchy_file(name, hierarchy_root(&found, controller), path, "");
     if (mkdir(name, 0755) < 0 && errno != EEXIST)
-        return error_system(err, "cannot create control group %s", name);
+        return error_system(err, "could not create cgroup %s", name);
     return STATUS_OK;
 }
 
@@ -140,9 +140,9 @@ enum status cgroup_members_in(struct arena *arena, const char *controller, const
     hierarchy_file(name, hierarchy_root(&found, controller), path, "cgroup.procs");
     OWNED_FILE FILE *members = fopen(name, "re");
     if (members == NULL && errno == ENOENT)
-        return error_set(err, STATUS_NOT_FOUND, "there is no control group %s", name);
+        return error_set(err, STATUS_NOT_FOUND, "cgroup %s does not exist", name);
     if (members == NULL)
-        return error_system(err, "cannot open %s", name);
+        return error_system(err, "could not open %s", name);
     while (fscanf(members, "%d", &pid) == 1) {
         if (count == capacity) {
             capacity = capacity == 0 ? 32 : capacity * 2;
@@ -169,7 +169,7 @@ static enum status walk(const char *root, const char *path,
     hierarchy_file(name, root, path, "");
     OWNED_DIR DIR *folder = opendir(name);
     if (folder == NULL)
-        return errno == ENOENT ? STATUS_OK : error_system(err, "cannot open %s", name);
+        return errno == ENOENT ? STATUS_OK : error_system(err, "could not open %s", name);
     for (struct dirent *entry = readdir(folder); entry != NULL && status == STATUS_OK;
          entry = readdir(folder)) {
         char below[HIERARCHY_PATH];
@@ -177,7 +177,7 @@ static enum status walk(const char *root, const char *path,
         if (entry->d_type != DT_DIR || entry->d_name[0] == '.')
             continue;
         if (snprintf(below, sizeof(below), "%s/%s", path, entry->d_name) >= (int) sizeof(below))
-            return error_set(err, STATUS_INVALID, "control group below %s has too long a name",
+            return error_set(err, STATUS_INVALID, "the name of a cgroup below %s is too long",
                              path);
         status = walk(root, below, each, argument, err);
     }
@@ -239,10 +239,9 @@ enum status cgroup_kill(const char *path, int64_t deadline_ns, struct error *err
             break;
         if (killing.foreign == killing.alive)
             return error_set(err, STATUS_REFUSED,
-                             "control group %s holds only processes of another PID namespace",
-                             path);
+                             "cgroup %s contains only processes of another PID namespace", path);
         if (deadline_passed(deadline_ns))
-            return error_set(err, STATUS_TIMEOUT, "%zu processes are left in control group %s",
+            return error_set(err, STATUS_TIMEOUT, "%zu processes are left in cgroup %s",
                              killing.alive, path);
         wait_a_little();
     }
@@ -258,7 +257,7 @@ static enum status remove_one(const char *root, const char *path, void *argument
     /* EBUSY: the last processes are exiting still. */
     while (rmdir(name) < 0 && errno != ENOENT) {
         if (errno != EBUSY || deadline_passed(*deadline_ns))
-            return error_system(err, "cannot remove control group %s", name);
+            return error_system(err, "could not remove cgroup %s", name);
         wait_a_little();
     }
     return STATUS_OK;

@@ -51,7 +51,7 @@ enum status cgroup_get(struct arena *arena, const char *controller, const char *
     status =
         hierarchy_read(hierarchy_root(&found, controller), path, file, text, TEXT_SIZE, &cause);
     if (status != STATUS_OK && (cause.errnum == ENOENT || cause.errnum == ENODEV))
-        return error_set(err, STATUS_NOT_FOUND, "control group %s has no %s", path, file);
+        return error_set(err, STATUS_NOT_FOUND, "cgroup %s has no %s", path, file);
     if (status != STATUS_OK)
         return error_set(err, status, "%s", cause.message);
     size_t length = strlen(text);
@@ -73,7 +73,7 @@ enum status cgroup_set(const char *controller, const char *path, const char *fil
     else
         return status;
     if (status != STATUS_OK && cause.errnum == ENOENT)
-        return error_set(err, STATUS_NOT_FOUND, "control group %s has no %s", path, file);
+        return error_set(err, STATUS_NOT_FOUND, "cgroup %s has no %s", path, file);
     if (status != STATUS_OK && err != NULL)
         *err = cause;
     return status;
@@ -163,7 +163,7 @@ enum status cgroup_memory(const char *path, struct cgroup_memory *ret_memory, st
         return status;
     (cgroup_version() == CGROUP_V1 ? memory_v1 : memory_v2)(arena, path, &memory);
     if (memory.usage_bytes < 0)
-        return error_set(err, STATUS_NOT_FOUND, "there is no control group %s for memory", path);
+        return error_set(err, STATUS_NOT_FOUND, "memory cgroup %s does not exist", path);
     *ret_memory = memory;
     return STATUS_OK;
 }
@@ -184,7 +184,7 @@ enum status cgroup_cpu(const char *path, struct cgroup_cpu *ret_cpu, struct erro
             throttled_ns >= 0 ? throttled_ns / NS_PER_US : number_after(stat, "throttled_usec"),
     };
     if (cpu.periods < 0)
-        return error_set(err, STATUS_NOT_FOUND, "there is no control group %s with a quota", path);
+        return error_set(err, STATUS_NOT_FOUND, "there is no cgroup %s with a CPU quota", path);
     *ret_cpu = cpu;
     return STATUS_OK;
 }
@@ -208,10 +208,10 @@ enum status cgroup_pressure(const char *path, const char *resource,
                                     arena_printf(arena, "%s.pressure", resource), &text, &cause);
 
     if (status != STATUS_OK) {
-        error_set(err, STATUS_UNSUPPORTED, "the kernel does not tell the %s pressure of %s: %s",
+        error_set(err, STATUS_UNSUPPORTED, "the kernel does not report the %s pressure of %s: %s",
                   resource, path, cause.message);
-        error_hint(err, "It needs PSI (boot with psi=1) and, beside cgroup version 1, the unified "
-                        "hierarchy with the group in it.");
+        error_hint(err, "Enable PSI (boot with psi=1). With cgroup v1, the cgroup must also exist "
+                        "in the unified hierarchy.");
         return STATUS_UNSUPPORTED;
     }
     *ret_pressure = (struct cgroup_pressure){.some_us = total_of(text, "some"),

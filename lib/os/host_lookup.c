@@ -69,7 +69,7 @@ static _Noreturn void look_up_and_exit(const char *host, int fd)
 {
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
     struct addrinfo *list = NULL;
-    struct answer answer = {.problem = "it has no usable address"};
+    struct answer answer = {.problem = "the host name has no usable address"};
     int code = getaddrinfo(host, NULL, &hints, &list);
 
     if (code != 0)
@@ -86,14 +86,14 @@ static struct child start(struct arena *arena, struct host_lookup *lookup)
     int ends[2];
 
     if (pipe2(ends, O_CLOEXEC) != 0) {
-        lookup->problem = arena_printf(arena, "making a pipe: %s", strerror(errno));
+        lookup->problem = arena_printf(arena, "could not create a pipe: %s", strerror(errno));
         return (struct child){0};
     }
     pid_t pid = fork();
     if (pid == 0)
         look_up_and_exit(lookup->host, ends[1]);
     if (pid < 0) {
-        lookup->problem = arena_printf(arena, "starting a process: %s", strerror(errno));
+        lookup->problem = arena_printf(arena, "could not start a process: %s", strerror(errno));
         close(ends[0]);
     }
     close(ends[1]);
@@ -117,7 +117,7 @@ static void finish(struct arena *arena, struct host_lookup *lookup, struct child
     struct answer answer;
 
     if (!receive(child.fd, deadline_ns, &answer))
-        answer = (struct answer){.problem = "the name service did not answer in time"};
+        answer = (struct answer){.problem = "the name lookup timed out"};
     close(child.fd);
     kill(child.pid, SIGKILL);
     while (waitpid(child.pid, NULL, 0) < 0 && errno == EINTR)

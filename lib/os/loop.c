@@ -48,7 +48,7 @@ enum status loop_new(struct loop **ret_loop, struct error *err)
     loop->signal_fd = signalfd(-1, &loop->signals, SFD_NONBLOCK | SFD_CLOEXEC);
     if (loop->signal_fd < 0) {
         free(loop);
-        return error_system(err, "making a signalfd");
+        return error_system(err, "could not create a signalfd");
     }
     *ret_loop = loop;
     return STATUS_OK;

@@ -25,7 +25,7 @@ enum status namespace_fork(int flags, int (*run)(void *), void *argument,
     fflush(NULL);
     long pid = syscall(SYS_clone3, &args, sizeof(args));
     if (pid < 0)
-        return error_system(err, "cannot create namespaces");
+        return error_system(err, "could not create namespaces");
     if (pid == 0) {
         sigset_t none;
 
@@ -62,9 +62,9 @@ enum status namespace_enter(pid_t pid, int flags, struct error *err)
         if (fd < 0 && errno == ENOENT && kinds[i].flag == CLONE_NEWTIME)
             continue; /* before Linux 5.6 nobody has clocks of its own */
         if (fd < 0 && (errno == ENOENT || errno == ESRCH))
-            return error_set(err, STATUS_NOT_FOUND, "there is no process %d", (int) pid);
+            return error_set(err, STATUS_NOT_FOUND, "process %d does not exist", (int) pid);
         if (fd < 0 || setns(fd, kinds[i].flag) < 0)
-            return error_system(err, "cannot enter %s", name);
+            return error_system(err, "could not enter %s", name);
     }
     return STATUS_OK;
 }

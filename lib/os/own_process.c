@@ -35,11 +35,11 @@ enum status own_program_beside(char *path, size_t size, const char *name, struct
     ssize_t length = readlink("/proc/self/exe", path, size - 1);
 
     if (length < 0)
-        return error_system(err, "looking for our own program");
+        return error_system(err, "could not find the path of this executable");
     path[length] = '\0';
     char *slash = strrchr(path, '/');
     if (slash == NULL || (size_t) (slash + 1 - path) + strlen(name) >= size)
-        return error_set(err, STATUS_INVALID, "the path of our own program is too long");
+        return error_set(err, STATUS_INVALID, "the path of this executable is too long");
     memcpy(slash + 1, name, strlen(name) + 1);
     return STATUS_OK;
 }

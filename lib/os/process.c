@@ -54,7 +54,8 @@ static enum status look_up_user(struct child_plan *plan, struct error *err)
     errno = 0;
     const struct passwd *entry = getpwnam(plan->spec->user);
     if (entry == NULL)
-        return error_set(err, STATUS_NOT_FOUND, "no user %s on this host", plan->spec->user);
+        return error_set(err, STATUS_NOT_FOUND, "user %s does not exist on this host",
+                         plan->spec->user);
     plan->change_user = entry->pw_uid != geteuid();
     plan->uid = entry->pw_uid;
     plan->gid = entry->pw_gid;
@@ -117,19 +118,19 @@ static void child_identity(const struct child_plan *plan)
     if (spec->service || plan->change_user)
         (void) own_oom_score_set(0);
     if (spec->cgroup != NULL && cgroup_join(spec->cgroup, getpid(), NULL) != STATUS_OK)
-        child_fails(plan, "joining its cgroup");
+        child_fails(plan, "could not join the cgroup");
     if (plan->change_user && (initgroups(spec->user, plan->gid) != 0 || setgid(plan->gid) != 0 ||
                               setuid(plan->uid) != 0))
-        child_fails(plan, "changing the user");
+        child_fails(plan, "could not change the user");
     if (chdir(spec->directory != NULL ? spec->directory : "/") != 0)
-        child_fails(plan, "changing the directory");
+        child_fails(plan, "could not change the directory");
 }
 
 static void child_descriptors(const struct child_plan *plan)
 {
     if (dup2(plan->input, 0) < 0 || (plan->output >= 0 && dup2(plan->output, 1) < 0) ||
         (plan->errors >= 0 && dup2(plan->errors, 2) < 0))
-        child_fails(plan, "connecting its output");
+        child_fails(plan, "could not redirect the output");
     /* descriptors of Ordeal are close-on-exec; what a library opened may not be */
     if (syscall(SYS_close_range, 3U, UINT_MAX, 4U /* CLOSE_RANGE_CLOEXEC */) != 0)
         return;
@@ -160,7 +161,7 @@ static _Noreturn void child_runs(const struct child_plan *plan)
     child_descriptors(plan);
     char **argv = (char **) (uintptr_t) plan->spec->argv;
     execvpe(argv[0], argv, plan->environment);
-    child_fails(plan, "executing it");
+    child_fails(plan, "exec failed");
 }
 
 static int open_pidfd(pid_t pid)
@@ -182,11 +183,14 @@ static enum status await_start(pid_t pid, int report, const char *program, struc
     while (waitpid(pid, NULL, 0) < 0 && errno == EINTR)
         ;
     if (length != (ssize_t) sizeof failure)
-        return error_set(err, STATUS_SYSTEM, "starting %s: no report from the child", program);
+        return error_set(err, STATUS_SYSTEM,
+                         "could not start %s: the child process did not report its status",
+                         program);
     errno = failure.errnum;
-    error_system(err, "starting %s: %s", program, failure.step);
+    error_system(err, "could not start %s: %s", program, failure.step);
     if (failure.errnum == ENOENT)
-        error_hint(err, "Install the package that has %s, or put it on PATH.", program);
+        error_hint(err, "Install the package that provides %s, or add its directory to PATH.",
+                   program);
     return STATUS_SYSTEM;
 }
 
@@ -201,7 +205,7 @@ static enum status start_child(struct child_plan *plan, struct process *ret_proc
         return status;
     build_environment(plan, arena);
     if (pipe2(ends, O_CLOEXEC) != 0)
-        return error_system(err, "making a pipe");
+        return error_system(err, "could not create a pipe");
     OWNED_FD int report = ends[0];
     plan->report = ends[1];
     plan->parent = getpid();
@@ -210,7 +214,7 @@ static enum status start_child(struct child_plan *plan, struct process *ret_proc
         child_runs(plan);
     close(ends[1]);
     if (pid < 0)
-        return error_system(err, "forking for %s", plan->spec->argv[0]);
+        return error_system(err, "could not fork for %s", plan->spec->argv[0]);
     if (!plan->spec->service)
         setpgid(pid, pid); /* as the child does: whoever comes first */
     status = await_start(pid, report, plan->spec->argv[0], err);
@@ -218,7 +222,7 @@ static enum status start_child(struct child_plan *plan, struct process *ret_proc
         return status;
     struct process process = {.pid = pid, .pidfd = open_pidfd(pid)};
     if (process.pidfd < 0) {
-        status = error_system(err, "opening a pidfd of %s", plan->spec->argv[0]);
+        status = error_system(err, "could not open a pidfd for %s", plan->spec->argv[0]);
         kill(pid, SIGKILL);
         waitpid(pid, NULL, 0);
         return status;
@@ -233,7 +237,7 @@ enum status process_start(const struct process_spec *spec, struct process *ret_p
     OWNED_FD int null = open("/dev/null", O_RDWR | O_CLOEXEC);
 
     if (null < 0)
-        return error_system(err, "opening /dev/null");
+        return error_system(err, "could not open /dev/null");
     int output = spec->inherit_output ? -1 : null;
     struct child_plan plan = {.spec = spec, .input = null, .output = output, .errors = output};
     return start_child(&plan, ret_process, err);
@@ -339,7 +343,7 @@ static enum status conclude(const struct process_spec *spec, struct process_resu
     result->signal = WIFSIGNALED(wait_status) ? WTERMSIG(wait_status) : 0;
     const char *line = last_line(&result->errors);
     if (result->timed_out) {
-        error_set(err, STATUS_TIMEOUT, "%s did not end within %lld ms", spec->argv[0],
+        error_set(err, STATUS_TIMEOUT, "%s did not finish within %lld ms", spec->argv[0],
                   (long long) spec->timeout_ms);
         error_detail(err, "%s", line);
         return STATUS_TIMEOUT;
@@ -347,9 +351,10 @@ static enum status conclude(const struct process_spec *spec, struct process_resu
     if (result->exit_code == 0)
         return STATUS_OK;
     if (result->signal != 0)
-        return error_set(err, STATUS_FAILED, "%s was ended by signal %d: %s", spec->argv[0],
+        return error_set(err, STATUS_FAILED, "%s was terminated by signal %d: %s", spec->argv[0],
                          result->signal, line);
-    error_set(err, STATUS_FAILED, "%s exited with %d: %s", spec->argv[0], result->exit_code, line);
+    error_set(err, STATUS_FAILED, "%s exited with code %d: %s", spec->argv[0], result->exit_code,
+              line);
     error_detail(err, "%s", buffer_text(&result->errors));
     return STATUS_FAILED;
 }
@@ -357,14 +362,14 @@ static enum status conclude(const struct process_spec *spec, struct process_resu
 static enum status make_pipes(int input[2], int output[2], int errors[2], struct error *err)
 {
     if (pipe2(input, O_CLOEXEC) != 0)
-        return error_system(err, "making a pipe");
+        return error_system(err, "could not create a pipe");
     if (pipe2(output, O_CLOEXEC) != 0) {
         close(input[0]), close(input[1]);
-        return error_system(err, "making a pipe");
+        return error_system(err, "could not create a pipe");
     }
     if (pipe2(errors, O_CLOEXEC) != 0) {
         close(input[0]), close(input[1]), close(output[0]), close(output[1]);
-        return error_system(err, "making a pipe");
+        return error_system(err, "could not create a pipe");
     }
     fcntl(input[1], F_SETFL, O_NONBLOCK);
     fcntl(output[0], F_SETFL, O_NONBLOCK);
@@ -452,7 +457,7 @@ enum status process_fork(int (*run)(void *), void *argument, struct process *ret
     setpgid(pid, pid);
     int pidfd = open_pidfd(pid);
     if (pidfd < 0) {
-        enum status status = error_system(err, "opening a pidfd");
+        enum status status = error_system(err, "could not open a pidfd");
         kill(pid, SIGKILL);
         waitpid(pid, NULL, 0);
         return status;
@@ -472,9 +477,10 @@ enum status process_reap(struct process *process, int64_t deadline_ns, int *ret_
         if (pid == process->pid)
             break;
         if (pid < 0 && errno != EINTR)
-            return error_system(err, "waiting for process %d", (int) process->pid);
+            return error_system(err, "could not wait for process %d", (int) process->pid);
         if (deadline_passed(deadline_ns))
-            return error_set(err, STATUS_TIMEOUT, "process %d still runs", (int) process->pid);
+            return error_set(err, STATUS_TIMEOUT, "process %d is still running",
+                             (int) process->pid);
         struct pollfd fd = {.fd = process->pidfd, .events = POLLIN};
         poll(&fd, 1, deadline_left_ms(deadline_ns));
     }

@@ -63,7 +63,7 @@ enum status process_identify(pid_t pid, struct process_id *ret_id, struct error 
     struct stat_line line;
 
     if (!read_stat(pid, &line) || is_dead(line.state))
-        return error_set(err, STATUS_NOT_FOUND, "no process %d", (int) pid);
+        return error_set(err, STATUS_NOT_FOUND, "process %d does not exist", (int) pid);
     *ret_id = (struct process_id){.pid = pid, .start_ticks = line.start_ticks};
     return STATUS_OK;
 }
@@ -172,9 +172,9 @@ static enum status open_exactly(struct process_id id, int *ret_pidfd, struct err
     OWNED_FD int pidfd = (int) syscall(SYS_pidfd_open, id.pid, 0U);
 
     if (pidfd < 0 && errno != ESRCH && errno != EINVAL)
-        return error_system(err, "opening a pidfd of process %d", (int) id.pid);
+        return error_system(err, "could not open a pidfd for process %d", (int) id.pid);
     if (pidfd < 0 || !process_alive(id))
-        return error_set(err, STATUS_NOT_FOUND, "process %d (started at tick %llu) is gone",
+        return error_set(err, STATUS_NOT_FOUND, "process %d (started at tick %llu) has exited",
                          (int) id.pid, (unsigned long long) id.start_ticks);
     *ret_pidfd = take_fd(&pidfd);
     return STATUS_OK;
@@ -183,8 +183,8 @@ static enum status open_exactly(struct process_id id, int *ret_pidfd, struct err
 enum status process_signal(struct process_id id, int signal, struct error *err)
 {
     if (id.pid <= 1 || is_ourselves(id.pid))
-        return error_set(err, STATUS_REFUSED, "process %d is init, Ordeal itself or its ancestor",
-                         (int) id.pid);
+        return error_set(err, STATUS_REFUSED,
+                         "process %d is init, Ordeal itself or one of its ancestors", (int) id.pid);
     OWNED_FD int pidfd = -1;
     enum status status = open_exactly(id, &pidfd, err);
     if (status != STATUS_OK)
@@ -192,8 +192,8 @@ enum status process_signal(struct process_id id, int signal, struct error *err)
     if (syscall(SYS_pidfd_send_signal, pidfd, signal, NULL, 0U) == 0)
         return STATUS_OK;
     if (errno == ESRCH)
-        return error_set(err, STATUS_NOT_FOUND, "process %d is gone", (int) id.pid);
-    return error_system(err, "sending signal %d to process %d", signal, (int) id.pid);
+        return error_set(err, STATUS_NOT_FOUND, "process %d has exited", (int) id.pid);
+    return error_system(err, "could not send signal %d to process %d", signal, (int) id.pid);
 }
 
 enum status process_wait_gone(struct process_id id, int64_t deadline_ns, struct error *err)
@@ -212,7 +212,7 @@ enum status process_wait_gone(struct process_id id, int64_t deadline_ns, struct 
         if (poll(&fd, 1, deadline_left_ms(deadline_ns)) > 0)
             return STATUS_OK;
         if (deadline_passed(deadline_ns))
-            return error_set(err, STATUS_TIMEOUT, "process %d still runs in state %c", (int) id.pid,
-                             process_state(id));
+            return error_set(err, STATUS_TIMEOUT, "process %d is still running, in state %c",
+                             (int) id.pid, process_state(id));
     }
 }

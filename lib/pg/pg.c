@@ -97,7 +97,7 @@ enum status pg_connect_start(const struct pg_target *target, PGconn **ret_connec
 
     if (target->password_file != NULL &&
         pg_password(target->password_file, password, sizeof password, err) != STATUS_OK)
-        return error_context(err, "connecting to %s port %d", target->host, target->port);
+        return error_context(err, "could not connect to %s port %d", target->host, target->port);
     snprintf(port, sizeof port, "%d", target->port);
     fill(&parameters, target, port, target->password_file != NULL ? password : NULL);
     PGconn *connection = PQconnectStartParams(parameters.keywords, parameters.values, 0);
@@ -141,9 +141,10 @@ enum status pg_connect_error(const PGconn *connection, const struct pg_target *t
     char *location = strstr(line, "; LOCATION:");
     if (location != NULL)
         *location = '\0';
-    enum status status = error_set(err, answered ? STATUS_DATABASE : STATUS_UNREACHABLE,
-                                   "connecting to %s port %d as %s: %s", target->host, target->port,
-                                   target->user, line[0] != '\0' ? line : "connection is bad");
+    enum status status =
+        error_set(err, answered ? STATUS_DATABASE : STATUS_UNREACHABLE,
+                  "could not connect to %s port %d as %s: %s", target->host, target->port,
+                  target->user, line[0] != '\0' ? line : "connection is bad");
     error_detail(err, "%s", sqlstate);
     return status;
 }
@@ -175,8 +176,8 @@ static enum status finish_connecting(PGconn *connection, const struct pg_target 
         short events = poll_status == PGRES_POLLING_READING ? POLLIN : POLLOUT;
         if (wait_socket(connection, events, deadline_ns) != STATUS_OK)
             return error_set(err, STATUS_UNREACHABLE,
-                             "connecting to %s port %d as %s: no answer before the deadline",
-                             target->host, target->port, target->user);
+                             "could not connect to %s port %d as %s: timed out", target->host,
+                             target->port, target->user);
         poll_status = PQconnectPoll(connection);
     }
     PQsetErrorVerbosity(connection, PQERRORS_DEFAULT);
@@ -278,7 +279,7 @@ static enum status wait_result(PGconn *connection, int64_t deadline_ns, struct e
         enum status status = wait_socket(connection, POLLIN, deadline_ns);
         if (status == STATUS_TIMEOUT) {
             cancel_statement(connection);
-            return error_set(err, STATUS_TIMEOUT, "no answer to the statement before the deadline");
+            return error_set(err, STATUS_TIMEOUT, "timed out waiting for the statement's result");
         }
         if (status != STATUS_OK)
             return lost(connection, err);
@@ -312,7 +313,7 @@ static enum status collect(PGconn *connection, int64_t deadline_ns, PGresult **r
     if (failure != STATUS_OK)
         return failure;
     if (last == NULL)
-        return error_set(err, STATUS_PROTOCOL, "the statement gave no result");
+        return error_set(err, STATUS_PROTOCOL, "the statement returned no result");
     if (ret_result != NULL) {
         *ret_result = last;
         last = NULL;
@@ -327,7 +328,7 @@ static enum status flush(PGconn *connection, int64_t deadline_ns, struct error *
     while ((left = PQflush(connection)) == 1) {
         enum status status = wait_socket(connection, POLLIN | POLLOUT, deadline_ns);
         if (status == STATUS_TIMEOUT)
-            return error_set(err, STATUS_TIMEOUT, "the statement was not taken by the deadline");
+            return error_set(err, STATUS_TIMEOUT, "timed out sending the statement");
         if (status != STATUS_OK || !PQconsumeInput(connection))
             return lost(connection, err);
     }
@@ -369,10 +370,11 @@ enum status pg_query_text(PGconn *connection, const char *sql, int64_t deadline_
     if (status != STATUS_OK)
         return status;
     if (PQntuples(result) < 1 || PQnfields(result) < 1)
-        return error_set(err, STATUS_NOT_FOUND, "the query gave no row: %s", sql);
+        return error_set(err, STATUS_NOT_FOUND, "the query returned no row: %s", sql);
     size_t length = (size_t) PQgetlength(result, 0, 0);
     if (length >= size)
-        return error_set(err, STATUS_INVALID, "the answer has %zu bytes, more than %zu: %s", length,
+        return error_set(err, STATUS_INVALID,
+                         "the result has %zu bytes, but at most %zu are allowed: %s", length,
                          size - 1, sql);
     memcpy(text, PQgetvalue(result, 0, 0), length + 1);
     return STATUS_OK;
@@ -393,7 +395,7 @@ static enum status next_message(PGconn *connection, int64_t deadline_ns, char **
         enum status status = wait_socket(connection, POLLIN, deadline_ns);
         if (status == STATUS_TIMEOUT) {
             cancel_statement(connection);
-            return error_set(err, STATUS_TIMEOUT, "the copy did not end before the deadline");
+            return error_set(err, STATUS_TIMEOUT, "timed out waiting for the end of the COPY");
         }
         if (status != STATUS_OK || !PQconsumeInput(connection))
             return lost(connection, err);
@@ -477,20 +479,21 @@ enum status pg_password(const char *path, char *password, size_t size, struct er
     struct stat info;
 
     if (fd < 0 || fstat(fd, &info) != 0)
-        return error_system(err, "opening password file %s", path);
+        return error_system(err, "could not open password file %s", path);
     if ((info.st_mode & 077) != 0) {
-        error_set(err, STATUS_REFUSED, "password file %s can be read by others than its owner",
+        error_set(err, STATUS_REFUSED, "password file %s is readable by users other than its owner",
                   path);
-        error_hint(err, "Run chmod 600 on it.");
+        error_hint(err, "Run chmod 600 on the file.");
         return STATUS_REFUSED;
     }
     ssize_t length = read(fd, password, size - 1);
     if (length < 0)
-        return error_system(err, "reading password file %s", path);
+        return error_system(err, "could not read password file %s", path);
     password[length] = '\0';
     size_t end = strcspn(password, "\r\n");
     if (end == size - 1)
-        return error_set(err, STATUS_INVALID, "password file %s: its first line is too long", path);
+        return error_set(err, STATUS_INVALID, "the first line of password file %s is too long",
+                         path);
     if (end == 0)
         return error_set(err, STATUS_INVALID, "password file %s is empty", path);
     password[end] = '\0';

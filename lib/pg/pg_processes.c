@@ -66,7 +66,7 @@ enum status pg_class_from_name(const char *name, enum pg_class *ret_class, struc
         }
         buffer_printf(&known, "%s%s", i == 0 ? "" : ", ", class_names[i]);
     }
-    error_set(err, STATUS_INVALID, "no class of PostgreSQL's processes is called \"%s\"", name);
+    error_set(err, STATUS_INVALID, "unknown PostgreSQL process class \"%s\"", name);
     error_hint(err, "Known classes: %s.", buffer_text(&known));
     return STATUS_INVALID;
 }
@@ -289,12 +289,12 @@ static enum status scan(struct search *search, struct error *err)
     OWNED_DIR DIR *proc = opendir("/proc");
 
     if (proc == NULL)
-        return error_system(err, "opening /proc");
+        return error_system(err, "could not open /proc");
     errno = 0;
     for (struct dirent *entry; (entry = readdir(proc)) != NULL; errno = 0)
         if (isdigit((unsigned char) entry->d_name[0]))
             consider(search, (pid_t) strtol(entry->d_name, NULL, 10));
-    return errno != 0 ? error_system(err, "reading /proc") : STATUS_OK;
+    return errno != 0 ? error_system(err, "could not read /proc") : STATUS_OK;
 }
 
 enum status pg_processes_list(struct arena *arena, const char *data_directory,
@@ -315,7 +315,7 @@ enum status pg_processes_list(struct arena *arena, const char *data_directory,
         return status;
     errno = problem;
     if (search.found.count == 0 && !sure) /* it may go by another name */
-        return error_system(err, "looking at the data directory %s", data_directory);
+        return error_system(err, "could not stat the data directory %s", data_directory);
     *ret_processes = search.found;
     return STATUS_OK;
 }

@@ -12,7 +12,7 @@
 
 static enum status damaged(struct error *err, const char *what)
 {
-    return error_set(err, STATUS_FAILED, "it cannot be unpacked: %s", what);
+    return error_set(err, STATUS_FAILED, "could not decompress the file: %s", what);
 }
 
 static enum status unpack_lz4(const void *data, size_t length, void *content, size_t room,
@@ -22,7 +22,7 @@ static enum status unpack_lz4(const void *data, size_t length, void *content, si
     size_t read = 0, written = 0, wanted = 1;
 
     if (LZ4F_isError(LZ4F_createDecompressionContext(&context, LZ4F_VERSION)))
-        return error_set(err, STATUS_INTERNAL, "no memory to unpack with");
+        return error_set(err, STATUS_INTERNAL, "could not allocate memory for decompression");
     while (wanted != 0 && !LZ4F_isError(wanted) && read < length) {
         size_t into = room - written, from = length - read;
         wanted = LZ4F_decompress(context, (char *) content + written, &into,
@@ -36,7 +36,7 @@ static enum status unpack_lz4(const void *data, size_t length, void *content, si
     if (LZ4F_isError(wanted))
         return damaged(err, LZ4F_getErrorName(wanted));
     if (wanted != 0)
-        return damaged(err, written == room ? "it is too long" : "it is cut off");
+        return damaged(err, written == room ? "the data is too long" : "the data is truncated");
     *ret_length = written;
     return STATUS_OK;
 }
@@ -58,7 +58,7 @@ static enum status unpack_brotli(const void *data, size_t length, void *content,
     *ret_length = room;
     if (BrotliDecoderDecompress(length, data, ret_length, content) == BROTLI_DECODER_RESULT_SUCCESS)
         return STATUS_OK;
-    return damaged(err, "it is damaged, cut off or too long");
+    return damaged(err, "the data is damaged, truncated or too long");
 }
 
 static enum status unpack_gzip(const void *data, size_t length, void *content, size_t room,
@@ -68,20 +68,21 @@ static enum status unpack_gzip(const void *data, size_t length, void *content, s
     z_stream stream = {.next_in = data, .avail_in = (uInt) length};
 
     if (inflateInit2(&stream, GZIP_ONLY) != Z_OK)
-        return error_set(err, STATUS_INTERNAL, "no memory to unpack with");
+        return error_set(err, STATUS_INTERNAL, "could not allocate memory for decompression");
     stream.next_out = content;
     stream.avail_out = (uInt) room;
     int result = inflate(&stream, Z_FINISH);
     *ret_length = stream.total_out;
     inflateEnd(&stream);
-    return result == Z_STREAM_END ? STATUS_OK : damaged(err, "it is damaged, cut off or too long");
+    return result == Z_STREAM_END ? STATUS_OK
+                                  : damaged(err, "the data is damaged, truncated or too long");
 }
 
 static enum status take_as_it_is(const void *data, size_t length, void *content, size_t room,
                                  size_t *ret_length, struct error *err)
 {
     if (length > room)
-        return damaged(err, "it is too long");
+        return damaged(err, "the data is too long");
     memcpy(content, data, length);
     *ret_length = length;
     return STATUS_OK;
@@ -132,13 +133,14 @@ enum status unpack(const char *name, const void *data, size_t length, void *cont
     const struct format *format = format_of(name);
 
     if (begins_with(data, length, encrypted))
-        return error_set(err, STATUS_PROTOCOL, "it is encrypted");
+        return error_set(err, STATUS_PROTOCOL, "the file is encrypted");
     if (format != NULL && format->unpack == NULL)
-        return error_set(err, STATUS_PROTOCOL, "it is packed as %s, which is not read here",
+        return error_set(err, STATUS_PROTOCOL,
+                         "the file is compressed with %s, which is not supported",
                          format->suffix + 1);
     if (format != NULL && format->magic != NULL && length > strlen(format->magic) &&
         !begins_with(data, length, format->magic))
-        return error_set(err, STATUS_PROTOCOL, "it is no %s file: it may be encrypted",
+        return error_set(err, STATUS_PROTOCOL, "the file is not in %s format; it may be encrypted",
                          format->suffix + 1);
     return (format != NULL ? format->unpack : take_as_it_is)(data, length, content, room,
                                                              ret_length, err);

@@ -110,11 +110,11 @@ static enum status enter_page(struct cursor *cursor, struct page *ret_page)
 
     memcpy(ret_page, cursor->data + at, size);
     if (ret_page->magic != first->magic)
-        return wrong(cursor, at, "no page of this server begins here");
+        return wrong(cursor, at, "invalid page header");
     if (ret_page->lsn != cursor->segment->lsn + at)
-        return wrong(cursor, at, "the page is one of another place in the WAL");
+        return wrong(cursor, at, "the page has an unexpected WAL address");
     if (ret_page->timeline > cursor->segment->timeline || ret_page->timeline < cursor->timeline)
-        return wrong(cursor, at, "the page is of another timeline");
+        return wrong(cursor, at, "the page belongs to another timeline");
     cursor->timeline = ret_page->timeline;
     cursor->at = at + size;
     return STATUS_OK;
@@ -138,7 +138,7 @@ static enum status pass(struct cursor *cursor, uint64_t *left, uint64_t rest, ui
                 return STATUS_OK;
             }
             if (page.remaining != *left + rest)
-                return wrong(cursor, cursor->at, "the page goes on with another record");
+                return wrong(cursor, cursor->at, "the page continues a different record");
         }
         size_t room = cursor->page_bytes - cursor->at % cursor->page_bytes;
         size_t length = *left < room ? (size_t) *left : room;
@@ -161,7 +161,7 @@ static enum status find_next(struct cursor *cursor)
 {
     for (; cursor->at % ALIGNMENT != 0; cursor->at++)
         if (cursor->data[cursor->at] != 0)
-            return wrong(cursor, cursor->at, "there is something between two records");
+            return wrong(cursor, cursor->at, "unexpected data between two records");
     return STATUS_OK;
 }
 
@@ -198,7 +198,7 @@ static enum status read_record(struct cursor *cursor, uint64_t *before, bool *re
     size_t begin = cursor->at;
     memcpy(&record.length, cursor->data + begin, sizeof record.length);
     if (record.length < RECORD_HEADER || record.length > RECORD_MAX)
-        return wrong(cursor, begin, "no record begins here");
+        return wrong(cursor, begin, "invalid record header");
     uint64_t left = record.length;
     segment->end_lsn = segment->lsn + begin;
     if (read_part(cursor, &part, &left) != STATUS_OK)
@@ -216,7 +216,7 @@ static enum status read_record(struct cursor *cursor, uint64_t *before, bool *re
     if (!is_sound(&part, &record))
         return wrong(cursor, begin, "the record's checksum is wrong");
     if (*before != 0 && record.before != *before)
-        return wrong(cursor, begin, "the record does not follow the one before it");
+        return wrong(cursor, begin, "the record does not link to the previous record");
     *before = segment->lsn + begin;
     segment->end_lsn = segment->lsn + cursor->at;
     segment->records++;
@@ -244,7 +244,7 @@ static enum status read_carried(struct cursor *cursor, struct wal_record_part pa
         segment->open = part;
     } else if (known && !is_sound(&part, &record))
         return wrong(cursor, 0,
-                     "the record that it shares with the file before has a wrong checksum");
+                     "the record continued from the previous segment has a wrong checksum");
     return STATUS_OK;
 }
 
@@ -271,17 +271,17 @@ static enum status begin(struct cursor *cursor, const char *name)
     struct error *err = cursor->err;
 
     if (cursor->length < LONG_HEADER)
-        return error_set(err, STATUS_FAILED, "it has %zu bytes only", cursor->length);
+        return error_set(err, STATUS_FAILED, "the file has only %zu bytes", cursor->length);
     memcpy(first, cursor->data, sizeof *first);
     if ((first->magic & 0xFF00) != 0xD100 || (first->info & HAS_LONG_HEADER) == 0 ||
         first->page_bytes < SHORT_HEADER || first->segment_bytes < first->page_bytes ||
         first->segment_bytes % first->page_bytes != 0)
-        return error_set(err, STATUS_FAILED, "it does not begin as a file of WAL does");
+        return error_set(err, STATUS_FAILED, "the file does not start with a WAL segment header");
     if (first->segment_bytes != cursor->length)
-        return error_set(err, STATUS_FAILED, "it has %zu of %" PRIu32 " bytes", cursor->length,
-                         first->segment_bytes);
+        return error_set(err, STATUS_FAILED, "the file has %zu of %" PRIu32 " bytes",
+                         cursor->length, first->segment_bytes);
     if (!wal_name_parse(name, first->segment_bytes, &segment->timeline, &segment->lsn))
-        return error_set(err, STATUS_FAILED, "\"%s\" is no name of such a file", name);
+        return error_set(err, STATUS_FAILED, "\"%s\" is not a WAL segment name", name);
     segment->size = first->segment_bytes;
     segment->system = first->system;
     segment->carried = (first->info & FIRST_IS_CONTINUED) != 0 ? first->remaining : 0;
@@ -330,12 +330,14 @@ enum status wal_segment_follows(const struct wal_segment *segment, const struct 
                                 struct error *err)
 {
     if (segment->system != next->system)
-        return error_set(err, STATUS_FAILED, "it is of another server, %" PRIu64, next->system);
+        return error_set(err, STATUS_FAILED,
+                         "the segment belongs to another database system, %" PRIu64, next->system);
     if (next->lsn != segment->lsn + segment->size)
-        return error_set(err, STATUS_FAILED, "it is not the next one");
+        return error_set(err, STATUS_FAILED, "the segment does not follow the previous segment");
     if (next->carried != segment->owed && !next->overwritten)
         return error_set(err, STATUS_FAILED,
-                         "it begins with %" PRIu64 " bytes of a record that lacks %" PRIu64,
+                         "the segment starts with a continuation record of %" PRIu64
+                         " bytes, but the previous segment needs %" PRIu64,
                          next->carried, segment->owed);
     return STATUS_OK;
 }

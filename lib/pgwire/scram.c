@@ -49,9 +49,10 @@ enum status scram_begin(struct scram *ret_exchange, const uint8_t *binding, size
     const char *header = binding != NULL ? "p=tls-server-end-point,," : "n,,";
 
     if (binding_length > SCRAM_BINDING_MAX)
-        return error_set(err, STATUS_INTERNAL, "a hash of %zu bytes", binding_length);
+        return error_set(err, STATUS_INTERNAL, "the channel binding hash is too long (%zu bytes)",
+                         binding_length);
     if (RAND_bytes(random, sizeof random) != 1)
-        return error_set(err, STATUS_FAILED, "drawing a nonce");
+        return error_set(err, STATUS_FAILED, "could not generate a nonce");
     encode(random, sizeof random, nonce);
     memset(ret_exchange, 0, sizeof *ret_exchange);
     ret_exchange->bare = strlen(header);
@@ -177,7 +178,7 @@ enum status scram_secret(const char *password, int iterations, char ret_secret[S
 
     if (RAND_bytes(challenge.salt, (int) challenge.salt_length) != 1 ||
         !derive(password, &challenge, &keys))
-        return error_set(err, STATUS_FAILED, "deriving the keys of a password");
+        return error_set(err, STATUS_FAILED, "could not derive the SCRAM keys from the password");
     encode(keys.salt, keys.salt_length, salt);
     encode(keys.stored_key, sizeof keys.stored_key, stored);
     encode(keys.server_key, sizeof keys.server_key, server);
@@ -229,13 +230,13 @@ enum status scram_continue(struct scram *exchange, struct scram_keys *keys, cons
     struct challenge challenge = {0};
 
     if (!read_challenge(exchange, text, length, &challenge))
-        return error_set(err, STATUS_PROTOCOL, "a SCRAM challenge that is none");
+        return error_set(err, STATUS_PROTOCOL, "malformed SCRAM challenge");
     const struct scram_entry *entry = find_keys(keys, password, &challenge);
     if (entry == NULL)
-        return error_set(err, STATUS_FAILED, "deriving the keys of a password");
+        return error_set(err, STATUS_FAILED, "could not derive the SCRAM keys from the password");
     write_unproven(exchange, &challenge);
     if (!prove(exchange, entry, text, length))
-        return error_set(err, STATUS_PROTOCOL, "a SCRAM exchange that is too long");
+        return error_set(err, STATUS_PROTOCOL, "the SCRAM exchange is too long");
     exchange->keyed = true;
     return STATUS_OK;
 }
@@ -250,9 +251,9 @@ enum status scram_verify(const struct scram *exchange, const char *text, size_t 
     if (!exchange->keyed || !take(&at, text + length, 'v', &signature, &signature_length) ||
         !decode(signature, signature_length, given, sizeof given, &given_length) ||
         given_length != sizeof given)
-        return error_set(err, STATUS_PROTOCOL, "a SCRAM signature that is none");
+        return error_set(err, STATUS_PROTOCOL, "malformed SCRAM signature");
     if (CRYPTO_memcmp(given, exchange->server_signature, sizeof given) != 0)
-        return error_set(err, STATUS_PROTOCOL, "the server does not know the password's keys");
+        return error_set(err, STATUS_PROTOCOL, "the server's SCRAM signature is incorrect");
     return STATUS_OK;
 }
 
@@ -283,7 +284,7 @@ enum status md5_answer(const char *user, const char *password, const uint8_t sal
 
     if (!md5_text(password, strlen(password), user, strlen(user), inner) ||
         !md5_text(inner, strlen(inner), salt, 4, outer))
-        return error_set(err, STATUS_UNSUPPORTED, "this OpenSSL has no MD5");
+        return error_set(err, STATUS_UNSUPPORTED, "this OpenSSL does not support MD5");
     snprintf(ret_answer, MD5_ANSWER_SIZE, "md5%s", outer);
     return STATUS_OK;
 }

@@ -167,7 +167,7 @@ static bool begin_tls(struct wire *wire)
     wire->step = STEP_SHAKE;
     wire->ssl = wire_tls_start(wire->client->tls, wire->fd, &wire->auth->peer);
     if (wire->ssl == NULL)
-        wire_fail(wire, ENOMEM, "no memory for TLS");
+        wire_fail(wire, ENOMEM, "could not allocate memory for TLS");
     return wire->ssl != NULL;
 }
 
@@ -192,7 +192,9 @@ static bool hear_answer(struct wire *wire)
         return false;
     if (word == 'S')
         return begin_tls(wire);
-    wire_fail(wire, 0, word == 'N' ? "the server has no TLS" : "the server refuses before TLS");
+    wire_fail(wire, 0,
+              word == 'N' ? "the server does not support TLS"
+                          : "the server rejected the connection before the TLS handshake");
     return false;
 }
 
@@ -208,7 +210,7 @@ static bool shake(struct wire *wire)
     }
     SSL_get0_alpn_selected(wire->ssl, &protocol, &length);
     if (wire->client->encryption == WIRE_TLS_DIRECT && length == 0) {
-        wire_fail(wire, 0, "who answers there speaks TLS, but is no PostgreSQL 17 or later");
+        wire_fail(wire, 0, "the server accepts TLS, but is not PostgreSQL 17 or later");
         return false;
     }
     wire->auth->encrypted = true;

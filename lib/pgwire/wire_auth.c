@@ -51,10 +51,11 @@ static enum status begin_scram(struct wire_auth *auth, struct wire_frame *reques
     bool has_plain = false, has_plus = false;
 
     if (auth->scram != AUTH_NONE || !read_mechanisms(request, &has_plain, &has_plus))
-        return error_set(err, STATUS_PROTOCOL, "a request for SASL that is none");
+        return error_set(err, STATUS_PROTOCOL, "malformed SASL authentication request");
     bool binds = has_plus && auth->encrypted && auth->peer.binding_length > 0;
     if (!binds && !has_plain)
-        return error_set(err, STATUS_UNSUPPORTED, "the server wants a SASL that is not SCRAM");
+        return error_set(err, STATUS_UNSUPPORTED,
+                         "the server requires a SASL mechanism other than SCRAM");
     enum status status = scram_begin(&auth->exchange, binds ? auth->peer.binding : NULL,
                                      binds ? auth->peer.binding_length : 0, err);
     if (status != STATUS_OK)
@@ -75,7 +76,7 @@ static enum status continue_scram(struct wire_auth *auth, const struct wire_secr
                                   struct error *err)
 {
     if (auth->scram != AUTH_BEGUN)
-        return error_set(err, STATUS_PROTOCOL, "a SCRAM challenge out of turn");
+        return error_set(err, STATUS_PROTOCOL, "unexpected SCRAM challenge");
     enum status status = scram_continue(&auth->exchange, secret->keys, secret->password,
                                         (const char *) request->data, request->length, err);
     if (status != STATUS_OK)
@@ -89,7 +90,7 @@ static enum status end_scram(struct wire_auth *auth, const struct wire_frame *re
                              struct error *err)
 {
     if (auth->scram != AUTH_PROVEN)
-        return error_set(err, STATUS_PROTOCOL, "a SCRAM signature out of turn");
+        return error_set(err, STATUS_PROTOCOL, "unexpected SCRAM signature");
     enum status status =
         scram_verify(&auth->exchange, (const char *) request->data, request->length, err);
     if (status == STATUS_OK)
@@ -104,7 +105,7 @@ static enum status answer_md5(const struct wire_secret *secret, struct wire_fram
     const uint8_t *salt = NULL;
 
     if (!wire_frame_bytes(request, 4, &salt))
-        return error_set(err, STATUS_PROTOCOL, "a request for MD5 without a salt");
+        return error_set(err, STATUS_PROTOCOL, "the MD5 authentication request has no salt");
     enum status status = md5_answer(secret->user, secret->password, salt, answer, err);
     if (status == STATUS_OK)
         wire_put(out, 'p', answer, sizeof answer);
@@ -115,9 +116,9 @@ static enum status answer_cleartext(const struct wire_auth *auth, const struct w
                                     struct buffer *out, struct error *err)
 {
     if (!auth->encrypted || !secret->checked)
-        return error_set(err, STATUS_REFUSED,
-                         "the server asks for the password as it stands, and nobody has checked "
-                         "who it is");
+        return error_set(
+            err, STATUS_REFUSED,
+            "the server requests a cleartext password, but its identity has not been verified");
     wire_put(out, 'p', secret->password, strlen(secret->password) + 1);
     return STATUS_OK;
 }
@@ -126,7 +127,7 @@ static enum status answer_cleartext(const struct wire_auth *auth, const struct w
 static enum status accept_end(const struct wire_auth *auth, bool *ret_done, struct error *err)
 {
     if (auth->scram != AUTH_NONE && auth->scram != AUTH_VERIFIED)
-        return error_set(err, STATUS_PROTOCOL, "the server has not proved that it knows the user");
+        return error_set(err, STATUS_PROTOCOL, "the server did not complete the SCRAM exchange");
     *ret_done = true;
     return STATUS_OK;
 }
@@ -138,9 +139,10 @@ enum status wire_auth_answer(struct wire_auth *auth, const struct wire_secret *s
     int32_t code = -1;
 
     if (!wire_frame_int32(&request, &code))
-        return error_set(err, STATUS_PROTOCOL, "a request for authentication without a code");
+        return error_set(err, STATUS_PROTOCOL, "the authentication request has no type code");
     if (code != REQUEST_OK && secret->password == NULL)
-        return error_set(err, STATUS_INVALID, "the server asks for a password, and there is none");
+        return error_set(err, STATUS_INVALID,
+                         "the server requests a password, but none is configured");
     switch (code) {
     case REQUEST_OK:
         return accept_end(auth, ret_done, err);
@@ -155,7 +157,7 @@ enum status wire_auth_answer(struct wire_auth *auth, const struct wire_secret *s
     case REQUEST_SASL_FINAL:
         return end_scram(auth, &request, err);
     default:
-        return error_set(err, STATUS_UNSUPPORTED, "the server asks for authentication of kind %d",
-                         (int) code);
+        return error_set(err, STATUS_UNSUPPORTED,
+                         "the server requests unsupported authentication method %d", (int) code);
     }
 }

@@ -21,7 +21,8 @@ static void fail_complaint(struct wire *wire, const struct wire_complaint *compl
     memcpy(wire->failure.sqlstate, complaint->sqlstate, SQLSTATE_SIZE);
     wire->failure.orphaned = is_orphan(complaint);
     wire_fail(wire, 0,
-              complaint->message[0] != '\0' ? complaint->message : "an error without a text");
+              complaint->message[0] != '\0' ? complaint->message
+                                            : "the server sent an error without a message");
 }
 
 static void take_request(struct wire *wire, struct wire_frame frame)
@@ -32,7 +33,7 @@ static void take_request(struct wire *wire, struct wire_frame frame)
     if (wire->client->mute)
         return;
     if (wire->auth == NULL) {
-        wire_fail(wire, 0, "a request for authentication out of turn");
+        wire_fail(wire, 0, "unexpected authentication request");
         return;
     }
     if (wire_auth_answer(wire->auth, &wire->client->secret, frame, &wire->out, &done, &err) !=
@@ -51,7 +52,7 @@ static void take_parameter(struct wire *wire, struct wire_frame frame)
     const char *name = NULL, *value = NULL;
 
     if (!wire_frame_text(&frame, &name) || !wire_frame_text(&frame, &value))
-        wire_fail(wire, 0, "a parameter that is none");
+        wire_fail(wire, 0, "malformed ParameterStatus message");
     else if (strcmp(name, "in_hot_standby") == 0)
         wire->on_standby = strcmp(value, "on") == 0;
 }
@@ -63,7 +64,7 @@ static void take_backend(struct wire *wire, struct wire_frame frame)
     if (wire_frame_int32(&frame, &pid))
         wire->backend = (int) pid;
     else
-        wire_fail(wire, 0, "a backend without a number");
+        wire_fail(wire, 0, "malformed BackendKeyData message");
 }
 
 /* What ends the session is a failure; what ends a query is its answer. */
@@ -72,7 +73,7 @@ static void take_error(struct wire *wire, struct wire_frame frame)
     struct wire_complaint complaint;
 
     if (!wire_frame_complaint(frame, &complaint))
-        wire_fail(wire, 0, "an error that is none");
+        wire_fail(wire, 0, "malformed ErrorResponse message");
     else if (wire->phase != WIRE_SESSION || strcmp(complaint.severity, "ERROR") != 0)
         fail_complaint(wire, &complaint);
     else
@@ -85,7 +86,7 @@ static void take_notice(struct wire *wire, struct wire_frame frame)
     struct wire_complaint complaint;
 
     if (!wire_frame_complaint(frame, &complaint))
-        wire_fail(wire, 0, "a notice that is none");
+        wire_fail(wire, 0, "malformed NoticeResponse message");
     else if (strncmp(complaint.sqlstate, "57P", 3) == 0)
         memcpy(wire->failure.sqlstate, complaint.sqlstate, SQLSTATE_SIZE);
 }
@@ -100,7 +101,7 @@ static void take_row(struct wire *wire, struct wire_frame frame)
     if (!wire_frame_int16(&frame, &columns) || columns < 0 ||
         (columns > 0 && (!wire_frame_int32(&frame, &length) ||
                          (length >= 0 && !wire_frame_bytes(&frame, (size_t) length, &value))))) {
-        wire_fail(wire, 0, "a row that is none");
+        wire_fail(wire, 0, "malformed DataRow message");
         return;
     }
     if (wire->answer.rows++ > 0 || value == NULL)
@@ -113,7 +114,7 @@ static void take_row(struct wire *wire, struct wire_frame frame)
 static void take_ready(struct wire *wire)
 {
     if (wire->phase != WIRE_START && wire->state != WIRE_BUSY) {
-        wire_fail(wire, 0, "the server is ready out of turn");
+        wire_fail(wire, 0, "unexpected ReadyForQuery message");
         return;
     }
     wire->phase = WIRE_SESSION;
@@ -161,7 +162,7 @@ static void take(struct wire *wire, struct wire_frame frame)
     default:
         break;
     }
-    wire_fail(wire, 0, "the server sent a message that nobody asked for");
+    wire_fail(wire, 0, "the server sent an unexpected message");
 }
 
 size_t wire_take(struct wire *wire, const uint8_t *data, size_t size)
@@ -176,6 +177,6 @@ size_t wire_take(struct wire *wire, const uint8_t *data, size_t size)
         all += used;
     }
     if (cut == WIRE_CUT_BROKEN)
-        wire_fail(wire, 0, "the server sent no message of PostgreSQL's");
+        wire_fail(wire, 0, "the server sent data that is not a PostgreSQL protocol message");
     return all;
 }

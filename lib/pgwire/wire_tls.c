@@ -112,7 +112,7 @@ static enum status configure(struct wire_tls *tls, const char *ssl_root, struct 
     if (SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) != 1 ||
         SSL_CTX_set1_groups_list(context, groups) != 1 ||
         SSL_CTX_set_alpn_protos(context, protocols, sizeof protocols - 1) != 0)
-        return error_set(err, STATUS_INTERNAL, "this OpenSSL refuses the settings of a client");
+        return error_set(err, STATUS_INTERNAL, "OpenSSL rejected the TLS client settings");
     /* small buffers and few system calls, since there are thousands of connections */
     SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ENABLE_PARTIAL_WRITE |
                                   SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
@@ -121,7 +121,7 @@ static enum status configure(struct wire_tls *tls, const char *ssl_root, struct 
     SSL_CTX_set_cert_verify_callback(context, verify, tls);
     SSL_CTX_set_verify(context, tls->checks ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, NULL);
     if (tls->checks && SSL_CTX_load_verify_locations(context, ssl_root, NULL) != 1)
-        return error_set(err, STATUS_INVALID, "%s holds no certificate of a CA", ssl_root);
+        return error_set(err, STATUS_INVALID, "%s does not contain a CA certificate", ssl_root);
     return STATUS_OK;
 }
 
@@ -175,7 +175,7 @@ void wire_tls_reason(const SSL *ssl, char *text, size_t size)
     const char *reason = ERR_reason_error_string(ERR_peek_error());
 
     if (verified != X509_V_OK)
-        snprintf(text, size, "the server's certificate: %s",
+        snprintf(text, size, "could not verify the server's certificate: %s",
                  X509_verify_cert_error_string(verified));
     else
         snprintf(text, size, "%s", reason != NULL ? reason : "TLS failed");

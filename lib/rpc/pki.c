@@ -87,13 +87,12 @@ static enum status check_name(const char *name, struct error *err)
         strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-") == length;
 
     if (!fine)
-        return error_set(
-            err, STATUS_INVALID,
-            "name '%s': 1 to 63 letters, digits, '_', '.' and '-' are allowed, and it must not "
-            "begin with '.' or '-'",
-            name);
+        return error_set(err, STATUS_INVALID,
+                         "invalid name '%s': use 1 to 63 letters, digits, '_', '.' and '-', not "
+                         "starting with '.' or '-'",
+                         name);
     if (strcmp(name, "ca") == 0)
-        return error_set(err, STATUS_INVALID, "name 'ca' is that of the CA itself");
+        return error_set(err, STATUS_INVALID, "the name 'ca' is reserved for the CA");
     return STATUS_OK;
 }
 
@@ -170,7 +169,7 @@ static enum status make_pair(const struct wanted *wanted, const struct pair *iss
     const struct pair *signer = issuer == NULL ? &pair : issuer;
 
     if (pair.certificate == NULL || pair.key == NULL)
-        return tls_error(NULL, 0, err, "making a key");
+        return tls_error(NULL, 0, err, "could not generate a key");
     const EVP_MD *digest = EVP_PKEY_get_base_id(signer->key) == EVP_PKEY_EC ? EVP_sha256() : NULL;
     bool done =
         X509_set_version(pair.certificate, X509_VERSION_3) == 1 && set_serial(pair.certificate) &&
@@ -180,7 +179,7 @@ static enum status make_pair(const struct wanted *wanted, const struct pair *iss
         add_extensions(pair.certificate, signer->certificate, wanted) &&
         X509_sign(pair.certificate, signer->key, digest) > 0;
     if (!done)
-        return tls_error(NULL, 0, err, "making a certificate");
+        return tls_error(NULL, 0, err, "could not create a certificate");
     *ret_pair = take_pair(&pair);
     return STATUS_OK;
 }
@@ -192,7 +191,7 @@ static enum status pki_path(char *path, size_t size, const char *folder, const c
     int length = snprintf(path, size, "%s/%s.%s", folder, name, suffix);
 
     if (length < 0 || (size_t) length >= size)
-        return error_set(err, STATUS_INVALID, "folder name is too long: %s", folder);
+        return error_set(err, STATUS_INVALID, "directory name is too long: %s", folder);
     return STATUS_OK;
 }
 
@@ -222,15 +221,15 @@ static enum status write_file(const char *path, const struct pem *pem, struct er
     int fd =
         open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, pem->key != NULL ? 0600 : 0644);
     if (fd < 0)
-        return error_system(err, "creating %s", temporary);
+        return error_system(err, "could not create %s", temporary);
     OWNED_FILE FILE *file = fdopen(fd, "w");
     if (file == NULL) {
         close(fd);
-        return error_system(err, "creating %s", temporary);
+        return error_system(err, "could not create %s", temporary);
     }
     if (write_pem(file, pem) && rename(temporary, path) == 0)
         return STATUS_OK;
-    enum status status = error_system(err, "writing %s", path);
+    enum status status = error_system(err, "could not write %s", path);
     unlink(temporary);
     ERR_clear_error();
     return status;
@@ -262,9 +261,9 @@ static enum status refuse_existing(const char *folder, struct error *err)
         if (status != STATUS_OK)
             return status;
         if (access(path, F_OK) == 0) {
-            error_set(err, STATUS_EXISTS, "%s exists", path);
-            error_hint(err, "A new CA makes every certificate of the old one worthless; choose "
-                            "another folder or remove this one.");
+            error_set(err, STATUS_EXISTS, "%s already exists", path);
+            error_hint(err, "A new CA invalidates all certificates of the old CA. Choose another "
+                            "directory, or remove this one.");
             return STATUS_EXISTS;
         }
     }
@@ -282,7 +281,7 @@ enum status pki_init(const char *folder, int64_t valid_days, struct error *err)
 
     wanted.valid_days = valid_days;
     if (mkdir(folder, 0700) != 0 && errno != EEXIST)
-        return error_system(err, "creating folder %s", folder);
+        return error_system(err, "could not create directory %s", folder);
     enum status status = refuse_existing(folder, err);
     if (status == STATUS_OK)
         status = make_pair(&wanted, NULL, &ca, err);
@@ -296,11 +295,11 @@ static enum status read_certificate(const char *path, X509 **ret_certificate, st
     OWNED_FILE FILE *file = fopen(path, "re");
 
     if (file == NULL)
-        return error_system(err, "opening %s", path);
+        return error_system(err, "could not open %s", path);
     X509 *certificate = PEM_read_X509(file, NULL, NULL, NULL);
     if (certificate == NULL) {
         ERR_clear_error();
-        return error_set(err, STATUS_INVALID, "%s holds no certificate", path);
+        return error_set(err, STATUS_INVALID, "%s does not contain a certificate", path);
     }
     *ret_certificate = certificate;
     return STATUS_OK;
@@ -312,11 +311,11 @@ static enum status read_key(const char *path, EVP_PKEY **ret_key, struct error *
     char no_passphrase[] = "";
 
     if (file == NULL)
-        return error_system(err, "opening %s", path);
+        return error_system(err, "could not open %s", path);
     EVP_PKEY *key = PEM_read_PrivateKey(file, NULL, NULL, no_passphrase);
     if (key == NULL) {
         ERR_clear_error();
-        return error_set(err, STATUS_INVALID, "%s holds no private key", path);
+        return error_set(err, STATUS_INVALID, "%s does not contain a private key", path);
     }
     *ret_key = key;
     return STATUS_OK;
@@ -335,7 +334,7 @@ static enum status read_ca(const char *folder, struct pair *ret_ca, struct error
     if (status == STATUS_OK)
         status = read_key(path, &ca.key, err);
     if (status != STATUS_OK) {
-        error_hint(err, "Make a CA with 'ordeal pki init %s'.", folder);
+        error_hint(err, "Create a CA with 'ordeal pki init %s'.", folder);
         return status;
     }
     *ret_ca = take_pair(&ca);
@@ -396,7 +395,7 @@ enum status pki_issue_server(const char *folder, const char *name, const char *a
     enum status status = check_name(name, err);
 
     if (status == STATUS_OK && strspn(address, "0123456789abcdefABCDEF.:") != strlen(address))
-        status = error_set(err, STATUS_INVALID, "'%s' is no IP address", address);
+        status = error_set(err, STATUS_INVALID, "'%s' is not an IP address", address);
     if (status == STATUS_OK)
         status = read_ca(folder, &ca, err);
     if (status == STATUS_OK)
@@ -463,7 +462,7 @@ enum status pki_show(const char *path, struct buffer *text, struct error *err)
         return status;
     BIO *bio = BIO_new(BIO_s_mem());
     if (bio == NULL)
-        return tls_error(NULL, 0, err, "showing a certificate");
+        return tls_error(NULL, 0, err, "could not print the certificate");
     X509_NAME *subject = X509_get_subject_name(certificate);
     X509_NAME_get_text_by_NID(subject, NID_organizationalUnitName, unit, sizeof unit);
     X509_NAME_print_ex(bio, subject, 0, XN_FLAG_ONELINE & ~ASN1_STRFLGS_ESC_MSB);

@@ -142,7 +142,7 @@ static bool flush_output(struct rpc *rpc)
 
     take_ciphertext(rpc);
     if (rpc->output.overflow) {
-        error_set(reason, STATUS_UNREACHABLE, "the peer does not read what it is sent");
+        error_set(reason, STATUS_UNREACHABLE, "the peer is not reading the data sent to it");
         return false;
     }
     while (sent < rpc->output.length) {
@@ -239,13 +239,14 @@ static bool deliver(struct rpc *rpc, const char *text, size_t length)
     OWNED_JSON json_t *message = NULL;
 
     if (json_parse_text(text, length, &message, &problem) != STATUS_OK) {
-        error_set(&rpc->reason, STATUS_PROTOCOL, "the peer sent a frame that is %s",
+        error_set(&rpc->reason, STATUS_PROTOCOL, "the peer sent an invalid frame: %s",
                   problem.message);
         refuse(rpc, RPC_CODE_PARSE);
         return false;
     }
     if (!is_message(message)) {
-        error_set(&rpc->reason, STATUS_PROTOCOL, "the peer sent what is no JSON-RPC 2.0 message");
+        error_set(&rpc->reason, STATUS_PROTOCOL,
+                  "the peer sent a message that is not JSON-RPC 2.0");
         refuse(rpc, RPC_CODE_INVALID);
         return false;
     }
@@ -315,9 +316,8 @@ static bool shake_hands(struct rpc *rpc)
     if (result != 1 && SSL_get_error(rpc->ssl, result) == SSL_ERROR_WANT_READ)
         return true;
     enum tls_role peer = rpc->server ? TLS_ORCHESTRATOR : TLS_AGENT;
-    enum status status = result != 1
-                             ? tls_error(rpc->ssl, result, &rpc->reason, "greeting the peer")
-                             : tls_check_peer(rpc->ssl, peer, rpc->peer_name, &rpc->reason);
+    enum status status = result != 1 ? tls_error(rpc->ssl, result, &rpc->reason, "handshake failed")
+                                     : tls_check_peer(rpc->ssl, peer, rpc->peer_name, &rpc->reason);
     if (status != STATUS_OK) {
         refuse(rpc, RPC_CODE_INVALID);
         return false;
@@ -366,7 +366,7 @@ static void take_in(struct rpc *rpc)
     }
     if (intake == INTAKE_END)
         error_set(&rpc->reason, STATUS_UNREACHABLE, "the peer closed the connection%s",
-                  rpc->state == RPC_READY ? "" : " before it greeted us");
+                  rpc->state == RPC_READY ? "" : " during the handshake");
     if (intake == INTAKE_END || intake == INTAKE_BROKEN)
         report_closed(rpc);
 }
@@ -415,9 +415,9 @@ static void on_timer(void *argument)
     rpc->timer = 0;
     enter(rpc);
     if (rpc->state == RPC_CONNECTING)
-        error_set(&rpc->reason, STATUS_TIMEOUT, "connecting: no answer in time");
+        error_set(&rpc->reason, STATUS_TIMEOUT, "could not connect: timed out");
     else if (rpc->state == RPC_SHAKING)
-        error_set(&rpc->reason, STATUS_TIMEOUT, "greeting the peer: no answer in time");
+        error_set(&rpc->reason, STATUS_TIMEOUT, "handshake failed: timed out");
     report_closed(rpc);
     leave(rpc);
 }
@@ -460,7 +460,7 @@ enum status rpc_new(struct loop *loop, SSL_CTX *context, int fd, bool server, co
     rpc->input = BUFFER(HEADER_SIZE + RPC_FRAME_MAX + CHUNK);
     rpc->output = BUFFER(OUTPUT_MAX);
     if (!attach_tls(rpc, context)) {
-        enum status status = tls_error(NULL, 0, err, "starting TLS");
+        enum status status = tls_error(NULL, 0, err, "could not start TLS");
         release(rpc);
         return status;
     }
@@ -479,7 +479,7 @@ static enum status parse_address(const char *address, int port, struct sockaddr_
     struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_port = htons((uint16_t) port)};
 
     if (port < 0 || port > UINT16_MAX)
-        return error_set(err, STATUS_INVALID, "%d is no port", port);
+        return error_set(err, STATUS_INVALID, "%d is not a valid port", port);
     if (inet_pton(AF_INET, address, &v4.sin_addr) == 1) {
         memcpy(ret, &v4, sizeof v4);
         *ret_size = sizeof v4;
@@ -490,7 +490,7 @@ static enum status parse_address(const char *address, int port, struct sockaddr_
         *ret_size = sizeof v6;
         return STATUS_OK;
     }
-    return error_set(err, STATUS_INVALID, "'%s' is no IP address", address);
+    return error_set(err, STATUS_INVALID, "'%s' is not an IP address", address);
 }
 
 static void tune(int fd)
@@ -521,7 +521,7 @@ enum status rpc_dial(const char *address, int port, int *ret_fd, struct error *e
         return status;
     OWNED_FD int fd = socket(target.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0)
-        return error_system(err, "making a socket");
+        return error_system(err, "could not create a socket");
     tune(fd);
     if (connect(fd, (struct sockaddr *) &target, size) != 0 && errno != EINPROGRESS)
         return connection_error(err, "connecting");
@@ -540,11 +540,11 @@ enum status rpc_listen(const char *address, int port, int *ret_fd, struct error 
         return status;
     OWNED_FD int fd = socket(here.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0)
-        return error_system(err, "making a socket");
+        return error_system(err, "could not create a socket");
     setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
     tune(fd); /* accepted sockets inherit it */
     if (bind(fd, (struct sockaddr *) &here, size) != 0 || listen(fd, BACKLOG) != 0)
-        return error_system(err, "listening on %s port %d", address, port);
+        return error_system(err, "could not listen on %s port %d", address, port);
     *ret_fd = take_fd(&fd);
     return STATUS_OK;
 }
@@ -585,10 +585,10 @@ enum status rpc_send(struct rpc *rpc, json_t *message, struct error *err)
         return error_set(err, STATUS_UNREACHABLE, "the connection is not open");
     text = json_dumps(owned, JSON_COMPACT);
     if (text == NULL)
-        return error_set(err, STATUS_INTERNAL, "a message that is no JSON");
+        return error_set(err, STATUS_INTERNAL, "could not encode the message as JSON");
     size_t length = strlen(text);
     if (length > RPC_FRAME_MAX)
-        return error_set(err, STATUS_INVALID, "a message of %zu bytes; at most %d are allowed",
+        return error_set(err, STATUS_INVALID, "the message has %zu bytes; at most %d are allowed",
                          length, RPC_FRAME_MAX);
     return send_frame(rpc, text, length, err);
 }

@@ -37,23 +37,25 @@ static const struct {
     const char *words, *hint;
 } verify_words[] = {
     {X509_V_ERR_CERT_HAS_EXPIRED, "the peer's certificate has expired",
-     "Issue a new one with 'ordeal pki issue', or look at the clocks."},
+     "Issue a new certificate with 'ordeal pki issue', or check the clocks of both hosts."},
     {X509_V_ERR_CERT_NOT_YET_VALID, "the peer's certificate is not valid yet",
      "Compare the clocks of the two hosts."},
-    {X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY, "the peer's certificate is of a foreign CA",
-     "Both sides need certificates of the same CA ('ordeal pki show FILE')."},
-    {X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT, "the peer's certificate is of a foreign CA",
-     "Both sides need certificates of the same CA ('ordeal pki show FILE')."},
-    {X509_V_ERR_CERT_SIGNATURE_FAILURE, "the peer's certificate is of a foreign CA",
-     "Both sides need certificates of the same CA ('ordeal pki show FILE')."},
+    {X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY,
+     "the peer's certificate was issued by a different CA",
+     "Both sides need certificates from the same CA; check with 'ordeal pki show FILE'."},
+    {X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT, "the peer's certificate was issued by a different CA",
+     "Both sides need certificates from the same CA; check with 'ordeal pki show FILE'."},
+    {X509_V_ERR_CERT_SIGNATURE_FAILURE, "the peer's certificate was issued by a different CA",
+     "Both sides need certificates from the same CA; check with 'ordeal pki show FILE'."},
     {X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT, "the peer's certificate is self-signed",
-     "Issue one with 'ordeal pki issue'."},
-    {X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN, "the peer's certificate is of a foreign CA",
-     "Both sides need certificates of the same CA ('ordeal pki show FILE')."},
-    {X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE, "the peer's certificate is of a foreign CA",
-     "Both sides need certificates of the same CA ('ordeal pki show FILE')."},
-    {X509_V_ERR_CERT_CHAIN_TOO_LONG, "the peer's certificate is not issued by the CA itself",
-     "Issue one with 'ordeal pki issue'."},
+     "Issue a certificate with 'ordeal pki issue'."},
+    {X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN, "the peer's certificate was issued by a different CA",
+     "Both sides need certificates from the same CA; check with 'ordeal pki show FILE'."},
+    {X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE,
+     "the peer's certificate was issued by a different CA",
+     "Both sides need certificates from the same CA; check with 'ordeal pki show FILE'."},
+    {X509_V_ERR_CERT_CHAIN_TOO_LONG, "the peer's certificate was not issued directly by the CA",
+     "Issue a certificate with 'ordeal pki issue'."},
     {X509_V_ERR_INVALID_PURPOSE, "the peer's certificate has the wrong role",
      "Agents need '--role agent', the orchestrator '--role orchestrator'."},
 };
@@ -66,27 +68,28 @@ static const struct {
 } reason_words[] = {
     {SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED, STATUS_REFUSED,
      "the peer refused our certificate: it has expired",
-     "Issue a new one with 'ordeal pki issue', or look at the clocks."},
+     "Issue a new certificate with 'ordeal pki issue', or check the clocks of both hosts."},
     {SSL_R_TLSV1_ALERT_UNKNOWN_CA, STATUS_REFUSED,
-     "the peer refused our certificate: it is of a foreign CA",
-     "Both sides need certificates of the same CA ('ordeal pki show FILE')."},
+     "the peer refused our certificate: it was issued by a different CA",
+     "Both sides need certificates from the same CA; check with 'ordeal pki show FILE'."},
     {SSL_R_TLSV1_ALERT_DECRYPT_ERROR, STATUS_REFUSED,
-     "the peer refused our certificate: it is of a foreign CA",
-     "Both sides need certificates of the same CA ('ordeal pki show FILE')."},
+     "the peer refused our certificate: it was issued by a different CA",
+     "Both sides need certificates from the same CA; check with 'ordeal pki show FILE'."},
     {SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE, STATUS_REFUSED,
      "the peer refused our certificate: it has the wrong role",
      "Agents need '--role agent', the orchestrator '--role orchestrator'."},
     {SSL_R_SSLV3_ALERT_BAD_CERTIFICATE, STATUS_REFUSED,
-     "the peer refused our certificate: it is not valid (yet)",
-     "Compare the clocks of the two hosts, and look at 'ordeal pki show FILE'."},
+     "the peer refused our certificate: it is invalid or not valid yet",
+     "Compare the clocks of the two hosts, and check the certificate with 'ordeal pki show FILE'."},
     {SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED, STATUS_REFUSED,
-     "the peer refused us: it demands a certificate", "Give the certificate and key files."},
-    {SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE, STATUS_REFUSED, "the peer gave no certificate",
-     "It must speak as the orchestrator, with a certificate of the CA."},
+     "the peer refused the connection: it requires a certificate",
+     "Specify the certificate and key files."},
+    {SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE, STATUS_REFUSED, "the peer sent no certificate",
+     "The peer must present an orchestrator certificate issued by the CA."},
     {SSL_R_WRONG_VERSION_NUMBER, STATUS_PROTOCOL, "the peer does not speak TLS",
-     "Look whether address and port are those of an agent."},
+     "Check that the address and port belong to an agent."},
     {SSL_R_HTTP_REQUEST, STATUS_PROTOCOL, "the peer speaks HTTP, not TLS", ""},
-    {SSL_R_UNSUPPORTED_PROTOCOL, STATUS_PROTOCOL, "the peer offers no TLS 1.3", ""},
+    {SSL_R_UNSUPPORTED_PROTOCOL, STATUS_PROTOCOL, "the peer does not offer TLS 1.3", ""},
     {SSL_R_TLSV1_ALERT_PROTOCOL_VERSION, STATUS_PROTOCOL, "the peer refuses TLS 1.3", ""},
     {SSL_R_UNEXPECTED_EOF_WHILE_READING, STATUS_UNREACHABLE, "the peer closed the connection", ""},
 };
@@ -98,9 +101,9 @@ static enum status read_key(const char *path, EVP_PKEY **ret_key, struct error *
     struct stat info;
 
     if (file == NULL || fstat(fileno(file), &info) != 0)
-        return error_system(err, "opening key %s", path);
+        return error_system(err, "could not open key %s", path);
     if ((info.st_mode & 077) != 0) {
-        error_set(err, STATUS_REFUSED, "key %s can be read by others (mode %04o)", path,
+        error_set(err, STATUS_REFUSED, "key %s is readable by other users (mode %04o)", path,
                   (unsigned) info.st_mode & 07777);
         error_hint(err, "Run: chmod 600 %s", path);
         return STATUS_REFUSED;
@@ -110,7 +113,8 @@ static enum status read_key(const char *path, EVP_PKEY **ret_key, struct error *
     EVP_PKEY *key = PEM_read_PrivateKey(file, NULL, NULL, no_passphrase);
     if (key == NULL) {
         ERR_clear_error();
-        return error_set(err, STATUS_INVALID, "%s holds no private key without a passphrase", path);
+        return error_set(err, STATUS_INVALID,
+                         "%s does not contain a private key without a passphrase", path);
     }
     *ret_key = key;
     return STATUS_OK;
@@ -121,11 +125,11 @@ static enum status read_certificate(const char *path, X509 **ret_certificate, st
     OWNED_FILE FILE *file = fopen(path, "re");
 
     if (file == NULL)
-        return error_system(err, "opening certificate %s", path);
+        return error_system(err, "could not open certificate %s", path);
     X509 *certificate = PEM_read_X509(file, NULL, NULL, NULL);
     if (certificate == NULL) {
         ERR_clear_error();
-        return error_set(err, STATUS_INVALID, "%s holds no certificate", path);
+        return error_set(err, STATUS_INVALID, "%s does not contain a certificate", path);
     }
     *ret_certificate = certificate;
     return STATUS_OK;
@@ -136,14 +140,14 @@ static enum status check_role(X509 *certificate, enum tls_role role, struct erro
     char unit[64] = "";
 
     if (certificate == NULL)
-        return error_set(err, STATUS_REFUSED, "the peer gave no certificate");
+        return error_set(err, STATUS_REFUSED, "the peer sent no certificate");
     X509_NAME_get_text_by_NID(X509_get_subject_name(certificate), NID_organizationalUnitName, unit,
                               sizeof unit);
     if (strcmp(unit, role_names[role]) == 0)
         return STATUS_OK;
     error_set(err, STATUS_REFUSED, "the peer's certificate has role '%s', not '%s'", unit,
               role_names[role]);
-    error_hint(err, "Issue one with 'ordeal pki issue --role %s'.", role_names[role]);
+    error_hint(err, "Issue a certificate with 'ordeal pki issue --role %s'.", role_names[role]);
     return STATUS_REFUSED;
 }
 
@@ -200,10 +204,10 @@ static enum status use_files(SSL_CTX *context, const struct tls_files *files, st
         return status;
     if (X509_STORE_add_cert(SSL_CTX_get_cert_store(context), ca) != 1 ||
         SSL_CTX_use_certificate(context, certificate) != 1)
-        return tls_error(NULL, 0, err, "taking the certificates");
+        return tls_error(NULL, 0, err, "could not load the certificates");
     if (SSL_CTX_use_PrivateKey(context, key) != 1 || SSL_CTX_check_private_key(context) != 1) {
         ERR_clear_error();
-        return error_set(err, STATUS_INVALID, "key %s is not that of certificate %s", files->key,
+        return error_set(err, STATUS_INVALID, "key %s does not match certificate %s", files->key,
                          files->certificate);
     }
     return STATUS_OK;
@@ -216,7 +220,7 @@ enum status tls_context(enum tls_role role, const struct tls_files *files, SSL_C
         SSL_CTX_new(role == TLS_AGENT ? TLS_server_method() : TLS_client_method());
 
     if (context == NULL || !harden(context, role))
-        return tls_error(NULL, 0, err, "preparing TLS");
+        return tls_error(NULL, 0, err, "could not set up TLS");
     enum status status = use_files(context, files, err);
     if (status != STATUS_OK)
         return status;
@@ -240,8 +244,8 @@ enum status tls_check_peer(SSL *ssl, enum tls_role role, const char *name, struc
     X509_NAME_get_text_by_NID(X509_get_subject_name(certificate), NID_commonName, common,
                               sizeof common);
     if (strcmp(common, name) != 0)
-        return error_set(err, STATUS_REFUSED, "the peer's certificate is that of '%s', not of '%s'",
-                         common, name);
+        return error_set(err, STATUS_REFUSED,
+                         "the peer's certificate was issued to '%s', not to '%s'", common, name);
     return STATUS_OK;
 }
 
@@ -273,7 +277,7 @@ static enum status queue_error(struct error *err, const char *doing)
         return reason_words[i].status;
     }
     return error_set(err, STATUS_PROTOCOL, "%s: TLS: %s", doing,
-                     text == NULL ? "no reason is known" : text);
+                     text == NULL ? "unknown error" : text);
 }
 
 enum status tls_error(SSL *ssl, int result, struct error *err, const char *doing)

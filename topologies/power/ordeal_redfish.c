@@ -73,7 +73,7 @@ static enum status find_node(struct arena *arena, const char *path, const char *
     if (status == STATUS_OK) {
         yaml_read(root, file_fields, &file, &errors);
         if (file.schema != NULL && strcmp(file.schema, schema_name) != 0)
-            yaml_complain(&errors, root, "schema %s is not known, expected %s", file.schema,
+            yaml_complain(&errors, root, "unknown schema %s, expected %s", file.schema,
                           schema_name);
         read_nodes(&file, node, redfish, &errors);
     }

@@ -87,8 +87,8 @@ static enum status refused(long code, const struct buffer *answer, struct error 
     if (json_parse_text(buffer_text(answer), answer->length, &json, NULL) == STATUS_OK)
         message = json_text(json_object_get(json, "error"), "message", "");
     return error_set(err, code == 401 || code == 403 ? STATUS_REFUSED : STATUS_FAILED,
-                     "the controller answered %ld%s%.200s", code, *message != '\0' ? ": " : "",
-                     message);
+                     "the management controller returned HTTP status %ld%s%.200s", code,
+                     *message != '\0' ? ": " : "", message);
 }
 
 /* `body` NULL: GET, else POST. */
@@ -182,7 +182,8 @@ static enum status reach(const struct redfish *redfish, const struct word *word,
             asked = true;
         }
         if (deadline_passed(deadline_ns))
-            return error_set(err, STATUS_TIMEOUT, "it is %s still, not %s", state, word->state);
+            return error_set(err, STATUS_TIMEOUT, "the power state is still %s, not %s", state,
+                             word->state);
         poll(NULL, 0, LOOK_MS);
     }
 }
@@ -195,7 +196,7 @@ enum status redfish_power(const struct redfish *redfish, const char *word, int64
     while (i < count && strcmp(words[i].word, word) != 0)
         i++;
     if (i == count)
-        return error_set(err, STATUS_USAGE, "power has the words off, cut and on, not \"%s\"",
+        return error_set(err, STATUS_USAGE, "unknown power action \"%s\": use off, cut or on",
                          word);
     return reach(redfish, &words[i], deadline_ns, err) == STATUS_OK
                ? STATUS_OK

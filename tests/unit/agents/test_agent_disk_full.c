@@ -20,7 +20,8 @@
 
 enum { LEASE_MS = 1000, HOLD_MS = 60000, PATIENCE_MS = 10000, NAME_SIZE = 512 };
 
-static const char no_space[] = "failed: guardian: writing the journal: No space left on device";
+static const char no_space[] =
+    "failed: guardian: could not write the journal: No space left on device";
 static struct throwaway server;
 static struct agent_peer *peer;
 
@@ -170,7 +171,7 @@ START_TEST(a_disk_that_fills_meanwhile_does_not_hold_up_the_undo)
     snprintf(refusal, sizeof refusal, "%s", agent_refusal(peer, "fault.undo", named("f-1")));
     ck_assert_str_eq(refusal, no_space);
     ck_assert_uint_eq(stopped(), 0);
-    await_open_fault("failed: writing the journal: No space left on device");
+    await_open_fault("failed: could not write the journal: No space left on device");
     free_disk();
     await_open_fault(""); /* nobody asks again */
     OWNED_JSON json_t *undone = agent_call(peer, "fault.undo", named("f-1"));
@@ -189,7 +190,7 @@ START_TEST(a_lease_lapses_on_a_full_disk_too)
     agent_peer_free(peer);
     await_thawed(start_ns + 2 * LEASE_MS * NS_PER_MS + NS_PER_SECOND);
     peer = agent_peer_new("control");
-    await_open_fault("failed: writing the journal: No space left on device");
+    await_open_fault("failed: could not write the journal: No space left on device");
     free_disk();
     await_open_fault("");
 }
@@ -205,7 +206,7 @@ START_TEST(a_start_on_a_full_disk_undoes)
     await_thawed(deadline_in_ms(PATIENCE_MS));
     agent_peer_free(peer);
     peer = agent_peer_new("control");
-    await_open_fault("failed: writing the journal: No space left on device");
+    await_open_fault("failed: could not write the journal: No space left on device");
     free_disk();
     await_open_fault("");
 }

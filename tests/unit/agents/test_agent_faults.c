@@ -178,7 +178,7 @@ START_TEST(what_holds_needs_an_end)
 {
     ck_assert_str_eq(
         agent_refusal(peer, "fault.inject", order("f-1", "process.freeze", "walwriter", 0)),
-        "invalid: process.freeze holds until it is undone and needs hold_ms");
+        "invalid: process.freeze stays active until it is undone, so it needs hold_ms");
     const char *refusal =
         agent_refusal(peer, "fault.inject", order("f-1", "process.freeze", "kernel", HOLD_MS));
     ck_assert_msg(strncmp(refusal, "invalid: fault process.freeze: ", 31) == 0, "%s", refusal);
@@ -233,7 +233,7 @@ START_TEST(a_fault_begins_at_its_instant)
     params = order("f-2", "process.freeze", "everything", HOLD_MS);
     json_object_set_new(params, "at_ns", json_integer(deadline_in_ms(60000)));
     ck_assert_str_eq(agent_refusal(peer, "fault.inject", params),
-                     "invalid: at_ns is more than 2000 ms ahead");
+                     "invalid: at_ns is more than 2000 ms in the future");
 }
 END_TEST
 
@@ -290,7 +290,7 @@ static void expect_nothing_begins(void)
     const json_t *done = agent_notification(peer, "job.done");
 
     ck_assert_str_eq(json_text(json_object_get(done, "error"), "message", ""),
-                     "fault.inject was called off by an undo");
+                     "fault.inject was canceled by an undo request");
     ck_assert_uint_eq(stopped(NULL), 0);
     ck_assert_uint_eq(open_faults(), 0);
 }

@@ -78,8 +78,9 @@ START_TEST(hello_says_who_answers)
     ck_assert_uint_eq(strlen(json_text(result, "boot_id", "")), 36);
     ck_assert_int_ge(json_number(result, "boot_ns", 0), before_ns);
     ck_assert_int_le(json_number(result, "boot_ns", 0), clock_boot_ns());
-    ck_assert_str_eq(agent_refusal(peer, "hello", json_pack("{s:i}", "protocol", 2)),
-                     "protocol: the orchestrator speaks protocol 2, this agent 1");
+    ck_assert_str_eq(
+        agent_refusal(peer, "hello", json_pack("{s:i}", "protocol", 2)),
+        "protocol: the orchestrator uses protocol version 2, but this agent uses version 1");
 }
 END_TEST
 
@@ -122,7 +123,8 @@ START_TEST(strangers_are_refused_told_and_logged)
                     "connection from 127.0.0.1: greeting the peer: the peer's certificate has the "
                     "wrong role");
     expect_stranger("late", "refused our certificate: it has expired", "certificate has expired");
-    expect_stranger("foreign/control", "it is of a foreign CA", "certificate is of a foreign CA");
+    expect_stranger("foreign/control", "it was issued by a different CA",
+                    "certificate was issued by a different CA");
 }
 END_TEST
 
@@ -138,7 +140,8 @@ START_TEST(methods_need_a_session)
     ck_assert_uint_eq(json_array_size(json_object_get(beat, "faults")), 0);
     ck_assert(json_is_array(json_object_get(beat, "faults")));
     ck_assert_str_eq(agent_refusal(peer, "heartbeat", run_params("run-2")),
-                     "conflict: heartbeat for run run-2, but run run-1 is open");
+                     "conflict: heartbeat was requested for run run-2, but the open session "
+                     "belongs to run run-1");
     json_decref(agent_call(peer, "session.close", run_params("run-1")));
     ck_assert_str_eq(agent_refusal(peer, "heartbeat", run_params("run-1")),
                      "refused: heartbeat needs a session; open one first");
@@ -158,7 +161,7 @@ START_TEST(one_run_at_a_time)
     ck_assert_str_eq(agent_refusal(peer, "heartbeat", run_params("run-1")),
                      "refused: heartbeat needs a session; open one first");
     ck_assert_str_eq(agent_refusal(peer, "session.open", agent_session("run-1", 2000, NULL)),
-                     "conflict: run run-1 is open here with other parameters");
+                     "conflict: run run-1 is already open on this node with different parameters");
     agent_peer_free(second);
     /* nobody is connected, and no fault is open: another run may begin */
     struct error err = {0};
@@ -183,9 +186,8 @@ START_TEST(a_session_without_an_orchestrator_ends)
     agent_peer_free(peer);
     peer = second;
     ck_assert_str_eq(agent_refusal(peer, "session.open", agent_session("run-1", OTHER_MS, NULL)),
-                     "conflict: run run-1 is open here with other parameters");
-    while (strstr(agent_fixture_log(), "the orchestrator of run run-1 does not come back") ==
-           NULL) {
+                     "conflict: run run-1 is already open on this node with different parameters");
+    while (strstr(agent_fixture_log(), "the orchestrator of run run-1 did not reconnect") == NULL) {
         ck_assert_msg(!deadline_passed(deadline_ns), "%s", agent_fixture_log());
         json_decref(agent_call(peer, "hello", json_pack("{s:i}", "protocol", 1)));
     }
@@ -212,7 +214,7 @@ START_TEST(a_state_folder_under_test_is_refused)
     json_object_set_new(json_object_get(json_object_get(params, "node"), "volumes"), "data",
                         json_string(test_pki_folder()));
     const char *refusal = agent_refusal(peer, "session.open", params);
-    ck_assert_msg(strstr(refusal, "refused: the state folder") == refusal, "%s", refusal);
+    ck_assert_msg(strstr(refusal, "refused: the state directory") == refusal, "%s", refusal);
     ck_assert_ptr_nonnull(strstr(refusal, "which is under test"));
 }
 END_TEST
@@ -328,9 +330,9 @@ START_TEST(nothing_outside_the_spool_is_read)
     snprintf(link, sizeof link, "%s/runs/run-1/pipe", agent_fixture_state());
     ck_assert_int_eq(mkfifo(link, 0600), 0);
     ck_assert_str_eq(agent_refusal(peer, "file.read", read_params("pipe", 0)),
-                     "refused: pipe in the spool is no file");
+                     "refused: pipe in the spool is not a regular file");
     ck_assert_str_eq(agent_refusal(peer, "file.read", read_params("absent", 0)),
-                     "not-found: opening absent in the spool: No such file or directory");
+                     "not-found: could not open absent in the spool: No such file or directory");
     OWNED_JSON json_t *list = agent_call(peer, "file.list", run_params("run-1"));
     ck_assert_uint_eq(json_array_size(json_object_get(list, "files")), 0);
 }
@@ -350,7 +352,7 @@ START_TEST(faults_are_refused_before_anything_is_recorded)
     ck_assert_str_eq(agent_refusal(peer, "fault.inject", inject_params("f-1", "node.vanish")),
                      "not-found: no fault 'node.vanish'");
     ck_assert_str_eq(agent_refusal(peer, "fault.inject", inject_params("F 1", "process.kill")),
-                     "invalid: uid 'F 1': 1 to 40 of a-z, 0-9 and '-'");
+                     "invalid: invalid uid 'F 1': use 1 to 40 characters of a-z, 0-9 and '-'");
     const char *refusal = agent_refusal(peer, "fault.inject", inject_params("f-1", "process.kill"));
     ck_assert_msg(strncmp(refusal, "ok", 2) != 0, "%s", refusal);
     OWNED_JSON json_t *list = agent_call(peer, "fault.list", NULL);

@@ -137,8 +137,10 @@ START_TEST(the_file_undoes_and_tells)
     ck_assert_str_eq(json_text(undone, "state", ""), "absent");
     OWNED_JSON json_t *beat = agent_call(peer, "heartbeat", json_pack("{s:s}", "run", "run-1"));
     ck_assert_str_eq(json_text(json_object_get(beat, "halted"), "reason", ""), "disk alarm");
-    expect_refused("fault.inject", order("f-2"),
-                   "the node is halted by jane@ops1 since 20"); /* and the year goes on */
+    expect_refused(
+        "fault.inject", order("f-2"),
+        "the emergency stop is active on this node, set by jane@ops1 at 20"); /* and the year goes
+                                                                                 on */
     remove_file("halt");
     freeze("f-3");
 }
@@ -181,7 +183,8 @@ START_TEST(the_agent_dies_while_it_is_pulled)
     expect_thawed("lever file, agent killed", since_ns);
     agent_fixture_agent(agent);
     come_back(false);
-    expect_refused("fault.inject", order("f-2"), "the node is halted by root");
+    expect_refused("fault.inject", order("f-2"),
+                   "the emergency stop is active on this node, set by root");
 }
 END_TEST
 
@@ -194,7 +197,8 @@ START_TEST(the_guardian_dies_while_it_is_pulled)
     agent_fixture_restart();
     come_back(false);
     ck_assert_uint_eq(stopped(), 0);
-    expect_refused("fault.inject", order("f-2"), "the node is halted by root");
+    expect_refused("fault.inject", order("f-2"),
+                   "the emergency stop is active on this node, set by root");
     remove_file("halt");
     freeze("f-3");
 }
@@ -215,7 +219,7 @@ START_TEST(the_guardian_refuses_by_itself)
     agent_fixture_put("halt", "");
     ck_assert_int_eq(guardian_ask(&guardian, request, record, deadline_ns, NULL, &err),
                      STATUS_REFUSED);
-    ck_assert_str_eq(err.message, "guardian: this node is halted");
+    ck_assert_str_eq(err.message, "guardian: the emergency stop is active on this node");
     remove_file("halt");
     ck_assert_msg(guardian_ask(&guardian, request, record, deadline_ns, NULL, &err) == STATUS_OK,
                   "%s", err.message);
@@ -242,7 +246,7 @@ START_TEST(an_order_undoes_and_answers)
     ck_assert_uint_eq(json_array_size(undone), 1);
     ck_assert_str_eq(json_string_value(json_array_get(undone, 0)), "f-1");
     const char *refusal = agent_refusal(peer, "fault.inject", order("f-2"));
-    ck_assert_msg(strstr(refusal, "halted by me since 20") != NULL, "%s", refusal);
+    ck_assert_msg(strstr(refusal, "set by me at 20") != NULL, "%s", refusal);
     ck_assert_msg(strstr(refusal, ": one two") != NULL, "%s", refusal);
     OWNED_JSON json_t *resumed = agent_call(other, "node.resume", NULL);
     ck_assert_str_eq(json_text(json_object_get(resumed, "was"), "by", ""), "me");
@@ -267,9 +271,9 @@ START_TEST(service_comes_back_on_a_halted_node)
     json_decref(agent_call(peer, "recover", NULL));
     json_decref(agent_call(peer, "file.list", json_pack("{s:s}", "run", "run-1")));
     expect_refused("load.prepare", json_pack("{s:s, s:b}", "run", "run-1", "drop", 0),
-                   "the node is halted");
+                   "the emergency stop is active");
     expect_refused("postgres.checksums", json_pack("{s:s, s:s}", "run", "run-1", "scope", "all"),
-                   "the node is halted");
+                   "the emergency stop is active");
 }
 END_TEST
 
@@ -293,11 +297,11 @@ START_TEST(the_policy_counts_at_once)
     freeze("f-4");
     agent_fixture_put("policy.yaml", "nonsense: yes\n");
     expect_refused("postgres.stop", json_pack("{s:s, s:s}", "run", "run-1", "mode", "fast"),
-                   "nothing but undoing is allowed: ");
+                   "only undoing faults is allowed: ");
     json_decref(
         agent_call(peer, "fault.undo", json_pack("{s:s, s:s}", "run", "run-1", "uid", "f-4")));
     remove_file("policy.yaml");
-    expect_refused("fault.inject", order("f-5"), "policy.yaml is not there");
+    expect_refused("fault.inject", order("f-5"), "policy.yaml does not exist");
 }
 END_TEST
 
@@ -345,8 +349,10 @@ START_TEST(a_node_says_before_what_it_refuses)
         "1 1 node.power-loss touches /, and /srv/archive is protected");
     agent_fixture_put("halt", "why");
     const char *refusal = first_refusal(json_pack("[o]", power("node.crash")));
-    ck_assert_msg(strncmp(refusal, "1 -1 the node is halted by root since ", 38) == 0, "%s",
-                  refusal);
+    ck_assert_msg(strncmp(refusal,
+                          "1 -1 the emergency stop is active on this node, set by root at ",
+                          38) == 0,
+                  "%s", refusal);
 }
 END_TEST
 

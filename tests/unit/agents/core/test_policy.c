@@ -191,7 +191,7 @@ static void expect_broken(const char *text)
     struct error err = {0};
 
     expect(policy_load(arena, folder, &policy, &err), &err, text);
-    ck_assert_msg(strstr(err.message, "nothing but undoing is allowed") != NULL, "%s", err.message);
+    ck_assert_msg(strstr(err.message, "only undoing faults is allowed") != NULL, "%s", err.message);
 }
 
 START_TEST(a_slip_refuses_everything)
@@ -204,8 +204,8 @@ START_TEST(a_slip_refuses_everything)
         {HEAD "longest: 30\n", "policy.yaml:2:10"},
         {HEAD "faults: [proces.*]\n", "policy.yaml:2:9: unknown fault proces.*"},
         {HEAD "faults: [process.kil]\n", "unknown fault process.kil, did you mean process.kill"},
-        {HEAD "protected: [srv/archive]\n", "srv/archive is no absolute path"},
-        {"schema: ordeal/policy-2\ntarget: yes\n", "schema ordeal/policy-2 is not known"},
+        {HEAD "protected: [srv/archive]\n", "srv/archive is not an absolute path"},
+        {"schema: ordeal/policy-2\ntarget: yes\n", "unknown schema ordeal/policy-2"},
         {"target: yes\n", "missing key schema"},
         {"", "the file is empty"},
         {"{\"policy\": 1, \"max_hold_ms\": 999}\n", "unknown key policy"},
@@ -226,9 +226,9 @@ START_TEST(who_may_write_it_may_not_be_anybody)
     ck_assert_int_eq(chmod(path, 0644), 0);
     ck_assert_int_eq(policy_load(arena, folder, &policy, &err), STATUS_OK);
     ck_assert_int_eq(chmod(path, 0664), 0);
-    expect_broken("may be written by others than root (owner 0, mode 664)");
+    expect_broken("is writable by users other than root (owner 0, mode 664)");
     ck_assert_int_eq(chmod(path, 0602), 0);
-    expect_broken("may be written by others than root");
+    expect_broken("is writable by users other than root");
     ck_assert_int_eq(chmod(path, 0600), 0);
     ck_assert_int_eq(chown(path, 1, 0), 0);
     expect_broken("owner 1, mode 600");

@@ -161,7 +161,7 @@ START_TEST(bad_values_are_refused)
         {"database", "start", "[]", "start"},
         {"database", "start", "[1]", "start"},
         {"database", "ssl_root", "7", "ssl_root"},
-        {"endpoint", "hosts", "['n9']", "'n9' is no peer"},
+        {"endpoint", "hosts", "['n9']", "'n9' is not among the peers"},
         {"power", "off", "'shell command'", "off"},
         {"endpoint", "port", "'5000'", "endpoint"},
         {NULL, "ha", "{}", "may_restart"},

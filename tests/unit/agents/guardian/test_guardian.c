@@ -82,16 +82,16 @@ START_TEST(bad_requests_are_refused)
     static const struct {
         const char *request, *body, *said;
     } cases[] = {
-        {"open F 1000 2", "{}", "guardian: a uid is 1 to 40 of a-z, 0-9 and '-'"},
-        {"open f 1000 2", "{}", "guardian: a record has members uid, run and fault"},
+        {"open F 1000 2", "{}", "guardian: a uid must have 1 to 40 characters of a-z, 0-9 and '-'"},
+        {"open f 1000 2", "{}", "guardian: a fault record must have the keys uid, run and fault"},
         {"open f 1000 33", "{\"uid\":\"g\",\"run\":\"r\",\"fault\":\"t\"}",
-         "guardian: a record has members uid, run and fault"},
-        {"open f -1 2", "{}", "guardian: '-1' is no lease in ms"},
+         "guardian: a fault record must have the keys uid, run and fault"},
+        {"open f -1 2", "{}", "guardian: '-1' is not a valid lease in ms"},
         {"undo f", NULL, "guardian: no open fault f"},
         {"injected f", NULL, "guardian: no open fault f"},
         {"renew f 100", NULL, "guardian: no open fault f"},
         {"close f absent", NULL, "guardian: no open fault f"},
-        {"dance", NULL, "guardian: no such request"},
+        {"dance", NULL, "guardian: unknown request"},
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -101,7 +101,7 @@ START_TEST(bad_requests_are_refused)
     OWNED_GUARDIAN struct guardian_connection connection = rig_dial();
     rig_inject(&connection, "f-1", LEASE_MS);
     ck_assert_str_eq(rig_open(&connection, "f-1", LEASE_MS, 0),
-                     "guardian: fault f-1 is open already");
+                     "guardian: fault f-1 is already open");
     ASK(&connection, "guardian: fault f-1 is injected", "injected f-1");
     ck_assert_int_eq(rig_undos(NULL, 0), 0);
 }
@@ -134,8 +134,9 @@ START_TEST(what_excludes_each_other_is_open_one_at_a_time)
     ASK(&first, "", "injected f-1");
     ASK(&first, "", "undo f-1");
     ck_assert_str_eq(open_excluding(&first, "f-5", "power:n1"), "");
-    ck_assert_str_eq(open_excluding(&fifth, "f-6", "a\\u0062"),
-                     "guardian: a record's excludes is a plain text of at most 79");
+    ck_assert_str_eq(
+        open_excluding(&fifth, "f-6", "a\\u0062"),
+        "guardian: 'excludes' in a fault record must be a plain string of at most 79 bytes");
     /* an injector whose connection ends before that is killed: this process */
     ASK(&second, "", "injected f-2");
     ASK(&third, "", "injected f-3");

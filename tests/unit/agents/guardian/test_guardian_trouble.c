@@ -211,7 +211,7 @@ START_TEST(an_undo_that_hangs_is_ended)
     rig_inject(&connection, "f-1", LEASE_MS);
     rig_write("hang", "", 0600);
     int64_t start_ns = clock_boot_ns();
-    ASK(&connection, "guardian: the helper was ended by signal 9", "undo f-1");
+    ASK(&connection, "guardian: the undo helper was terminated by signal 9", "undo f-1");
     int64_t took_ms = (clock_boot_ns() - start_ns) / NS_PER_MS;
     ck_assert_int_ge(took_ms, UNDO_TIMEOUT_MS - 1);
     ck_assert_int_le(took_ms, UNDO_TIMEOUT_MS + 1000);
@@ -317,7 +317,7 @@ START_TEST(a_full_disk_refuses_the_fault)
         if (said[0] == '\0')
             ASK(&connection, "", "injected %s", uid);
     }
-    ck_assert_str_eq(said, "guardian: writing the journal: No space left on device");
+    ck_assert_str_eq(said, "guardian: could not write the journal: No space left on device");
     struct guardian_record record;
     ck_assert(!rig_listed(uid, &record));
     unlink(rig_path("state/filler"));

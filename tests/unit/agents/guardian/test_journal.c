@@ -136,7 +136,7 @@ START_TEST(a_line_behind_a_torn_one_counts)
     length += open_line(text + length, "f-2");
     struct journal_damage damage = read_text(text, length);
     ck_assert_uint_eq(damage.lines, 1);
-    ck_assert_str_eq(damage.last.message, "a line with a wrong checksum");
+    ck_assert_str_eq(damage.last.message, "the line has a wrong checksum");
     ck_assert_uint_eq(count, 1);
     ck_assert_str_eq(lines[0].uid, "f-2");
 }

@@ -57,6 +57,6 @@ expect 1 'not JSON' / ', nonsense'
 echo secret >"$work/password"
 login=", \"user\": \"api\", \"password_file\": \"$work/password\""
 chmod 644 "$work/password"
-expect 1 'can be read by others' / "$login"
+expect 1 'is readable by users other than its owner' / "$login"
 chmod 600 "$work/password"
 expect 0 "Basic $(printf api:secret | base64)" / "$login"

@@ -456,7 +456,7 @@ START_TEST(lost_flusher_ends_the_worker)
     const json_t *ended = end_load();
     const json_t *worker = json_array_get(json_object_get(ended, "ledgers"), 0);
     ck_assert(json_is_false(json_object_get(worker, "complete")));
-    ck_assert_ptr_nonnull(strstr(json_text(worker, "error", ""), "flushes"));
+    ck_assert_ptr_nonnull(strstr(json_text(worker, "error", ""), "flush process"));
 }
 END_TEST
 

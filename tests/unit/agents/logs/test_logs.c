@@ -251,7 +251,7 @@ START_TEST(rejected_probes_do_not_crowd_out_other_lines)
           "{ probes; echo \"$e\"; echo 'STATEMENT:  INSERT INTO orders'; probes; } >" LOG);
     const char *text = collect("postgresql");
     expect(text, "read-only transaction\nSTATEMENT:  INSERT INTO orders\n", "/*ordeal ");
-    expect(text, "[ordeal] 100000 errors are left out", "size limit");
+    expect(text, "[ordeal] 100000 errors omitted", "size limit");
 }
 END_TEST
 
@@ -267,7 +267,7 @@ START_TEST(only_logs_can_be_read)
         {"/tmp/node/kept/postgresql.log", "protected"},
         {in_state, "protected"},
         {"/tmp/node/log/none*", "no file matches"},
-        {"journal:sshd", "is not read"},
+        {"journal:sshd", "skipped"},
         {"journal:postgres*", "one systemd unit"},
     };
 

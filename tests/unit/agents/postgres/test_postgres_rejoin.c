@@ -110,7 +110,7 @@ START_TEST(test_refusals)
     struct error err = {0};
 
     ck_assert_int_eq(try(1, "postgres.rewind", from("n1"), &err), STATUS_REFUSED);
-    ck_assert_ptr_nonnull(strstr(err.message, "PostgreSQL runs in"));
+    ck_assert_ptr_nonnull(strstr(err.message, "PostgreSQL is running in"));
     ck_assert_int_eq(try(1, "postgres.rebuild", from("n1"), &err), STATUS_REFUSED);
     OWNED_JSON json_t *stopped = call(1, "postgres.stop", NULL);
     ck_assert_int_eq(try(1, "postgres.rewind", from("n9"), &err), STATUS_NOT_FOUND);
@@ -211,7 +211,7 @@ START_TEST(test_failed_rewind_then_rebuild)
     ck_assert_int_eq(rename(path, aside), 0);
     ck_assert_int_eq(try(1, "postgres.rewind", from("n1"), &err), STATUS_FAILED);
     ck_assert_str_ne(err.detail, "");
-    ck_assert_ptr_nonnull(strstr(err.message, "rewinding n2"));
+    ck_assert_ptr_nonnull(strstr(err.message, "could not rewind n2"));
     ck_assert(exists(1, "ordeal-n2.keep"));
     OWNED_JSON json_t *rebuilt = call(1, "postgres.rebuild", from("n1"));
     OWNED_JSON json_t *started = call(1, "postgres.start", NULL);

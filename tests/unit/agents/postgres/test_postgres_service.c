@@ -108,7 +108,7 @@ START_TEST(test_smart_stop_waits_for_sessions)
         &result, &err);
 
     ck_assert_int_eq(status, STATUS_TIMEOUT);
-    ck_assert_ptr_nonnull(strstr(err.message, "still runs: postmaster"));
+    ck_assert_ptr_nonnull(strstr(err.message, "is still running: postmaster"));
     PQfinish(connection);
     connection = NULL;
     OWNED_JSON json_t *stopped = call("postgres.stop", json_pack("{s:s}", "mode", "fast"));
@@ -129,7 +129,8 @@ START_TEST(test_start_waits_for_a_copy)
     ck_assert_int_eq(postgres_fixture_try(fixture, 0, "postgres.start",
                                           json_pack("{s:i}", "timeout_ms", 300), &result, &err),
                      STATUS_TIMEOUT);
-    ck_assert_ptr_nonnull(strstr(err.message, "another copy or start of n1 still goes on"));
+    ck_assert_ptr_nonnull(
+        strstr(err.message, "another copy or start of PostgreSQL on n1 is still in progress"));
     ck_assert_uint_eq(processes().count, 0);
     ck_assert_int_eq(flock(copy, LOCK_UN), 0);
     start();

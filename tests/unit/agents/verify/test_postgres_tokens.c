@@ -397,7 +397,7 @@ START_TEST(test_tokens_without_the_table)
 
     ck_assert_int_eq(postgres_fixture_try(fixture, 0, "postgres.tokens", NULL, &result, &err),
                      STATUS_NOT_FOUND);
-    ck_assert_ptr_nonnull(strstr(err.message, "has no schema of run test-run"));
+    ck_assert_ptr_nonnull(strstr(err.message, "has no workload schema for run test-run"));
     ck_assert_int_ne(access(part, F_OK), 0);
 }
 END_TEST

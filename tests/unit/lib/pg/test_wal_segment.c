@@ -113,7 +113,8 @@ START_TEST(a_record_over_two_files_has_its_checksum)
     ck_assert_int_eq(wal_segment_check(name, data, SEGMENT, &segment, NULL), STATUS_OK);
     ck_assert_int_eq(wal_segment_check_after(&before, name, data, SEGMENT, &segment, &err),
                      STATUS_FAILED);
-    ck_assert_msg(strstr(err.message, "shares with the file before") != NULL, "%s", err.message);
+    ck_assert_msg(strstr(err.message, "continued from the previous segment") != NULL, "%s",
+                  err.message);
 }
 END_TEST
 
@@ -163,7 +164,7 @@ START_TEST(a_record_that_a_crash_cut_off_is_no_damage)
     ck_assert_int_eq(wal_segment_check(name, data, SEGMENT, &segment, NULL), STATUS_OK);
     ck_assert(segment.switched && segment.owed == 0);
     data[page + 2] = 1;
-    expect_broken(name, SEGMENT, "the page goes on with another record");
+    expect_broken(name, SEGMENT, "the page continues a different record");
 }
 END_TEST
 
@@ -179,7 +180,7 @@ START_TEST(a_bit_that_flipped_is_found)
         data[at] ^= 4;
     }
     data[5 * PAGE + 8] ^= 1;
-    expect_broken(name, SEGMENT, "at 0/200A000: the page is one of another place in the WAL");
+    expect_broken(name, SEGMENT, "at 0/200A000: the page has an unexpected WAL address");
 }
 END_TEST
 
@@ -187,14 +188,14 @@ START_TEST(a_file_that_is_not_what_it_says_is_found)
 {
     const char *name = read_file(2);
 
-    expect_broken("000000010000000000000003", SEGMENT, "another place");
-    expect_broken("backup_label", SEGMENT, "no name");
+    expect_broken("000000010000000000000003", SEGMENT, "unexpected WAL address");
+    expect_broken("backup_label", SEGMENT, "not a WAL segment name");
     expect_broken(name, SEGMENT - PAGE, "it has 16769024 of 16777216 bytes");
-    expect_broken(name, 0, "it has 0 bytes only");
+    expect_broken(name, 0, "the file has only 0 bytes");
     memset(data + SEGMENT / 2, 0, SEGMENT / 2);
-    expect_broken(name, SEGMENT, "at 0/2800000: no page of this server begins here");
+    expect_broken(name, SEGMENT, "at 0/2800000: invalid page header");
     memset(data, 0, SEGMENT);
-    expect_broken(name, SEGMENT, "does not begin as a file of WAL does");
+    expect_broken(name, SEGMENT, "does not start with a WAL segment header");
 }
 END_TEST
 

@@ -136,7 +136,8 @@ START_TEST(a_message_longer_than_any)
     struct talk talk = begin();
 
     ck_assert_int_eq(tell(&talk, "S\x7f\xff\xff\xff", 5), WIRE_FAILED);
-    ck_assert_str_eq(wire_failure(talk.wire)->text, "the server sent no message of PostgreSQL's");
+    ck_assert_str_eq(wire_failure(talk.wire)->text,
+                     "the server sent data that is not a PostgreSQL protocol message");
     end(&talk);
 }
 END_TEST
@@ -245,7 +246,7 @@ START_TEST(tls_without_asking_first)
 
     ck_assert_msg(connect_directly(true, text) == WIRE_READY, "%s", text);
     ck_assert_int_eq(connect_directly(false, text), WIRE_FAILED);
-    ck_assert_ptr_nonnull(strstr(text, "no PostgreSQL 17"));
+    ck_assert_ptr_nonnull(strstr(text, "not PostgreSQL 17"));
 }
 END_TEST
 

@@ -203,7 +203,7 @@ START_TEST(a_peer_that_does_not_read_is_given_up)
         sent++;
     }
     ck_assert_int_eq(status, STATUS_UNREACHABLE);
-    ck_assert_ptr_nonnull(strstr(err.message, "does not read"));
+    ck_assert_ptr_nonnull(strstr(err.message, "is not reading"));
     turn_until(&server.closed, 1, "the end");
     ck_assert_int_eq(server.closed, 1);
 }
@@ -232,7 +232,8 @@ END_TEST
 START_TEST(a_foreign_ca_is_refused)
 {
     expect_refusal(test_pki_context(TLS_ORCHESTRATOR, "ca.crt", "foreign/control"),
-                   "is of a foreign CA", "refused our certificate: it is of a foreign CA");
+                   "was issued by a different CA",
+                   "refused our certificate: it was issued by a different CA");
 }
 END_TEST
 
@@ -249,7 +250,7 @@ START_TEST(another_node_is_refused_by_the_client)
     turn_until(&client.closed, 1, "client refuses");
     ck_assert_int_eq(client.ready, 0);
     ck_assert_int_eq(client.reason.code, STATUS_REFUSED);
-    ck_assert_ptr_nonnull(strstr(client.reason.message, "is that of 'n1', not of 'n2'"));
+    ck_assert_ptr_nonnull(strstr(client.reason.message, "was issued to 'n1', not to 'n2'"));
     turn_until(&server.closed, 1, "server sees the end");
 }
 END_TEST
@@ -333,7 +334,7 @@ START_TEST(json_that_is_no_message_is_refused)
 
     frame[3] = (char) length;
     memcpy(frame + 4, texts[_i], length);
-    expect_break(frame, 4 + length, "no JSON-RPC 2.0 message");
+    expect_break(frame, 4 + length, "not JSON-RPC 2.0");
 }
 END_TEST
 

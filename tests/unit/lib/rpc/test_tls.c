@@ -143,7 +143,7 @@ START_TEST(right_roles_meet)
     ck_assert_int_eq(tls_check_peer(hands.client, TLS_AGENT, "n1", &err), STATUS_OK);
     ck_assert_int_eq(tls_check_peer(hands.server, TLS_ORCHESTRATOR, NULL, &err), STATUS_OK);
     ck_assert_int_eq(tls_check_peer(hands.client, TLS_AGENT, "n2", &err), STATUS_REFUSED);
-    ck_assert_str_eq(err.message, "the peer's certificate is that of 'n1', not of 'n2'");
+    ck_assert_str_eq(err.message, "the peer's certificate was issued to 'n1', not to 'n2'");
     ck_assert_int_eq(tls_check_peer(hands.client, TLS_ORCHESTRATOR, NULL, &err), STATUS_REFUSED);
     ck_assert_str_eq(err.message, "the peer's certificate has role 'agent', not 'orchestrator'");
     done(&hands);
@@ -242,15 +242,15 @@ START_TEST(a_foreign_ca_is_refused)
                      STATUS_OK);
     shake(client, server, &hands);
     ck_assert_str_eq(hands.server_error.message,
-                     "answering: the peer's certificate is of a foreign CA");
-    ck_assert_ptr_nonnull(strstr(hands.client_error.message, "it is of a foreign CA"));
+                     "answering: the peer's certificate was issued by a different CA");
+    ck_assert_ptr_nonnull(strstr(hands.client_error.message, "it was issued by a different CA"));
     done(&hands);
     SSL_CTX_free(client);
     ck_assert_int_eq(context_of(foreign, foreign, "control", TLS_ORCHESTRATOR, &client, &err),
                      STATUS_OK);
     shake(client, server, &hands);
     ck_assert_str_eq(hands.client_error.message,
-                     "calling n1: the peer's certificate is of a foreign CA");
+                     "calling n1: the peer's certificate was issued by a different CA");
     ck_assert_ptr_nonnull(strstr(hands.client_error.hint, "ordeal pki show"));
     done(&hands);
     SSL_CTX_free(server);
@@ -267,12 +267,12 @@ START_TEST(older_protocols_and_anonymous_peers_are_refused)
     SSL_CTX *client = SSL_CTX_new(TLS_client_method());
     SSL_CTX_set_verify(client, SSL_VERIFY_NONE, NULL);
     shake(client, server, &hands);
-    ck_assert_str_eq(hands.server_error.message, "answering: the peer gave no certificate");
-    ck_assert_ptr_nonnull(strstr(hands.client_error.message, "demands a certificate"));
+    ck_assert_str_eq(hands.server_error.message, "answering: the peer sent no certificate");
+    ck_assert_ptr_nonnull(strstr(hands.client_error.message, "requires a certificate"));
     done(&hands);
     SSL_CTX_set_max_proto_version(client, TLS1_2_VERSION);
     shake(client, server, &hands);
-    ck_assert_str_eq(hands.server_error.message, "answering: the peer offers no TLS 1.3");
+    ck_assert_str_eq(hands.server_error.message, "answering: the peer does not offer TLS 1.3");
     done(&hands);
     SSL_CTX_free(client);
     SSL_CTX_free(server);
@@ -293,10 +293,10 @@ START_TEST(keys_are_private_and_belong_to_their_certificate)
     ck_assert_int_eq(info.st_mode & 07777, 0600);
     ck_assert_int_eq(chmod(in_folder(folder, "n1.key"), 0640), 0);
     ck_assert_int_eq(context_of(folder, folder, "n1", TLS_AGENT, &made, &err), STATUS_REFUSED);
-    ck_assert_ptr_nonnull(strstr(err.message, "n1.key can be read by others (mode 0640)"));
+    ck_assert_ptr_nonnull(strstr(err.message, "n1.key is readable by other users (mode 0640)"));
     ck_assert_int_eq(rename(in_folder(folder, "n2.key"), in_folder(folder, "n1.key")), 0);
     ck_assert_int_eq(context_of(folder, folder, "n1", TLS_AGENT, &made, &err), STATUS_INVALID);
-    ck_assert_ptr_nonnull(strstr(err.message, "is not that of certificate"));
+    ck_assert_ptr_nonnull(strstr(err.message, "does not match certificate"));
     ck_assert_int_eq(context_of(folder, folder, "n3", TLS_AGENT, &made, &err), STATUS_SYSTEM);
     ck_assert_ptr_null(made);
 }

@@ -53,7 +53,7 @@ power 0 on
 asked "ForceOff On"
 
 power 64 maybe
-says 'off, cut and on'
+says 'use off, cut or on'
 power 1 off n2
 says '401: who are you'
 grep -q wrong "$work/out" && fail "a password was printed"
