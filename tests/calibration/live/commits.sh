@@ -87,6 +87,8 @@ method: [ { name: wait, pause: 2s } ]
 END_METHOD
     begin
     until_ok 40 journal_has '"phase":"baseline"'
+    # The phase starts before the first acknowledgement. Without one, the run aborts instead of evaluating anything.
+    until_ok 10 at_least_rows 200 "$node"
     behind "$node" "$(meddle client_min_messages error)"
     finish 2
     classes_again
