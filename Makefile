@@ -79,8 +79,8 @@ objects = $(patsubst %.c,$(BUILD)/%.o,$(call below,$(1),%.c))
 # Every source of the product is in the archive, except those of a single program.
 MAINS := orchestrator/ordeal.c agents/ordeald.c
 PROGRAM_FOLDERS := agents/guardian agents/http topologies/archive/s3 topologies/power
-GUARDIAN_SOURCES := $(call below,agents/guardian,%.c) lib/base/error.c lib/base/clock.c lib/base/crc32c.c lib/base/kill_point.c \
-	lib/os/own_process.c
+GUARDIAN_SOURCES := $(call below,agents/guardian,%.c) lib/base/error.c lib/base/clock.c lib/base/crc32c.c lib/base/file.c \
+	lib/base/kill_point.c lib/os/own_process.c
 SOURCES := $(filter-out $(MAINS) $(PROGRAM_FOLDERS:=/%),$(call below,lib faults agents topologies orchestrator,%.c)) \
 	agents/guardian/journal.c agents/guardian/member.c
 OBJECTS := $(SOURCES:%.c=$(BUILD)/%.o)

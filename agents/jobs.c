@@ -16,6 +16,7 @@
 
 #include "agents/core/agent.h"
 #include "lib/base/clock.h"
+#include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
@@ -55,13 +56,7 @@ static int run_child(void *argument)
     close_inherited(work->output);
     OWNED_JSON json_t *answer = work_out(work);
     OWNED_MEMORY char *text = answer == NULL ? NULL : json_dumps(answer, JSON_COMPACT);
-    for (size_t sent = 0, length = text == NULL ? 0 : strlen(text); sent < length;) {
-        ssize_t count = write(work->output, text + sent, length - sent);
-        if (count < 0 && errno != EINTR)
-            return 1;
-        sent += count > 0 ? (size_t) count : 0;
-    }
-    return text == NULL ? 1 : 0;
+    return text != NULL && file_write_all(work->output, text, strlen(text)) ? 0 : 1;
 }
 
 /* --- the agent's side ------------------------------------------------------------------------ */

@@ -11,25 +11,12 @@
 #include <unistd.h>
 
 #include "agents/guardian/records.h"
+#include "lib/base/file.h"
 #include "lib/base/kill_point.h"
 
 enum { STOP_MS = 2000 };
 
 /* --- the child ------------------------------------------------------------------------------- */
-
-static bool write_all(int fd, const char *text, size_t length)
-{
-    while (length > 0) {
-        ssize_t count = write(fd, text, length);
-        if (count < 0 && errno == EINTR)
-            continue;
-        if (count <= 0)
-            return false;
-        text += count;
-        length -= (size_t) count;
-    }
-    return true;
-}
 
 /* After a torn line the next one must begin on a line of its own. */
 static bool end_torn_line(int fd)
@@ -41,13 +28,13 @@ static bool end_torn_line(int fd)
         return false;
     if (info.st_size > 0 && pread(fd, &last, 1, info.st_size - 1) != 1)
         return false;
-    return last == '\n' || write_all(fd, "\n", 1);
+    return last == '\n' || file_write_all(fd, "\n", 1);
 }
 
 static int append(int fd, const char *text, size_t length)
 {
     errno = 0;
-    bool written = end_torn_line(fd) && write_all(fd, text, length);
+    bool written = end_torn_line(fd) && file_write_all(fd, text, length);
     KILL_POINT("journal-written");
     if (!written || fdatasync(fd) != 0)
         return errno != 0 ? errno : EIO;

@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* One HTTP request with libcurl: no proxy, no redirect, a bounded answer, TLS always verified. */
+/* The request that ordeal-http reads: its JSON form, its checks, and sending it. */
 #ifndef ORDEAL_AGENTS_HTTP_HTTP_REQUEST_H
 #define ORDEAL_AGENTS_HTTP_HTTP_REQUEST_H
 
 #include <jansson.h>
 
-#include "lib/base/buffer.h"
-#include "lib/base/error.h"
+#include "lib/rpc/http.h"
 
 /* Less than what process_run() keeps of a program's output. */
 enum { HTTP_ANSWER_MAX = 960 * 1024 };
@@ -18,13 +17,6 @@ struct http_request {
     int port, tls, timeout_ms;
     const char *ca, *certificate, *key, *user, *password_file; /* or NULL */
     const char *body;                                          /* JSON text, or NULL */
-};
-
-struct http_answer {
-    long status;
-    struct buffer body;
-    /* After an error: "connect" and "certificate" mean that nothing was sent; else "other". */
-    const char *failure;
 };
 
 /* The texts stay those of `json`. */

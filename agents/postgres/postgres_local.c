@@ -12,7 +12,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "faults/common/local_server.h"
 #include "lib/base/clock.h"
+#include "lib/base/file.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/pg/slot_name.h"
@@ -47,15 +49,7 @@ enum status postgres_connect(const struct session *session, const char *address,
 enum status postgres_query_json(PGconn *connection, const char *sql, int64_t deadline_ns,
                                 json_t **ret_json, struct error *err)
 {
-    OWNED_PG_RESULT PGresult *result = NULL;
-    enum status status = pg_query(connection, sql, deadline_ns, &result, err);
-
-    if (status != STATUS_OK)
-        return status;
-    if (PQntuples(result) != 1 || PQnfields(result) != 1)
-        return error_set(err, STATUS_INTERNAL, "a query for JSON gave %d rows", PQntuples(result));
-    return json_parse_text(PQgetvalue(result, 0, 0), (size_t) PQgetlength(result, 0, 0), ret_json,
-                           err);
+    return local_server_json_query(connection, sql, 0, NULL, deadline_ns, ret_json, err);
 }
 
 enum status postgres_in_recovery(PGconn *connection, int64_t deadline_ns, bool *ret_in_recovery,
@@ -181,14 +175,7 @@ enum status postgres_owner(const struct session *session, uid_t *ret_uid, gid_t 
 
 static enum status write_whole(int fd, const char *text, size_t length)
 {
-    while (length > 0) {
-        ssize_t written = write(fd, text, length);
-        if (written < 0)
-            return STATUS_SYSTEM;
-        text += written;
-        length -= (size_t) written;
-    }
-    return fsync(fd) == 0 ? STATUS_OK : STATUS_SYSTEM;
+    return file_write_all(fd, text, length) && fsync(fd) == 0 ? STATUS_OK : STATUS_SYSTEM;
 }
 
 enum status postgres_write_file(const struct session *session, const char *path, const char *text,

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/file.h"
 #include "lib/base/owned.h"
 
 enum { SCAN_MS = 1000, LOOKS_MIN = 2, LOOKS_MAX = 20, STAT_SIZE = 1024 };
@@ -95,9 +96,7 @@ static void follow_group_of(pid_t pid, struct kernel *kernel)
     char path[32], text[1024], group[sizeof kernel->group];
 
     snprintf(path, sizeof path, "/proc/%d/cgroup", (int) pid);
-    OWNED_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t length = fd < 0 ? -1 : read(fd, text, sizeof text - 1);
-    text[length > 0 ? length : 0] = '\0';
+    file_read_text(path, text, sizeof text);
     if (parse_cgroup(text, kernel->version == CGROUP_V1, group, sizeof group))
         kernel_follow_group(kernel, group);
 }

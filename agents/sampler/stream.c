@@ -11,6 +11,7 @@
 
 #include "agents/sampler/parse.h"
 #include "lib/base/clock.h"
+#include "lib/base/file.h"
 #include "lib/base/owned.h"
 
 enum { FILE_MAX = 256 * 1024 * 1024, SCRATCH_SIZE = 2 * STREAM_INTRO_SIZE, LATE_PERIODS = 2 };
@@ -201,17 +202,6 @@ void stream_put(struct stream *stream, int64_t t_ns, bool sample, struct line *l
 
 /* --- writing ---------------------------------------------------------------------------------- */
 
-static bool write_all(const struct stream *stream, const char *data, size_t length)
-{
-    for (size_t done = 0; done < length;) {
-        ssize_t count = write(stream->fd, data + done, length - done);
-        if (count < 0 && errno != EINTR)
-            return false;
-        done += count > 0 ? (size_t) count : 0;
-    }
-    return true;
-}
-
 /* All of it or nothing: a part of a line would spoil the next one. */
 static bool store(struct stream *stream, const char *data, size_t length)
 {
@@ -222,7 +212,7 @@ static bool store(struct stream *stream, const char *data, size_t length)
     if (stream->torn && ftruncate(stream->fd, stream->size) != 0)
         return false;
     stream->torn = false;
-    if (write_all(stream, data, length)) {
+    if (file_write_all(stream->fd, data, length)) {
         stream->size += (int64_t) length;
         return true;
     }

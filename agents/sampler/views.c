@@ -9,6 +9,7 @@
 #include "agents/postgres/postgres_local.h"
 #include "agents/sampler/parse.h"
 #include "lib/base/clock.h"
+#include "lib/base/file.h"
 #include "lib/base/owned.h"
 
 enum {
@@ -51,11 +52,8 @@ static void read_server_time(struct views *views)
     char path[48], text[128];
 
     snprintf(path, sizeof path, "/proc/%d/schedstat", (int) *views->backend);
-    OWNED_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t length = fd < 0 ? -1 : read(fd, text, sizeof text - 1);
-    if (length <= 0)
+    if (file_read_text(path, text, sizeof text) <= 0)
         return;
-    text[length] = '\0';
     const char *at = text;
     views->server_ns = parse_number(&at);
 }

@@ -404,70 +404,64 @@ static void read_boolean(const struct value *value)
                   value->node->text);
 }
 
-typedef enum status whole_parser(const char *text, int64_t *ret_value, struct error *err);
-
-static void read_whole(const struct value *value, whole_parser *parse)
+/* Reports a number outside the field's range. A field without a minimum and a maximum has none. */
+static bool want_range(const struct value *value, bool below, bool above, const char *unit)
 {
     const struct yaml_field *field = value->field;
+
+    if ((field->minimum == 0 && field->maximum == 0) || (!below && !above))
+        return true;
+    yaml_complain(value->errors, value->node,
+                  "%s: %s is out of range, it must be from %" PRId64 " to %" PRId64 "%s",
+                  value->key, value->node->text, field->minimum, field->maximum, unit);
+    return false;
+}
+
+typedef enum status whole_parser(const char *text, int64_t *ret_value, struct error *err);
+
+static void read_whole(const struct value *value, whole_parser *parse, const char *unit)
+{
     struct error error = {0};
     int64_t number;
 
     if (!want_scalar(value))
         return;
-    if (parse(value->node->text, &number, &error) != STATUS_OK) {
+    if (parse(value->node->text, &number, &error) != STATUS_OK)
         complain_error(value, &error);
-        return;
-    }
-    if ((field->minimum != 0 || field->maximum != 0) &&
-        (number < field->minimum || number > field->maximum)) {
-        yaml_complain(value->errors, value->node,
-                      "%s: %s is out of range, it must be from %" PRId64 " to %" PRId64 "%s",
-                      value->key, value->node->text, field->minimum, field->maximum,
-                      parse == units_duration ? " ms"
-                      : parse == units_size   ? " bytes"
-                                              : "");
-        return;
-    }
-    *(int64_t *) value->target = number;
+    else if (want_range(value, number < value->field->minimum, value->field->maximum < number,
+                        unit))
+        *(int64_t *) value->target = number;
 }
 
 static void read_integer(const struct value *value)
 {
-    read_whole(value, units_integer);
+    read_whole(value, units_integer, "");
 }
 
 static void read_duration(const struct value *value)
 {
-    read_whole(value, units_duration);
+    read_whole(value, units_duration, " ms");
 }
 
 static void read_size(const struct value *value)
 {
-    read_whole(value, units_size);
+    read_whole(value, units_size, " bytes");
 }
 
 typedef enum status real_parser(const char *text, double *ret_value, struct error *err);
 
 static void read_real(const struct value *value, real_parser *parse)
 {
-    const struct yaml_field *field = value->field;
+    double minimum = (double) value->field->minimum, maximum = (double) value->field->maximum;
     struct error error = {0};
     double number;
 
     if (!want_scalar(value))
         return;
-    if (parse(value->node->text, &number, &error) != STATUS_OK) {
+    if (parse(value->node->text, &number, &error) != STATUS_OK)
         complain_error(value, &error);
-        return;
-    }
-    if ((field->minimum != 0 || field->maximum != 0) &&
-        (number < (double) field->minimum || number > (double) field->maximum)) {
-        yaml_complain(value->errors, value->node,
-                      "%s: %s is out of range, it must be from %" PRId64 " to %" PRId64, value->key,
-                      value->node->text, field->minimum, field->maximum);
-        return;
-    }
-    *(double *) value->target = number;
+    else if (want_range(value, number < minimum, maximum < number, ""))
+        *(double *) value->target = number;
 }
 
 static void read_rate(const struct value *value)

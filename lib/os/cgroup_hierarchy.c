@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/base/file.h"
 #include "lib/base/owned.h"
 
 static const char *const names[HIERARCHIES] = {"memory", "cpu", "freezer", "blkio", "unified"};
@@ -99,11 +100,8 @@ enum status hierarchy_read(const char *root, const char *path, const char *file,
     char name[HIERARCHY_PATH * 2];
 
     hierarchy_file(name, root, path, file);
-    OWNED_FD int fd = open(name, O_RDONLY | O_CLOEXEC);
-    ssize_t length = fd < 0 ? -1 : read(fd, text, size - 1);
-    if (length < 0)
+    if (file_read_text(name, text, size) < 0)
         return error_system(err, "could not read %s", name);
-    text[length] = '\0';
     return STATUS_OK;
 }
 

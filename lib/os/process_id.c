@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/file.h"
 #include "lib/base/owned.h"
 #include "lib/os/process.h"
 
@@ -43,14 +44,7 @@ static bool read_stat(pid_t pid, struct stat_line *ret_line)
     char path[48], text[1024];
 
     snprintf(path, sizeof path, "/proc/%d/stat", (int) pid);
-    OWNED_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return false;
-    ssize_t length = read(fd, text, sizeof text - 1);
-    if (length <= 0)
-        return false;
-    text[length] = '\0';
-    return parse_stat(text, ret_line);
+    return file_read_text(path, text, sizeof text) > 0 && parse_stat(text, ret_line);
 }
 
 static bool is_dead(char state)
@@ -132,11 +126,8 @@ static bool has_kill_pending(pid_t pid)
     bool pending = false;
 
     snprintf(path, sizeof path, "/proc/%d/status", (int) pid);
-    OWNED_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t length = fd < 0 ? -1 : read(fd, text, sizeof text - 1);
-    if (length <= 0)
+    if (file_read_text(path, text, sizeof text) <= 0)
         return false;
-    text[length] = '\0';
     for (size_t i = 0; i < sizeof labels / sizeof labels[0]; i++) {
         const char *line = strstr(text, labels[i]);
         if (line != NULL)

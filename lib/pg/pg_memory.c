@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/file.h"
 #include "lib/base/owned.h"
 
 enum { TEXT_SIZE = 4096 };
@@ -15,10 +16,7 @@ static bool read_text(pid_t pid, const char *name, char text[TEXT_SIZE])
     char path[64];
 
     snprintf(path, sizeof path, "/proc/%d/%s", (int) pid, name);
-    OWNED_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t length = fd < 0 ? -1 : read(fd, text, TEXT_SIZE - 1);
-    text[length > 0 ? length : 0] = '\0';
-    return length > 0;
+    return file_read_text(path, text, TEXT_SIZE) > 0;
 }
 
 /* Of a line "NAME:   123 kB", given as "\nNAME:"; -1 when there is none. */

@@ -15,6 +15,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "lib/base/file.h"
 #include "lib/base/owned.h"
 
 enum { TITLE_SIZE = 1024 };
@@ -201,8 +202,7 @@ static bool read_title(pid_t pid, char title[TITLE_SIZE])
     char path[64];
 
     snprintf(path, sizeof path, "/proc/%d/cmdline", (int) pid);
-    OWNED_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t length = fd < 0 ? -1 : read(fd, title, TITLE_SIZE - 1);
+    ssize_t length = file_read_text(path, title, TITLE_SIZE);
     if (length <= 0)
         return false;
     while (length > 0 && title[length - 1] == '\0')

@@ -20,27 +20,15 @@
 #include <time.h>
 
 #include "lib/base/owned.h"
+#include "lib/rpc/pem.h"
 #include "lib/rpc/tls.h"
 
 enum { SECONDS_PER_DAY = 86400, CLOCK_SLACK_SECONDS = 3600, NAME_MAX_LENGTH = 63 };
-
-static inline void owned_x509(X509 **certificate)
-{
-    X509_free(*certificate);
-}
-
-static inline void owned_pkey(EVP_PKEY **key)
-{
-    EVP_PKEY_free(*key);
-}
 
 static inline void owned_extension(X509_EXTENSION **extension)
 {
     X509_EXTENSION_free(*extension);
 }
-
-#define OWNED_X509 __attribute__((cleanup(owned_x509)))
-#define OWNED_PKEY __attribute__((cleanup(owned_pkey)))
 
 /* A certificate and its key. */
 struct pair {
@@ -290,37 +278,6 @@ enum status pki_init(const char *folder, int64_t valid_days, struct error *err)
     return status;
 }
 
-static enum status read_certificate(const char *path, X509 **ret_certificate, struct error *err)
-{
-    OWNED_FILE FILE *file = fopen(path, "re");
-
-    if (file == NULL)
-        return error_system(err, "could not open %s", path);
-    X509 *certificate = PEM_read_X509(file, NULL, NULL, NULL);
-    if (certificate == NULL) {
-        ERR_clear_error();
-        return error_set(err, STATUS_INVALID, "%s does not contain a certificate", path);
-    }
-    *ret_certificate = certificate;
-    return STATUS_OK;
-}
-
-static enum status read_key(const char *path, EVP_PKEY **ret_key, struct error *err)
-{
-    OWNED_FILE FILE *file = fopen(path, "re");
-    char no_passphrase[] = "";
-
-    if (file == NULL)
-        return error_system(err, "could not open %s", path);
-    EVP_PKEY *key = PEM_read_PrivateKey(file, NULL, NULL, no_passphrase);
-    if (key == NULL) {
-        ERR_clear_error();
-        return error_set(err, STATUS_INVALID, "%s does not contain a private key", path);
-    }
-    *ret_key = key;
-    return STATUS_OK;
-}
-
 static enum status read_ca(const char *folder, struct pair *ret_ca, struct error *err)
 {
     OWNED_PAIR struct pair ca = {0};
@@ -328,11 +285,11 @@ static enum status read_ca(const char *folder, struct pair *ret_ca, struct error
     enum status status = pki_path(path, sizeof path, folder, "ca", "crt", err);
 
     if (status == STATUS_OK)
-        status = read_certificate(path, &ca.certificate, err);
+        status = pem_read_certificate(path, &ca.certificate, err);
     if (status == STATUS_OK)
         status = pki_path(path, sizeof path, folder, "ca", "key", err);
     if (status == STATUS_OK)
-        status = read_key(path, &ca.key, err);
+        status = pem_read_key(path, &ca.key, err);
     if (status != STATUS_OK) {
         error_hint(err, "Create a CA with 'ordeal pki init %s'.", folder);
         return status;
@@ -456,7 +413,7 @@ enum status pki_show(const char *path, struct buffer *text, struct error *err)
 {
     OWNED_X509 X509 *certificate = NULL;
     char unit[64] = "";
-    enum status status = read_certificate(path, &certificate, err);
+    enum status status = pem_read_certificate(path, &certificate, err);
 
     if (status != STATUS_OK)
         return status;

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 
 #include "lib/base/owned.h"
+#include "lib/rpc/pem.h"
 
 static const char *const role_names[] = {
     [TLS_ORCHESTRATOR] = "orchestrator",
@@ -19,16 +20,6 @@ static const char *const role_names[] = {
 static inline void owned_ssl_ctx(SSL_CTX **context)
 {
     SSL_CTX_free(*context);
-}
-
-static inline void owned_x509(X509 **certificate)
-{
-    X509_free(*certificate);
-}
-
-static inline void owned_pkey(EVP_PKEY **key)
-{
-    EVP_PKEY_free(*key);
 }
 
 /* What the verification of a peer's certificate can say, in a person's words. */
@@ -97,10 +88,9 @@ static const struct {
 /* Read from the descriptor, so that the file that was checked is the file that is read. */
 static enum status read_key(const char *path, EVP_PKEY **ret_key, struct error *err)
 {
-    OWNED_FILE FILE *file = fopen(path, "re");
     struct stat info;
 
-    if (file == NULL || fstat(fileno(file), &info) != 0)
+    if (stat(path, &info) != 0)
         return error_system(err, "could not open key %s", path);
     if ((info.st_mode & 077) != 0) {
         error_set(err, STATUS_REFUSED, "key %s is readable by other users (mode %04o)", path,
@@ -108,31 +98,7 @@ static enum status read_key(const char *path, EVP_PKEY **ret_key, struct error *
         error_hint(err, "Run: chmod 600 %s", path);
         return STATUS_REFUSED;
     }
-    /* an empty passphrase, so that nothing ever asks on a terminal */
-    char no_passphrase[] = "";
-    EVP_PKEY *key = PEM_read_PrivateKey(file, NULL, NULL, no_passphrase);
-    if (key == NULL) {
-        ERR_clear_error();
-        return error_set(err, STATUS_INVALID,
-                         "%s does not contain a private key without a passphrase", path);
-    }
-    *ret_key = key;
-    return STATUS_OK;
-}
-
-static enum status read_certificate(const char *path, X509 **ret_certificate, struct error *err)
-{
-    OWNED_FILE FILE *file = fopen(path, "re");
-
-    if (file == NULL)
-        return error_system(err, "could not open certificate %s", path);
-    X509 *certificate = PEM_read_X509(file, NULL, NULL, NULL);
-    if (certificate == NULL) {
-        ERR_clear_error();
-        return error_set(err, STATUS_INVALID, "%s does not contain a certificate", path);
-    }
-    *ret_certificate = certificate;
-    return STATUS_OK;
+    return pem_read_key(path, ret_key, err);
 }
 
 static enum status check_role(X509 *certificate, enum tls_role role, struct error *err)
@@ -191,15 +157,15 @@ static bool harden(SSL_CTX *context, enum tls_role role)
 
 static enum status use_files(SSL_CTX *context, const struct tls_files *files, struct error *err)
 {
-    __attribute__((cleanup(owned_pkey))) EVP_PKEY *key = NULL;
-    __attribute__((cleanup(owned_x509))) X509 *ca = NULL;
-    __attribute__((cleanup(owned_x509))) X509 *certificate = NULL;
+    OWNED_PKEY EVP_PKEY *key = NULL;
+    OWNED_X509 X509 *ca = NULL;
+    OWNED_X509 X509 *certificate = NULL;
     enum status status = read_key(files->key, &key, err);
 
     if (status == STATUS_OK)
-        status = read_certificate(files->ca, &ca, err);
+        status = pem_read_certificate(files->ca, &ca, err);
     if (status == STATUS_OK)
-        status = read_certificate(files->certificate, &certificate, err);
+        status = pem_read_certificate(files->certificate, &certificate, err);
     if (status != STATUS_OK)
         return status;
     if (X509_STORE_add_cert(SSL_CTX_get_cert_store(context), ca) != 1 ||
@@ -231,7 +197,7 @@ enum status tls_context(enum tls_role role, const struct tls_files *files, SSL_C
 
 enum status tls_check_peer(SSL *ssl, enum tls_role role, const char *name, struct error *err)
 {
-    __attribute__((cleanup(owned_x509))) X509 *certificate = SSL_get1_peer_certificate(ssl);
+    OWNED_X509 X509 *certificate = SSL_get1_peer_certificate(ssl);
     long verified = SSL_get_verify_result(ssl);
     char common[256] = "";
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "topologies/power/redfish.h"
 
-#include <curl/curl.h>
 #include <poll.h>
 #include <string.h>
 
@@ -10,6 +9,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/pg/pg.h"
+#include "lib/rpc/http.h"
 
 enum { ANSWER_MAX = 1024 * 1024, REQUEST_MS = 15000, LOOK_MS = 500, PASSWORD_SIZE = 256 };
 
@@ -22,61 +22,14 @@ static const struct word {
     {"on", "On", "On", "Off"},
 };
 
-static void close_curl(CURL **curl)
-{
-    curl_easy_cleanup(*curl);
-}
-
-static void close_list(struct curl_slist **list)
-{
-    curl_slist_free_all(*list);
-}
-
-#define OWNED_CURL __attribute__((cleanup(close_curl)))
-#define OWNED_LIST __attribute__((cleanup(close_list)))
-
 /* ---- one request ---- */
 
-static size_t take_part(char *data, size_t size, size_t count, void *argument)
+static void free_answer(struct http_answer *answer)
 {
-    struct buffer *answer = argument;
-
-    buffer_append(answer, data, size * count);
-    return answer->overflow ? 0 : size * count;
+    buffer_done(&answer->body);
 }
 
-static enum status authenticate(CURL *curl, const struct redfish *redfish, struct error *err)
-{
-    char password[PASSWORD_SIZE];
-    enum status status = pg_password(redfish->password_file, password, sizeof password, err);
-
-    if (status == STATUS_OK) {
-        curl_easy_setopt(curl, CURLOPT_USERNAME, redfish->user);
-        curl_easy_setopt(curl, CURLOPT_PASSWORD, password);
-    }
-    explicit_bzero(password, sizeof password);
-    return status;
-}
-
-static void set_up(CURL *curl, const struct redfish *redfish, int64_t deadline_ns,
-                   struct buffer *answer)
-{
-    int left_ms = deadline_left_ms(deadline_ns);
-
-    curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "https"); /* a password goes with it */
-    curl_easy_setopt(curl, CURLOPT_NOPROXY, "*");
-    curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-    curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS,
-                     left_ms < 1            ? 1L
-                     : left_ms < REQUEST_MS ? (long) left_ms
-                                            : (long) REQUEST_MS);
-    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take_part);
-    curl_easy_setopt(curl, CURLOPT_WRITEDATA, answer);
-    if (redfish->ca != NULL) {
-        curl_easy_setopt(curl, CURLOPT_CAINFO, redfish->ca);
-        curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
-    }
-}
+#define OWNED_ANSWER __attribute__((cleanup(free_answer)))
 
 /* Redfish has an object "error" with a message in it; some controllers answer with a page. */
 static enum status refused(long code, const struct buffer *answer, struct error *err)
@@ -93,31 +46,30 @@ static enum status refused(long code, const struct buffer *answer, struct error 
 
 /* `body` NULL: GET, else POST. */
 static enum status request(const struct redfish *redfish, const char *url, const char *body,
-                           int64_t deadline_ns, struct buffer *answer, struct error *err)
+                           int64_t deadline_ns, struct http_answer *answer, struct error *err)
 {
-    OWNED_CURL CURL *curl = curl_easy_init();
-    OWNED_LIST struct curl_slist *headers =
-        curl_slist_append(NULL, "Content-Type: application/json");
-    char problem[CURL_ERROR_SIZE] = "";
-    long code = 0;
+    char password[PASSWORD_SIZE];
+    int left_ms = deadline_left_ms(deadline_ns);
+    const struct http_call call = {
+        .method = body != NULL ? "POST" : "GET",
+        .url = url,
+        .tls = true, /* the request carries a password */
+        .timeout_ms = left_ms < 1            ? 1
+                      : left_ms < REQUEST_MS ? left_ms
+                                             : REQUEST_MS,
+        .ca = redfish->ca,
+        .user = redfish->user,
+        .password = password,
+        .body = body,
+    };
+    enum status status = pg_password(redfish->password_file, password, sizeof password, err);
 
-    if (curl == NULL || headers == NULL)
-        return error_set(err, STATUS_INTERNAL, "no memory for a request");
-    enum status status = authenticate(curl, redfish, err);
-    if (status != STATUS_OK)
+    if (status == STATUS_OK && http_perform(&call, answer, err) != STATUS_OK)
+        status = error_context(err, "%s", url);
+    explicit_bzero(password, sizeof password);
+    if (status != STATUS_OK || (answer->status >= 200 && answer->status < 300))
         return status;
-    set_up(curl, redfish, deadline_ns, answer);
-    curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, problem);
-    curl_easy_setopt(curl, CURLOPT_URL, url);
-    curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
-    if (body != NULL)
-        curl_easy_setopt(curl, CURLOPT_POSTFIELDS, body);
-    CURLcode result = curl_easy_perform(curl);
-    if (result != CURLE_OK)
-        return error_set(err, STATUS_UNREACHABLE, "%s: %s", url,
-                         *problem != '\0' ? problem : curl_easy_strerror(result));
-    curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &code);
-    return code >= 200 && code < 300 ? STATUS_OK : refused(code, answer, err);
+    return refused(answer->status, &answer->body, err);
 }
 
 /* ---- power ---- */
@@ -125,12 +77,12 @@ static enum status request(const struct redfish *redfish, const char *url, const
 static enum status read_system(const struct redfish *redfish, int64_t deadline_ns,
                                json_t **ret_system, struct error *err)
 {
-    OWNED_BUFFER struct buffer answer = BUFFER(ANSWER_MAX);
+    OWNED_ANSWER struct http_answer answer = {.body = BUFFER(ANSWER_MAX)};
     OWNED_JSON json_t *system = NULL;
     enum status status = request(redfish, redfish->system, NULL, deadline_ns, &answer, err);
 
     if (status == STATUS_OK)
-        status = json_parse_text(buffer_text(&answer), answer.length, &system, err);
+        status = json_parse_text(buffer_text(&answer.body), answer.body.length, &system, err);
     if (status != STATUS_OK)
         return status;
     if (*json_text(system, "PowerState", "") == '\0')
@@ -158,7 +110,7 @@ static enum status reset(const struct redfish *redfish, const json_t *system, co
                          int64_t deadline_ns, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_BUFFER struct buffer answer = BUFFER(ANSWER_MAX);
+    OWNED_ANSWER struct http_answer answer = {.body = BUFFER(ANSWER_MAX)};
 
     return request(redfish, reset_url(arena, redfish, system),
                    arena_printf(arena, "{\"ResetType\": \"%s\"}", type), deadline_ns, &answer, err);
