@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * ordeal-guardian --state FOLDER --ordeald FILE [--undo-timeout MS] -- AGENT-ARGUMENT...
+ * ordeal-guardian --state DIR --ordeald FILE [--undo-timeout MS] -- AGENT-ARGUMENT...
  *
  * Started by ordeald, not by people. See guardian.h.
  */

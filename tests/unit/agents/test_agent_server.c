@@ -120,7 +120,7 @@ static void expect_stranger(const char *certificate, const char *told, const cha
 START_TEST(strangers_are_refused_told_and_logged)
 {
     expect_stranger("n1", "refused our certificate: it has the wrong role",
-                    "connection from 127.0.0.1: greeting the peer: the peer's certificate has the "
+                    "connection from 127.0.0.1: handshake failed: the peer's certificate has the "
                     "wrong role");
     expect_stranger("late", "refused our certificate: it has expired", "certificate has expired");
     expect_stranger("foreign/control", "it was issued by a different CA",
@@ -154,7 +154,7 @@ START_TEST(one_run_at_a_time)
 
     open_session(peer, "run-1");
     ck_assert_str_eq(agent_refusal(second, "session.open", agent_session("run-2", LEASE_MS, NULL)),
-                     "conflict: node n1 serves run run-1");
+                     "conflict: node n1 is in use by run run-1");
     /* the same run may come back, on a new connection, which is then the one that counts */
     open_session(second, "run-1");
     json_decref(agent_call(second, "heartbeat", run_params("run-1")));
@@ -350,7 +350,7 @@ START_TEST(faults_are_refused_before_anything_is_recorded)
 {
     open_session(peer, "run-1");
     ck_assert_str_eq(agent_refusal(peer, "fault.inject", inject_params("f-1", "node.vanish")),
-                     "not-found: no fault 'node.vanish'");
+                     "not-found: unknown fault 'node.vanish'");
     ck_assert_str_eq(agent_refusal(peer, "fault.inject", inject_params("F 1", "process.kill")),
                      "invalid: invalid uid 'F 1': use 1 to 40 characters of a-z, 0-9 and '-'");
     const char *refusal = agent_refusal(peer, "fault.inject", inject_params("f-1", "process.kill"));
@@ -411,11 +411,11 @@ START_TEST(power_runs_the_drivers_programs)
     ck_assert_str_eq(
         agent_refusal(peer, "power",
                       json_pack("{s:s, s:s, s:s}", "run", "run-1", "node", "n1", "word", "off")),
-        "failed: power off n1: false exited with 1: ");
+        "failed: power off n1: false exited with code 1: ");
     ck_assert_str_eq(
         agent_refusal(peer, "power",
                       json_pack("{s:s, s:s, s:s}", "run", "run-1", "node", "n9", "word", "on")),
-        "not-found: power on: no node 'n9'");
+        "not-found: power on: unknown node 'n9'");
 }
 END_TEST
 

@@ -290,7 +290,7 @@ START_TEST(the_policy_counts_at_once)
     ck_assert_str_eq(json_text(supported, "reason", ""),
                      "the policy of this node does not allow process.freeze");
     agent_fixture_put("policy.yaml", "schema: ordeal/policy-1\ntarget: yes\nlongest: 59s\n");
-    expect_refused("fault.inject", order("f-2"), "for 1m; this node allows 59s");
+    expect_refused("fault.inject", order("f-2"), "for 1m, but this node allows at most 59s");
     agent_fixture_put("policy.yaml", "schema: ordeal/policy-1\ntarget: yes\nproduction: yes\n");
     expect_refused("fault.inject", order("f-3"), "this is a production node");
     agent_fixture_put("policy.yaml", "schema: ordeal/policy-1\ntarget: yes\n");
@@ -340,13 +340,14 @@ START_TEST(a_node_says_before_what_it_refuses)
         json_pack("{s:s, s:{}, s:i}", "fault", "process.freeze", "params", "hold_ms", 3600001);
 
     ck_assert_str_eq(first_refusal(json_pack("[o]", power("node.power-loss"))), "0 -1 ");
-    ck_assert_str_eq(first_refusal(json_pack("[o, o]", power("node.power-loss"), freeze_long)),
-                     "1 1 process.freeze for 3600.001s; this node allows 1h");
+    ck_assert_str_eq(
+        first_refusal(json_pack("[o, o]", power("node.power-loss"), freeze_long)),
+        "1 1 process.freeze is requested for 3600.001s, but this node allows at most 1h");
     agent_fixture_put("policy.yaml",
                       "schema: ordeal/policy-1\ntarget: yes\nprotected: [/srv/archive]\n");
     ck_assert_str_eq(
         first_refusal(json_pack("[o, o]", power("node.crash"), power("node.power-loss"))),
-        "1 1 node.power-loss touches /, and /srv/archive is protected");
+        "1 1 node.power-loss affects /, but /srv/archive is protected");
     agent_fixture_put("halt", "why");
     const char *refusal = first_refusal(json_pack("[o]", power("node.crash")));
     ck_assert_msg(strncmp(refusal,

@@ -117,7 +117,7 @@ START_TEST(damaged_ones_are_named)
         {": > 000000010000000000000001.lz4", "could not decompress"},
         {"truncate -s 100000 000000010000000000000001.lz4", "the data is truncated"},
         {"openssl rand 4000 > 000000010000000000000001.lz4", "the file is not in lz4 format"},
-        {"truncate -s 8M 000000010000000000000002", "it has 8388608 of 16777216 bytes"},
+        {"truncate -s 8M 000000010000000000000002", "the file has 8388608 of 16777216 bytes"},
         {"printf X | dd of=000000010000000000000002 bs=1 seek=5000000 conv=notrunc", "at 0/24"},
         {"cp 000000010000000000000002 000000010000000000000003", "unexpected WAL address"},
     };

@@ -138,10 +138,10 @@ START_TEST(holds_have_a_longest)
 
     expect(policy_allows_fault(&policy, "process.freeze", 30000, NULL, &err), &err, NULL);
     expect(policy_allows_fault(&policy, "process.freeze", 30001, NULL, &err), &err,
-           "process.freeze for 30.001s; this node allows 30s");
+           "process.freeze is requested for 30.001s, but this node allows at most 30s");
     expect(policy_allows_fault(&silent, "process.freeze", 3600000, NULL, &err), &err, NULL);
     expect(policy_allows_fault(&silent, "process.freeze", 3600001, NULL, &err), &err,
-           "this node allows 1h");
+           "this node allows at most 1h");
 }
 END_TEST
 
@@ -157,11 +157,11 @@ START_TEST(protected_paths_are_not_touched)
 {
     struct policy policy = load(HEAD "protected: [/srv/archive, /no/where/]\n");
 
-    expect_path(&policy, "/srv/archive", "touches /srv/archive, and /srv/archive is protected");
-    expect_path(&policy, "/srv/archive/wal", "touches /srv/archive/wal");
-    expect_path(&policy, "/srv", "touches /srv, and /srv/archive is protected");
-    expect_path(&policy, "/", "touches /,");
-    expect_path(&policy, "/no/where", "touches /no/where");
+    expect_path(&policy, "/srv/archive", "affects /srv/archive, but /srv/archive is protected");
+    expect_path(&policy, "/srv/archive/wal", "affects /srv/archive/wal");
+    expect_path(&policy, "/srv", "affects /srv, but /srv/archive is protected");
+    expect_path(&policy, "/", "affects /,");
+    expect_path(&policy, "/no/where", "affects /no/where");
     expect_path(&policy, "/srv/archive2", NULL);
     expect_path(&policy, "/srv/data", NULL);
     policy = load(HEAD);

@@ -144,10 +144,10 @@ START_TEST(bad_values_are_refused)
     static const struct {
         const char *object, *member, *value, *says;
     } cases[] = {
-        {NULL, "run", "'../x'", "run '../x'"},
-        {NULL, "run", "''", "run ''"},
-        {NULL, "run", "'a/b'", "run 'a/b'"},
-        {NULL, "run", "'.hidden'", "run '.hidden'"},
+        {NULL, "run", "'../x'", "invalid run name '../x'"},
+        {NULL, "run", "''", "invalid run name ''"},
+        {NULL, "run", "'a/b'", "invalid run name 'a/b'"},
+        {NULL, "run", "'.hidden'", "invalid run name '.hidden'"},
         {NULL, "lease_ms", "10", "lease_ms 10"},
         {NULL, "lease_ms", "3600000", "lease_ms 3600000"},
         {NULL, "peers", "[]", "peers"},

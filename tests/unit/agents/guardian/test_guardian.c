@@ -128,7 +128,7 @@ START_TEST(what_excludes_each_other_is_open_one_at_a_time)
     ck_assert_str_eq(open_excluding(&first, "f-1", "power:n1"), "");
     ck_assert_str_eq(open_excluding(&second, "f-2", "power:n2"), "");
     ck_assert_str_eq(open_excluding(&third, "f-3", "power:n1"),
-                     "guardian: t.f-3 excludes t.f-1, which is armed (f-1)");
+                     "guardian: t.f-3 conflicts with t.f-1, which is armed (f-1)");
     ck_assert_str_eq(open_excluding(&third, "f-3", ""), "");
     ck_assert_str_eq(open_excluding(&fourth, "f-4", ""), "");
     ASK(&first, "", "injected f-1");

@@ -181,7 +181,8 @@ START_TEST(collects_every_error)
     expect_error(5, "6:7: size must be a single value, not a list");
     expect_error(6, "7:8: words must be a list, not a mapping");
     expect_error(7, "8:10: percent: 101% is out of range, it must be from 0 to 100");
-    ck_assert_ptr_nonnull(strstr(errors.texts[8], "unknown key nothing-like-it, known are: text,"));
+    ck_assert_ptr_nonnull(
+        strstr(errors.texts[8], "unknown key nothing-like-it, expected one of: text,"));
     expect_error(9, "1:1: missing key text");
     ck_assert_int_eq(sample.integer, 3);
     ck_assert_int_eq(sample.duration, 5);

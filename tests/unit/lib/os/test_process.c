@@ -36,7 +36,7 @@ START_TEST(failure_names_program_code_and_last_line)
     struct process_spec spec = {.argv = WORDS("ls", "/no/such/folder"), .timeout_ms = 5000};
 
     ck_assert_int_eq(process_run(&spec, NULL, &err), STATUS_FAILED);
-    ck_assert_ptr_nonnull(strstr(err.message, "ls exited with 2"));
+    ck_assert_ptr_nonnull(strstr(err.message, "ls exited with code 2"));
     ck_assert_ptr_nonnull(strstr(err.message, "/no/such/folder"));
 }
 END_TEST

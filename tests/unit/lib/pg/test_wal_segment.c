@@ -190,7 +190,7 @@ START_TEST(a_file_that_is_not_what_it_says_is_found)
 
     expect_broken("000000010000000000000003", SEGMENT, "unexpected WAL address");
     expect_broken("backup_label", SEGMENT, "not a WAL segment name");
-    expect_broken(name, SEGMENT - PAGE, "it has 16769024 of 16777216 bytes");
+    expect_broken(name, SEGMENT - PAGE, "the file has 16769024 of 16777216 bytes");
     expect_broken(name, 0, "the file has only 0 bytes");
     memset(data + SEGMENT / 2, 0, SEGMENT / 2);
     expect_broken(name, SEGMENT, "at 0/2800000: invalid page header");
