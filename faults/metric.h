@@ -5,6 +5,8 @@
 
 #include <stdbool.h>
 
+#define METRIC_MIB (1.0 / (1 << 20)) /* the scale from bytes to MiB */
+
 struct fault_metric {
     const char *key;   /* in the numbers of its observation; "a.b" is member b of object a */
     const char *label; /* "member reads" */

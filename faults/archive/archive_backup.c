@@ -190,6 +190,8 @@ const struct fault fault_archive_backup = {
     .loses = "room in the store, for the parts of that backup, until the archiver removes them",
     .excludes = "base-backup",
     .params = params,
+    .example = {.target = "n1", .hold_ms = 5000},
+    .needs = NEEDS_ARCHIVE,
     .supported = supported,
     .prepare = prepare,
     .inject = inject,

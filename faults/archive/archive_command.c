@@ -163,6 +163,8 @@ const struct fault fault_archive_command = {
     .excludes = "postgres-settings",
     .secret = "settings", /* an archive_command may have the store's key in it */
     .params = params,
+    .example = {.target = "n1", .with = "kind=fail", .hold_ms = 12000},
+    .needs = NEEDS_ARCHIVE | NEEDS_WRITE_LOAD,
     .supported = supported,
     .prepare = prepare,
     .inject = settings_inject,

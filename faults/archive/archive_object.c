@@ -473,6 +473,8 @@ const struct fault fault_archive_object = {
         "early",
     .excludes = "archive-object",
     .params = params,
+    .example = {.target = "c1", .with = "object=segment kind=missing", .hold_ms = 2000},
+    .needs = NEEDS_ARCHIVE,
     .supported = supported,
     .touches = touches,
     .prepare = prepare,

@@ -294,6 +294,11 @@ const struct fault fault_archive_store = {
     .excludes = "postgres-settings",
     .secret = "settings", /* an archive_command may have the store's key in it */
     .params = params,
+    .limitation = "only the server's WAL archiving uses the faulty object storage; base backups "
+                  "and restores are not affected",
+    .example = {.target = "n1", .with = "kind=error share=50%", .hold_ms = 12000},
+    .needs = NEEDS_ARCHIVE | NEEDS_BUCKET | NEEDS_WRITE_LOAD,
+    .tests = {.quick = "kind=error"},
     .validate = validate,
     .supported = supported,
     .prepare = prepare,

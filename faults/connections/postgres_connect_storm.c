@@ -366,6 +366,28 @@ static enum status observe(const struct fault_context *context, const json_t *re
     return STATUS_OK;
 }
 
+static const struct fault_metric totals[] = {
+    {"connections_per_second", "connections", "1/s", 1, .decimals = 1, .compared_as = "connections",
+     .higher_is_better = true},
+    {"p50_us", "p50 latency", "ms", 1e-3, .decimals = 1, .zero_is_unknown = true,
+     .compared_as = "p50"},
+    {"p90_us", "p90 latency", "ms", 1e-3, .decimals = 1, .zero_is_unknown = true},
+    {"p99_us", "p99 latency", "ms", 1e-3, .decimals = 1, .zero_is_unknown = true,
+     .compared_as = "p99"},
+    {"slowest_us", "maximum latency", "ms", 1e-3, .decimals = 1, .zero_is_unknown = true},
+    {"open", "open connections", "", 1, .decimals = 0},
+    {"back_us", "time to reconnect all clients", "s", 1e-6, .decimals = 1, .zero_is_unknown = true},
+    {"server_us_per_connection", "server CPU time per connection", "ms", 1e-3, .decimals = 2,
+     .compared_as = "server-cpu"},
+    {"client_us_per_connection", "client CPU time per connection", "ms", 1e-3, .decimals = 2},
+    {"behind", "connections behind schedule", "", 1, .decimals = 0, .zero_is_unknown = true},
+    {"failed", "failed connections", "", 1, .decimals = 0},
+    {0},
+};
+
+static const char *const shown_params[] = {"kind", "clients", "rate", NULL};
+static const struct fault_metrics metrics = {.params = shown_params, .totals = totals};
+
 const struct fault fault_postgres_connect_storm = {
     .abi = FAULT_ABI,
     .name = "postgres.connect-storm",
@@ -378,6 +400,9 @@ const struct fault fault_postgres_connect_storm = {
              "may promote another node",
     .excludes = "postgres-connect-storm",
     .params = params,
+    .metrics = &metrics,
+    .example = {.target = "c1", .hold_ms = 3000},
+    .tests = {.quick = "clients=4", .minimal = "clients=2"},
     .validate = validate,
     .supported = supported,
     .prepare = storm_prepare,

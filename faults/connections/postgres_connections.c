@@ -391,6 +391,43 @@ static enum status observe(const struct fault_context *context, const json_t *re
     return STATUS_OK;
 }
 
+static const struct fault_metric totals[] = {
+    {"mib_per_connection.available", "host memory per connection", "MiB", 1, .decimals = 2,
+     .compared_as = "memory-host"},
+    {"mib_per_connection.group", "cgroup memory per connection", "MiB", 1, .decimals = 2,
+     .compared_as = "memory-group"},
+    {"mib_per_connection.own", "private memory per connection", "MiB", 1, .decimals = 2,
+     .compared_as = "memory-own"},
+    {"mib_per_connection.page_tables", "page tables per connection", "MiB", 1, .decimals = 2},
+    {"mib_given_back.available", "host memory freed per closed connection", "MiB", 1,
+     .decimals = 2},
+    {"mib_given_back.group", "cgroup memory freed per closed connection", "MiB", 1, .decimals = 2},
+    {"mib_given_back.own", "private memory freed per closed connection", "MiB", 1, .decimals = 2},
+    {"mib_given_back.page_tables", "page tables freed per closed connection", "MiB", 1,
+     .decimals = 2},
+    {"crashed", "server crashed", "", 1, .decimals = 0},
+    {0},
+};
+
+static const struct fault_metric step_columns[] = {
+    {"connections", "connections", "", 1, .decimals = 0},
+    {"available_bytes", "available", "MiB", METRIC_MIB, .decimals = 0},
+    {"swap_used_bytes", "swap", "MiB", METRIC_MIB, .decimals = 1},
+    {"swapped_in_bytes", "swapped in", "MiB", METRIC_MIB, .decimals = 1},
+    {"group_bytes", "cgroup", "MiB", METRIC_MIB, .decimals = 1},
+    {"own_bytes", "private", "MiB", METRIC_MIB, .decimals = 1},
+    {"page_table_bytes", "page tables", "MiB", METRIC_MIB, .decimals = 1},
+    {"fresh_context_bytes", "contexts", "MiB", METRIC_MIB, .decimals = 2},
+    {"questions_per_second", "queries", "1/s", 1, .decimals = 1},
+    {"p50_us", "p50", "ms", 1e-3, .decimals = 2, .zero_is_unknown = true},
+    {"p99_us", "p99", "ms", 1e-3, .decimals = 2, .zero_is_unknown = true},
+    {0},
+};
+
+static const char *const shown_params[] = {NULL};
+static const struct fault_metrics metrics = {
+    .params = shown_params, .totals = totals, .series = "steps", .columns = step_columns};
+
 const struct fault fault_postgres_connections = {
     .abi = FAULT_ABI,
     .name = "postgres.connections",
@@ -402,6 +439,11 @@ const struct fault fault_postgres_connections = {
     .loses = "what a crash of the server loses, when its memory ends before the connections do",
     .excludes = "postgres-connections",
     .params = params,
+    .metrics = &metrics,
+    .example = {.target = "c1", .with = "connections=20 step=10 hold=1s", .hold_ms = 5000},
+    .tests = {.quick = "connections=4 step=4 hold=1ms",
+              .single_server = "connections=4 step=2 hold=100ms",
+              .minimal = "connections=1 hold=1ms"},
     .validate = validate,
     .supported = supported,
     .prepare = storm_prepare,

@@ -186,6 +186,8 @@ const struct fault fault_cpu_burn = {
              "another node",
     .excludes = "cpu-burn",
     .params = params,
+    .example = {.target = "n3", .hold_ms = 3000},
+    .tests = {.single_server = "workers=2", .minimal = "workers=1"},
     .supported = supported,
     .prepare = prepare,
     .inject = inject,

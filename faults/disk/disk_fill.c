@@ -469,6 +469,8 @@ const struct fault fault_disk_fill = {
              "recovery or a failover",
     .excludes = "disk",
     .params = params,
+    .example = {.target = "n3", .with = "leave=16MiB", .hold_ms = 3000},
+    .tests = {.quick = ""},
     .supported = supported,
     .touches = disk_touches,
     .prepare = prepare,

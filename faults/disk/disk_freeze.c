@@ -145,6 +145,7 @@ const struct fault fault_disk_freeze = {
              "replaced meanwhile",
     .excludes = "disk",
     .params = params,
+    .example = {.target = "n3", .hold_ms = 3000},
     .supported = supported,
     .touches = disk_touches,
     .prepare = prepare,

@@ -208,6 +208,17 @@ static enum status observe(const struct fault_context *context, const json_t *re
     return STATUS_OK;
 }
 
+static const struct fault_metric totals[] = {
+    {"reads_per_second", "reads", "1/s", 1, .decimals = 0},
+    {"writes_per_second", "writes", "1/s", 1, .decimals = 0},
+    {"read_bytes_per_second", "read throughput", "MiB/s", METRIC_MIB, .decimals = 1},
+    {"written_bytes_per_second", "write throughput", "MiB/s", METRIC_MIB, .decimals = 1},
+    {0},
+};
+
+static const char *const shown_params[] = {"read-iops", "write-iops", NULL};
+static const struct fault_metrics metrics = {.params = shown_params, .totals = totals};
+
 const struct fault fault_disk_limit = {
     .abi = FAULT_ABI,
     .name = "disk.limit",
@@ -220,6 +231,13 @@ const struct fault fault_disk_limit = {
              "another node",
     .excludes = "memory", /* whose swap-reads are the same settings */
     .params = params,
+    .limitation =
+        "the disk limit caps operations or bytes per second and adds no latency: each permitted "
+        "operation or flush takes as long as before, without the network delay of remote storage",
+    .metrics = &metrics,
+    .example = {.target = "n1", .with = "write-iops=20", .hold_ms = 5000},
+    .needs = NEEDS_WRITE_LOAD,
+    .tests = {.quick = "write-iops=5", .minimal = "read-iops=1000"},
     .validate = validate,
     .supported = supported,
     .prepare = prepare,

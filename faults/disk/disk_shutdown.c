@@ -85,6 +85,8 @@ const struct fault fault_disk_shutdown = {
     .loses = "what was not synced to that volume, and all sessions of a server that lives on it",
     .excludes = "disk",
     .params = params,
+    .example = {.target = "n3", .hold_ms = 3000},
+    .destroys = DESTROYS_SERVER,
     .supported = supported,
     .touches = disk_touches,
     .prepare = prepare,

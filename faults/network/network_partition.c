@@ -117,6 +117,8 @@ const struct fault fault_network_partition = {
              "synchronous setting does not wait for",
     .excludes = "network",
     .params = params,
+    .example = {.target = "n3", .with = "peers=n1", .hold_ms = 3000},
+    .tests = {.quick = "peers=n2", .representative = true},
     .validate = validate,
     .supported = supported,
     .prepare = prepare,

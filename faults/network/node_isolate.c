@@ -56,6 +56,7 @@ const struct fault fault_node_isolate = {
              "the node itself what its synchronous setting does not wait for",
     .excludes = "network",
     .params = params,
+    .example = {.target = "n3", .hold_ms = 3000},
     .supported = supported,
     .prepare = prepare,
     .inject = partition_inject,

@@ -28,6 +28,12 @@ const struct fault fault_node_crash = {
     .loses = "all sessions of the node and their transactions in flight",
     .excludes = "power",
     .params = power_off_params,
+    .limitation =
+        "a crash keeps writes that were not flushed to disk; node.power-loss discards them",
+    .example = {.target = "n3", .hold_ms = 3000},
+    .needs = NEEDS_POWER_DRIVER,
+    .destroys = DESTROYS_NODE,
+    .tests = {.representative = true},
     .supported = power_off_supported,
     .prepare = prepare,
     .inject = power_off_inject,

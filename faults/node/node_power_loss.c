@@ -31,6 +31,12 @@ const struct fault fault_node_power_loss = {
              "flushed to a disk",
     .excludes = "power",
     .params = power_off_params,
+    .limitation = "data that the kernel had written back survives the power loss; volatile device "
+                  "caches, missing flush commands and torn sectors are not modeled unless the "
+                  "power driver cuts real power",
+    .example = {.target = "n3", .hold_ms = 3000},
+    .needs = NEEDS_POWER_DRIVER,
+    .destroys = DESTROYS_NODE,
     .supported = power_cut_supported,
     .touches = touches_every_disk,
     .prepare = prepare,

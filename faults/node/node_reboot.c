@@ -172,6 +172,8 @@ const struct fault fault_node_reboot = {
              "flushed to a disk",
     .excludes = "node",
     .params = params,
+    .example = {.target = "n3"},
+    .destroys = DESTROYS_NODE,
     .supported = supported,
     .touches = touches_every_disk,
     .prepare = prepare,

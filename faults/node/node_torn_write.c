@@ -431,6 +431,11 @@ const struct fault fault_node_torn_write = {
     .restores = "restart: recovery takes the page from the WAL; an irreparable one needs a rebuild",
     .loses = "sessions and transactions in flight; with irreparable: yes also rows of one page",
     .params = params,
+    .limitation = "only one page is torn, and its lost half reads as zeros instead of its previous "
+                  "contents; all other writes survive",
+    .example = {.target = "n3"},
+    .needs = NEEDS_CHANGED_PAGES,
+    .destroys = DESTROYS_SERVER,
     .supported = supported,
     .touches = touches,
     .prepare = prepare,

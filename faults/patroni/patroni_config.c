@@ -221,6 +221,8 @@ const struct fault fault_patroni_config = {
     .loses = "what the setting protects: commits in a failover with synchronous_mode = false",
     .excludes = "patroni-config",
     .params = params,
+    .example = {.target = "n1", .with = "settings=failsafe_mode=true", .hold_ms = 3000},
+    .needs = NEEDS_PATRONI,
     .validate = validate,
     .supported = supported,
     .prepare = prepare,

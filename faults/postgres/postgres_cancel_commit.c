@@ -99,4 +99,7 @@ const struct fault fault_postgres_cancel_commit = {
              "moment loses them",
     .excludes = "postgres-cancel-commit",
     .settles_ms = settles_ms,
+    .example = {.target = "c1", .with = "action=terminate", .hold_ms = 2000},
+    .needs = NEEDS_WRITE_LOAD,
+    .tests = {.quick = ""},
 };

@@ -109,6 +109,19 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
 
 STRESS_FUNCTIONS(plan_of, tell)
 
+static const struct fault_metric totals[] = {
+    {"session_bytes", "memory per session", "MiB", METRIC_MIB, .decimals = 1},
+    {"context_bytes", "memory contexts allocated", "MiB", METRIC_MIB, .decimals = 1,
+     .zero_is_unknown = true},
+    {"context_used_bytes", "memory contexts used", "MiB", METRIC_MIB, .decimals = 1,
+     .zero_is_unknown = true},
+    {"cache_bytes", "catalog cache", "MiB", METRIC_MIB, .decimals = 1, .zero_is_unknown = true},
+    {0},
+};
+
+static const char *const shown_params[] = {"relations", NULL};
+static const struct fault_metrics metrics = {.params = shown_params, .totals = totals};
+
 const struct fault fault_postgres_catalog = {
     STRESS_FAULT,
     .name = "postgres.catalog",
@@ -116,4 +129,7 @@ const struct fault fault_postgres_catalog = {
     .loses = "nothing; the catalog keeps some of its size",
     .excludes = "postgres-catalog",
     .settle_ms = SETTLE_MS,
+    .metrics = &metrics,
+    .example = {.target = "c1", .with = "relations=2000 clients=2", .hold_ms = 6000},
+    .tests = {.quick = "clients=1 relations=2000", .minimal = "clients=1 relations=200"},
 };

@@ -124,6 +124,20 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
 
 STRESS_FUNCTIONS(plan_of, tell)
 
+static const struct fault_metric totals[] = {
+    {"checkpoints", "checkpoints", "", 1, .decimals = 0},
+    {"pages_each", "pages per checkpoint", "", 1, .decimals = 0},
+    {"write_ms_each", "write time per checkpoint", "ms", 1, .decimals = 0},
+    {"full_pages_per_second", "full-page images", "1/s", 1, .decimals = 0},
+    {"changes_per_second", "updates", "1/s", 1, .decimals = 0, .compared_as = "changes",
+     .higher_is_better = true},
+    {"p99_us", "p99 latency", "ms", 1e-3, .decimals = 2, .zero_is_unknown = true},
+    {0},
+};
+
+static const char *const shown_params[] = {"every", NULL};
+static const struct fault_metrics metrics = {.params = shown_params, .totals = totals};
+
 const struct fault fault_postgres_checkpoint = {
     STRESS_FAULT,
     .name = "postgres.checkpoint",
@@ -131,4 +145,7 @@ const struct fault fault_postgres_checkpoint = {
     .loses = "nothing: it writes into a schema of its own, which is dropped",
     .excludes = "postgres-checkpoint",
     .settles_ms = settles_ms,
+    .metrics = &metrics,
+    .example = {.target = "c1", .with = "every=1s", .hold_ms = 6000},
+    .tests = {.quick = "clients=1 size=1MiB every=100ms", .minimal = "clients=1 size=1MiB"},
 };

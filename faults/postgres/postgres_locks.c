@@ -135,6 +135,16 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
 
 STRESS_FUNCTIONS(plan_of, tell)
 
+static const struct fault_metric totals[] = {
+    {"waiting_most", "peak waiting sessions", "", 1, .decimals = 0},
+    {"others_most", "peak waiting sessions of other clients", "", 1, .decimals = 0},
+    {"longest_ms", "longest wait", "s", 1e-3, .decimals = 1},
+    {0},
+};
+
+static const char *const shown_params[] = {"mode", NULL};
+static const struct fault_metrics metrics = {.params = shown_params, .totals = totals};
+
 const struct fault fault_postgres_locks = {
     STRESS_FAULT,
     .name = "postgres.locks",
@@ -143,4 +153,8 @@ const struct fault fault_postgres_locks = {
     .excludes = "postgres-locks",
     .validate = validate,
     .settles_ms = settles_ms,
+    .metrics = &metrics,
+    .example = {.target = "c1", .with = "clients=5 hold=500ms pause=100ms", .hold_ms = 3000},
+    .tests = {.quick = "clients=2 hold=100ms pause=10ms",
+              .minimal = "clients=1 hold=100ms pause=10ms"},
 };

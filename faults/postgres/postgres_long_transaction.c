@@ -97,6 +97,19 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
 
 STRESS_FUNCTIONS(plan_of, tell)
 
+static const struct fault_metric totals[] = {
+    {"horizon_age", "age of the xmin horizon", "", 1, .decimals = 0},
+    {"table_bytes", "table size", "MiB", METRIC_MIB, .decimals = 1},
+    {"dead_rows", "dead rows", "", 1, .decimals = 0},
+    {"changes_per_second", "updates", "1/s", 1, .decimals = 0, .higher_is_better = true},
+    {"read_p50_us", "p50 read latency", "ms", 1e-3, .decimals = 2, .zero_is_unknown = true},
+    {"read_p99_us", "p99 read latency", "ms", 1e-3, .decimals = 2, .zero_is_unknown = true},
+    {0},
+};
+
+static const char *const shown_params[] = {"holder", NULL};
+static const struct fault_metrics metrics = {.params = shown_params, .totals = totals};
+
 const struct fault fault_postgres_long_transaction = {
     STRESS_FAULT,
     .name = "postgres.long-transaction",
@@ -104,4 +117,7 @@ const struct fault fault_postgres_long_transaction = {
     .loses = "nothing; tables of the application grow meanwhile, too, and stay as large",
     .excludes = "postgres-long-transaction",
     .settle_ms = SETTLE_MS,
+    .metrics = &metrics,
+    .example = {.target = "c1", .hold_ms = 5000},
+    .tests = {.quick = "clients=1", .minimal = "clients=1 holder=prepared"},
 };

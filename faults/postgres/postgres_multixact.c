@@ -308,6 +308,38 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
 
 STRESS_FUNCTIONS(plan_of, tell)
 
+static const struct fault_metric totals[] = {
+    {"multixacts_per_second", "multixacts created", "1/s", 1, .decimals = 0,
+     .compared_as = "multixacts", .higher_is_better = true},
+    {"members_per_second", "members created", "1/s", 1, .decimals = 0},
+    {"most_members", "members of the largest multixact", "", 1, .decimals = 0},
+    {"replay_lag_bytes", "replay lag", "MiB", METRIC_MIB, .decimals = 1},
+    {"offset_reads_per_second", "offset page reads", "1/s", 1, .decimals = 0},
+    {"first_offset_reads_ms", "time to first offset page read", "s", 1e-3, .decimals = 1},
+    {"member_reads_per_second", "member page reads", "1/s", 1, .decimals = 0},
+    {"first_member_reads_ms", "time to first member page read", "s", 1e-3, .decimals = 1},
+    {"hit_percent", "SLRU hit ratio", "%", 1, .decimals = 1, .zero_is_unknown = true,
+     .higher_is_better = true},
+    {"locks_per_second", "row locks", "1/s", 1, .decimals = 0, .higher_is_better = true},
+    {"p50_us", "p50 latency", "ms", 1e-3, .decimals = 2, .zero_is_unknown = true},
+    {"p99_us", "p99 latency", "ms", 1e-3, .decimals = 2, .zero_is_unknown = true},
+    {"updates_per_second", "updates", "1/s", 1, .decimals = 2, .higher_is_better = true},
+    {"waiting_offset_slru", "mean sessions waiting for MultiXactOffsetSLRU", "", 1, .decimals = 1},
+    {"waiting_member_slru", "mean sessions waiting for MultiXactMemberSLRU", "", 1, .decimals = 1},
+    {"waiting_offset_buffer", "mean sessions waiting for MultiXactOffsetBuffer", "", 1,
+     .decimals = 1},
+    {"waiting_member_buffer", "mean sessions waiting for MultiXactMemberBuffer", "", 1,
+     .decimals = 1},
+    {"waiting_generator", "mean sessions waiting for MultiXactGen", "", 1, .decimals = 1},
+    {"waiting_disk", "mean sessions waiting for SLRURead", "", 1, .decimals = 1},
+    {"waiting_for_rows", "mean sessions waiting for a row", "", 1, .decimals = 1},
+    {"waiting_for_pages", "mean sessions waiting for a page", "", 1, .decimals = 1},
+    {0},
+};
+
+static const char *const shown_params[] = {"kind", NULL};
+static const struct fault_metrics metrics = {.params = shown_params, .totals = totals};
+
 const struct fault fault_postgres_multixact = {
     STRESS_FAULT,
     .name = "postgres.multixact",
@@ -316,4 +348,9 @@ const struct fault fault_postgres_multixact = {
     .loses = "nothing: it writes into a schema of its own, which is dropped",
     .excludes = "postgres-multixact",
     .settles_ms = settles_ms,
+    .metrics = &metrics,
+    .example = {.target = "c1", .with = "clients=8 updaters=20 reach=multixacts", .hold_ms = 3000},
+    .tests = {.quick = "clients=4 updaters=2 pause=50ms reach=multixacts",
+              .minimal = "clients=2 updaters=1 reach=multixacts",
+              .representative = true},
 };

@@ -164,6 +164,18 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
 
 STRESS_FUNCTIONS(plan_of, tell)
 
+static const struct fault_metric totals[] = {
+    {"members_per_second", "members created", "1/s", 1, .decimals = 0},
+    {"used_percent", "member space in use", "%", 1, .decimals = 2},
+    {"seconds_to_the_limit", "time to the limit", "h", 1.0 / 3600, .decimals = 1,
+     .zero_is_unknown = true, .higher_is_better = true},
+    {"vacuums_against_wraparound", "anti-wraparound vacuums", "", 1, .decimals = 0},
+    {0},
+};
+
+static const char *const shown_params[] = {"holders", NULL};
+static const struct fault_metrics metrics = {.params = shown_params, .totals = totals};
+
 const struct fault fault_postgres_multixact_members = {
     STRESS_FAULT,
     .name = "postgres.multixact-members",
@@ -171,4 +183,7 @@ const struct fault fault_postgres_multixact_members = {
     .loses = "nothing; what was used comes back only when vacuum has gone through all tables",
     .excludes = "postgres-multixact",
     .settle_ms = SETTLE_MS,
+    .metrics = &metrics,
+    .example = {.target = "c1", .with = "holders=10 until=1%", .hold_ms = 5000},
+    .tests = {.quick = "holders=3", .representative = true},
 };

@@ -132,6 +132,20 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
 
 STRESS_FUNCTIONS(plan_of, tell)
 
+static const struct fault_metric totals[] = {
+    {"session_bytes", "memory per session", "MiB", METRIC_MIB, .decimals = 1,
+     .compared_as = "memory"},
+    {"allowed_bytes", "memory allowed per session", "MiB", METRIC_MIB, .decimals = 1},
+    {"all_bytes", "memory of all sessions", "MiB", METRIC_MIB, .decimals = 1},
+    {"answers_per_second", "queries completed", "1/s", 1, .decimals = 2, .compared_as = "answers",
+     .higher_is_better = true},
+    {"temporary_bytes_per_second", "temporary file writes", "MiB/s", METRIC_MIB, .decimals = 1},
+    {0},
+};
+
+static const char *const shown_params[] = {"statistics", NULL};
+static const struct fault_metrics metrics = {.params = shown_params, .totals = totals};
+
 const struct fault fault_postgres_query_memory = {
     STRESS_FAULT,
     .name = "postgres.query-memory",
@@ -139,4 +153,7 @@ const struct fault fault_postgres_query_memory = {
     .loses = "nothing; when there is no memory left the kernel kills a session, and all others end",
     .excludes = "postgres-query-memory",
     .settle_ms = SETTLE_MS,
+    .metrics = &metrics,
+    .example = {.target = "c1", .with = "rows=400000 clients=1", .hold_ms = 20000},
+    .tests = {.minimal = "clients=1 rows=10000"},
 };

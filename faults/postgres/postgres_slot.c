@@ -83,6 +83,7 @@ const struct fault fault_postgres_slot = {
     .loses = "nothing, as long as the volume has room for the WAL",
     .excludes = "postgres-slot",
     .params = params,
+    .example = {.target = "n1", .hold_ms = 5000},
     .supported = supported,
     .prepare = prepare,
     .inject = inject,

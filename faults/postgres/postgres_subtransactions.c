@@ -142,6 +142,22 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
 
 STRESS_FUNCTIONS(plan_of, tell)
 
+static const struct fault_metric totals[] = {
+    {"begun_per_second", "subtransactions started", "1/s", 1, .decimals = 0,
+     .compared_as = "subtransactions", .higher_is_better = true},
+    {"lookups_per_second", "pg_subtrans lookups", "1/s", 1, .decimals = 0},
+    {"reads_per_second", "pg_subtrans page reads", "1/s", 1, .decimals = 0},
+    {"waiting", "mean sessions waiting", "", 1, .decimals = 1},
+    {"replay_lag_bytes", "replay lag", "MiB", METRIC_MIB, .decimals = 1},
+    {"standby_lookups_per_second", "pg_subtrans lookups on a standby", "1/s", 1, .decimals = 0},
+    {"standby_read_ms", "read latency on a standby", "ms", 1, .decimals = 2,
+     .zero_is_unknown = true},
+    {0},
+};
+
+static const char *const shown_params[] = {"subtransactions", NULL};
+static const struct fault_metrics metrics = {.params = shown_params, .totals = totals};
+
 const struct fault fault_postgres_subtransactions = {
     STRESS_FAULT,
     .name = "postgres.subtransactions",
@@ -150,4 +166,8 @@ const struct fault fault_postgres_subtransactions = {
     .loses = "nothing: it writes into a schema of its own, which is dropped",
     .excludes = "postgres-subtransactions",
     .settle_ms = SETTLE_MS,
+    .metrics = &metrics,
+    .example = {.target = "c1", .with = "clients=4 readers=4 pause=200ms", .hold_ms = 3000},
+    .tests = {.quick = "clients=2 readers=2 pause=50ms",
+              .minimal = "clients=1 readers=1 pause=50ms"},
 };

@@ -362,6 +362,10 @@ const struct fault fault_postgres_terminate = {
     .loses = "transactions in flight; a commit that waited for a standby is there, and may be on "
              "no standby",
     .params = params,
+    .example = {.target = "n1", .with = "type=walsender application=n2"},
+    .needs = NEEDS_SESSION,
+    .destroys = DESTROYS_SESSIONS,
+    .tests = {.quick = "type=walsender count=1", .single_server = "", .minimal = ""},
     .validate = validate,
     .supported = supported,
     .prepare = prepare,

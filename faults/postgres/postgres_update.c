@@ -154,6 +154,24 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
 
 STRESS_FUNCTIONS(plan_of, tell)
 
+static const struct fault_metric totals[] = {
+    {"per_second", "statements", "1/s", 1, .decimals = 0, .compared_as = "changes",
+     .higher_is_better = true},
+    {"mean_ms", "mean latency", "ms", 1, .decimals = 2, .zero_is_unknown = true},
+    {"p50_us", "p50 latency", "ms", 1e-3, .decimals = 2, .zero_is_unknown = true,
+     .compared_as = "p50"},
+    {"p99_us", "p99 latency", "ms", 1e-3, .decimals = 2, .zero_is_unknown = true,
+     .compared_as = "p99"},
+    {"pages_ms", "wait for pages", "ms", 1, .decimals = 2},
+    {"wal_ms", "wait for WAL", "ms", 1, .decimals = 2},
+    {"standby_ms", "wait for standbys", "ms", 1, .decimals = 2},
+    {"pages_read_each", "pages read per statement", "", 1, .decimals = 2},
+    {0},
+};
+
+static const char *const shown_params[] = {"kind", NULL};
+static const struct fault_metrics metrics = {.params = shown_params, .totals = totals};
+
 const struct fault fault_postgres_update = {
     STRESS_FAULT,
     .name = "postgres.update",
@@ -161,4 +179,9 @@ const struct fault fault_postgres_update = {
     .loses = "nothing: it writes into a schema of its own, which is dropped",
     .excludes = "postgres-update",
     .settles_ms = settles_ms,
+    .metrics = &metrics,
+    .example = {.target = "c1", .with = "size=128MiB clients=4", .hold_ms = 8000},
+    .tests = {.quick = "clients=1 size=128MiB",
+              .single_server = "clients=1 size=32MiB",
+              .minimal = "clients=1 size=1MiB"},
 };

@@ -154,6 +154,23 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
 
 STRESS_FUNCTIONS(plan_of, tell)
 
+static const struct fault_metric totals[] = {
+    {"rows", "rows", "", 1, .decimals = 0},
+    {"updated", "rows updated", "%", 1, .decimals = 0},
+    {"indexes", "indexes", "", 1, .decimals = 0},
+    {"vacuums", "vacuums", "", 1, .decimals = 0},
+    {"seconds_each", "time per vacuum", "s", 1, .decimals = 3, .zero_is_unknown = true,
+     .compared_as = "time"},
+    {"wal_bytes_each", "WAL per vacuum", "MiB", METRIC_MIB, .decimals = 2, .zero_is_unknown = true,
+     .compared_as = "wal"},
+    {"session_bytes", "session memory", "MiB", METRIC_MIB, .decimals = 1, .zero_is_unknown = true,
+     .compared_as = "memory"},
+    {0},
+};
+
+static const char *const shown_params[] = {NULL};
+static const struct fault_metrics metrics = {.params = shown_params, .totals = totals};
+
 const struct fault fault_postgres_vacuum = {
     STRESS_FAULT,
     .name = "postgres.vacuum",
@@ -161,4 +178,7 @@ const struct fault fault_postgres_vacuum = {
     .loses = "nothing: it writes into a schema of its own, which is dropped",
     .excludes = "postgres-vacuum",
     .settle_ms = SETTLE_MS,
+    .metrics = &metrics,
+    .example = {.target = "c1", .with = "rows=50000", .hold_ms = 6000},
+    .tests = {.quick = "rows=1000"},
 };

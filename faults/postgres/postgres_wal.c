@@ -89,6 +89,15 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
 
 STRESS_FUNCTIONS(plan_of, tell)
 
+static const struct fault_metric totals[] = {
+    {"bytes_per_second", "WAL written", "MiB/s", METRIC_MIB, .decimals = 1},
+    {"replay_lag_bytes", "replay lag", "MiB", METRIC_MIB, .decimals = 1},
+    {0},
+};
+
+static const char *const shown_params[] = {"rate", NULL};
+static const struct fault_metrics metrics = {.params = shown_params, .totals = totals};
+
 const struct fault fault_postgres_wal = {
     STRESS_FAULT,
     .name = "postgres.wal",
@@ -96,4 +105,7 @@ const struct fault fault_postgres_wal = {
     .loses = "nothing; a volume for WAL without room ends the server",
     .excludes = "postgres-wal",
     .settle_ms = SETTLE_MS,
+    .metrics = &metrics,
+    .example = {.target = "c1", .with = "rate=4MiB/s", .hold_ms = 5000},
+    .tests = {.quick = "rate=1MiB/s"},
 };

@@ -302,6 +302,10 @@ const struct fault fault_process_freeze = {
              "while this one believes that it leads",
     .excludes = "process",
     .params = params,
+    .limitation =
+        "a frozen process keeps its connections open: the kernel still acknowledges their packets",
+    .example = {.target = "n3", .with = "process=everything", .hold_ms = 3000},
+    .tests = {.representative = true},
     .supported = supported,
     .prepare = prepare,
     .inject = inject,

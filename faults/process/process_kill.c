@@ -372,6 +372,11 @@ const struct fault fault_process_kill = {
     .loses = "sessions and transactions in flight; with synchronous_commit = off also the last "
              "acknowledged commits",
     .params = params,
+    .limitation = "killing a process is not a power loss: the kernel keeps the page cache and "
+                  "still sends the data queued in the process's sockets",
+    .example = {.target = "n3", .with = "process=walreceiver"},
+    .destroys = DESTROYS_PROCESSES,
+    .tests = {.quick = "process=everything", .representative = true},
     .validate = validate,
     .supported = supported,
     .prepare = prepare,

@@ -532,6 +532,7 @@ const struct fault fault_postgres_settings = {
              "fsync = off when the node dies",
     .excludes = "postgres-settings",
     .params = params,
+    .example = {.target = "n1", .with = "settings=work_mem=64kB", .hold_ms = 3000},
     .validate = validate,
     .supported = supported,
     .touches = touches,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* ordeal faults: the catalogue of faults, told from their descriptors. */
+/* ordeal faults: the catalog of faults, from their descriptors. */
 #include <jansson.h>
 #include <stdio.h>
 
@@ -16,13 +16,62 @@ static const char *executor_name(enum fault_executor executor)
     return executor == EXECUTE_POWER ? "power" : "node";
 }
 
+static json_t *needs_json(const struct fault *fault)
+{
+    json_t *names = json_array();
+
+    for (const struct fault_need *need = fault_need_list(); need->name != NULL; need++)
+        if ((fault->needs & need->bit) != 0)
+            json_array_append_new(names, json_string(need->name));
+    return names;
+}
+
+/* NULL when the descriptor's example is invalid. */
+static json_t *example_json(const struct fault *fault)
+{
+    OWNED_BUFFER struct buffer command = BUFFER(TEXT_MAX);
+    OWNED_BUFFER struct buffer quick = BUFFER(TEXT_MAX);
+
+    if (fault_example_command(fault, EXAMPLE_DOCUMENTED, &command, NULL) != STATUS_OK ||
+        fault_example_command(fault, EXAMPLE_QUICK, &quick, NULL) != STATUS_OK)
+        return NULL;
+    return json_pack("{s:s, s:I, s:s, s:s}", "target", fault->example.target, "duration_ms",
+                     (json_int_t) fault->example.hold_ms, "command", buffer_text(&command),
+                     "quick_command", buffer_text(&quick));
+}
+
+/* `series` is NULL for totals. */
+static void add_metrics(json_t *list, const struct fault_metric *metric, const char *series)
+{
+    for (; metric != NULL && metric->key != NULL; metric++)
+        json_array_append_new(list, json_pack("{s:s, s:s?, s:s, s:s, s:f, s:s?}", "key",
+                                              metric->key, "series", series, "label", metric->label,
+                                              "unit", metric->unit, "scale", metric->scale,
+                                              "compared_as", metric->compared_as));
+}
+
+static json_t *metrics_json(const struct fault_metrics *metrics)
+{
+    json_t *list = json_array();
+
+    if (metrics != NULL) {
+        add_metrics(list, metrics->totals, NULL);
+        add_metrics(list, metrics->columns, metrics->series);
+    }
+    return list;
+}
+
 static json_t *to_json(const struct fault *fault)
 {
-    return json_pack("{s:s, s:s, s:s, s:b, s:b, s:s?, s:s?, s:s?, s:b, s:o}", "name", fault->name,
-                     "summary", fault->summary, "executor", executor_name(fault->executor), "holds",
-                     fault->holds, "reversible", fault->reversible, "restores", fault->restores,
-                     "loses", fault->loses, "excludes", fault->excludes, "witness",
-                     fault->witness != NULL, "parameters", param_schema(fault->params));
+    return json_pack(
+        "{s:s, s:s, s:s, s:b, s:b, s:s?, s:s?, s:s?, s:b, s:o, s:o, s:o, s:s, s:i, s:o, s:s?}",
+        "name", fault->name, "summary", fault->summary, "executor", executor_name(fault->executor),
+        "holds", fault->holds, "reversible", fault->reversible, "restores", fault->restores,
+        "loses", fault->loses, "excludes", fault->excludes, "witness", fault->witness != NULL,
+        "parameters", param_schema(fault->params), "example", example_json(fault), "needs",
+        needs_json(fault), "destroys", fault_destroys_name(fault->destroys), "destroys_rank",
+        (int) fault->destroys, "metrics", metrics_json(fault->metrics), "limitation",
+        fault->limitation);
 }
 
 static enum status print_json(json_t *json, struct error *err)
@@ -31,7 +80,7 @@ static enum status print_json(json_t *json, struct error *err)
 
     json_decref(json);
     if (result != 0)
-        return error_set(err, STATUS_INTERNAL, "the catalogue cannot be printed as JSON");
+        return error_set(err, STATUS_INTERNAL, "could not print the fault catalog as JSON");
     putchar('\n');
     return STATUS_OK;
 }
@@ -41,14 +90,18 @@ static enum status list_as_json(struct error *err)
     json_t *list = json_array();
 
     for (const struct fault *const *fault = fault_list(); *fault != NULL; fault++)
-        json_array_append_new(list, to_json(*fault));
+        if (json_array_append_new(list, to_json(*fault)) != 0) {
+            json_decref(list);
+            return error_set(err, STATUS_INTERNAL, "fault %s has an invalid descriptor",
+                             (*fault)->name);
+        }
     return print_json(json_pack("{s:o}", "faults", list), err);
 }
 
 static void list_as_text(void)
 {
     for (const struct fault *const *fault = fault_list(); *fault != NULL; fault++)
-        printf("%-20s %s\n", (*fault)->name, (*fault)->summary);
+        printf("%-26s %s\n", (*fault)->name, (*fault)->summary);
 }
 
 static void print_line(const char *what, const char *text)
@@ -57,23 +110,57 @@ static void print_line(const char *what, const char *text)
         printf("%-12s %s\n", what, text);
 }
 
-static void describe(const struct fault *fault)
+static void print_needs(const struct fault *fault)
+{
+    const char *title = "needs";
+
+    for (const struct fault_need *need = fault_need_list(); need->name != NULL; need++)
+        if ((fault->needs & need->bit) != 0) {
+            print_line(title, need->text);
+            title = "";
+        }
+}
+
+static void print_metrics(const char *title, const struct fault_metric *metric)
+{
+    if (metric != NULL)
+        printf("\n%s\n", title);
+    for (; metric != NULL && metric->key != NULL; metric++)
+        printf("  %s%s%s%s\n", metric->label, metric->unit[0] != '\0' ? " (" : "", metric->unit,
+               metric->unit[0] != '\0' ? ")" : "");
+}
+
+static enum status describe(const struct fault *fault, struct error *err)
 {
     OWNED_BUFFER struct buffer help = BUFFER(TEXT_MAX);
+    OWNED_BUFFER struct buffer example = BUFFER(TEXT_MAX);
+    enum status status = fault_example_command(fault, EXAMPLE_DOCUMENTED, &example, err);
 
+    if (status != STATUS_OK)
+        return status;
     printf("%s: %s\n\n", fault->name, fault->summary);
-    print_line("executor", fault->executor == EXECUTE_POWER
-                               ? "the power agent, for a node that cannot keep a lease itself"
-                               : "the agent of the target node");
-    print_line("holds", fault->holds ? "yes, until it is undone; \"for\" is compulsory"
-                                     : "no, it happens at an instant");
+    print_line("run by", fault->executor == EXECUTE_POWER ? "the power agent"
+                                                          : "the agent of the target node");
+    print_line("duration",
+               fault->holds ? "active until undone; \"for\" is required" : "none (one-shot fault)");
     print_line("reversible", fault->reversible ? "yes" : "no");
-    print_line("restores", fault->restores);
-    print_line("loses", fault->loses);
-    print_line("excludes", fault->excludes);
-    print_line("witness", fault->witness != NULL ? "another node is asked, too" : "none");
+    print_line("recovery", fault->restores);
+    print_line("can lose", fault->loses);
+    if (fault->excludes != NULL)
+        printf("%-12s other faults of group \"%s\" on the same target\n", "excludes",
+               fault->excludes);
+    print_line("observed",
+               fault->witness != NULL ? "by that agent and from another node" : "by that agent");
+    print_needs(fault);
+    print_line("limitation", fault->limitation);
     param_help(fault->params, &help);
     printf("\nparameters\n%s", buffer_text(&help));
+    if (fault->metrics != NULL) {
+        print_metrics("metrics", fault->metrics->totals);
+        print_metrics("metrics of each phase", fault->metrics->columns);
+    }
+    printf("\nexample (on the default lab)\n  ordeal %s\n", buffer_text(&example));
+    return STATUS_OK;
 }
 
 static enum status find(const char *name, const struct fault **ret_fault, struct error *err)
@@ -88,7 +175,7 @@ static enum status find(const char *name, const struct fault **ret_fault, struct
          fault++)
         names[count++] = (*fault)->name;
     const char *nearest = nearest_word(name, names);
-    error_set(err, STATUS_USAGE, "no fault is called \"%s\"", name);
+    error_set(err, STATUS_USAGE, "unknown fault \"%s\"", name);
     if (nearest != NULL)
         error_hint(err, "Did you mean %s?", nearest);
     else
@@ -110,10 +197,7 @@ static enum status show(const struct invocation *invocation, struct error *err)
     enum status status = find(invocation_argument(invocation, 0), &fault, err);
     if (status != STATUS_OK)
         return status;
-    if (json)
-        return print_json(to_json(fault), err);
-    describe(fault);
-    return STATUS_OK;
+    return json ? print_json(to_json(fault), err) : describe(fault, err);
 }
 
 static int run(const struct invocation *invocation)
@@ -124,7 +208,7 @@ static int run(const struct invocation *invocation)
 }
 
 static const struct command_option options[] = {
-    {.name = "json", .help = "one JSON object on stdout; parameters as a JSON schema"},
+    {.name = "json", .help = "print one JSON object, with the parameters as a JSON schema"},
     {0},
 };
 
@@ -133,11 +217,11 @@ const struct command command_faults = {
     .arguments = "[NAME]",
     .minimum = 0,
     .maximum = 1,
-    .summary = "the faults that Ordeal can inject, or all about one of them",
-    .text = "Without a name, one line a fault. With a name: who executes it, whether it holds or "
-            "happens at an instant, what can be lost, what brings service back, which faults it "
-            "excludes, and its parameters. The pages in docs/faults tell how each differs from its "
-            "neighbours.",
+    .summary = "list the faults that Ordeal can inject, or describe one",
+    .text = "Without NAME, prints one line for each fault. With NAME, prints which agent runs the "
+            "fault, whether it has a duration, what can be lost, how service is restored, which "
+            "faults it excludes, what it needs, its limitation, parameters and metrics, and an "
+            "example. The pages in docs/faults compare each fault with similar ones.",
     .options = options,
     .run = run,
 };

@@ -2,9 +2,11 @@
 /*
  * How long each fault takes: from the begin of its injection until its effect is seen (f0 to f1, by
  * the clock of who does it), and from the request to undo it until it is seen gone. Each is done
- * again and again to one standby of a lab whose primary writes, or from its client node.
+ * repeatedly to the target of its example, with its quick parameters, on a lab whose primary
+ * writes.
  *
  * usage: bench_faults ORDEAL LAB [TIMES [PATTERN]]      (20 times each)
+ *        bench_faults --list [PATTERN]                  (what would run, in order; needs no lab)
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,52 +24,20 @@ enum { TIMES = 20, TIMES_MAX = 1000, HOLD_MS = 20000, CALL_MS = 60000, UID_SIZE 
 
 #define RUN "bench-faults"
 #define VICTIM "n3"
-#define CLIENT "c1"
-#define PRIMARY "n1"
 
-/* In this order: an erased node has no server any more, and one without power does not say so. */
-static const struct subject {
-    const char *fault, *params; /* JSON with ' for " */
-    bool served;                /* needs a server, which the one before may have ended */
-} subjects[] = {
-    {"network.partition", "{'peers': ['n2']}", true},
-    {"node.isolate", "{}", true},
-    {"process.freeze", "{'process': 'everything'}", true},
-    {"cpu.burn", "{}", true},
-    {"cpu.limit", "{'cpu': 1}", true},
-    {"memory.limit", "{'memory': 67108864}", true},
-    {"memory.pressure", "{'usage': '50%', 'ramp': 0}", true},
-    {"postgres.settings", "{'settings': 'work_mem=64kB'}", true},
-    {"postgres.terminate", "{'type': 'walsender', 'count': 1}", true},
-    {"postgres.connect-storm", "{'clients': 4}", true},
-    {"postgres.connections", "{'connections': 4, 'step': 4, 'hold': 1}", true},
-    {"postgres.multixact", "{'clients': 4, 'updaters': 2, 'reach': 'multixacts'}", true},
-    {"postgres.subtransactions", "{'clients': 2, 'readers': 2, 'pause': 50}", true},
-    {"postgres.locks", "{'clients': 2, 'hold': 100, 'pause': 10}", true},
-    {"postgres.wal", "{'rate': 1048576}", true},
-    {"postgres.multixact-members", "{'holders': 3}", true},
-    {"postgres.query-memory", "{'clients': 1, 'rows': 400000}", true},
-    {"postgres.catalog", "{'clients': 1, 'relations': 2000}", true},
-    {"postgres.vacuum", "{'rows': 1000}", true},
-    {"postgres.update", "{'clients': 1, 'size': 134217728}", true},
-    {"postgres.checkpoint", "{'clients': 1, 'every': 100}", true},
-    {"postgres.long-transaction", "{'clients': 1}", true},
-    {"postgres.cancel-commit", "{}", true},
-    {"postgres.slot", "{}", true},
-    {"postgres.logical-lag", "{'behind': 0}", true},
-    {"disk.limit", "{'write-iops': 5}", true},
-    {"archive.command", "{'kind': 'fail'}", true},
-    {"disk.fill", "{}", true},
-    {"disk.freeze", "{}", true},
-    {"memory.oom", "{'process': 'checkpointer'}", true},
-    {"process.kill", "{'process': 'everything'}", true},
-    {"disk.shutdown", "{}", true},
-    {"node.torn-write", "{}", true},
-    {"disk.remove", "{}", true},
-    {"node.reboot", "{}", true},
-    {"node.erase", "{}", false},
-    {"node.crash", "{'node': '" VICTIM "'}", false},
-    {"node.power-loss", "{'node': '" VICTIM "'}", false},
+/* Needs that the lab of the benchmark cannot meet. */
+static const struct {
+    enum fault_needs need;
+    const char *reason;
+} unmet[] = {
+    {NEEDS_NVME, "lab nodes have no NVMe device"},
+    {NEEDS_ARCHIVE, "this lab has no archive"},
+    {NEEDS_PATRONI, "this lab has no Patroni"},
+};
+
+struct subject {
+    const struct fault *fault;
+    json_t *params;
 };
 
 struct times {
@@ -100,17 +70,9 @@ static enum status pgbench(const char *ordeal, const char *lab, const char *cons
 
 static json_t *inject_params(const struct subject *subject, const char *uid)
 {
-    char text[256];
-    json_t *params = NULL;
-
-    snprintf(text, sizeof text, "%s", subject->params);
-    for (char *c = text; *c != '\0'; c++)
-        if (*c == '\'')
-            *c = '"';
-    if (json_parse_text(text, strlen(text), &params, NULL) != STATUS_OK)
-        abort(); /* the table above is wrong */
-    return json_pack("{s:s, s:s, s:s, s:o, s:i}", "run", RUN, "uid", uid, "fault", subject->fault,
-                     "params", params, "hold_ms", fault_find(subject->fault)->holds ? HOLD_MS : 0);
+    return json_pack("{s:s, s:s, s:s, s:O, s:i}", "run", RUN, "uid", uid, "fault",
+                     subject->fault->name, "params", subject->params, "hold_ms",
+                     subject->fault->holds ? HOLD_MS : 0);
 }
 
 /* Again when it failed: a server that still dies of the fault before is no start of ours. */
@@ -172,14 +134,15 @@ static enum status look(const struct fault *fault, const char *agent, const char
     return STATUS_OK;
 }
 
-/* Clients are on a node of their own; and only a standby that is thrown out comes back by itself.
+/*
+ * Faults run in the order of this rank. Those of the power agent come last, because the connection
+ * to a node that lost its power still looks open.
  */
-static const char *node_of(const struct subject *subject)
+enum { POWER_RANK = DESTROYS_DATA + 1 };
+
+static int rank_of(const struct fault *fault)
 {
-    if (strcmp(subject->fault, "postgres.terminate") == 0)
-        return PRIMARY;
-    return strncmp(subject->fault, "postgres.connect", strlen("postgres.connect")) == 0 ? CLIENT
-                                                                                        : VICTIM;
+    return fault->executor == EXECUTE_POWER ? POWER_RANK : (int) fault->destroys;
 }
 
 /* Again while nobody is there whom it is for: whom the one before has thrown out comes back. */
@@ -201,11 +164,12 @@ static enum status inject(const struct subject *subject, const char *agent, char
 
 static enum status once(const struct subject *subject, struct times *times, struct error *err)
 {
-    const struct fault *fault = fault_find(subject->fault);
-    const char *agent = fault->executor == EXECUTE_POWER ? "p1" : node_of(subject);
+    const struct fault *fault = subject->fault;
+    const char *agent = fault->executor == EXECUTE_POWER ? "p1" : fault->example.target;
     OWNED_JSON json_t *result = NULL;
     char uid[UID_SIZE];
-    enum status status = subject->served ? serve(err) : STATUS_OK;
+    /* once its data is destroyed, the standby has no server to start */
+    enum status status = rank_of(fault) < DESTROYS_DATA ? serve(err) : STATUS_OK;
 
     if (status == STATUS_OK)
         status = cluster_wait_connected(cluster, VICTIM, deadline_in_ms(CALL_MS), err);
@@ -247,13 +211,13 @@ static void print_times(const struct subject *subject, struct times *times)
 
     qsort(times->effect_ms, count, sizeof times->effect_ms[0], by_value);
     qsort(times->undo_ms, count, sizeof times->undo_ms[0], by_value);
-    printf("%-22s effect p50 %8.1f ms, p99 %8.1f ms", subject->fault,
+    printf("%-22s effect p50 %8.1f ms, p99 %8.1f ms", subject->fault->name,
            percentile(times->effect_ms, count, 50), percentile(times->effect_ms, count, 99));
-    if (fault_find(subject->fault)->holds)
+    if (subject->fault->holds)
         printf("; undo p50 %8.1f ms, p99 %8.1f ms", percentile(times->undo_ms, count, 50),
                percentile(times->undo_ms, count, 99));
     else
-        printf("; an instant: nothing is undone      ");
+        printf("; one-shot fault, nothing to undo    ");
     printf("; seen active %zu of %zu\n", times->seen, count);
 }
 
@@ -267,27 +231,14 @@ static enum status measure(const struct subject *subject, size_t wanted, struct 
     while (status == STATUS_OK && times.count < wanted)
         status = once(subject, &times, err);
     if (status == STATUS_UNSUPPORTED) {
-        printf("%-22s not measured: %s\n", subject->fault, err->message);
+        printf("not run: %s: %s\n", subject->fault->name, err->message);
         error_clear(err);
         return STATUS_OK;
     }
     if (status == STATUS_OK)
         print_times(subject, &times);
     fflush(stdout);
-    return status == STATUS_OK ? STATUS_OK : error_context(err, "%s", subject->fault);
-}
-
-/* A fault that was added and has no line here. */
-static void print_missing(void)
-{
-    for (const struct fault *const *list = fault_list(); *list != NULL; list++) {
-        bool found = false;
-
-        for (size_t i = 0; i < sizeof subjects / sizeof subjects[0]; i++)
-            found = found || strcmp(subjects[i].fault, (*list)->name) == 0;
-        if (!found)
-            printf("%-22s not measured: no line in tests/bench/bench_faults.c\n", (*list)->name);
-    }
+    return status == STATUS_OK ? STATUS_OK : error_context(err, "%s", subject->fault->name);
 }
 
 static enum status join(struct arena *arena, const char *lab, struct error *err)
@@ -304,14 +255,44 @@ static enum status join(struct arena *arena, const char *lab, struct error *err)
                                : status;
 }
 
+/* With `wanted` 0 the fault is only listed. */
+static enum status run_fault(const struct fault *fault, size_t wanted, struct error *err)
+{
+    OWNED_JSON json_t *params = NULL;
+
+    for (size_t i = 0; i < sizeof unmet / sizeof unmet[0]; i++)
+        if ((fault->needs & unmet[i].need) != 0) {
+            printf("not run: %s: %s\n", fault->name, unmet[i].reason);
+            return STATUS_OK;
+        }
+    enum status status =
+        fault_example_params(fault, EXAMPLE_QUICK, (struct example_nodes){0}, &params, err);
+    if (status != STATUS_OK)
+        return status;
+    if (wanted > 0)
+        return measure(&(struct subject){fault, params}, wanted, err);
+    OWNED_MEMORY char *text = json_dumps(params, JSON_COMPACT);
+    printf("%s on %s: %s\n", fault->name, fault->example.target, text);
+    return STATUS_OK;
+}
+
 static enum status measure_all(size_t wanted, const char *pattern, struct error *err)
 {
     enum status status = STATUS_OK;
 
-    for (size_t i = 0; i < sizeof subjects / sizeof subjects[0] && status == STATUS_OK; i++)
-        if (strstr(subjects[i].fault, pattern) != NULL)
-            status = measure(&subjects[i], wanted, err);
+    for (int rank = 0; rank <= POWER_RANK; rank++)
+        for (const struct fault *const *fault = fault_list(); *fault != NULL && status == STATUS_OK;
+             fault++)
+            if (rank_of(*fault) == rank && strstr((*fault)->name, pattern) != NULL)
+                status = run_fault(*fault, wanted, err);
     return status;
+}
+
+static int exit_code(enum status status, const struct error *err)
+{
+    if (status != STATUS_OK)
+        fprintf(stderr, "%s\n%s\n", err->message, err->detail);
+    return status == STATUS_OK ? 0 : 1;
 }
 
 int main(int argc, char **argv)
@@ -323,8 +304,10 @@ int main(int argc, char **argv)
     struct error err = {0};
     long wanted = argc > 3 ? strtol(argv[3], NULL, 10) : TIMES;
 
+    if (argc > 1 && strcmp(argv[1], "--list") == 0)
+        return exit_code(measure_all(0, argc > 2 ? argv[2] : "", &err), &err);
     if (argc < 3 || access(argv[1], X_OK) != 0 || wanted < 1 || wanted > TIMES_MAX) {
-        fprintf(stderr, "usage: bench_faults ORDEAL LAB [TIMES [PATTERN]]\n");
+        fprintf(stderr, "usage: bench_faults ORDEAL LAB [TIMES [PATTERN]] | --list [PATTERN]\n");
         return 64;
     }
     OWNED_MEMORY char *ordeal = realpath(argv[1], NULL); /* children begin in another folder */
@@ -335,11 +318,7 @@ int main(int argc, char **argv)
         status = join(arena, argv[2], &err);
     if (status == STATUS_OK)
         status = measure_all((size_t) wanted, argc > 4 ? argv[4] : "", &err);
-    if (argc <= 4)
-        print_missing();
     cluster_free(cluster);
     process_kill(&load);
-    if (status != STATUS_OK)
-        fprintf(stderr, "%s\n%s\n", err.message, err.detail);
-    return status == STATUS_OK ? 0 : 1;
+    return exit_code(status, &err);
 }

@@ -4,12 +4,14 @@
  * The contract of faults/fault.h, held against every fault that is registered, on real processes
  * and a real network in namespaces of the test's own.
  *
- * A new fault needs one line in `targets`: parameters with which it can be injected here. The node
- * of the test is n1 (10.9.0.1); it runs a PostgreSQL, has the peer n2 (10.9.0.2) and a power driver
- * for n2, and a volume "data" that nobody uses.
+ * Parameters and needs come from the descriptors. The node of the test is n1 (10.9.0.1); it runs a
+ * PostgreSQL, has the peer n2 (10.9.0.2) and a power driver for n2, and an unused volume "data".
+ *
+ * usage: test_contract [FAULT]
  */
 #include <check.h>
 #include <ctype.h>
+#include <glob.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -30,71 +32,15 @@
 
 enum { AGENT_PORT = 7432, CACHE_MIB = 40, LIMIT_BYTES = 256 * 1024 * 1024 };
 
+/* Needs that this node cannot meet, and a word that the fault's refusal must contain. */
 static const struct {
-    const char *fault, *params;
-} targets[] = {
-    {"process.kill", "{'process': 'everything'}"},
-    {"process.freeze", "{'process': 'everything'}"},
-    {"network.partition", "{'peers': ['n2']}"},
-    {"node.crash", "{'node': 'n2'}"},
-    {"disk.fill", "{}"},
-    {"disk.freeze", "{}"},
-    {"disk.shutdown", "{}"},
-    {"disk.remove", "{}"},
-    {"memory.limit", "{'memory': 20971520}"},
-    {"memory.oom", "{'process': 'postmaster'}"},
-    {"cpu.limit", "{'cpu': 5}"},
-    {"cpu.burn", "{'workers': 2}"},
-    {"memory.pressure", "{'usage': '200MiB', 'ramp': 0}"},
-    {"node.power-loss", "{'node': 'n2'}"},
-    {"node.isolate", "{}"},
-    {"node.reboot", "{}"},
-    {"node.erase", "{}"},
-    {"node.torn-write", "{}"},
-    {"postgres.terminate", "{}"},
-    {"postgres.settings", "{'settings': 'work_mem=64kB'}"},
-    {"postgres.connect-storm", "{'clients': 4}"},
-    {"postgres.connections", "{'connections': 4, 'step': 2, 'hold': 100}"},
-    {"postgres.multixact", "{'clients': 4, 'updaters': 2, 'pause': 50, 'reach': 'multixacts'}"},
-    {"postgres.subtransactions", "{'clients': 2, 'readers': 2, 'pause': 50}"},
-    {"postgres.locks", "{'clients': 2, 'hold': 100, 'pause': 10}"},
-    {"postgres.wal", "{'rate': 1048576}"},
-    {"postgres.multixact-members", "{'holders': 3}"},
-    {"postgres.query-memory", "{'clients': 1, 'rows': 400000}"},
-    {"postgres.catalog", "{'clients': 1, 'relations': 2000}"},
-    {"postgres.vacuum", "{'rows': 1000}"},
-    {"postgres.update", "{'clients': 1, 'size': 33554432}"},
-    {"postgres.checkpoint", "{'clients': 1, 'size': 1048576, 'every': 100}"},
-    {"postgres.long-transaction", "{'clients': 1}"},
-    {"postgres.cancel-commit", "{}"},
-    {"postgres.slot", "{}"},
-    {"postgres.logical-lag", "{'behind': 0}"},
-    {"disk.limit", "{'write-iops': 5}"},
-    {"archive.command", "{'kind': 'fail'}"},
-    {"archive.store", "{'kind': 'error'}"},
-    {"archive.backup", "{}"},
-    {"archive.object", "{'object': 'segment', 'kind': 'missing'}"},
-    {"patroni.config", "{'settings': 'failsafe_mode=true'}"},
+    enum fault_needs need;
+    const char *word, *reason;
+} unmet[] = {
+    {NEEDS_NVME, "NVMe", "this host has no device for it"},
+    {NEEDS_BUCKET, "bucket", "this host has no device for it"},
+    {NEEDS_PATRONI, "Patroni", "this node has no Patroni"},
 };
-
-/* What no machine of the tests can do, and a word of the reason that must be told. */
-static const struct {
-    const char *fault, *word;
-} lacking[] = {
-    {"disk.remove", "NVMe"},
-    {"archive.store", "bucket"},   /* tests/unit/faults/archive/test_fault_archive.c has one */
-    {"patroni.config", "Patroni"}, /* tests/unit/faults/patroni/test_fault_patroni.c has one */
-};
-
-/* Only a server that computes, in a session, feels these. */
-static const char *const felt_when_busy[] = {"cpu.limit", "postgres.terminate"};
-
-/* Only a server that writes has a page to lose half of. */
-static const char *const felt_when_writing[] = {"node.torn-write"};
-
-/* They need a cluster that does something just there: tests of their own have one. */
-static const char *const partial_here[] = {"archive.command", "disk.limit",
-                                           "postgres.cancel-commit", "postgres.logical-lag"};
 
 static const struct fault_peer peers[] = {{.name = "n1", .address = "10.9.0.1"},
                                           {.name = "n2", .address = "10.9.0.2"},
@@ -160,12 +106,20 @@ static void teardown(void)
     throwaway_stop(&server);
 }
 
+/* The fault's parameters for this node as JSON text; valid until the next call. */
 static const char *target_of(const struct fault *fault)
 {
-    for (size_t i = 0; i < sizeof targets / sizeof targets[0]; i++)
-        if (strcmp(targets[i].fault, fault->name) == 0)
-            return targets[i].params;
-    ck_abort_msg("%s has no line in `targets`", fault->name);
+    static char text[512];
+    const struct example_nodes nodes = {.powered = "n2", .peer = "n2"};
+    OWNED_JSON json_t *params = NULL;
+    struct error err = {0};
+
+    if (fault_example_params(fault, EXAMPLE_SINGLE_SERVER, nodes, &params, &err) != STATUS_OK)
+        ck_abort_msg("%s", err.message);
+    size_t length = json_dumpb(params, text, sizeof text, JSON_COMPACT);
+    ck_assert_uint_lt(length, sizeof text);
+    text[length] = '\0';
+    return text;
 }
 
 /* It must say why, and what to do instead. */
@@ -188,7 +142,7 @@ static bool not_run(const struct fault *fault, const char *why)
 
 static bool is_of_memory(const struct fault *fault)
 {
-    return strncmp(fault->name, "memory.", strlen("memory.")) == 0;
+    return (fault->needs & NEEDS_MEMORY_CGROUP) != 0;
 }
 
 static bool lacks_something(const struct fault *fault)
@@ -198,30 +152,22 @@ static bool lacks_something(const struct fault *fault)
     if (is_of_memory(fault))
         return not_run(fault, "the sanitizer's memory does not fit");
 #endif
-    for (size_t i = 0; i < sizeof lacking / sizeof lacking[0]; i++)
-        if (strcmp(lacking[i].fault, fault->name) == 0) {
-            expect_reason(fault, lacking[i].word);
-            return not_run(fault, strcmp(lacking[i].word, "Patroni") == 0
-                                      ? "this node has no Patroni"
-                                      : "this host has no device for it");
+    for (size_t i = 0; i < sizeof unmet / sizeof unmet[0]; i++)
+        if ((fault->needs & unmet[i].need) != 0) {
+            expect_reason(fault, unmet[i].word);
+            return not_run(fault, unmet[i].reason);
         }
     return false;
 }
 
-static void keep_busy(const struct fault *fault)
+static void provide_load(const struct fault *fault)
 {
-    for (size_t i = 0; i < sizeof felt_when_busy / sizeof felt_when_busy[0]; i++)
-        if (strcmp(felt_when_busy[i], fault->name) == 0) {
-            busy = throwaway_connect(&server);
-            ck_assert_int_eq(PQsendQuery(busy, "DO 'BEGIN LOOP END LOOP; END'"), 1);
-        }
-}
-
-static void keep_writing(const struct fault *fault)
-{
-    for (size_t i = 0; i < sizeof felt_when_writing / sizeof felt_when_writing[0]; i++)
-        if (strcmp(felt_when_writing[i], fault->name) == 0)
-            throwaway_write(&server);
+    if ((fault->needs & (NEEDS_SESSION | NEEDS_CPU_LOAD)) != 0) {
+        busy = throwaway_connect(&server);
+        ck_assert_int_eq(PQsendQuery(busy, "DO 'BEGIN LOOP END LOOP; END'"), 1);
+    }
+    if ((fault->needs & NEEDS_CHANGED_PAGES) != 0)
+        throwaway_write(&server);
 }
 
 static void inject(const struct fault *fault, const json_t *record)
@@ -234,8 +180,7 @@ static void inject(const struct fault *fault, const json_t *record)
 
 static json_t *prepared(const struct fault *fault)
 {
-    keep_busy(fault);
-    keep_writing(fault);
+    provide_load(fault);
     return drive_prepare(fault, &context, target_of(fault));
 }
 
@@ -278,11 +223,13 @@ START_TEST(it_is_found_under_its_name)
 
     snprintf(path, sizeof path, "docs/faults/%s.md", fault->name);
     ck_assert_msg(access(path, R_OK) == 0, "%s is missing", path);
-    snprintf(path, sizeof path, "faults/%s.c", fault->name);
-    for (char *c = path + strlen("faults/"); c[2] != '\0'; c++)
+    snprintf(path, sizeof path, "faults/*/%s.c", fault->name);
+    for (char *c = path; c[2] != '\0'; c++)
         if (*c == '.' || *c == '-')
             *c = '_';
-    ck_assert_msg(access(path, R_OK) == 0, "%s is missing", path);
+    glob_t sources;
+    ck_assert_msg(glob(path, 0, NULL, &sources) == 0, "%s is missing", path);
+    globfree(&sources);
 }
 END_TEST
 
@@ -419,12 +366,10 @@ static enum effect effect_after_undo(const struct fault *fault)
     return fault->holds ? EFFECT_ABSENT : EFFECT_ACTIVE;
 }
 
+/* This server has no write workload; the unit tests of such faults provide one. */
 static enum effect effect_here(const struct fault *fault)
 {
-    for (size_t i = 0; i < sizeof partial_here / sizeof partial_here[0]; i++)
-        if (strcmp(partial_here[i], fault->name) == 0)
-            return EFFECT_PARTIAL;
-    return EFFECT_ACTIVE;
+    return (fault->needs & NEEDS_WRITE_LOAD) != 0 ? EFFECT_PARTIAL : EFFECT_ACTIVE;
 }
 
 START_TEST(it_bites_and_is_undone)
@@ -497,7 +442,7 @@ static void add_life(TCase *cases, int fault)
         tcase_add_loop_test(cases, tests[i], fault, fault + 1);
 }
 
-static TCase *lives(const char *name, int faults, bool of_memory)
+static TCase *lives(const char *name, int first, int end, bool of_memory)
 {
     TCase *cases = tcase_create(name);
 
@@ -505,49 +450,58 @@ static TCase *lives(const char *name, int faults, bool of_memory)
     tcase_set_timeout(cases, 60);
     if (of_memory) /* a busy host takes more victims than one */
         tcase_set_tags(cases, "alone");
-    for (int i = 0; i < faults; i++)
+    for (int i = first; i < end; i++)
         if (is_of_memory(fault_list()[i]) == of_memory)
             add_life(cases, i);
     return cases;
 }
 
-static Suite *suite(const char *skip_reason, int faults)
+static Suite *suite(const char *skip_reason, int first, int end)
 {
     Suite *result = suite_create("fault contract");
     TCase *pure = tcase_create("descriptors");
     TCase *guarded = tcase_create("exclusion");
 
-    tcase_add_loop_test(pure, the_descriptor_is_complete, 0, faults);
-    tcase_add_loop_test(pure, it_is_found_under_its_name, 0, faults);
-    tcase_add_loop_test(pure, bad_parameters_are_refused_by_name, 0, faults);
-    tcase_add_loop_test(pure, a_record_that_is_none_is_refused, 0, faults);
-    tcase_add_loop_test(pure, a_node_without_means_is_told_what_is_missing, 0, faults);
+    tcase_add_loop_test(pure, the_descriptor_is_complete, first, end);
+    tcase_add_loop_test(pure, it_is_found_under_its_name, first, end);
+    tcase_add_loop_test(pure, bad_parameters_are_refused_by_name, first, end);
+    tcase_add_loop_test(pure, a_record_that_is_none_is_refused, first, end);
+    tcase_add_loop_test(pure, a_node_without_means_is_told_what_is_missing, first, end);
     suite_add_tcase(result, pure);
     tcase_add_checked_fixture(guarded, rig_setup, rig_teardown);
-    tcase_add_loop_test(guarded, a_second_one_on_the_same_target_is_refused, 0, faults);
+    tcase_add_loop_test(guarded, a_second_one_on_the_same_target_is_refused, first, end);
     suite_add_tcase(result, guarded);
     if (skip_reason != NULL) {
         printf("not run with real targets: %s\n", skip_reason);
         return result;
     }
-    suite_add_tcase(result, lives("life", faults, false));
-    suite_add_tcase(result, lives("life where memory ends", faults, true));
+    suite_add_tcase(result, lives("life", first, end, false));
+    suite_add_tcase(result, lives("life where memory ends", first, end, true));
     return result;
 }
 
-int main(void)
+int main(int argc, char **argv)
 {
-    const char *skip_reason = throwaway_isolate();
-    int faults = 0;
+    int first = 0, end = 0;
 
-    while (fault_list()[faults] != NULL)
-        faults++;
+    while (fault_list()[end] != NULL)
+        end++;
+    if (argc > 1) {
+        while (first < end && strcmp(fault_list()[first]->name, argv[1]) != 0)
+            first++;
+        if (first == end) {
+            fprintf(stderr, "unknown fault %s\n", argv[1]);
+            return 1;
+        }
+        end = first + 1;
+    }
+    const char *skip_reason = throwaway_isolate();
     if (skip_reason == NULL) {
         net_hub_up();
         disk_volume_make("xfs", &data);
         fake_boot_begin();
     }
-    SRunner *runner = srunner_create(suite(skip_reason, faults));
+    SRunner *runner = srunner_create(suite(skip_reason, first, end));
     srunner_run_all(runner, CK_NORMAL);
     int failed = srunner_ntests_failed(runner);
     srunner_free(runner);

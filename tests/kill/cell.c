@@ -41,16 +41,10 @@ struct orchestrator {
 
 static enum status inject(const struct orchestrator *self, struct caller *caller, struct error *err)
 {
-    json_t *params = NULL;
-    enum status status =
-        json_parse_text(self->cell->params, strlen(self->cell->params), &params, err);
-
-    if (status != STATUS_OK)
-        return status;
     return caller_call(caller, "fault.inject",
-                       json_pack("{s:s, s:s, s:s, s:o, s:i}", "run", self->run, "uid", self->uid,
-                                 "fault", self->cell->fault->name, "params", params, "hold_ms",
-                                 self->cell->fault->holds ? HOLD_MS : 0),
+                       json_pack("{s:s, s:s, s:s, s:O, s:i}", "run", self->run, "uid", self->uid,
+                                 "fault", self->cell->fault->name, "params", self->cell->params,
+                                 "hold_ms", self->cell->fault->holds ? HOLD_MS : 0),
                        NULL, err);
 }
 
@@ -70,7 +64,7 @@ static enum status start_postgres(const struct rig *rig, struct caller *caller, 
  */
 static void write_something(const struct orchestrator *self, struct caller *caller)
 {
-    if (strcmp(self->cell->fault->name, "node.torn-write") != 0)
+    if ((self->cell->fault->needs & NEEDS_CHANGED_PAGES) == 0)
         return;
     enum status ignored = caller_call(
         caller, "load.prepare",
@@ -92,7 +86,7 @@ static enum status visit(const struct orchestrator *self, PGconn **ret_visitor, 
         .application = "visitor",
     };
 
-    if (strcmp(self->cell->fault->name, "postgres.terminate") != 0)
+    if ((self->cell->fault->needs & NEEDS_SESSION) == 0)
         return STATUS_OK;
     return pg_connect(&target, deadline_in_ms(PATIENCE_MS), ret_visitor, err);
 }

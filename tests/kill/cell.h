@@ -38,7 +38,7 @@ struct moment {
     int nth;           /* which arrival at the point */
     bool holding_only; /* an instant has no such moment */
     bool of_undo;      /* an instant comes there only when it was cut short */
-    const char *fault; /* the only one that comes there; NULL: all do */
+    bool special;      /* only a fault that names the point in tests.kill_point comes there */
 };
 
 /* What one worker works on. */
@@ -60,7 +60,7 @@ void rig_forget(struct rig *rig);
 
 struct cell {
     const struct fault *fault;
-    const char *params; /* JSON */
+    json_t *params;
     const struct moment *moment;
     enum victim victim;
     int number;

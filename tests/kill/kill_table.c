@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * kill_table FOLDER LAB [PATTERN]    the table, on the lab LAB, whose programs lie in FOLDER
+ * kill_table --list [PATTERN]        the cells and their parameters, without a lab
  * kill_table FOLDER --skip HOST...   until it is killed, every injection on these hosts is left out
  *
  * First one worker for each database node takes the cells of faults that the node's own agent
@@ -44,78 +45,19 @@ enum {
 /* Who takes a cell: a client, nodes, the power node, and nodes when all others are done. */
 enum queue { CLIENT_QUEUE, NODE_QUEUE, POWER_QUEUE, LAST_QUEUE, QUEUES };
 
-/* Parameters with which a fault can be injected on a database node, or by the power node. */
+/* Needs that this lab cannot meet. Each such fault counts as skipped; see tests/expected-skips. */
 static const struct {
-    const char *fault, *params;
-} subjects[] = {
-    {"process.kill", "{\"process\": \"everything\"}"},
-    {"process.freeze", "{\"process\": \"everything\"}"},
-    {"network.partition", "{\"peers\": [\"c2\"]}"},
-    {"node.crash", "{\"node\": \"c1\"}"},
-    {"disk.fill", "{}"},
-    {"disk.freeze", "{}"},
-    {"disk.shutdown", "{}"},
-    {"memory.limit", "{\"memory\": 16777216, \"swap-reads\": 1000}"},
-    {"memory.oom", "{\"process\": \"checkpointer\"}"},
-    {"cpu.limit", "{\"cpu\": 1}"},
-    {"cpu.burn", "{\"workers\": 1}"},
-    {"memory.pressure", "{\"usage\": \"320MiB\", \"ramp\": 0}"},
-    {"node.power-loss", "{\"node\": \"c1\"}"},
-    {"node.isolate", "{}"},
-    {"node.reboot", "{}"},
-    {"node.erase", "{}"},
-    {"node.torn-write", "{}"},
-    {"postgres.terminate", "{}"},
-    {"postgres.settings", "{\"settings\": \"work_mem=64kB\"}"},
-    {"postgres.connect-storm", "{\"clients\": 2}"},
-    {"postgres.connections", "{\"connections\": 1, \"hold\": 1}"},
-    {"postgres.multixact", "{\"clients\": 2, \"updaters\": 1, \"reach\": \"multixacts\"}"},
-    {"postgres.subtransactions", "{\"clients\": 1, \"readers\": 1, \"pause\": 50}"},
-    {"postgres.locks", "{\"clients\": 1, \"hold\": 100, \"pause\": 10}"},
-    {"postgres.wal", "{\"rate\": 1048576}"},
-    {"postgres.multixact-members", "{\"holders\": 3}"},
-    {"postgres.query-memory", "{\"clients\": 1, \"rows\": 10000}"},
-    {"postgres.catalog", "{\"clients\": 1, \"relations\": 200}"},
-    {"postgres.vacuum", "{\"rows\": 1000}"},
-    {"postgres.update", "{\"clients\": 1, \"size\": 1048576}"},
-    {"postgres.checkpoint", "{\"clients\": 1, \"size\": 1048576}"},
-    {"postgres.long-transaction", "{\"clients\": 1, \"holder\": \"prepared\"}"},
-    {"postgres.cancel-commit", "{}"},
-    {"postgres.slot", "{}"},
-    {"disk.limit", "{\"read-iops\": 1000}"},
+    enum fault_needs need;
+    const char *reason;
+} unmet[] = {
+    {NEEDS_NVME, "lab nodes have no NVMe device"},
+    {NEEDS_LOGICAL_SLOTS, "standbys have no logical slots before PostgreSQL 16"},
+    {NEEDS_ARCHIVE, "this lab has no archive"},
+    {NEEDS_PATRONI, "this lab has no Patroni"},
 };
 
-/* Faults that this lab cannot inject. Each counts as skipped; see tests/expected-skips. */
-static const struct {
-    const char *fault, *reason;
-} left_out[] = {
-    {"disk.remove", "lab nodes have no NVMe device"},
-    {"postgres.logical-lag", "standbys have no logical slots before PostgreSQL 16"},
-    {"archive.command", "this lab has no archive"},
-    {"archive.store", "this lab has no archive"},
-    {"archive.object", "this lab has no archive"},
-    {"archive.backup", "this lab has no archive"},
-    {"patroni.config", "this lab has no Patroni"},
-};
-
-/*
- * How a guardian, an orchestrator or a link dies is the same for all faults: without
- * EXTENT=full only these go through it at every moment. The others do while they hold (an
- * instant: when it has happened), and at every moment die with their agent and their node in turn,
- * in the middle of their own code with both.
- */
-static const char *const of_all_deaths[] = {"process.kill", "process.freeze", "network.partition",
-                                            "node.crash"};
-
-/*
- * Stresses differ in what their sessions say, and are begun and undone by the same code: these go
- * through all of it, and the others lose their agent while they hold.
- */
-static const char *const of_all_stresses[] = {"postgres.multixact", "postgres.multixact-members"};
-
-static const char crashed_node[] = "c1";       /* what power faults take away */
-static const char client_node[] = "c2";        /* whose agent does what concerns a primary */
-static const char last_fault[] = "node.erase"; /* its node has no server to start any more */
+static const char crashed_node[] = "c1"; /* what power faults take away */
+static const char client_node[] = "c2";  /* whose agent does what concerns a primary */
 
 static const struct moment moments[] = {
     {.name = "record written", .point = "journal-written", .nth = 1},
@@ -131,7 +73,7 @@ static const struct moment moments[] = {
     {.name = "close written", .point = "journal-written", .nth = 2},
     {.name = "close durable", .point = "journal-durable", .nth = 2},
     /* neither the old volume nor the new one is there */
-    {.name = "inside mkfs", .point = "without-file-system", .nth = 1, .fault = "node.erase"},
+    {.name = "inside mkfs", .point = "without-file-system", .nth = 1, .special = true},
 };
 enum { MOMENTS = sizeof moments / sizeof moments[0], INSIDE_INJECT = 3, AFTER_INJECT = 4 };
 
@@ -151,28 +93,13 @@ struct board {
 
 static struct board *board;
 
-/* NULL when the fault has no line. */
-static const char *params_of(const struct fault *fault)
+/* Why this lab cannot inject the fault; NULL when it can. */
+static const char *unmet_need(const struct fault *fault)
 {
-    for (size_t i = 0; i < sizeof subjects / sizeof subjects[0]; i++)
-        if (strcmp(subjects[i].fault, fault->name) == 0)
-            return subjects[i].params;
+    for (size_t i = 0; i < sizeof unmet / sizeof unmet[0]; i++)
+        if ((fault->needs & unmet[i].need) != 0)
+            return unmet[i].reason;
     return NULL;
-}
-
-/* True when the fault is left out; says so the first time. */
-static bool skip_if_left_out(const struct fault *fault)
-{
-    static bool reported[sizeof left_out / sizeof left_out[0]];
-
-    for (size_t i = 0; i < sizeof left_out / sizeof left_out[0]; i++)
-        if (strcmp(left_out[i].fault, fault->name) == 0) {
-            if (!reported[i])
-                printf("not run: %s: %s\n", fault->name, left_out[i].reason);
-            reported[i] = true;
-            return true;
-        }
-    return false;
 }
 
 static bool is_main_moment(const struct fault *fault, const struct moment *moment)
@@ -180,27 +107,28 @@ static bool is_main_moment(const struct fault *fault, const struct moment *momen
     return fault->holds ? moment->holding_only : moment == &moments[AFTER_INJECT];
 }
 
-static bool is_one_of(const char *name, const char *const *names, size_t count)
-{
-    for (size_t i = 0; i < count; i++)
-        if (strcmp(names[i], name) == 0)
-            return true;
-    return false;
-}
-#define IS_ONE_OF(name, names) is_one_of(name, names, sizeof(names) / sizeof(names)[0])
-
+/*
+ * The death of a guardian, an orchestrator or a link is the same for all faults, so without
+ * EXTENT=full only representative faults go through each at every moment. The others do while they
+ * are active (a one-shot fault: after it), lose their agent and their node in turn at every moment,
+ * and both inside their own code.
+ *
+ * Stress workloads share the code that starts and undoes them. The representative ones are treated
+ * like an ordinary fault, and the others only lose their agent while they are active.
+ */
 static bool dies_of(const struct fault *fault, const struct moment *moment, enum victim victim)
 {
     const char *extent = getenv("EXTENT");
     bool full = extent != NULL && strcmp(extent, "full") == 0;
     bool own_code = strncmp(moment->name, "inside", 6) == 0;
     enum victim in_turn = (moment - moments) % 2 == 0 ? VICTIM_AGENT : VICTIM_POWER;
+    bool stress = fault->undo == stress_undo;
 
-    if (!full && fault->undo == stress_undo && !IS_ONE_OF(fault->name, of_all_stresses))
+    if (!full && stress && !fault->tests.representative)
         return is_main_moment(fault, moment) && victim == VICTIM_AGENT;
     return full || victim == in_turn || is_main_moment(fault, moment) ||
            (own_code && (victim == VICTIM_AGENT || victim == VICTIM_POWER)) ||
-           IS_ONE_OF(fault->name, of_all_deaths);
+           (fault->tests.representative && !stress);
 }
 
 static enum queue queue_of(const struct fault *fault)
@@ -209,7 +137,7 @@ static enum queue queue_of(const struct fault *fault)
         return POWER_QUEUE;
     if (fault->undo == stress_undo) /* on whoever is the primary */
         return CLIENT_QUEUE;
-    return strcmp(fault->name, last_fault) == 0 ? LAST_QUEUE : NODE_QUEUE;
+    return fault->destroys == DESTROYS_DATA ? LAST_QUEUE : NODE_QUEUE;
 }
 
 static enum queue queue_for(const struct rig *rig)
@@ -224,8 +152,9 @@ static enum queue queue_for(const struct rig *rig)
 /* An injector that ends its node comes no further than to the middle of its work. */
 static bool comes_to(const struct fault *fault, const struct moment *moment)
 {
-    if (moment->fault != NULL)
-        return strcmp(moment->fault, fault->name) == 0;
+    if (moment->special)
+        return fault->tests.kill_point != NULL &&
+               strcmp(moment->point, fault->tests.kill_point) == 0;
     return !fault->reboots || moment <= &moments[INSIDE_INJECT];
 }
 
@@ -245,26 +174,86 @@ static void cell_title(const struct cell *cell, char *text, size_t size)
              victim_name(cell->victim));
 }
 
-static void add_cell(const struct fault *fault, const struct moment *moment, enum victim victim,
-                     const char *pattern)
+static bool is_wanted(const struct cell *cell, const char *pattern)
 {
-    struct cell cell = {
-        .fault = fault, .moment = moment, .victim = victim, .number = (int) board->count + 1};
     char title[128];
 
-    cell.params = params_of(fault);
-    cell_title(&cell, title, sizeof title);
-    if (board->count < CELLS_MAX && exists(fault, moment, victim) &&
-        (pattern == NULL || strstr(title, pattern) != NULL) && !skip_if_left_out(fault))
-        board->cells[board->count++] = cell;
+    cell_title(cell, title, sizeof title);
+    return exists(cell->fault, cell->moment, cell->victim) &&
+           (pattern == NULL || strstr(title, pattern) != NULL);
 }
 
-static void add_cells(const char *pattern)
+static bool has_wanted_cell(const struct fault *fault, const char *pattern)
 {
     for (size_t m = 0; m < MOMENTS; m++)
+        for (int victim = 0; victim < VICTIM_COUNT; victim++) {
+            struct cell cell = {
+                .fault = fault, .moment = &moments[m], .victim = (enum victim) victim};
+            if (is_wanted(&cell, pattern))
+                return true;
+        }
+    return false;
+}
+
+static enum status add_cell(struct cell cell, const char *pattern, struct error *err)
+{
+    const struct example_nodes nodes = {.powered = crashed_node, .peer = client_node};
+
+    if (!is_wanted(&cell, pattern) || unmet_need(cell.fault) != NULL)
+        return STATUS_OK;
+    if (board->count == CELLS_MAX)
+        return error_set(err, STATUS_INTERNAL, "the table has more than %d cells", CELLS_MAX);
+    cell.number = (int) board->count + 1;
+    enum status status =
+        fault_example_params(cell.fault, EXAMPLE_MINIMAL, nodes, &cell.params, err);
+    if (status == STATUS_OK)
+        board->cells[board->count++] = cell;
+    return status;
+}
+
+static enum status add_cells(const char *pattern, struct error *err)
+{
+    const struct fault *const *faults = fault_list();
+    enum status status = STATUS_OK;
+
+    board = mmap(NULL, sizeof *board, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (board == MAP_FAILED) {
+        board = NULL;
+        return error_system(err, "allocating the board");
+    }
+    for (size_t f = 0; faults[f] != NULL; f++)
+        if (unmet_need(faults[f]) != NULL && has_wanted_cell(faults[f], pattern))
+            printf("not run: %s: %s\n", faults[f]->name, unmet_need(faults[f]));
+    for (size_t m = 0; m < MOMENTS; m++)
         for (int victim = 0; victim < VICTIM_COUNT; victim++)
-            for (size_t f = 0; fault_list()[f] != NULL; f++)
-                add_cell(fault_list()[f], &moments[m], (enum victim) victim, pattern);
+            for (size_t f = 0; status == STATUS_OK && faults[f] != NULL; f++)
+                status = add_cell((struct cell){.fault = faults[f],
+                                                .moment = &moments[m],
+                                                .victim = (enum victim) victim},
+                                  pattern, err);
+    if (status == STATUS_OK && board->count == 0)
+        return error_set(err, STATUS_USAGE, "no cell matches the pattern");
+    return status;
+}
+
+static void free_cells(void)
+{
+    for (size_t i = 0; board != NULL && i < board->count; i++)
+        json_decref(board->cells[i].params);
+}
+
+static enum status list_cells(const char *pattern, struct error *err)
+{
+    enum status status = add_cells(pattern, err);
+
+    for (size_t i = 0; status == STATUS_OK && i < board->count; i++) {
+        OWNED_MEMORY char *params = json_dumps(board->cells[i].params, JSON_COMPACT);
+        char title[128];
+
+        cell_title(&board->cells[i], title, sizeof title);
+        printf("%s: %s\n", title, params);
+    }
+    return status;
 }
 
 /* --- the workers ----------------------------------------------------------------------------- */
@@ -274,10 +263,7 @@ static enum outcome run_one(struct rig *rig, size_t index)
     const struct cell *cell = &board->cells[index];
     char title[128];
     struct error err = {0};
-    enum status status =
-        cell->params == NULL
-            ? error_set(&err, STATUS_NOT_FOUND, "%s has no line in `subjects`", cell->fault->name)
-            : cell_run(rig, cell, &board->results[index].ms, &err);
+    enum status status = cell_run(rig, cell, &board->results[index].ms, &err);
     enum outcome outcome = status == STATUS_OK ? CLEAN : status == STATUS_TIMEOUT ? LATE : WRONG;
 
     atomic_store(&board->results[index].outcome, (int) outcome);
@@ -573,18 +559,14 @@ static enum status run_table(const char *folder, const char *lab, const char *pa
     struct yaml_errors errors = {0};
     struct topology *topology = NULL;
 
-    board = mmap(NULL, sizeof *board, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    if (board == MAP_FAILED)
-        return error_system(err, "allocating the board");
     enum status status = topology_load(
         arena, arena_printf(arena, "%s/%s/topology.yaml", LAB_ROOT, lab), &topology, &errors, err);
     if (status == STATUS_OK)
         status = enter_lab(topology, err);
+    if (status == STATUS_OK)
+        status = add_cells(pattern, err);
     if (status != STATUS_OK)
         return status;
-    add_cells(pattern);
-    if (board->count == 0)
-        return error_set(err, STATUS_USAGE, "no cell matches the pattern");
     printf("%zu cells, lease %d ms, bound %d ms\n", board->count, KILL_LEASE_MS,
            KILL_LEASE_MS + KILL_GRACE_MS);
     fflush(stdout);
@@ -597,14 +579,23 @@ static enum status run_table(const char *folder, const char *lab, const char *pa
     return status;
 }
 
+static enum status dispatch(int argc, char **argv, struct error *err)
+{
+    if ((argc == 2 || argc == 3) && strcmp(argv[1], "--list") == 0)
+        return list_cells(argv[2], err);
+    if (argc >= 4 && strcmp(argv[2], "--skip") == 0)
+        return skip_injections(argv[1], argv + 3, err);
+    if (argc == 3 || argc == 4)
+        return run_table(argv[1], argv[2], argv[3], err);
+    return error_set(err, STATUS_USAGE, "see the head of this source");
+}
+
 int main(int argc, char **argv)
 {
     struct error err = {0};
-    enum status status =
-        argc >= 4 && strcmp(argv[2], "--skip") == 0 ? skip_injections(argv[1], argv + 3, &err)
-        : argc == 3 || argc == 4                    ? run_table(argv[1], argv[2], argv[3], &err)
-                                 : error_set(&err, STATUS_USAGE, "see the head of this source");
+    enum status status = dispatch(argc, argv, &err);
 
+    free_cells();
     if (status != STATUS_OK)
         fprintf(stderr, "%s\n", err.message);
     return status == STATUS_OK ? 0 : 1;

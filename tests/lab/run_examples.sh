@@ -1,11 +1,21 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# The example of each fault's page, run as it stands there: it bites, and is gone afterwards. Under load, since nobody
-# notices a tight processor or a torn page on an idle server.
+# The example of each fault takes effect and is undone. test_fault_docs checks that the fault's page shows the same
+# command. The server is under load, because a CPU limit or a torn page has no effect on an idle one.
 #
-# Those that hold for less than 5 s; EXTENT=full: all.
+# usage: tests/lab/run_examples.sh BUILD [--list]   --list: print the commands in order, without a lab
+# Runs the examples that last less than 5 s; EXTENT=full: all.
 # May run beside others.
+. tests/support/faults/examples.sh
+
+examples=$(tests/support/faults/list_examples "$1/ordeal" command) || exit
+if [ "${2-}" = --list ]; then
+    while read -r fault _ _ _ needs command; do
+        if reason=$(unmet_need "$needs"); then echo "not run: $fault: $reason"; else echo "ordeal $command"; fi
+    done <<<"$examples"
+    exit
+fi
 . tests/support/lab.sh "$1" "t-examples-$$"
 
 well() { "$ordeal" status -t "$topology" | grep -q 'the cluster is healthy'; }
@@ -13,31 +23,20 @@ revived() { # NODE: what an HA manager does after a fault; a server that runs is
     well || { start_postgres "$1" && false; }
 }
 
-run_example() { # FAULT
-    local example
-    read -ra example < <(sed -n '/^## Example/,/^## Needs/s/^ordeal //p' "docs/faults/$1.md")
-    [ "${example[1]-}" = "$1" ] || fail "docs/faults/$1.md has no example"
-    if [ "$1" = disk.remove ]; then # no node of a lab has an NVMe
-        expect 4 "$ordeal" "${example[@]}" -t "$topology"
-        return
+run_example() { # FAULT TARGET DURATION_MS NEEDS ARGUMENT...
+    local fault=$1 target=$2 duration_ms=$3 needs=$4 reason
+    shift 4
+    if reason=$(unmet_need "$needs"); then # it must be refused, with the reason
+        expect 4 "$ordeal" "$@" -t "$topology"
+        [[ $needs != *,archive,* ]] || says 'archive_mode is off|has no archive'
+        [[ $needs != *,patroni,* ]] || says "$target is not a database node managed by Patroni"
+        echo "not run: $fault: $reason"
+    elif [[ $needs == *,memory-cgroup,* ]] && grep -q __asan_init "$ordeal"; then
+        echo "not run: $fault: the sanitizer's memory does not fit"
+    elif in_full || [ "$duration_ms" -lt 5000 ]; then
+        expect 0 "$ordeal" "$@" -t "$topology"
+        says "^$target: $fault: active"
     fi
-    if [[ $1 == archive.* ]]; then # tests/lab/archive.sh and archive_s3.sh run them, where there is an archive
-        expect 4 "$ordeal" "${example[@]}" -t "$topology"
-        says 'archive_mode is off|has no archive'
-        return
-    fi
-    if [[ $1 == patroni.* ]]; then # this lab has no Patroni; tests/unit/faults/patroni/test_fault_patroni.c has one
-        expect 4 "$ordeal" "${example[@]}" -t "$topology"
-        says 'n1 is not a database node managed by Patroni'
-        return
-    fi
-    if [[ $1 == memory.* ]] && grep -q __asan_init "$ordeal"; then
-        echo "$1 is not run: with the address sanitizer every process is too large for it"
-        return
-    fi
-    in_full || [[ ! "${example[*]}" =~ --for\ ([5-9]|[0-9]{2,})s ]] || return 0
-    expect 0 "$ordeal" "${example[@]}" -t "$topology"
-    says "^(n[13]|c1): $1: active"
 }
 
 lab_up
@@ -49,12 +48,10 @@ load() { # faults that end sessions end it, too
     on n1 pgbench -U ordeal_admin -n -c 4 -R 150 -T 900 postgres >"$work/load" 2>&1 </dev/null &
     loading=$!
 }
-# A server that this test starts again has no control group of its own: those that end it come last. Nobody rebuilds an
-# erased one.
-ends=(disk.shutdown node.crash node.power-loss node.reboot node.torn-write node.erase)
-mapfile -t faults < <("$ordeal" faults | sed 's/ .*//' | grep -vxF "$(printf '%s\n' "${ends[@]}")")
-for fault in "${faults[@]}" "${ends[@]}"; do
+# The order matters: a server that this test restarts has no cgroup of its own, and an erased one is not rebuilt.
+while read -ru 3 fault target destroys duration_ms needs command; do
     load
-    run_example "$fault"
-    [ "$fault" = node.erase ] || until_ok 30 revived n3
-done
+    # shellcheck disable=SC2086
+    run_example "$fault" "$target" "$duration_ms" "$needs" $command
+    [ "$destroys" = data ] || until_ok 30 revived n3
+done 3<<<"$examples"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
 /*
- * Each fault has a page in docs/faults, whose table of parameters says what the descriptor says.
+ * Each fault has a page in docs/faults, whose parameters and example match the descriptor.
  * Run from the top of the source tree, as tests/run does.
  */
 #include <check.h>
@@ -97,6 +97,27 @@ START_TEST(each_page_has_its_title_and_sections)
 }
 END_TEST
 
+START_TEST(the_example_is_that_of_the_descriptor)
+{
+    for (const struct fault *const *fault = fault_list(); *fault != NULL; fault++) {
+        OWNED_BUFFER struct buffer expected = BUFFER(PAGE_MAX);
+        const char *section = strstr(read_page(*fault), "## Example");
+        struct error err = {0};
+
+        buffer_puts(&expected, "\nordeal ");
+        ck_assert_msg(fault_example_command(*fault, EXAMPLE_DOCUMENTED, &expected, &err) ==
+                          STATUS_OK,
+                      "%s", err.message);
+        buffer_puts(&expected, "\n");
+        ck_assert_ptr_nonnull(section);
+        const char *line = strstr(section, buffer_text(&expected)),
+                   *next = strstr(section, "\n## ");
+        ck_assert_msg(line != NULL && next != NULL && line < next,
+                      FOLDER "/%s.md lacks the example:%s", (*fault)->name, buffer_text(&expected));
+    }
+}
+END_TEST
+
 START_TEST(no_page_is_of_a_fault_that_is_not_there)
 {
     OWNED_DIR DIR *folder = opendir(FOLDER);
@@ -113,4 +134,5 @@ START_TEST(no_page_is_of_a_fault_that_is_not_there)
 END_TEST
 
 TEST_MAIN("fault pages", 20, NULL, NULL, the_table_says_what_the_descriptor_says,
-          each_page_has_its_title_and_sections, no_page_is_of_a_fault_that_is_not_there)
+          each_page_has_its_title_and_sections, the_example_is_that_of_the_descriptor,
+          no_page_is_of_a_fault_that_is_not_there)

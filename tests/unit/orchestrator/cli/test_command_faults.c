@@ -47,7 +47,7 @@ int command_fail(const struct error *err)
 /* What the command printed; its exit code is checked. */
 static const char *run(const char *name, bool json, int expected_code)
 {
-    static char text[64 * 1024];
+    static char text[256 * 1024];
     struct invocation invocation = {name, json};
     OWNED_FILE FILE *caught = tmpfile();
 
@@ -89,6 +89,18 @@ START_TEST(all_about_one)
 }
 END_TEST
 
+START_TEST(example_needs_metrics_and_limitation_are_shown)
+{
+    const char *text = run("disk.limit", false, EXIT_PASS);
+
+    ck_assert_ptr_nonnull(
+        strstr(text, "ordeal inject disk.limit --target n1 --with write-iops=20 --for 5s\n"));
+    ck_assert_ptr_nonnull(strstr(text, "needs        a write workload\n"));
+    ck_assert_ptr_nonnull(strstr(text, "write throughput (MiB/s)\n"));
+    ck_assert_ptr_nonnull(strstr(text, fault_find("disk.limit")->limitation));
+}
+END_TEST
+
 START_TEST(json_for_machines)
 {
     OWNED_JSON json_t *all = json_loads(run(NULL, true, EXIT_PASS), 0, NULL);
@@ -101,6 +113,12 @@ START_TEST(json_for_machines)
     ck_assert_uint_eq(json_array_size(list), count);
     ck_assert_str_eq(json_string_value(json_object_get(one, "name")), "node.power-loss");
     ck_assert_str_eq(json_string_value(json_object_get(one, "executor")), "power");
+    ck_assert_str_eq(json_string_value(json_object_get(one, "destroys")), "node");
+    ck_assert_str_eq(json_string_value(json_array_get(json_object_get(one, "needs"), 0)),
+                     "power-driver");
+    ck_assert_str_eq(
+        json_string_value(json_object_get(json_object_get(one, "example"), "quick_command")),
+        "inject node.power-loss --target n3 --for 1s");
     const json_t *schema = json_object_get(json_object_get(one, "parameters"), "properties");
     ck_assert_ptr_nonnull(json_object_get(schema, "node"));
 }
@@ -116,5 +134,6 @@ START_TEST(an_unknown_name_gets_the_nearest)
 }
 END_TEST
 
-TEST_MAIN("command faults", 20, NULL, NULL, every_fault_is_listed, all_about_one, json_for_machines,
+TEST_MAIN("command faults", 20, NULL, NULL, every_fault_is_listed, all_about_one,
+          example_needs_metrics_and_limitation_are_shown, json_for_machines,
           an_unknown_name_gets_the_nearest)

@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: MIT */
+/* What the agent gives a fault: the node, its cluster and the operations that a fault may call. */
+#ifndef ORDEAL_FAULTS_CONTEXT_H
+#define ORDEAL_FAULTS_CONTEXT_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "faults/cluster.h"
+#include "lib/base/error.h"
+
+/* A volume under test: a fault touches no other. */
+struct fault_volume {
+    const char *name, *path; /* "data", absolute path */
+};
+
+struct fault_database; /* faults/database.h */
+
+/* What archives the WAL, as the topology has it. */
+struct fault_archive {
+    const char *tool, *config; /* "wal-g"; its configuration on the node */
+    const char *files; /* folder in which this node sees the repository; NULL: in a bucket */
+    const char *wal, *backups; /* below the repository */
+    const json_t *back_up;     /* argv by which a database node makes a base backup */
+};
+
+struct fault_context {
+    const char *node;           /* the node this runs on */
+    const char *uid;            /* of the fault: [a-z0-9-]{1,40}, unique for ever */
+    int64_t deadline_ns;        /* boot time; every call returns by then */
+    const char *data_directory; /* of PostgreSQL on this node; NULL on others */
+    int database_port;
+    const struct fault_database *database; /* NULL: no PostgreSQL known */
+    const struct fault_archive *archive;   /* NULL: none */
+    struct fault_ha ha;
+    pid_t own_session; /* backend of Ordeal's that only looks: the last to be chosen; 0: none */
+    const char *control_address; /* the orchestrator's end of the control connection */
+    int control_port;            /* the agent's listening port */
+    size_t peer_count;
+    const struct fault_peer *peers; /* every node of the topology, this one included */
+    size_t volume_count;
+    const struct fault_volume *volumes; /* of this node, as the topology lists them */
+    const char *sysfs;                  /* NULL: "/sys"; tests have one of their own */
+    const char *sysrq; /* NULL: "/proc/sysrq-trigger"; tests have one of their own */
+    /*
+     * Power driver of the topology (executor EXECUTE_POWER only, else NULL): `word` is off, cut or
+     * on; returns when the node is really in that state.
+     */
+    enum status (*power)(void *argument, const char *word, const char *node, int64_t deadline_ns,
+                         struct error *err);
+    void *argument;
+    bool power_cuts; /* it knows the word cut, which a topology may leave out */
+    /*
+     * Where inject() tells, when it knows, the boot time from which nothing of this node's
+     * PostgreSQL could answer anybody: clients see that later. It counts once the effect was seen.
+     * Or NULL.
+     */
+    int64_t *ret_silenced_ns;
+    bool undone; /* undo() is over, and observe() is asked what is left of the effect */
+    /*
+     * Stops the PostgreSQL of this node in good order and starts it again; leaves one that is down
+     * alone, unless an earlier call died in between. Where the HA manager has an API, it is asked
+     * to. NULL where only a manager without one may do that.
+     */
+    enum status (*restart)(void *argument, int64_t deadline_ns, struct error *err);
+    void *restart_argument;
+};
+
+#endif

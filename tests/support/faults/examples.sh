@@ -1,0 +1,12 @@
+# SPDX-License-Identifier: MIT
+# shellcheck shell=bash
+# For scripts that run every fault on the default lab, sourced.
+
+unmet_need() { # NEEDS: prints why the default lab cannot run such a fault; fails when it can
+    case $1 in
+    *,nvme,*) echo "lab nodes have no NVMe device" ;;
+    *,archive,*) echo "this lab has no archive" ;;
+    *,patroni,*) echo "this lab has no Patroni" ;;
+    *) return 1 ;;
+    esac
+}
