@@ -11,25 +11,12 @@
 #include <unistd.h>
 
 #include "agents/guardian/records.h"
+#include "lib/base/file.h"
 #include "lib/base/kill_point.h"
 
 enum { STOP_MS = 2000 };
 
 /* --- the child ------------------------------------------------------------------------------- */
-
-static bool write_all(int fd, const char *text, size_t length)
-{
-    while (length > 0) {
-        ssize_t count = write(fd, text, length);
-        if (count < 0 && errno == EINTR)
-            continue;
-        if (count <= 0)
-            return false;
-        text += count;
-        length -= (size_t) count;
-    }
-    return true;
-}
 
 /* After a torn line the next one must begin on a line of its own. */
 static bool end_torn_line(int fd)
@@ -41,13 +28,13 @@ static bool end_torn_line(int fd)
         return false;
     if (info.st_size > 0 && pread(fd, &last, 1, info.st_size - 1) != 1)
         return false;
-    return last == '\n' || write_all(fd, "\n", 1);
+    return last == '\n' || file_write_all(fd, "\n", 1);
 }
 
 static int append(int fd, const char *text, size_t length)
 {
     errno = 0;
-    bool written = end_torn_line(fd) && write_all(fd, text, length);
+    bool written = end_torn_line(fd) && file_write_all(fd, text, length);
     KILL_POINT("journal-written");
     if (!written || fdatasync(fd) != 0)
         return errno != 0 ? errno : EIO;
@@ -92,7 +79,7 @@ enum status writer_start(struct guardian *guardian, struct error *err)
     int ends[2];
 
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0)
-        return error_system(err, "making a channel to the journal's writer");
+        return error_system(err, "could not create a socket pair for the journal writer");
     pid_t pid = fork_child(&guardian->writer.pidfd);
     if (pid == 0) {
         close(ends[0]);
@@ -101,7 +88,7 @@ enum status writer_start(struct guardian *guardian, struct error *err)
     close(ends[1]);
     if (pid < 0) {
         close(ends[0]);
-        return error_system(err, "starting the journal's writer");
+        return error_system(err, "could not start the journal writer");
     }
     guardian->writer.pid = pid;
     guardian->writer_fd = ends[0];
@@ -134,7 +121,7 @@ static void replace_writer(struct guardian *guardian)
 {
     struct error err;
 
-    say("the journal's writer died; starting another");
+    say("the journal writer exited; restarting it");
     close(guardian->writer_fd);
     guardian->writer_fd = -1;
     signal_child(&guardian->writer, SIGKILL);

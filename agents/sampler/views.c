@@ -9,6 +9,7 @@
 #include "agents/postgres/postgres_local.h"
 #include "agents/sampler/parse.h"
 #include "lib/base/clock.h"
+#include "lib/base/file.h"
 #include "lib/base/owned.h"
 
 enum {
@@ -51,11 +52,8 @@ static void read_server_time(struct views *views)
     char path[48], text[128];
 
     snprintf(path, sizeof path, "/proc/%d/schedstat", (int) *views->backend);
-    OWNED_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t length = fd < 0 ? -1 : read(fd, text, sizeof text - 1);
-    if (length <= 0)
+    if (file_read_text(path, text, sizeof text) <= 0)
         return;
-    text[length] = '\0';
     const char *at = text;
     views->server_ns = parse_number(&at);
 }
@@ -120,7 +118,7 @@ static enum status put_answer(struct views *views, const char *name, const char 
     if (status != STATUS_OK)
         return status;
     if (PQntuples(result) != 1 || PQgetisnull(result, 0, 0))
-        return error_set(err, STATUS_INTERNAL, "the %s gave no row", name);
+        return error_set(err, STATUS_INTERNAL, "the %s returned no row", name);
     line_key(&views->line, name);
     line_json(&views->line, PQgetvalue(result, 0, 0), (size_t) PQgetlength(result, 0, 0));
     return STATUS_OK;
@@ -179,5 +177,5 @@ enum status views_start(struct views *views, struct error *err)
     views->ticker.tick = sample;
     views->ticker.end = end;
     views->ticker.argument = views;
-    return ticker_start(&views->ticker, "asks PostgreSQL", err);
+    return ticker_start(&views->ticker, "queries PostgreSQL", err);
 }

@@ -77,7 +77,8 @@ static bool next_event(struct reader *reader, yaml_event_t *event)
     if (yaml_parser_parse(&reader->parser, event))
         return true;
     const char *problem = reader->parser.problem;
-    fail_at(reader, reader->parser.problem_mark, problem != NULL ? problem : "cannot be read");
+    fail_at(reader, reader->parser.problem_mark,
+            problem != NULL ? problem : "could not parse the file");
     return false;
 }
 
@@ -257,11 +258,11 @@ static enum status read_bytes(const char *path, struct buffer *bytes, struct err
     size_t count;
 
     if (file == NULL)
-        return error_system(err, "opening %s", path);
+        return error_system(err, "could not open %s", path);
     while ((count = fread(block, 1, sizeof block, file)) > 0)
         buffer_append(bytes, block, count);
     if (ferror(file))
-        return error_system(err, "reading %s", path);
+        return error_system(err, "could not read %s", path);
     if (bytes->overflow)
         return error_set(err, STATUS_INVALID, "%s is larger than %d bytes", path, FILE_MAX);
     return STATUS_OK;
@@ -281,7 +282,7 @@ enum status yaml_load(struct arena *arena, const char *path, struct yaml_node **
     if (status != STATUS_OK)
         return status;
     if (!yaml_parser_initialize(&reader.parser))
-        return error_set(err, STATUS_INTERNAL, "no memory for the YAML parser");
+        return error_set(err, STATUS_INTERNAL, "could not allocate the YAML parser");
     yaml_parser_set_input_string(&reader.parser, (const unsigned char *) buffer_text(&bytes),
                                  bytes.length);
     struct yaml_node *root = read_document(&reader);
@@ -367,7 +368,7 @@ static void complain_unknown(struct yaml_errors *errors, const struct yaml_node 
     if (near != NULL)
         yaml_complain(errors, at, "unknown %s %s, did you mean %s?", what, at->text, near);
     else
-        yaml_complain(errors, at, "unknown %s %s, known are: %s", what, at->text,
+        yaml_complain(errors, at, "unknown %s %s, expected one of: %s", what, at->text,
                       buffer_text(&list));
 }
 
@@ -403,70 +404,64 @@ static void read_boolean(const struct value *value)
                   value->node->text);
 }
 
-typedef enum status whole_parser(const char *text, int64_t *ret_value, struct error *err);
-
-static void read_whole(const struct value *value, whole_parser *parse)
+/* Reports a number outside the field's range. A field without a minimum and a maximum has none. */
+static bool want_range(const struct value *value, bool below, bool above, const char *unit)
 {
     const struct yaml_field *field = value->field;
+
+    if ((field->minimum == 0 && field->maximum == 0) || (!below && !above))
+        return true;
+    yaml_complain(value->errors, value->node,
+                  "%s: %s is out of range, it must be from %" PRId64 " to %" PRId64 "%s",
+                  value->key, value->node->text, field->minimum, field->maximum, unit);
+    return false;
+}
+
+typedef enum status whole_parser(const char *text, int64_t *ret_value, struct error *err);
+
+static void read_whole(const struct value *value, whole_parser *parse, const char *unit)
+{
     struct error error = {0};
     int64_t number;
 
     if (!want_scalar(value))
         return;
-    if (parse(value->node->text, &number, &error) != STATUS_OK) {
+    if (parse(value->node->text, &number, &error) != STATUS_OK)
         complain_error(value, &error);
-        return;
-    }
-    if ((field->minimum != 0 || field->maximum != 0) &&
-        (number < field->minimum || number > field->maximum)) {
-        yaml_complain(value->errors, value->node,
-                      "%s: %s is out of range, it must be from %" PRId64 " to %" PRId64 "%s",
-                      value->key, value->node->text, field->minimum, field->maximum,
-                      parse == units_duration ? " ms"
-                      : parse == units_size   ? " bytes"
-                                              : "");
-        return;
-    }
-    *(int64_t *) value->target = number;
+    else if (want_range(value, number < value->field->minimum, value->field->maximum < number,
+                        unit))
+        *(int64_t *) value->target = number;
 }
 
 static void read_integer(const struct value *value)
 {
-    read_whole(value, units_integer);
+    read_whole(value, units_integer, "");
 }
 
 static void read_duration(const struct value *value)
 {
-    read_whole(value, units_duration);
+    read_whole(value, units_duration, " ms");
 }
 
 static void read_size(const struct value *value)
 {
-    read_whole(value, units_size);
+    read_whole(value, units_size, " bytes");
 }
 
 typedef enum status real_parser(const char *text, double *ret_value, struct error *err);
 
 static void read_real(const struct value *value, real_parser *parse)
 {
-    const struct yaml_field *field = value->field;
+    double minimum = (double) value->field->minimum, maximum = (double) value->field->maximum;
     struct error error = {0};
     double number;
 
     if (!want_scalar(value))
         return;
-    if (parse(value->node->text, &number, &error) != STATUS_OK) {
+    if (parse(value->node->text, &number, &error) != STATUS_OK)
         complain_error(value, &error);
-        return;
-    }
-    if ((field->minimum != 0 || field->maximum != 0) &&
-        (number < (double) field->minimum || number > (double) field->maximum)) {
-        yaml_complain(value->errors, value->node,
-                      "%s: %s is out of range, it must be from %" PRId64 " to %" PRId64, value->key,
-                      value->node->text, field->minimum, field->maximum);
-        return;
-    }
-    *(double *) value->target = number;
+    else if (want_range(value, number < minimum, maximum < number, ""))
+        *(double *) value->target = number;
 }
 
 static void read_rate(const struct value *value)
@@ -573,7 +568,8 @@ static void complain_param(struct yaml_errors *errors, const struct yaml_node *k
         words[count++] = params->name;
     words[count] = NULL;
     if (count == 0)
-        yaml_complain(errors, key, "unknown parameter %s: there are none", key->text);
+        yaml_complain(errors, key, "unknown parameter %s: no parameters are accepted here",
+                      key->text);
     else
         complain_unknown(errors, key, "parameter", words);
 }

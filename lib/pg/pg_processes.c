@@ -15,6 +15,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "lib/base/file.h"
 #include "lib/base/owned.h"
 
 enum { TITLE_SIZE = 1024 };
@@ -66,7 +67,7 @@ enum status pg_class_from_name(const char *name, enum pg_class *ret_class, struc
         }
         buffer_printf(&known, "%s%s", i == 0 ? "" : ", ", class_names[i]);
     }
-    error_set(err, STATUS_INVALID, "no class of PostgreSQL's processes is called \"%s\"", name);
+    error_set(err, STATUS_INVALID, "unknown PostgreSQL process class \"%s\"", name);
     error_hint(err, "Known classes: %s.", buffer_text(&known));
     return STATUS_INVALID;
 }
@@ -201,8 +202,7 @@ static bool read_title(pid_t pid, char title[TITLE_SIZE])
     char path[64];
 
     snprintf(path, sizeof path, "/proc/%d/cmdline", (int) pid);
-    OWNED_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t length = fd < 0 ? -1 : read(fd, title, TITLE_SIZE - 1);
+    ssize_t length = file_read_text(path, title, TITLE_SIZE);
     if (length <= 0)
         return false;
     while (length > 0 && title[length - 1] == '\0')
@@ -289,12 +289,12 @@ static enum status scan(struct search *search, struct error *err)
     OWNED_DIR DIR *proc = opendir("/proc");
 
     if (proc == NULL)
-        return error_system(err, "opening /proc");
+        return error_system(err, "could not open /proc");
     errno = 0;
     for (struct dirent *entry; (entry = readdir(proc)) != NULL; errno = 0)
         if (isdigit((unsigned char) entry->d_name[0]))
             consider(search, (pid_t) strtol(entry->d_name, NULL, 10));
-    return errno != 0 ? error_system(err, "reading /proc") : STATUS_OK;
+    return errno != 0 ? error_system(err, "could not read /proc") : STATUS_OK;
 }
 
 enum status pg_processes_list(struct arena *arena, const char *data_directory,
@@ -315,7 +315,7 @@ enum status pg_processes_list(struct arena *arena, const char *data_directory,
         return status;
     errno = problem;
     if (search.found.count == 0 && !sure) /* it may go by another name */
-        return error_system(err, "looking at the data directory %s", data_directory);
+        return error_system(err, "could not stat the data directory %s", data_directory);
     *ret_processes = search.found;
     return STATUS_OK;
 }

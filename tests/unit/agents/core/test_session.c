@@ -144,10 +144,10 @@ START_TEST(bad_values_are_refused)
     static const struct {
         const char *object, *member, *value, *says;
     } cases[] = {
-        {NULL, "run", "'../x'", "run '../x'"},
-        {NULL, "run", "''", "run ''"},
-        {NULL, "run", "'a/b'", "run 'a/b'"},
-        {NULL, "run", "'.hidden'", "run '.hidden'"},
+        {NULL, "run", "'../x'", "invalid run name '../x'"},
+        {NULL, "run", "''", "invalid run name ''"},
+        {NULL, "run", "'a/b'", "invalid run name 'a/b'"},
+        {NULL, "run", "'.hidden'", "invalid run name '.hidden'"},
         {NULL, "lease_ms", "10", "lease_ms 10"},
         {NULL, "lease_ms", "3600000", "lease_ms 3600000"},
         {NULL, "peers", "[]", "peers"},
@@ -161,7 +161,7 @@ START_TEST(bad_values_are_refused)
         {"database", "start", "[]", "start"},
         {"database", "start", "[1]", "start"},
         {"database", "ssl_root", "7", "ssl_root"},
-        {"endpoint", "hosts", "['n9']", "'n9' is no peer"},
+        {"endpoint", "hosts", "['n9']", "'n9' is not among the peers"},
         {"power", "off", "'shell command'", "off"},
         {"endpoint", "port", "'5000'", "endpoint"},
         {NULL, "ha", "{}", "may_restart"},
