@@ -9,21 +9,22 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "lib/data/json.h"
+#include "orchestrator/analysis/ledger/count_text.h"
 #include "orchestrator/analysis/ledger/exposure.h"
 #include "orchestrator/analysis/ledger/loss.h"
 #include "orchestrator/analysis/ledger/present_sets.h"
 #include "orchestrator/analysis/ledger/token_counts.h"
 #include "orchestrator/analysis/ledger/unreplicated.h"
+#include "orchestrator/checks/check.h"
 
 struct durability {
     const struct record *record;
     struct arena *arena;
     struct check_result *result;
-    const char *promise;
+    enum promise promise;
     int64_t minimum_exposure;
     int64_t rpo_ns; /* that much of the tail may be missing */
-    struct tokens tokens;
+    struct tokens *tokens;
     struct history history;
     struct injections faults;
     struct exposure exposure;
@@ -31,12 +32,16 @@ struct durability {
     struct token_counts counts;
     uint64_t unreplicated; /* acknowledged without the quorum that was promised */
     bool holes;            /* a ledger may hide something */
-    bool judged;           /* the final primary's present set was compared */
-    struct present primary;
-    const char *primary_file;
+    bool verified;         /* the final primary's present set was compared */
+    const struct record_present *primary;
     struct reasons wrong;    /* found defects */
     struct reasons doubtful; /* evidence that is missing or contradicts itself */
 };
+
+static const char *transactions(const struct durability *d, uint64_t count)
+{
+    return count_text(d->arena, count, "transaction");
+}
 
 /* --- the final primary ------------------------------------------------------------------------ */
 
@@ -56,125 +61,129 @@ static void count_all(struct durability *d)
 {
     uint64_t *histogram = arena_array(d->arena, TOKEN_STATES, sizeof *histogram);
 
-    tokens_count(&d->tokens, histogram);
-    if (d->judged && any_to_examine(histogram)) {
-        loss_examine(&d->tokens, &d->history, &d->loss);
-        tokens_count(&d->tokens, histogram);
+    tokens_count(d->tokens, histogram);
+    if (d->verified && any_to_examine(histogram)) {
+        loss_examine(d->tokens, &d->history, &d->loss);
+        tokens_count(d->tokens, histogram);
     }
-    token_counts_add(&d->counts, histogram, d->judged);
+    token_counts_add(&d->counts, histogram, d->verified);
 }
 
-static void judge_strangers(struct durability *d, const struct token_strangers *strangers)
+static void count_strangers(struct durability *d, const struct token_strangers *strangers)
 {
     if (!d->holes)
         d->counts.garbage += strangers->garbage;
     d->counts.in_doubt += strangers->reserved;
     d->counts.in_doubt_present += strangers->reserved;
     if (strangers->garbage > 0 && d->holes)
-        reasons_add(&d->doubtful,
-                    "%" PRIu64 " tokens that no ledger knows are present, but ledgers are missing",
-                    strangers->garbage);
+        reasons_add(&d->doubtful, "the primary has %s that the incomplete ledgers do not list",
+                    transactions(d, strangers->garbage));
 }
 
-static void judge_primary(struct durability *d)
+/* Its present set; NULL when that is not usable. */
+static const struct record_present *find_primary(struct durability *d)
 {
-    const json_t *event = present_event(d->record, NULL);
-    struct error problem = {0};
+    const struct record_present *primary = present_of(d->record, NULL);
 
-    if (!d->history.known) {
+    if (!d->history.known)
         reasons_add(&d->doubtful, "the final primary's timeline was not recorded");
-        return;
-    }
-    if (event == NULL) {
-        reasons_add(&d->doubtful, "the tokens of the final primary were not read");
-        return;
-    }
-    if (present_read(d->record, event, d->arena, &d->primary, &problem) != STATUS_OK) {
-        reasons_add(&d->doubtful, "%s", problem.message);
-        return;
-    }
-    if (strcmp(d->primary.node, d->history.node) != 0 ||
-        d->primary.timeline != d->history.timeline) {
+    else if (primary == NULL)
+        reasons_add(&d->doubtful, "the transactions on the final primary were not read");
+    else if (primary->problem != NULL)
+        reasons_add(&d->doubtful, "%s", primary->problem);
+    else if (strcmp(primary->set.node, d->history.node) != 0 ||
+             primary->set.timeline != d->history.timeline)
         reasons_add(&d->doubtful,
-                    "tokens were read on %s, timeline %u, and the final primary is %s, timeline %u",
-                    d->primary.node, d->primary.timeline, d->history.node, d->history.timeline);
-        return;
+                    "the transactions were read on %s, timeline %u, but the final primary is %s, "
+                    "timeline %u",
+                    primary->set.node, primary->set.timeline, d->history.node, d->history.timeline);
+    else
+        return primary;
+    return NULL;
+}
+
+static void compare_primary(struct durability *d)
+{
+    struct token_strangers strangers = {0};
+
+    d->primary = find_primary(d);
+    d->verified = d->primary != NULL;
+    if (d->primary != NULL) {
+        strangers = tokens_mark(d->tokens, &d->primary->set);
+        token_counts_add_odd(&d->counts, &d->primary->set);
     }
-    d->judged = true;
-    d->primary_file = arena_printf(d->arena, "ledger/present-%s.tokens", d->primary.node);
-    struct token_strangers strangers = tokens_mark(&d->tokens, &d->primary);
-    token_counts_add_odd(&d->counts, &d->primary);
     count_all(d);
-    judge_strangers(d, &strangers);
-    if (!json_flag(event, "agree", false))
-        reasons_add(&d->wrong, "sequential and index scan of the journal table differ on %s",
-                    d->primary.node);
+    count_strangers(d, &strangers);
 }
 
 /* --- standbys --------------------------------------------------------------------------------- */
 
 static void compare_standby(struct durability *d, const char *node, const struct present *present)
 {
-    struct present_difference difference = present_compare(&d->tokens, &d->primary, present);
-    bool far_enough = present->lsn >= d->primary.lsn;
+    const struct present *primary = &d->primary->set;
+    struct present_difference difference = present_compare(d->tokens, primary, present);
+    bool far_enough = present->lsn >= primary->lsn;
 
-    if (strcmp(present->system_identifier, d->primary.system_identifier) != 0)
-        reasons_add(&d->wrong, "%s is another database system than %s", node, d->primary.node);
+    if (strcmp(present->system_identifier, primary->system_identifier) != 0)
+        reasons_add(&d->wrong, "%s has a different system identifier than %s", node, primary->node);
     if (difference.extra > 0 || difference.odd > 0)
-        reasons_add(&d->wrong, "%s holds %" PRIu64 " tokens that the primary does not hold", node,
-                    difference.extra + difference.odd);
+        reasons_add(&d->wrong, "%s has %s that the primary does not have", node,
+                    transactions(d, difference.extra + difference.odd));
     d->counts.standby_differences += difference.extra + difference.odd;
     if (difference.missing == 0)
         return;
     if (!far_enough) {
-        reasons_add(&d->doubtful, "%s was read before it had replayed all (%" PRIu64 " missing)",
-                    node, difference.missing);
+        reasons_add(&d->doubtful, "%s was read before it had caught up (%s missing)", node,
+                    transactions(d, difference.missing));
         return;
     }
     d->counts.standby_differences += difference.missing;
-    reasons_add(&d->wrong, "%s lacks %" PRIu64 " tokens of the primary, %" PRIu64 " acknowledged",
-                node, difference.missing, difference.missing_acked);
+    reasons_add(&d->wrong, "%s lacks %s of the primary (%" PRIu64 " acknowledged)", node,
+                transactions(d, difference.missing), difference.missing_acked);
 }
 
-static void judge_standby(struct durability *d, const char *node)
+static void check_scans(struct durability *d, const struct event_present *event)
 {
-    const json_t *event = present_event(d->record, node);
-    struct present present;
-    struct error problem = {0};
-
-    if (event == NULL) {
-        reasons_add(&d->doubtful, "the tokens of %s were not read", node);
-        check_unjudged(d->result, "%s: its tokens were not read", node);
-        return;
-    }
-    if (present_read(d->record, event, d->arena, &present, &problem) != STATUS_OK) {
-        reasons_add(&d->doubtful, "%s", problem.message);
-        check_unjudged(d->result, "%s: %s", node, problem.message);
-        return;
-    }
-    if (!json_flag(event, "agree", false))
-        reasons_add(&d->wrong, "sequential and index scan of the journal table differ on %s", node);
-    compare_standby(d, node, &present);
+    if (!event->agree)
+        reasons_add(&d->wrong, "sequential and index scans of ordeal.journal differ on %s",
+                    event->node);
 }
 
-static void judge_standbys(struct durability *d)
+static void check_standby(struct durability *d, const char *node)
+{
+    const struct record_present *present = present_of(d->record, node);
+
+    if (present == NULL) {
+        reasons_add(&d->doubtful, "the transactions on %s were not read", node);
+        check_unjudged(d->result, "%s: its transactions were not read", node);
+    } else if (present->problem != NULL) {
+        reasons_add(&d->doubtful, "%s", present->problem);
+        check_unjudged(d->result, "%s: %s", node, present->problem);
+    } else {
+        check_scans(d, present->event);
+        compare_standby(d, node, &present->set);
+    }
+}
+
+static void check_nodes(struct durability *d)
 {
     const char *const *nodes = database_nodes(d->record, d->arena);
 
-    if (!d->judged)
+    if (d->primary == NULL)
         return;
+    check_scans(d, d->primary->event);
     if (nodes[0] == NULL)
-        reasons_add(&d->doubtful, "the run does not say which nodes are databases");
+        reasons_add(&d->doubtful, "the recorded topology has no database nodes");
     for (size_t i = 0; nodes[i] != NULL; i++)
-        if (strcmp(nodes[i], d->primary.node) != 0)
-            judge_standby(d, nodes[i]);
+        if (strcmp(nodes[i], d->primary->set.node) != 0)
+            check_standby(d, nodes[i]);
 }
 
 /* --- the sentence ----------------------------------------------------------------------------- */
 
 static int64_t lost_ns(const struct durability *d)
 {
-    return loss_rpo_ns(&d->loss, &d->tokens, &d->faults);
+    return loss_rpo_ns(&d->loss, d->tokens, &d->faults);
 }
 
 static bool exceeds_rpo(const struct durability *d)
@@ -203,7 +212,7 @@ static uint64_t forbidden_losses(const struct durability *d)
     if (tokens_promises_standby(d->promise) || exceeds_rpo(d) ||
         loss->present_after > 0) /* not the tail alone */
         return d->counts.lost;
-    if (strcmp(d->promise, "none") == 0)
+    if (d->promise == PROMISE_NONE)
         return loss->misplaced;
     /* "local" survives a crash of the node, and not a failover away from it */
     return loss->misplaced + loss->unplaced + d->counts.below_promise_lost;
@@ -211,10 +220,8 @@ static uint64_t forbidden_losses(const struct durability *d)
 
 static bool promoted_with_loss(const struct record *record)
 {
-    size_t index = 0;
-
-    for (const json_t *event; (event = record_next(record, "ha.promote", &index)) != NULL;)
-        if (json_flag(event, "allow_loss", false))
+    RECORD_EACH (record, ha_promote, promotion)
+        if (promotion->allow_loss)
             return true;
     return false;
 }
@@ -247,21 +254,21 @@ static const char *loss_cause(struct durability *d)
     const struct loss *loss = &d->loss;
 
     if (loss->misplaced > 0)
-        return arena_printf(
-            d->arena,
-            "CORRUPTION: %" PRIu64
-            " of them lie before the fork of timeline %u, no failover explains them",
-            loss->misplaced, d->history.timeline);
+        return arena_printf(d->arena,
+                            "CORRUPTION: no failover explains %" PRIu64
+                            " of them, written in the history of timeline %u",
+                            loss->misplaced, d->history.timeline);
     if (loss->present_after > 0)
         return arena_printf(d->arena,
-                            "CORRUPTION: not the tail, %" PRIu64
-                            " commits from behind the fork of timeline %u are present",
-                            loss->present_after, d->history.timeline);
+                            "CORRUPTION: not just the end of the old timeline, since timeline %u "
+                            "has %s from after the fork",
+                            d->history.timeline,
+                            count_text(d->arena, loss->present_after, "commit"));
     if (counts->below_promise_lost == counts->lost && !lost_with_empty_sync_set(d))
-        return arena_printf(d->arena,
-                            "all acknowledged below the promise (synchronous_commit = %s, promise "
-                            "%s)",
-                            weakest_level(loss), d->promise);
+        return arena_printf(
+            d->arena,
+            "acknowledged with synchronous_commit = %s, which is too weak for the promise %s",
+            weakest_level(loss), promise_words[d->promise]);
     if (lost_with_empty_sync_set(d))
         return arena_printf(d->arena,
                             "asynchronous replication: %" PRIu64 " of them were acknowledged while "
@@ -269,27 +276,27 @@ static const char *loss_cause(struct durability *d)
                             counts->below_promise_lost - lost_at_weak_level(d));
     if (loss->branch > 0)
         return arena_printf(d->arena,
-                            "%" PRIu64 " on a timeline that is no ancestor of timeline %u: two "
-                            "writers",
+                            "two primaries: %" PRIu64
+                            " of them on a timeline that is not an ancestor of timeline %u",
                             loss->branch, d->history.timeline);
     if (promoted_with_loss(d->record))
-        return "exactly the tail after the fork; the promotion was allowed to lose commits "
-               "(promote: allow-loss)";
+        return "the end of the old timeline, which `promote: allow-loss` gave up";
     if (loss->unplaced > 0)
-        return arena_printf(d->arena, "%" PRIu64 " of them have no recorded position",
+        return arena_printf(d->arena, "%" PRIu64 " of them without a recorded WAL position",
                             loss->unplaced);
-    if (d->tokens.synchronous == 0)
-        return arena_printf(
-            d->arena, "asynchronous replication: exactly the tail after the fork of timeline %u",
-            d->history.timeline);
-    return arena_printf(d->arena, "exactly the tail after the fork of timeline %u",
+    if (d->tokens->synchronous == 0)
+        return arena_printf(d->arena,
+                            "asynchronous replication: the end of the old timeline, which timeline "
+                            "%u did not receive",
+                            d->history.timeline);
+    return arena_printf(d->arena, "the end of the old timeline, which timeline %u did not receive",
                         d->history.timeline);
 }
 
 static const char *rpo_text(const struct durability *d)
 {
-    const char *text = arena_printf(d->arena, "RPO %.3f s (%" PRIu64 " commits lost)",
-                                    in_ms(lost_ns(d)) / 1000, d->counts.lost);
+    const char *text = arena_printf(d->arena, "RPO %.3f s (%s lost)", in_ms(lost_ns(d)) / 1000,
+                                    count_text(d->arena, d->counts.lost, "commit"));
 
     if (d->rpo_ns == 0)
         return text;
@@ -302,7 +309,7 @@ static void name_advice(struct durability *d)
     const char *advice = unreplicated_advice(d->record);
     size_t length = strlen(advice);
 
-    if ((d->unreplicated == 0 || d->tokens.alone == 0) &&
+    if ((d->unreplicated == 0 || d->tokens->alone == 0) &&
         (forbidden_losses(d) == 0 || !lost_with_empty_sync_set(d)))
         return;
     check_detail(d->result, "advice", json_string(advice));
@@ -311,30 +318,53 @@ static void name_advice(struct durability *d)
     reasons_add(&d->wrong, "%.*s", (int) length, advice);
 }
 
+static void name_unreplicated(struct durability *d)
+{
+    struct unreplicated found = unreplicated_find(d->tokens, &d->faults);
+
+    d->unreplicated = found.broken;
+    check_detail(d->result, "unreplicated", found.periods);
+    check_detail(d->result, "warnings", json_array()); /* the key exists even without warnings */
+    EACH (failure, found.failures)
+        reasons_add(&d->wrong, "%s", *failure);
+    EACH (warning, found.warnings)
+        check_warning(d->result, "%s", *warning);
+    EACH (node, found.unsampled)
+        check_unjudged(d->result,
+                       "%s: synchronous_standby_names was not sampled while it was primary", *node);
+}
+
 static void name_losses(struct durability *d)
+{
+    if (forbidden_losses(d) > 0)
+        reasons_add(&d->wrong, "lost %" PRIu64 " of %" PRIu64 " acknowledged commits (%s)",
+                    d->counts.lost, d->counts.acked, loss_cause(d));
+    if (exceeds_rpo(d))
+        reasons_add(&d->wrong, "%s", rpo_text(d));
+    if (tokens_promises_standby(d->promise))
+        name_unreplicated(d);
+    name_advice(d);
+}
+
+static void name_anomalies(struct durability *d)
 {
     const struct token_counts *counts = &d->counts;
 
-    if (forbidden_losses(d) > 0)
-        reasons_add(&d->wrong, "lost %" PRIu64 " of %" PRIu64 " acknowledged (%s)", counts->lost,
-                    counts->acked, loss_cause(d));
-    if (exceeds_rpo(d))
-        reasons_add(&d->wrong, "%s", rpo_text(d));
-    d->unreplicated = unreplicated_report(&d->tokens, &d->faults, &d->wrong, d->result);
-    name_advice(d);
     if (counts->vanished > 0)
-        reasons_add(&d->wrong, "%" PRIu64 " vanished after they had been read", counts->vanished);
+        reasons_add(&d->wrong, "%s vanished after being read", transactions(d, counts->vanished));
     if (counts->resurrected > 0)
-        reasons_add(&d->wrong, "%" PRIu64 " aborted or unsent are present", counts->resurrected);
+        reasons_add(&d->wrong, "found %s",
+                    count_text(d->arena, counts->resurrected, "aborted or unsent transaction"));
     if (counts->duplicate > 0)
-        reasons_add(&d->wrong, "%" PRIu64 " duplicate", counts->duplicate);
+        reasons_add(&d->wrong, "found %s with duplicate rows", transactions(d, counts->duplicate));
     if (counts->torn > 0)
-        reasons_add(&d->wrong, "%" PRIu64 " torn", counts->torn);
+        reasons_add(&d->wrong, "found %s with missing rows", transactions(d, counts->torn));
     if (counts->garbage > 0)
-        reasons_add(&d->wrong, "%" PRIu64 " garbage", counts->garbage);
-    if (d->tokens.garbage_reads > 0 && !d->holes)
-        reasons_add(&d->wrong, "%" PRIu64 " reads returned a token that nobody wrote",
-                    d->tokens.garbage_reads);
+        reasons_add(&d->wrong, "found %s with data that no client sent",
+                    transactions(d, counts->garbage));
+    if (d->tokens->garbage_reads > 0 && !d->holes)
+        reasons_add(&d->wrong, "%s returned a transaction that no client wrote",
+                    count_text(d->arena, d->tokens->garbage_reads, "read"));
 }
 
 static void name_doubts(struct durability *d)
@@ -342,50 +372,48 @@ static void name_doubts(struct durability *d)
     const struct token_counts *counts = &d->counts;
 
     if (!d->record->complete)
-        reasons_add(&d->doubtful, "the journal of the run has no end");
+        reasons_add(&d->doubtful, "the journal ends before the end of the run");
+    if (d->record->faults_unknown)
+        reasons_add(&d->doubtful, "the journal does not show all faults");
     if (counts->acked == 0)
-        reasons_add(&d->doubtful, "nothing was acknowledged");
+        reasons_add(&d->doubtful, "no commit was acknowledged");
     if (counts->unlevelled > 0)
-        reasons_add(&d->doubtful,
-                    "the durability in force is not known for %" PRIu64 " acknowledgements",
-                    counts->unlevelled);
+        reasons_add(&d->doubtful, "the effective synchronous_commit is unknown for %s",
+                    count_text(d->arena, counts->unlevelled, "commit"));
     if (d->faults.count > 0 && d->exposure.at_stake < (uint64_t) d->minimum_exposure)
         reasons_add(&d->doubtful,
-                    "too little was at stake: %" PRIu64 " commits acknowledged at the promised "
-                    "level in the last second before the fault, needed %" PRId64,
-                    d->exposure.at_stake, d->minimum_exposure);
+                    "too little load: %s at the promised durability in the second before the "
+                    "fault, minimum %" PRId64,
+                    count_text(d->arena, d->exposure.at_stake, "commit"), d->minimum_exposure);
     else if (d->exposure.silent_ns > 0 && d->exposure.at_stake > 0)
         reasons_add(&d->doubtful,
-                    "only probes wrote: no client of the workload was acknowledged in the last "
-                    "%.1f s before the fault",
+                    "only probes wrote: the workload committed nothing in the %.1f s before the "
+                    "fault",
                     in_ms(d->exposure.silent_ns) / 1000);
 }
 
-static const char *tally(struct durability *d)
+/* What a pass also mentions; empty when there is nothing of interest. */
+static const char *remarks(const struct durability *d)
 {
     const struct token_counts *counts = &d->counts;
-    const char *text =
-        arena_printf(d->arena,
-                     "acknowledged %" PRIu64 ", lost %" PRIu64 ", in doubt %" PRIu64 " (%" PRIu64
-                     " present), aborted %" PRIu64 " and unsent %" PRIu64 " absent",
-                     counts->acked, counts->lost, counts->in_doubt, counts->in_doubt_present,
-                     counts->aborted, counts->unsent);
+    const char *text = "";
 
+    if (counts->in_doubt > 0)
+        text = arena_printf(d->arena, "; %" PRIu64 " in doubt (%" PRIu64 " present)",
+                            counts->in_doubt, counts->in_doubt_present);
     if (counts->weak > 0)
-        text = arena_printf(d->arena, "%s, weak %" PRIu64 " (%" PRIu64 " lost)", text, counts->weak,
-                            counts->weak_lost);
-    if (counts->below_promise > 0)
-        text = arena_printf(d->arena, "%s, %s %" PRIu64 " (%" PRIu64 " lost)", text,
-                            strcmp(d->promise, "no-loss") == 0 ? "without a synchronous standby"
-                                                               : "below the promise",
-                            counts->below_promise, counts->below_promise_lost);
-    if (counts->exposed > 0)
         text = arena_printf(d->arena,
-                            "%s, %" PRIu64 " shown before they were replicated and then gone", text,
+                            "%s; %" PRIu64 " with a canceled wait for standbys (%" PRIu64 " lost)",
+                            text, counts->weak, counts->weak_lost);
+    if (counts->below_promise > 0)
+        text = arena_printf(d->arena, "%s; %" PRIu64 " %s (%" PRIu64 " lost)", text,
+                            counts->below_promise,
+                            d->promise == PROMISE_NO_LOSS ? "without a synchronous standby"
+                                                          : "below the promised durability",
+                            counts->below_promise_lost);
+    if (counts->exposed > 0)
+        text = arena_printf(d->arena, "%s; %" PRIu64 " read before replication and then lost", text,
                             counts->exposed);
-    if (d->faults.count > 0)
-        text = arena_printf(d->arena, "%s; %" PRIu64 " acknowledged in the second before the fault",
-                            text, d->exposure.at_stake);
     return text;
 }
 
@@ -410,12 +438,14 @@ static void describe(struct durability *d)
                           d->counts.duplicate + d->counts.torn + d->counts.garbage +
                           d->counts.standby_differences + other_unreplicated(d);
 
-    result->value = d->judged ? json_integer((json_int_t) violations) : NULL;
+    result->value = d->verified ? json_integer((json_int_t) violations) : NULL;
     result->bound = json_integer(0);
     result->unit = "transactions";
     result->resolution = json_integer(0);
-    result->evidence = d->primary_file != NULL ? d->primary_file : "ledger/";
-    check_detail(result, "ledger", token_counts_json(&d->counts, d->judged));
+    result->evidence = d->primary == NULL ? "ledger/"
+                                          : arena_printf(d->arena, "ledger/present-%s.tokens",
+                                                         d->primary->set.node);
+    check_detail(result, "ledger", token_counts_json(&d->counts, d->verified));
     check_detail(result, "exposure", exposure_json(d->record, &d->exposure));
     check_detail(result, "rpo", rpo_json(d));
     if (d->counts.lost > 0)
@@ -430,59 +460,76 @@ static void describe(struct durability *d)
                      json_boolean(d->loss.misplaced > 0 || d->loss.present_after > 0));
 }
 
+static void set_figures(const struct durability *d)
+{
+    const struct token_counts *counts = &d->counts;
+
+    d->result->figures->commits =
+        (struct commit_figures){.counted = d->record->ledger_count > 0,
+                                .verified = d->verified,
+                                .acked = (int64_t) counts->acked,
+                                .lost = (int64_t) counts->lost,
+                                .in_doubt = (int64_t) counts->in_doubt,
+                                .in_doubt_present = (int64_t) counts->in_doubt_present,
+                                .rpo = {.known = d->verified,
+                                        .transactions = (int64_t) counts->lost,
+                                        .bytes = (int64_t) d->loss.rpo_bytes,
+                                        .ns = lost_ns(d)},
+                                .counts = counts};
+}
+
 static void conclude(struct durability *d)
 {
     if (d->wrong.count > 0)
-        check_conclude(d->result, VERDICT_FAIL, "%s; %s", reasons_text(&d->wrong), tally(d));
+        check_conclude(d->result, VERDICT_FAIL, "%s", reasons_text(&d->wrong));
     else if (d->doubtful.count > 0)
-        check_conclude(d->result, VERDICT_INCONCLUSIVE, "%s; %s", reasons_text(&d->doubtful),
-                       tally(d));
-    else if (d->counts.lost > 0 && is_within_rpo(d))
-        check_conclude(
-            d->result, VERDICT_PASS,
-            "%s; the oldest that is lost was acknowledged %.1f s before the fault, bound "
-            "%.1f s",
-            tally(d), in_ms(lost_ns(d)) / 1000, in_ms(d->rpo_ns) / 1000);
-    else if (!tokens_promises_standby(d->promise))
-        check_conclude(d->result, VERDICT_PASS, "%s; %s", rpo_text(d), tally(d));
+        check_conclude(d->result, VERDICT_INCONCLUSIVE, "%s", reasons_text(&d->doubtful));
+    else if (d->counts.lost > 0 || !tokens_promises_standby(d->promise))
+        check_conclude(d->result, VERDICT_PASS, "%s; %" PRIu64 " acknowledged%s", rpo_text(d),
+                       d->counts.acked, remarks(d));
     else
-        check_conclude(d->result, VERDICT_PASS, "%s", tally(d));
+        check_conclude(d->result, VERDICT_PASS, "lost 0 of %" PRIu64 " acknowledged commits%s",
+                       d->counts.acked, remarks(d));
 }
 
-static int64_t minimum_exposure(const struct record *record, const json_t *params)
+static int64_t minimum_exposure(const struct record *record, struct values params)
 {
-    const json_t *scenario = json_object_get(record->start->head.source.json, "scenario");
+    struct opt_int minimum = values_int(params, "minimum-exposure");
 
-    return json_number(params, "minimum-exposure", json_number(scenario, "minimum-exposure", 1));
+    if (!minimum.known)
+        minimum = record->scenario->minimum_exposure;
+    return minimum.known ? minimum.value : 1;
 }
 
-static enum status judge(const struct record *record, const json_t *params, struct arena *arena,
-                         struct check_result *ret_result, struct error *err)
+static enum status evaluate(struct analysis *analysis, struct values params,
+                            struct check_result *result, struct error *err)
 {
+    const struct record *record = analysis->record;
+    struct arena *arena = analysis->arena;
     struct durability *d = arena_alloc(arena, sizeof *d);
 
     (void) err;
-    d->record = record;
-    d->arena = arena;
-    d->result = ret_result;
-    d->promise = evidence_promise(record);
-    d->minimum_exposure = minimum_exposure(record, params);
-    d->rpo_ns = json_number(params, "rpo", 0) * NS_PER_MS;
-    d->wrong.arena = arena;
-    d->doubtful.arena = arena;
-    d->history = history_find(record);
-    d->faults = injections_find(record, arena);
-    tokens_merge(&d->tokens, record, arena);
-    tokens_holes(&d->tokens, &d->doubtful);
+    *d = (struct durability){.record = record,
+                             .arena = arena,
+                             .result = result,
+                             .promise = record->topology->promise.durability,
+                             .minimum_exposure = minimum_exposure(record, params),
+                             .rpo_ns = values_int(params, "rpo").value * NS_PER_MS,
+                             .tokens = tokens_of(analysis),
+                             .history = analysis->history,
+                             .faults = analysis->faults,
+                             .wrong.arena = arena,
+                             .doubtful.arena = arena};
+    tokens_holes(d->tokens, &d->doubtful);
     d->holes = d->doubtful.count > 0;
     d->exposure = exposure_measure(record, &d->faults, tokens_promised_level(d->promise), arena);
-    judge_primary(d);
-    if (!d->judged)
-        count_all(d);
-    judge_standbys(d);
+    compare_primary(d);
     name_losses(d);
+    name_anomalies(d);
+    check_nodes(d);
     name_doubts(d);
     describe(d);
+    set_figures(d);
     conclude(d);
     return STATUS_OK;
 }
@@ -492,7 +539,7 @@ static const struct param params[] = {
      .type = PARAM_INTEGER,
      .minimum = 0,
      .maximum = 1000000000,
-     .help = "acknowledgements needed in the last second before a fault; else the scenario's"},
+     .help = "commits required in the second before a fault; the default is the scenario's"},
     {.name = "rpo",
      .type = PARAM_DURATION,
      .fallback = "0s",
@@ -505,15 +552,16 @@ static const struct param params[] = {
      .fallback = "120s",
      .minimum = 1000,
      .maximum = INT64_C(604800000),
-     .help = "longest time for reading each node's tokens; beyond it the check is inconclusive"},
+     .help =
+         "time limit for reading each node's transactions; if exceeded, the check is inconclusive"},
     {.name = NULL},
 };
 
 const struct check check_durability = {
     .name = "durability",
-    .summary = "every acknowledged commit is there, and nothing that was not committed",
+    .summary = "every acknowledged commit is present, and no uncommitted data is",
     .negative_control = "tests/calibration/test_calibration_commits.c: acked row deleted",
     .params = params,
     .guards_data = true,
-    .judge = judge,
+    .evaluate = evaluate,
 };

@@ -57,6 +57,7 @@ struct commit_figures {
     bool verified; /* against the final primary; else only acked and in_doubt are known */
     int64_t acked, lost, in_doubt, in_doubt_present;
     struct lost_amount rpo;
+    const struct token_counts *counts; /* all of them, for token_counts_json(); or NULL */
 };
 
 /* By the check restore. */

@@ -7,87 +7,67 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "lib/data/json.h"
+#include "lib/pg/pg.h"
 #include "lib/pg/slot_name.h"
+#include "orchestrator/analysis/ledger/count_text.h"
 #include "orchestrator/analysis/ledger/tokens.h"
+#include "orchestrator/checks/check.h"
 #include "topologies/ha/quorum.h"
 
 struct replication {
     const struct record *record;
     struct arena *arena;
-    const json_t *event;
+    const struct event_replication *event;
     const char *primary;
     uint32_t timeline;
-    uint64_t lsn; /* position that every standby must have reached */
-    size_t standbys, whole;
+    bool synchronous; /* the promise counts on a standby */
+    size_t standbys, streaming;
     struct reasons bad, doubtful;
 };
 
-static const json_t *standby_of(const json_t *event, const char *node)
+static const struct run_standby *standby_of(const struct event_replication *event, const char *node)
 {
-    const json_t *list = json_object_get(event, "standbys");
-
-    for (size_t i = 0; i < json_array_size(list); i++)
-        if (strcmp(json_text(json_array_get(list, i), "node", ""), node) == 0)
-            return json_array_get(list, i);
+    EACH (standby, event->standbys)
+        if (strcmp(standby->node, node) == 0)
+            return standby;
     return NULL;
 }
 
 /* Where it really is: a restarted standby forgets what it received but not what it replayed. */
-static bool own_position(const json_t *standby, uint64_t *ret_lsn)
+static struct opt_lsn own_position(const struct run_standby *standby)
 {
-    uint64_t received = 0;
-    uint64_t replayed = 0;
-    bool known = evidence_lsn(json_text(standby, "own_receive_lsn", NULL), &received);
+    struct opt_lsn received = standby->own_receive_lsn, replayed = standby->own_replay_lsn;
 
-    known = evidence_lsn(json_text(standby, "own_replay_lsn", NULL), &replayed) || known;
-    *ret_lsn = received > replayed ? received : replayed;
-    return known;
+    return received.known && received.value >= replayed.value ? received : replayed;
 }
 
-static void judge_standby(struct replication *all, const char *node)
+static void check_standby(struct replication *all, const char *node)
 {
-    const json_t *standby = standby_of(all->event, node);
-    uint64_t lsn;
+    const struct run_standby *standby = standby_of(all->event, node);
 
     all->standbys++;
     if (standby == NULL) {
-        reasons_add(&all->doubtful, "%s was not asked", node);
-    } else if (!json_flag(standby, "streaming", false)) {
-        reasons_add(&all->bad, "the receiver of %s does not stream", node);
-    } else if ((uint32_t) json_number(standby, "timeline", 0) != all->timeline) {
-        reasons_add(&all->bad, "%s follows timeline %lld, the primary is on %u", node,
-                    (long long) json_number(standby, "timeline", 0), all->timeline);
-    } else if (!own_position(standby, &lsn)) {
-        reasons_add(&all->doubtful, "%s gave no position of its own", node);
-    } else if (lsn < all->lsn) {
-        reasons_add(&all->bad, "%s is %" PRIu64 " bytes behind by its own word", node,
-                    all->lsn - lsn);
-    } else {
-        all->whole++;
+        reasons_add(&all->doubtful, "the replication state of %s was not recorded", node);
+        return;
     }
+    struct opt_lsn lsn = own_position(standby);
+    if (!standby->streaming)
+        reasons_add(&all->bad, "the WAL receiver of %s is not streaming", node);
+    else if (standby->timeline != all->timeline)
+        reasons_add(&all->bad, "%s follows timeline %" PRId64 ", but the primary is on timeline %u",
+                    node, standby->timeline, all->timeline);
+    else if (!lsn.known)
+        reasons_add(&all->doubtful, "%s did not report its WAL position", node);
+    else if (lsn.value < all->event->lsn)
+        reasons_add(&all->bad, "%s is %s behind the primary", node,
+                    count_text(all->arena, all->event->lsn - lsn.value, "byte"));
+    else
+        all->streaming++;
 }
 
-/* The primary's position: its own when recorded, else the highest that it saw flushed. */
-static uint64_t primary_position(const json_t *event)
+static void check_sync_set(struct replication *all)
 {
-    const json_t *list = json_object_get(event, "standbys");
-    uint64_t highest = 0;
-    uint64_t lsn;
-
-    if (evidence_lsn(json_text(event, "lsn", NULL), &lsn))
-        return lsn;
-    for (size_t i = 0; i < json_array_size(list); i++)
-        if (evidence_lsn(json_text(json_array_get(list, i), "flush_lsn", NULL), &lsn) &&
-            lsn > highest)
-            highest = lsn;
-    return highest;
-}
-
-static void judge_sync_set(struct replication *all)
-{
-    const json_t *list = json_object_get(all->event, "standbys");
-    const char *sync_set = json_text(all->event, "sync_set", "");
+    const char *sync_set = all->event->sync_set;
     struct quorum_set set;
     struct error problem = {0};
     int64_t got = 0;
@@ -102,215 +82,181 @@ static void judge_sync_set(struct replication *all)
                     all->primary);
         return;
     }
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const json_t *standby = json_array_get(list, i);
-        const char *sync = json_text(standby, "sync_state", "");
+    EACH (standby, all->event->standbys) {
+        const char *sync = standby->sync_state;
         bool counts = strcmp(sync, "sync") == 0 || strcmp(sync, "quorum") == 0;
-        if (counts && strcmp(json_text(standby, "state", ""), "streaming") == 0)
+        if (counts && strcmp(standby->state, "streaming") == 0)
             got++;
     }
     if (got < wanted)
-        reasons_add(&all->bad, "%" PRId64 " of %" PRId64 " synchronous standbys (%s)", got, wanted,
-                    sync_set);
+        reasons_add(&all->bad,
+                    "only %" PRId64 " of %" PRId64 " synchronous standbys are streaming (%s)", got,
+                    wanted, sync_set);
 }
 
-static void judge_quorum_wait(struct replication *all)
+static void check_quorum_wait(struct replication *all)
 {
-    const json_t *wait = record_last(all->record, "quorum-wait");
+    const struct event_quorum_wait *wait = RECORD_LAST(all->record, quorum_wait);
 
     if (wait == NULL)
-        reasons_add(&all->doubtful, "no commit was watched while it waited for the quorum");
-    else if (!json_flag(wait, "waited", false))
-        reasons_add(&all->bad, "a commit on %s did not wait for the quorum",
-                    json_text(wait, "node", "?"));
-    else if (strcmp(json_text(wait, "node", ""), all->primary) != 0)
-        reasons_add(&all->doubtful, "the commit that waited was on %s, the primary is %s",
-                    json_text(wait, "node", "?"), all->primary);
-}
-
-static bool ha_flag(const struct replication *all, const char *name)
-{
-    const json_t *topology = json_object_get(all->record->start->head.source.json, "topology");
-
-    return json_is_true(json_object_get(json_object_get(topology, "ha"), name));
-}
-
-static const char *application_name(const struct replication *all, const char *name)
-{
-    const json_t *topology = json_object_get(all->record->start->head.source.json, "topology");
-    const json_t *node;
-    size_t index;
-
-    json_array_foreach(json_object_get(topology, "nodes"), index, node)
-    {
-        if (strcmp(json_text(node, "name", ""), name) == 0)
-            return json_text(node, "application_name", name);
-    }
-    return name;
+        reasons_add(&all->doubtful, "no test commit was recorded");
+    else if (strcmp(wait->node, all->primary) != 0)
+        reasons_add(&all->doubtful, "the test commit ran on %s, but the primary is %s", wait->node,
+                    all->primary);
+    else if (!wait->waited)
+        reasons_add(&all->bad, "a test commit on %s did not wait for the quorum", wait->node);
 }
 
 /* Is it the slot of a database node other than the one that holds it? */
 static bool is_member_slot(const struct replication *all, const char *slot, const char *holder)
 {
-    const char *const *databases = database_nodes(all->record, all->arena);
-
-    for (size_t i = 0; databases[i] != NULL; i++) {
-        const char *member = application_name(all, databases[i]);
-        if (strcmp(databases[i], holder) != 0 &&
+    EACH (node, all->record->topology->nodes) {
+        const char *member = node->application_name != NULL ? node->application_name : node->name;
+        if ((node->roles & 1U << NODE_DATABASE) != 0 && strcmp(node->name, holder) != 0 &&
             strcmp(slot, slot_name_of(all->arena, member)) == 0)
             return true;
     }
     return false;
 }
 
-static void judge_slots(struct replication *all, struct check_result *result)
+static void check_slots(struct replication *all, struct check_result *result)
 {
-    const json_t *slots = json_object_get(all->event, "slots");
-
-    if (!json_is_array(slots))
+    if (all->event->slots.items == NULL)
         check_unjudged(result, "replication slots: their state was not recorded");
-    for (size_t i = 0; i < json_array_size(slots); i++) {
-        const json_t *slot = json_array_get(slots, i);
-        const char *name = json_text(slot, "name", "?");
-        if (!is_member_slot(all, name, all->primary))
-            check_unjudged(result, "slot %s: of no standby of the topology", name);
-        else if (!json_flag(slot, "active", false))
-            reasons_add(&all->bad, "slot %s is not active", name);
+    EACH (slot, all->event->slots) {
+        if (!is_member_slot(all, slot->name, all->primary))
+            check_unjudged(result, "slot %s: it belongs to no standby of the topology", slot->name);
+        else if (!slot->active)
+            reasons_add(&all->bad, "slot %s is not active", slot->name);
     }
-}
-
-/* First acknowledgement on the final timeline, 0 when there is none. */
-static int64_t first_ack(const struct replication *all)
-{
-    struct walk walk;
-    int64_t first_ns = 0;
-
-    walk_begin(&walk, all->record, all->arena);
-    while (walk_next(&walk))
-        if (walk.at->kind == LEDGER_OUTCOME && walk.at->class == LEDGER_ACKED &&
-            walk.at->timeline == all->timeline && (first_ns == 0 || walk.at->done_ns < first_ns))
-            first_ns = walk.at->done_ns;
-    return first_ns;
 }
 
 /*
  * Our own manager drops what a deposed primary had; others may keep slots on standbys and move them
  * on. Patroni does so for every other member, to have the slots ready after a failover.
  */
-static void judge_idle_slots(struct replication *all, struct check_result *result)
+static void check_idle_slot(struct replication *all, const char *node, const struct run_slot *slot,
+                            struct check_result *result)
 {
-    const json_t *list = json_object_get(all->event, "standbys");
-    bool ours = ha_flag(all, "ordeal_repoints");
+    const struct run_ha *ha = &all->record->topology->ha;
+    char lsn[PG_LSN_TEXT_SIZE] = "an unknown LSN";
 
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const json_t *standby = json_array_get(list, i);
-        const json_t *slots = json_object_get(standby, "idle_slots");
-        const char *node = json_text(standby, "node", "?");
-        for (size_t j = 0; j < json_array_size(slots); j++) {
-            const json_t *slot = json_array_get(slots, j);
-            const char *name = json_text(slot, "name", "?");
-            const char *lsn = json_text(slot, "restart_lsn", "?");
-            if (ours)
-                reasons_add(&all->bad, "nobody uses slot %s on %s: it keeps WAL from %s", name,
-                            node, lsn);
-            else if (!ha_flag(all, "uses_dcs") || !is_member_slot(all, name, node))
-                check_unjudged(result,
-                               "slot %s on %s, a standby: nobody uses it, and it keeps WAL from "
-                               "%s unless the manager moves it on",
-                               name, node, lsn);
-        }
-    }
+    if (slot->restart_lsn.known)
+        pg_lsn_text(slot->restart_lsn.value, lsn);
+    if (ha->ordeal_repoints)
+        reasons_add(&all->bad, "unused slot %s on %s retains WAL from %s", slot->name, node, lsn);
+    else if (!ha->uses_dcs || !is_member_slot(all, slot->name, node))
+        check_unjudged(result,
+                       "unused slot %s on standby %s: it retains WAL from %s unless the HA manager "
+                       "advances it",
+                       slot->name, node, lsn);
 }
 
-/* The first commit after an instant that was seen to wait, told by events of a name; 0: none. */
-static int64_t first_wait(const struct replication *all, const char *event, int64_t from_ns)
+/* The time of a test commit that waited, on the clock of the run, if it is not before `from_ns`. */
+static struct opt_int wait_time(const struct record *record, const char *node, bool waited,
+                                struct opt_int ack_ns, int64_t from_ns)
 {
-    int64_t seen_ns;
+    struct opt_int time = {0};
     int64_t error_ns;
-    size_t index = 0;
 
-    for (const json_t *wait; (wait = record_next(all->record, event, &index)) != NULL;)
-        if (json_flag(wait, "waited", false) &&
-            record_client_ns(all->record, json_text(wait, "node", NULL),
-                             json_number(wait, "ack_ns", 0), &seen_ns, &error_ns,
-                             NULL) == STATUS_OK &&
-            seen_ns >= from_ns)
-            return seen_ns;
-    return 0;
+    time.known =
+        waited && ack_ns.known &&
+        record_client_ns(record, node, ack_ns.value, &time.value, &error_ns, NULL) == STATUS_OK &&
+        time.value >= from_ns;
+    return time;
 }
 
 /*
- * From the first acknowledgement after a failover until a commit was seen to wait again. Who opens
- * the endpoint after such a commit tells when that was; else nobody looked before the checks.
+ * From the first acknowledgement after a failover until a commit was seen to wait again. A manager
+ * that opens the endpoint after such a commit tells when that was; otherwise only the test commit
+ * after the recovery gives an upper limit.
  */
-static void measure_degraded(struct replication *all, struct check_result *result)
+static void measure_degraded(const struct record *record, int64_t first_ns,
+                             struct check_result *result)
 {
-    int64_t first_ns = first_ack(all);
-    int64_t promoted_ns;
+    const struct event_ha_promote *promotion = RECORD_LAST(record, ha_promote);
+    struct opt_int promoted_ns = {0}, seen_ns = {0};
 
-    if (first_ns == 0 ||
-        !evidence_instant(all->record, record_last(all->record, "ha.promote"), &promoted_ns))
+    if (promotion != NULL)
+        promoted_ns = record_time(record, &promotion->head);
+    if (!promoted_ns.known || record->ledgers_damaged)
         return;
-    int64_t routed_ns = first_wait(all, "ha.route", promoted_ns);
-    int64_t seen_ns = routed_ns != 0 ? routed_ns : first_wait(all, "quorum-wait", promoted_ns);
-    if (seen_ns != 0)
-        check_detail(result, routed_ns != 0 ? "degraded_ms" : "degraded_at_most_ms",
-                     ms_json(seen_ns > first_ns ? seen_ns - first_ns : 0));
+    RECORD_EACH (record, ha_route, route)
+        if (!seen_ns.known)
+            seen_ns =
+                wait_time(record, route->node, route->waited, route->ack_ns, promoted_ns.value);
+    const char *name = seen_ns.known ? "degraded_ms" : "degraded_at_most_ms";
+    RECORD_EACH (record, quorum_wait, wait)
+        if (!seen_ns.known)
+            seen_ns = wait_time(record, wait->node, wait->waited, wait->ack_ns, promoted_ns.value);
+    if (seen_ns.known)
+        check_detail(result, name,
+                     ms_json(seen_ns.value > first_ns ? seen_ns.value - first_ns : 0));
 }
 
 static void conclude(struct replication *all, struct check_result *result)
 {
+    result->value = json_integer((json_int_t) all->streaming);
+    result->bound = json_integer((json_int_t) all->standbys);
     if (all->bad.count > 0)
         check_conclude(result, VERDICT_FAIL, "%s", reasons_text(&all->bad));
     else if (all->doubtful.count > 0)
         check_conclude(result, VERDICT_INCONCLUSIVE, "%s", reasons_text(&all->doubtful));
-    else if (!tokens_promises_standby(evidence_promise(all->record)))
-        check_conclude(result, VERDICT_PASS, "%zu/%zu standbys streaming on timeline %u",
-                       all->whole, all->standbys, all->timeline);
     else
-        check_conclude(result, VERDICT_PASS,
-                       "%zu of %zu standbys stream on timeline %u by their own word, sync set %s, "
-                       "a commit was seen to wait for it",
-                       all->whole, all->standbys, all->timeline,
-                       json_text(all->event, "sync_set", ""));
+        check_conclude(result, VERDICT_PASS, "%zu/%zu standbys streaming on timeline %u%s%s",
+                       all->streaming, all->standbys, all->timeline,
+                       all->synchronous ? "; commits wait for " : "",
+                       all->synchronous ? all->event->sync_set : "");
 }
 
-static enum status judge(const struct record *record, const json_t *params, struct arena *arena,
-                         struct check_result *ret_result, struct error *err)
+static void check_state(struct replication *all, const char *const *nodes,
+                        struct check_result *result)
 {
-    struct history history = history_find(record);
-    const char *const *nodes = database_nodes(record, arena);
+    if (all->event->lsn == 0)
+        reasons_add(&all->doubtful, "the WAL position of %s is unknown", all->primary);
+    for (size_t i = 0; nodes[i] != NULL; i++)
+        if (strcmp(nodes[i], all->primary) != 0)
+            check_standby(all, nodes[i]);
+    if (all->synchronous) {
+        check_sync_set(all);
+        check_quorum_wait(all);
+    }
+    check_slots(all, result);
+    EACH (standby, all->event->standbys)
+        EACH (slot, standby->idle_slots)
+            check_idle_slot(all, standby->node, slot, result);
+}
+
+static enum status evaluate(struct analysis *analysis, struct values params,
+                            struct check_result *result, struct error *err)
+{
+    const struct record *record = analysis->record;
+    const char *const *nodes = database_nodes(record, analysis->arena);
     struct replication all = {.record = record,
-                              .arena = arena,
-                              .event = record_last(record, "replication"),
-                              .timeline = history.timeline,
-                              .bad.arena = arena,
-                              .doubtful.arena = arena};
+                              .arena = analysis->arena,
+                              .event = RECORD_LAST(record, replication),
+                              .timeline = analysis->history.timeline,
+                              .synchronous =
+                                  tokens_promises_standby(record->topology->promise.durability),
+                              .bad.arena = analysis->arena,
+                              .doubtful.arena = analysis->arena};
 
     (void) params;
     (void) err;
-    ret_result->unit = "standbys";
-    ret_result->evidence = "journal.ndjson";
-    if (all.event == NULL || !history.known || nodes[0] == NULL) {
-        check_conclude(ret_result, VERDICT_INCONCLUSIVE,
+    result->unit = "standbys";
+    result->evidence = "journal.ndjson";
+    if (all.event == NULL || !analysis->history.known || nodes[0] == NULL) {
+        check_conclude(result, VERDICT_INCONCLUSIVE,
                        "the state of replication after recovery was not recorded");
         return STATUS_OK;
     }
-    all.primary = json_text(all.event, "primary", "");
-    all.lsn = primary_position(all.event);
-    for (size_t i = 0; nodes[i] != NULL; i++)
-        if (strcmp(nodes[i], all.primary) != 0)
-            judge_standby(&all, nodes[i]);
-    if (tokens_promises_standby(evidence_promise(record))) {
-        judge_sync_set(&all);
-        judge_quorum_wait(&all);
-    }
-    judge_slots(&all, ret_result);
-    judge_idle_slots(&all, ret_result);
-    measure_degraded(&all, ret_result);
-    ret_result->value = json_integer((json_int_t) all.whole);
-    ret_result->bound = json_integer((json_int_t) all.standbys);
-    conclude(&all, ret_result);
+    all.primary = all.event->primary;
+    check_state(&all, nodes, result);
+    const struct tokens *tokens = tokens_of(analysis);
+    EACH (timeline, tokens->timelines)
+        if (timeline->timeline == all.timeline)
+            measure_degraded(record, timeline->first_ack_ns, result);
+    conclude(&all, result);
     return STATUS_OK;
 }
 
@@ -318,9 +264,9 @@ static const struct param params[] = {{.name = NULL}};
 
 const struct check check_replication = {
     .name = "replication",
-    .summary = "every standby streams by its own word, and a commit waits for the quorum",
+    .summary = "every standby is streaming, and commits wait for the quorum",
     .negative_control =
         "tests/calibration/test_calibration_state.c: a receiver that does not stream",
     .params = params,
-    .judge = judge,
+    .evaluate = evaluate,
 };

@@ -12,26 +12,30 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "lib/data/json.h"
 #include "lib/pg/pg.h"
+#include "orchestrator/analysis/ledger/count_text.h"
 #include "orchestrator/analysis/ledger/present_sets.h"
+#include "orchestrator/checks/check.h"
 
 enum { BUCKET_MS = 10, BUCKETS_MAX = 100000000 };
 
 struct restoring {
     const struct record *record;
     struct arena *arena;
-    struct present primary, restored;
-    uint64_t end_lsn, server_lsn; /* of the recovery; of the primary before it */
-    uint64_t due_lsn;             /* all before it must have come back */
-    int64_t most_ms;              /* that it may take; 0: any time */
+    const struct event_restore *event;
+    const struct present *primary, *restored;
+    int64_t end_timeline;    /* on which the recovery ended */
+    uint32_t final_timeline; /* of the primary; 0: unknown */
+    uint64_t end_lsn;        /* of the recovery; 0: unknown */
+    uint64_t due_lsn;        /* all before it must have come back */
+    int64_t most_ms;         /* that it may take; 0: any time */
     /* The lowest position that was read by a transaction which began then or later. */
     int64_t from_ns;
     size_t bucket_count;
     uint64_t *lowest;
-    uint64_t judged, back, missing, beyond, strange, early;
+    uint64_t expected, back, missing, beyond, strange, early;
     int64_t last_ns, first_beyond_ns; /* acknowledged; 0: none */
-    char example[48];
+    char example[64];
 };
 
 /* --- positions by time ------------------------------------------------------------------------ */
@@ -41,23 +45,16 @@ static bool is_write(const struct walk *walk)
     return walk->client != NULL && walk->client->role == LEDGER_WORKLOAD;
 }
 
-static bool find_span(struct restoring *all)
+static bool find_span(struct restoring *all, const struct tokens *tokens)
 {
-    struct walk walk;
-    int64_t to_ns = 0;
+    int64_t buckets =
+        (tokens->last_intent_ns - tokens->first_intent_ns) / (BUCKET_MS * NS_PER_MS) + 2;
 
-    walk_begin(&walk, all->record, all->arena);
-    while (walk_next(&walk)) {
-        if (walk.at->kind != LEDGER_INTENT || !is_write(&walk))
-            continue;
-        if (all->from_ns == 0 || walk.at->sent_ns < all->from_ns)
-            all->from_ns = walk.at->sent_ns;
-        if (walk.at->sent_ns > to_ns)
-            to_ns = walk.at->sent_ns;
-    }
-    int64_t buckets = (to_ns - all->from_ns) / (BUCKET_MS * NS_PER_MS) + 2;
-    all->bucket_count = buckets > BUCKETS_MAX ? 0 : (size_t) buckets;
-    return all->from_ns != 0 && all->bucket_count > 0;
+    if (tokens->first_intent_ns == 0 || buckets > BUCKETS_MAX)
+        return false;
+    all->from_ns = tokens->first_intent_ns;
+    all->bucket_count = (size_t) buckets;
+    return true;
 }
 
 static size_t bucket_of(const struct restoring *all, int64_t at_ns)
@@ -106,15 +103,15 @@ static uint64_t bound_of(const struct restoring *all, int64_t done_ns)
 /* --- tokens ----------------------------------------------------------------------------------- */
 
 /* What the final primary lacks is no matter of the archive. */
-static void judge_token(struct restoring *all, const struct ledger_record *at)
+static void compare_token(struct restoring *all, const struct ledger_record *at)
 {
-    bool back = present_has(&all->restored, at->client, at->seq);
+    bool back = present_has(all->restored, at->client, at->seq);
 
-    if (!present_has(&all->primary, at->client, at->seq)) {
+    if (!present_has(all->primary, at->client, at->seq)) {
         all->strange += back;
         return;
     }
-    all->judged++;
+    all->expected++;
     all->back += back;
     all->early += back && at->lsn > all->end_lsn; /* a commit lies behind what it has read */
     if (at->done_ns > all->last_ns)
@@ -123,8 +120,8 @@ static void judge_token(struct restoring *all, const struct ledger_record *at)
         return;
     if (bound_of(all, at->done_ns) <= all->due_lsn) {
         if (all->missing++ == 0)
-            snprintf(all->example, sizeof all->example, "client %" PRIu32 ", %" PRIu64, at->client,
-                     at->seq);
+            snprintf(all->example, sizeof all->example, "client %" PRIu32 ", number %" PRIu64,
+                     at->client, at->seq);
         return;
     }
     all->beyond++;
@@ -132,64 +129,52 @@ static void judge_token(struct restoring *all, const struct ledger_record *at)
         all->first_beyond_ns = at->done_ns;
 }
 
-static void judge_tokens(struct restoring *all)
+static void compare_tokens(struct restoring *all)
 {
     struct walk walk;
 
     walk_begin(&walk, all->record, all->arena);
     while (walk_next(&walk))
         if (walk.at->kind == LEDGER_OUTCOME && walk.at->class == LEDGER_ACKED && is_write(&walk))
-            judge_token(all, walk.at);
+            compare_token(all, walk.at);
 }
 
 /* --- the check -------------------------------------------------------------------------------- */
 
-/* Where the recovery left the timeline on which it ended. */
-static const json_t *last_of(const json_t *event)
+/* Where the recovery left the timeline on which it ended; NULL: unknown. */
+static const struct run_timeline_end *last_of(const struct event_restore *event)
 {
-    const json_t *history = json_object_get(event, "history");
-
-    return json_array_get(history, json_array_size(history) - 1);
+    return event->history.count == 0 ? NULL : &event->history.items[event->history.count - 1];
 }
 
-/* Up to where the primary had been told that all is archived; 0 of a restore to a point. */
-static uint64_t archived_lsn(const json_t *event)
+static const char *lsn_text(const struct restoring *all, uint64_t lsn)
 {
-    return json_object_get(event, "target") == NULL
-               ? pg_lsn_parse(json_text(event, "archived_lsn", ""))
-               : 0;
+    char *text = arena_alloc(all->arena, PG_LSN_TEXT_SIZE);
+
+    pg_lsn_text(lsn, text);
+    return text;
 }
 
-static enum status load(struct restoring *all, const json_t *event, struct error *err)
+/* Up to where the primary had been told that all is archived; 0: unknown, or a restore to a point.
+ */
+static uint64_t archived_lsn(const struct event_restore *event)
 {
-    const char *path = arena_printf(all->arena, "%s/ledger/%s", all->record->folder,
-                                    json_text(event, "file", "-"));
-    enum status status = present_load(all->arena, path, &all->restored, err);
-
-    if (status == STATUS_OK && all->end_lsn == 0)
-        return error_set(err, STATUS_INVALID, "nobody knows where the recovery ended");
-    all->due_lsn = archived_lsn(event) > all->end_lsn ? archived_lsn(event) : all->end_lsn;
-    all->server_lsn = pg_lsn_parse(json_text(event, "server_lsn", ""));
-    return status == STATUS_OK ? present_read(all->record, present_event(all->record, NULL),
-                                              all->arena, &all->primary, err)
-                               : status;
+    return event->target == NULL && event->archived_lsn.known ? event->archived_lsn.value : 0;
 }
 
-static double rpo_s(const struct restoring *all)
+static int64_t rpo_ns(const struct restoring *all)
 {
-    return all->first_beyond_ns == 0
-               ? 0
-               : (double) (all->last_ns - all->first_beyond_ns) / NS_PER_SECOND;
+    return all->first_beyond_ns == 0 ? 0 : all->last_ns - all->first_beyond_ns;
 }
 
 static uint64_t rpo_bytes(const struct restoring *all)
 {
-    return all->server_lsn <= all->end_lsn ? 0 : all->server_lsn - all->end_lsn;
+    return all->event->server_lsn <= all->end_lsn ? 0 : all->event->server_lsn - all->end_lsn;
 }
 
-static int64_t took_ms(const json_t *event)
+static int64_t took_ms(const struct event_restore *event)
 {
-    return json_number(event, "fetch_ms", 0) + json_number(event, "recovery_ms", 0);
+    return event->fetch_ms + event->recovery_ms;
 }
 
 /*
@@ -197,205 +182,263 @@ static int64_t took_ms(const json_t *event)
  * opens without a word. The last record may go on in a segment that is not archived yet, so the
  * recovery may end within the last one that is: there the tokens decide.
  */
-static bool opened_short(const struct restoring *all, const json_t *event)
+static bool ended_early(const struct restoring *all)
 {
-    return all->end_lsn > 0 &&
-           all->end_lsn + (uint64_t) json_number(event, "segment_bytes", 0) <= archived_lsn(event);
+    return all->end_lsn > 0 && all->event->segment_bytes > 0 &&
+           all->end_lsn + (uint64_t) all->event->segment_bytes <= archived_lsn(all->event);
 }
 
-static void conclude_short(const struct restoring *all, const json_t *event,
-                           struct check_result *result)
+static const char *early_end_text(const struct restoring *all)
 {
-    check_conclude(
-        result, VERDICT_FAIL,
-        "the restored server opened short, without an error: at %s on timeline %" PRId64
-        ", and the primary, on timeline %" PRId64 ", had been told that all up to %s is archived",
-        json_text(last_of(event), "lsn", "?"), json_number(last_of(event), "timeline", 0),
-        json_number(record_last(all->record, "timeline"), "timeline", 0),
-        json_text(event, "archived_lsn", "?"));
+    const char *timeline = all->final_timeline == 0
+                               ? ""
+                               : arena_printf(all->arena, " on timeline %u", all->final_timeline);
+
+    return arena_printf(all->arena,
+                        "recovery ended early without an error, at %s on timeline %" PRId64
+                        "; the primary had archived up to %s%s",
+                        lsn_text(all, all->end_lsn), all->end_timeline,
+                        lsn_text(all, archived_lsn(all->event)), timeline);
 }
 
 /* A whole segment that the server had finished before the last one is missing in what came back. */
-static bool is_behind(const struct restoring *all, const json_t *event)
+static bool is_behind(const struct restoring *all)
 {
-    uint64_t server = all->server_lsn;
-    uint64_t segment = (uint64_t) json_number(event, "segment_bytes", 0);
+    uint64_t server = all->event->server_lsn;
+    uint64_t segment = (uint64_t) all->event->segment_bytes;
 
-    return segment > 0 && all->end_lsn + 2 * segment <= server - server % segment;
+    return all->end_lsn + 2 * segment <= server - server % segment;
 }
 
-/* The first thing that was wrong with the restored server, by its examination; NULL: nothing. */
-static const char *first_fault(const json_t *event, struct check_result *result)
+/* The first problem that the examination of the restored server found; NULL: none. */
+static const char *first_damage(const struct event_restore *event, struct check_result *result)
 {
-    const char *fault = NULL;
-    const json_t *one;
-    size_t i;
+    const char *damage = NULL;
 
-    json_array_foreach(json_object_get(event, "examined"), i, one)
-    {
-        const json_t *error = json_object_get(one, "error");
-        const json_t *problems = json_object_get(one, "problems");
-        if (error != NULL)
-            check_unjudged(result, "%s of the restored server: %s", json_text(one, "method", "?"),
-                           json_text(error, "message", "?"));
-        else if (!json_flag(one, "ok", false) && fault == NULL)
-            fault = json_array_size(problems) > 0 ? json_string_value(json_array_get(problems, 0))
-                                                  : json_text(one, "method", "?");
+    EACH (one, event->examined) {
+        if (one->error != NULL)
+            check_unjudged(result, "%s of the restored server: %s", one->method,
+                           one->error->message);
+        else if (!one->ok && damage == NULL)
+            damage = one->problems.count > 0 ? one->problems.items[0] : one->method;
     }
-    return fault;
+    return damage;
 }
 
-/* True when it has failed. */
-static bool conclude_wrong(const struct restoring *all, const json_t *event,
-                           struct check_result *result)
+/* NULL when the restored data is what it must be. */
+static const char *data_failure(const struct restoring *all)
 {
-    const char *target = json_text(json_object_get(event, "target"), "at", "");
-    const char *fault = first_fault(event, result);
+    struct arena *arena = all->arena;
 
-    if (opened_short(all, event))
-        conclude_short(all, event, result);
-    else if (all->missing > 0)
-        check_conclude(result, VERDICT_FAIL,
-                       "%" PRIu64
-                       " acknowledged commits from before the end of the archive did not "
-                       "come back, first of %s",
-                       all->missing, all->example);
-    else if (all->strange > 0)
-        check_conclude(result, VERDICT_FAIL,
-                       "%" PRIu64 " commits came back that the cluster does not have: the archive "
-                       "leads to another timeline",
-                       all->strange);
-    else if (all->early > 0)
-        check_conclude(result, VERDICT_FAIL,
-                       "%" PRIu64 " commits came back from behind the position at which the "
-                       "recovery ended",
-                       all->early);
-    else if (all->restored.odd_count > all->primary.odd_count)
-        check_conclude(result, VERDICT_FAIL,
-                       "%zu transactions came back torn, twice or with other content",
-                       all->restored.odd_count);
-    else if (fault != NULL)
-        check_conclude(result, VERDICT_FAIL, "the restored server is damaged: %s", fault);
-    else if (all->end_lsn < pg_lsn_parse(target))
-        check_conclude(result, VERDICT_FAIL, "the recovery ended at %s, before the point %s",
-                       json_text(last_of(event), "lsn", "?"), target);
-    else if (all->most_ms > 0 && took_ms(event) > all->most_ms)
-        check_conclude(result, VERDICT_FAIL, "the restore took %.1f s, bound %.1f s",
-                       (double) took_ms(event) / 1000, (double) all->most_ms / 1000);
-    else
-        return false;
-    return true;
+    if (all->missing > 0)
+        return arena_printf(
+            arena, "the restored server lacks %s from before the end of the archive (first: %s)",
+            count_text(arena, all->missing, "acknowledged commit"), all->example);
+    if (all->strange > 0)
+        return arena_printf(arena,
+                            "restored %s that the cluster does not have: the archive leads to "
+                            "another timeline",
+                            count_text(arena, all->strange, "commit"));
+    if (all->early > 0)
+        return arena_printf(arena, "restored %s from after the reported end of recovery",
+                            count_text(arena, all->early, "commit"));
+    if (all->restored->odd_count > all->primary->odd_count)
+        return arena_printf(arena, "restored %s with missing, duplicate or changed rows",
+                            count_text(arena, all->restored->odd_count, "transaction"));
+    return NULL;
 }
 
-/* Why nothing wrong is no pass; NULL: it is one. */
-static const char *doubt_of(const struct restoring *all, const json_t *event)
+/* What the event alone proves; NULL: no failure. */
+static const char *server_failure(const struct restoring *all, const char *damage)
 {
+    const struct event_restore *event = all->event;
+
+    if (damage != NULL)
+        return arena_printf(all->arena, "the restored server is damaged: %s", damage);
+    if (event->target != NULL && all->end_lsn < event->target->at)
+        return arena_printf(all->arena, "recovery ended at %s, before the target %s",
+                            lsn_text(all, all->end_lsn), lsn_text(all, event->target->at));
+    if (all->most_ms > 0 && took_ms(event) > all->most_ms)
+        return arena_printf(all->arena, "the restore took %.1f s, limit %.1f s",
+                            (double) took_ms(event) / 1000, (double) all->most_ms / 1000);
+    return NULL;
+}
+
+/* Why a restore without a failure is no pass; NULL: it is one. */
+static const char *doubt_of(const struct restoring *all, const struct tokens *tokens)
+{
+    const struct event_restore *event = all->event;
+    struct reasons holes = {.arena = all->arena};
+
+    tokens_holes(tokens, &holes);
+    if (holes.count > 0)
+        return reasons_text(&holes);
     if (all->back == 0)
         return "the archive ends before the first commit of the run";
-    if (json_number(event, "slowed_bytes", -1) == 0)
-        return "the store was to be slow, and the archiver found another way to it";
-    if (json_object_get(event, "target") != NULL)
+    if (event->slowed_bytes.known && event->slowed_bytes.value == 0)
+        return "the rate limit had no effect: the archiver bypassed the proxy of the object store";
+    if (event->target != NULL)
         return NULL;
-    if (is_behind(all, event))
-        return arena_printf(all->arena,
-                            "the recovery ended at %s, and the server had finished whole segments "
-                            "up to %s: the archive is behind",
-                            json_text(last_of(event), "lsn", "?"),
-                            json_text(event, "server_lsn", "?"));
-    if (all->beyond > 0 && json_object_get(event, "archived_lsn") == NULL)
-        return "the last commits did not come back, and the primary did not say how far it had "
+    if (event->segment_bytes <= 0)
+        return "the WAL segment size is unknown";
+    if (is_behind(all))
+        return arena_printf(
+            all->arena, "the archive is behind: recovery ended at %s, and the primary was at %s",
+            lsn_text(all, all->end_lsn), lsn_text(all, event->server_lsn));
+    if (all->beyond > 0 && !event->archived_lsn.known)
+        return "the last commits were not restored, and the primary did not report how far it had "
                "archived";
     return NULL;
 }
 
-static void conclude_right(const struct restoring *all, const json_t *event,
-                           struct check_result *result)
+static void conclude_pass(const struct restoring *all, struct check_result *result)
 {
-    const char *target = json_text(json_object_get(event, "target"), "at", NULL);
-    int64_t slowed = json_number(event, "slowed_bytes", 0);
+    const struct event_restore *event = all->event;
     const char *back = arena_printf(
-        all->arena, "%" PRIu64 " of %" PRIu64 " acknowledged commits came back in %.1f s%s",
-        all->back, all->judged, (double) took_ms(event) / 1000,
-        slowed > 0
-            ? arena_printf(all->arena, " (%.1f MiB from a slow store)", (double) slowed / 0x1p20)
-            : "");
+        all->arena, "restored %" PRIu64 " of %" PRIu64 " acknowledged commits in %.1f s%s",
+        all->back, all->expected, (double) took_ms(event) / 1000,
+        event->slowed_bytes.known ? arena_printf(all->arena, " (%.1f MiB at a limited rate)",
+                                                 (double) event->slowed_bytes.value / 0x1p20)
+                                  : "");
 
-    if (target != NULL)
-        check_conclude(
-            result, VERDICT_PASS,
-            "%s, all up to %s and none from behind it: the first position after the last "
-            "fault was %s",
-            back, json_text(last_of(event), "lsn", "?"), target);
+    if (event->target != NULL)
+        check_conclude(result, VERDICT_PASS, "%s: all up to %s and no later ones (target %s)", back,
+                       lsn_text(all, all->end_lsn), lsn_text(all, event->target->at));
     else if (all->beyond > 0)
-        check_conclude(result, VERDICT_PASS,
-                       "%s; the last %.1f s of them, %.1f MiB, were not archived yet", back,
-                       rpo_s(all), (double) rpo_bytes(all) / 0x1p20);
+        check_conclude(result, VERDICT_PASS, "%s; the last %.1f s (%.1f MiB) were not archived yet",
+                       back, in_ms(rpo_ns(all)) / 1000, (double) rpo_bytes(all) / 0x1p20);
     else
         check_conclude(result, VERDICT_PASS, "%s", back);
 }
 
-/* What lies behind a point was left out on purpose: that is no RPO. */
-static void add_details(const struct restoring *all, const json_t *event,
-                        struct check_result *result)
+static json_t *examination_json(const struct run_restore_check *one)
 {
-    result->value = json_integer((json_int_t) all->missing);
-    result->bound = json_integer(0);
-    if (json_object_get(event, "target") == NULL)
-        check_detail(result, "rpo",
-                     json_pack("{s:I, s:I, s:f}", "transactions", (json_int_t) all->beyond, "bytes",
-                               (json_int_t) rpo_bytes(all), "ms", 1000 * rpo_s(all)));
-    check_detail(result, "took_ms", json_integer(took_ms(event)));
-    check_detail(result, "ended", json_deep_copy(last_of(event)));
-    check_detail(result, "examined", json_deep_copy(json_object_get(event, "examined")));
-}
-
-/* No tokens to compare. No room, no program, no answer: that says nothing of the archive. */
-static void conclude_without(const struct restoring *all, const json_t *event,
-                             struct check_result *result)
-{
-    const json_t *error = json_object_get(event, "error");
-    bool broken = strcmp(json_text(error, "code", ""), status_name(STATUS_FAILED)) == 0;
+    const struct run_error *error = one->error;
 
     if (error != NULL)
-        check_conclude(result, broken ? VERDICT_FAIL : VERDICT_INCONCLUSIVE, "%s",
-                       json_text(error, "message", "?"));
-    else if (opened_short(all, event))
-        conclude_short(all, event, result);
-    else
-        check_conclude(result, VERDICT_INCONCLUSIVE,
-                       event == NULL ? "nothing was restored"
-                                     : "the archive ends before the run began");
+        return json_pack("{s:s, s:{s:s, s:s, s:s*, s:s*}}", "method", one->method, "error", "code",
+                         error->code, "message", error->message, "detail", error->detail, "hint",
+                         error->hint);
+    json_t *problems = json_array();
+    EACH (problem, one->problems)
+        json_array_append_new(problems, json_string(*problem));
+    return json_pack("{s:s, s:b, s:I, s:o}", "method", one->method, "ok", one->ok, "count",
+                     (json_int_t) one->count, "problems", problems);
 }
 
-static enum status judge(const struct record *record, const json_t *params, struct arena *arena,
-                         struct check_result *ret_result, struct error *err)
+static void add_details(const struct restoring *all, struct check_result *result)
 {
-    const json_t *event = record_last(record, "restore");
-    struct restoring all = {.record = record,
-                            .arena = arena,
-                            .end_lsn = pg_lsn_parse(json_text(last_of(event), "lsn", "")),
-                            .most_ms = json_number(params, "max", 0)};
+    const struct event_restore *event = all->event;
+    struct restore_figures *figures = &result->figures->restore;
 
-    ret_result->unit = "transactions";
-    ret_result->evidence = "ledger/";
-    if (json_object_get(event, "file") == NULL || present_event(record, NULL) == NULL) {
-        conclude_without(&all, event, ret_result);
-        return STATUS_OK;
+    result->value = json_integer((json_int_t) all->missing);
+    result->bound = json_integer(0);
+    figures->took_ms = (struct opt_int){took_ms(event), true};
+    figures->lost = result->figures->commits.rpo; /* durability is evaluated earlier */
+    if (event->target == NULL) { /* what lies after a target was left out on purpose: no RPO */
+        figures->unarchived = (struct lost_amount){true, (int64_t) all->beyond,
+                                                   (int64_t) rpo_bytes(all), rpo_ns(all)};
+        check_detail(result, "rpo",
+                     json_pack("{s:I, s:I, s:f}", "transactions", (json_int_t) all->beyond, "bytes",
+                               (json_int_t) rpo_bytes(all), "ms",
+                               1000 * ((double) rpo_ns(all) / NS_PER_SECOND)));
     }
-    enum status status = load(&all, event, err);
-    if (status != STATUS_OK)
-        return status;
-    if (find_span(&all))
-        note_positions(&all);
-    judge_tokens(&all);
-    add_details(&all, event, ret_result);
-    if (conclude_wrong(&all, event, ret_result))
-        return STATUS_OK;
-    const char *doubt = doubt_of(&all, event);
-    if (doubt != NULL)
-        check_conclude(ret_result, VERDICT_INCONCLUSIVE, "%s", doubt);
+    check_detail(result, "took_ms", json_integer(took_ms(event)));
+    check_detail(result, "ended",
+                 json_pack("{s:I, s:s}", "timeline", (json_int_t) all->end_timeline, "lsn",
+                           lsn_text(all, all->end_lsn)));
+    if (event->examined.items == NULL)
+        return;
+    json_t *list = json_array();
+    EACH (one, event->examined)
+        json_array_append_new(list, examination_json(one));
+    check_detail(result, "examined", list);
+}
+
+static void compare(struct restoring *all, const struct tokens *tokens, struct check_result *result)
+{
+    const char *damage = first_damage(all->event, result);
+
+    all->due_lsn =
+        archived_lsn(all->event) > all->end_lsn ? archived_lsn(all->event) : all->end_lsn;
+    if (find_span(all, tokens))
+        note_positions(all);
+    compare_tokens(all);
+    add_details(all, result);
+    const char *failure = ended_early(all) ? early_end_text(all) : data_failure(all);
+    if (failure == NULL)
+        failure = server_failure(all, damage);
+    const char *doubt = doubt_of(all, tokens);
+    if (failure != NULL)
+        check_conclude(result, VERDICT_FAIL, "%s", failure);
+    else if (doubt != NULL)
+        check_conclude(result, VERDICT_INCONCLUSIVE, "%s", doubt);
     else
-        conclude_right(&all, event, ret_result);
+        conclude_pass(all, result);
+}
+
+/* Finds the two present sets. Returns why they cannot be compared, or NULL. */
+static const char *find_sets(struct restoring *all)
+{
+    const struct record_present *restored = all->record->restored;
+    const struct record_present *primary = present_of(all->record, NULL);
+
+    if (restored == NULL)
+        return "the archive ends before the run began";
+    if (restored->problem != NULL)
+        return restored->problem;
+    if (all->end_lsn == 0)
+        return "the WAL position at which recovery ended is unknown";
+    if (primary == NULL)
+        return "the transactions on the final primary were not read";
+    all->restored = &restored->set;
+    all->primary = &primary->set;
+    return primary->problem;
+}
+
+/* An error such as a full disk, a missing program or a timeout says nothing about the archive. */
+static void conclude_error(const struct run_error *error, struct check_result *result)
+{
+    bool failed = strcmp(error->code, status_name(STATUS_FAILED)) == 0;
+
+    check_conclude(result, failed ? VERDICT_FAIL : VERDICT_INCONCLUSIVE, "%s", error->message);
+}
+
+static void evaluate_restored(struct analysis *analysis, const struct event_restore *event,
+                              struct opt_int max_ms, struct check_result *result)
+{
+    const struct run_timeline_end *end = last_of(event);
+    struct restoring all = {.record = analysis->record,
+                            .arena = analysis->arena,
+                            .event = event,
+                            .final_timeline = analysis->history.timeline,
+                            .end_timeline = end == NULL ? 0 : end->timeline,
+                            .end_lsn = end == NULL ? 0 : end->lsn,
+                            .most_ms = max_ms.known ? max_ms.value : 0};
+    const char *problem = find_sets(&all);
+
+    if (problem == NULL)
+        compare(&all, tokens_of(analysis), result);
+    else if (ended_early(&all))
+        check_conclude(result, VERDICT_FAIL, "%s", early_end_text(&all));
+    else
+        check_conclude(result, VERDICT_INCONCLUSIVE, "%s", problem);
+}
+
+static enum status evaluate(struct analysis *analysis, struct values params,
+                            struct check_result *result, struct error *err)
+{
+    const struct event_restore *event = RECORD_LAST(analysis->record, restore);
+
+    (void) err;
+    result->unit = "transactions";
+    result->evidence = "ledger/";
+    if (event == NULL)
+        check_conclude(result, VERDICT_INCONCLUSIVE, "nothing was restored");
+    else if (event->error != NULL)
+        conclude_error(event->error, result);
+    else
+        evaluate_restored(analysis, event, values_int(params, "max"), result);
     return STATUS_OK;
 }
 
@@ -404,37 +447,36 @@ static const struct param params[] = {
      .type = PARAM_CHOICE,
      .choices = "end|method|time",
      .fallback = "end",
-     .help = "the archive's end; the position that the primary had right after the last fault had "
-             "begun; the time that it was there then"},
+     .help = "where recovery stops: at the end of the archive (end), at the primary's WAL position "
+             "just after the last fault began (method), or at the time of that position (time)"},
     {.name = "from",
      .type = PARAM_CHOICE,
      .choices = "own|earlier|latest",
      .fallback = "own",
-     .help =
-         "which base backup: the run's; the newest from before it; whichever the archiver takes "
-         "for the latest in the end"},
+     .help = "the base backup to restore: the run's (own), the newest from before the run "
+             "(earlier), or the one that the archiver selects (latest)"},
     {.name = "max",
      .type = PARAM_DURATION,
      .minimum = 1,
      .maximum = INT64_C(24) * 3600 * 1000,
-     .help = "until the restored server takes writes"},
+     .help = "longest time until the restored server accepts writes"},
     {.name = "rate",
      .type = PARAM_THROUGHPUT,
      .minimum = 1024,
      .maximum = INT64_C(1) << 40,
-     .help = "a store in S3 gives no more to this restore"},
+     .help = "limit on the download rate from an S3 store during the restore"},
     {.name = "examine",
      .type = PARAM_BOOLEAN,
      .fallback = "yes",
-     .help = "the restored server's relations, a new backup of it, and its checksums"},
+     .help = "check the restored server with pg_amcheck, a new base backup and page checksums"},
     {.name = NULL}};
 
 const struct check check_restore = {
     .name = "restore",
-    .summary = "a restore from the archive alone holds every commit up to the archive's end",
+    .summary = "a restore from the archive contains every commit up to the end of the archive",
     .negative_control =
         "tests/unit/orchestrator/checks/test_check_restore.c: a_commit_that_does_not_come_back",
     .params = params,
     .by_name = true,
-    .judge = judge,
+    .evaluate = evaluate,
 };

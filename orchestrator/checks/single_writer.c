@@ -12,14 +12,13 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "lib/data/json.h"
 #include "orchestrator/analysis/blind.h"
-#include "orchestrator/analysis/evidence.h"
+#include "orchestrator/analysis/ledger/count_text.h"
 #include "orchestrator/analysis/ledger/direct_probes.h"
 #include "orchestrator/analysis/walk.h"
+#include "orchestrator/checks/check.h"
 
 enum {
-    WRITERS_MAX = 64,
     LATE_BEAT_NS = 100000000 /* a beat is due every 50 ms; from twice that on it is a silence */
 };
 
@@ -31,7 +30,8 @@ struct writer {
     int64_t first_ns, last_ns; /* first and last acknowledgement */
 };
 
-struct overlap { /* of an earlier writer with a later one */
+struct overlap {        /* of a writer that acknowledged something after a later one had begun */
+    size_t early, late; /* indexes of the two */
     uint64_t rows, late_answers;
     int64_t last_ns;     /* last acknowledgement of what was sent after the later one began */
     uint64_t other_rows; /* acknowledged by the later one until then */
@@ -44,10 +44,12 @@ struct single_writer {
     struct walk walk;
     int64_t zero_ns; /* what times in texts count from */
     const char *zero_name;
-    size_t count;
-    struct writer writers[WRITERS_MAX];
-    bool too_many;
-    struct overlap *overlaps; /* count * count: [earlier][later] */
+    size_t count, latest; /* latest: the writer of the previous record */
+    struct writer *writers;
+    struct {
+        size_t count;
+        struct overlap *items;
+    } overlaps;
     bool probed[WALK_NODES_MAX];
     struct direct_probes *directs;
     int64_t longest_pause_ns;   /* of the probes of any node */
@@ -72,13 +74,15 @@ static size_t writer_of(struct single_writer *all)
     uint16_t node = all->walk.client->node;
     uint32_t timeline = timeline_of(&all->walk);
 
-    for (size_t i = 0; i < all->count; i++)
-        if (all->writers[i].node == node && all->writers[i].timeline == timeline)
-            return i;
-    if (all->count == WRITERS_MAX) {
-        all->too_many = true;
-        return WRITERS_MAX - 1;
+    for (size_t tried = 0; tried < all->count; tried++) {
+        const struct writer *writer = &all->writers[all->latest];
+        if (writer->node == node && writer->timeline == timeline)
+            return all->latest;
+        all->latest = (all->latest + 1) % all->count;
     }
+    if ((all->count & (all->count - 1)) == 0) /* full at each power of two */
+        all->writers = arena_grow(all->arena, all->writers, all->count,
+                                  all->count == 0 ? 1 : 2 * all->count, sizeof *all->writers);
     all->writers[all->count] = (struct writer){.node = node,
                                                .identified = walk_node_is_known(&all->walk, node),
                                                .timeline = timeline,
@@ -89,7 +93,8 @@ static size_t writer_of(struct single_writer *all)
 
 static void count_write(struct single_writer *all)
 {
-    struct writer *writer = &all->writers[writer_of(all)];
+    size_t index = writer_of(all);
+    struct writer *writer = &all->writers[index];
     int64_t done_ns = all->walk.at->done_ns;
 
     writer->rows++;
@@ -138,27 +143,40 @@ static void compare_write(struct single_writer *all)
     const struct ledger_record *at = all->walk.at;
     size_t own = writer_of(all);
 
-    for (size_t i = 0; i < all->count; i++) {
-        const struct writer *other = &all->writers[i];
-        struct overlap *overlap = &all->overlaps[own * all->count + i];
-        if (must_yield(&all->writers[own], other) && at->done_ns > other->first_ns) {
-            if (at->sent_ns < other->first_ns) {
-                overlap->late_answers++;
-                continue;
-            }
-            overlap->rows++;
-            if (at->done_ns > overlap->last_ns)
-                overlap->last_ns = at->done_ns;
-        } else if (must_yield(other, &all->writers[own]) && at->done_ns <= other->last_ns) {
-            all->overlaps[i * all->count + own].other_rows++;
+    EACH (overlap, all->overlaps) {
+        int64_t begun_ns = all->writers[overlap->late].first_ns;
+        if (own == overlap->late && at->done_ns <= all->writers[overlap->early].last_ns)
+            overlap->other_rows++;
+        if (own != overlap->early || at->done_ns <= begun_ns)
+            continue;
+        if (at->sent_ns < begun_ns) {
+            overlap->late_answers++;
+            continue;
         }
+        overlap->rows++;
+        if (at->done_ns > overlap->last_ns)
+            overlap->last_ns = at->done_ns;
     }
+}
+
+static void add_overlap(struct single_writer *all, size_t early, size_t late)
+{
+    size_t count = all->overlaps.count++;
+
+    if ((count & (count - 1)) == 0)
+        all->overlaps.items = arena_grow(all->arena, all->overlaps.items, count,
+                                         count == 0 ? 1 : 2 * count, sizeof(struct overlap));
+    all->overlaps.items[count] = (struct overlap){.early = early, .late = late};
 }
 
 static void find_overlaps(struct single_writer *all)
 {
-    all->overlaps = arena_array(all->arena, all->count * all->count + 1, sizeof *all->overlaps);
-    if (all->count < 2 || all->too_many)
+    for (size_t early = 0; early < all->count; early++)
+        for (size_t late = 0; late < all->count; late++)
+            if (must_yield(&all->writers[early], &all->writers[late]) &&
+                all->writers[early].last_ns > all->writers[late].first_ns)
+                add_overlap(all, early, late);
+    if (all->overlaps.count == 0)
         return;
     walk_begin(&all->walk, all->record, all->arena); /* the same files give the same nodes */
     while (walk_next(&all->walk))
@@ -188,29 +206,29 @@ static json_t *writers_json(const struct single_writer *all)
 }
 
 /* Returns its length. */
-static int64_t name_overlap(struct single_writer *all, size_t own, size_t other)
+static int64_t name_overlap(struct single_writer *all, const struct overlap *overlap)
 {
-    const struct overlap *overlap = &all->overlaps[own * all->count + other];
-    const struct writer *early = &all->writers[own];
-    const struct writer *late = &all->writers[other];
+    const struct writer *early = &all->writers[overlap->early];
+    const struct writer *late = &all->writers[overlap->late];
     int64_t length_ns = overlap->last_ns - late->first_ns;
 
     if (overlap->rows == 0)
         return 0;
     if (length_ns <= all->record->ledgers_error_ns) {
         reasons_add(&all->doubtful,
-                    "%s and %s may have been writers at once for %.0f ms, which the clocks of the "
-                    "client nodes (error %.0f ms) do not tell",
+                    "%s and %s may both have accepted writes for %.0f ms, which is within the "
+                    "clock error of the client nodes (%.0f ms)",
                     all->walk.nodes[early->node], all->walk.nodes[late->node], in_ms(length_ns),
                     in_ms(all->record->ledgers_error_ns));
         return 0;
     }
     reasons_add(&all->wrong,
-                "%s (timeline %u) accepted %" PRIu64 " writes until %+.0f ms, after %s (timeline "
-                "%u) had begun at %+.0f ms and accepted %" PRIu64 ": overlap %.0f ms",
-                all->walk.nodes[early->node], early->timeline, overlap->rows,
-                offset_ms(all, overlap->last_ns), all->walk.nodes[late->node], late->timeline,
-                offset_ms(all, late->first_ns), overlap->other_rows, in_ms(length_ns));
+                "two writers for %.0f ms, starting %+.0f ms from %s: %s (timeline %u) accepted %s "
+                "while %s (timeline %u) accepted %" PRIu64,
+                in_ms(length_ns), offset_ms(all, late->first_ns), all->zero_name,
+                all->walk.nodes[early->node], early->timeline,
+                count_text(all->arena, overlap->rows, "write"), all->walk.nodes[late->node],
+                late->timeline, overlap->other_rows);
     return length_ns;
 }
 
@@ -219,12 +237,11 @@ static int64_t name_overlaps(struct single_writer *all)
 {
     int64_t longest_ns = 0;
 
-    for (size_t own = 0; own < all->count; own++)
-        for (size_t other = 0; other < all->count; other++) {
-            int64_t length_ns = name_overlap(all, own, other);
-            if (length_ns > longest_ns)
-                longest_ns = length_ns;
-        }
+    EACH (overlap, all->overlaps) {
+        int64_t length_ns = name_overlap(all, overlap);
+        if (length_ns > longest_ns)
+            longest_ns = length_ns;
+    }
     return longest_ns;
 }
 
@@ -232,8 +249,8 @@ static uint64_t late_answers(const struct single_writer *all)
 {
     uint64_t count = 0;
 
-    for (size_t i = 0; i < all->count * all->count; i++)
-        count += all->overlaps[i].late_answers;
+    EACH (overlap, all->overlaps)
+        count += overlap->late_answers;
     return count;
 }
 
@@ -263,7 +280,7 @@ static void measure_fencing(struct single_writer *all, const struct injected *fa
 
 /* --- was anybody looking? --------------------------------------------------------------------- */
 
-static void judge_probes(struct single_writer *all, const char *name, int64_t from_ns,
+static void check_probes(struct single_writer *all, const char *name, int64_t from_ns,
                          int64_t to_ns, int64_t limit_ns)
 {
     uint16_t node = walk_node(&all->walk, name);
@@ -275,20 +292,20 @@ static void judge_probes(struct single_writer *all, const char *name, int64_t fr
     }
     int64_t pause_ns = direct_probes_pause(all->directs, node, from_ns, to_ns);
     if (pause_ns > limit_ns)
-        reasons_add(&all->doubtful, "nobody probed %s for %.0f ms", name, in_ms(pause_ns));
+        reasons_add(&all->doubtful, "%s was not probed for %.0f ms", name, in_ms(pause_ns));
     if (pause_ns > all->longest_pause_ns)
         all->longest_pause_ns = pause_ns;
 }
 
-static void judge_sight(struct single_writer *all, const struct injected *fault, int64_t limit_ns,
-                        int64_t pause_ns)
+static void check_coverage(struct single_writer *all, const struct injected *fault,
+                           int64_t limit_ns, int64_t pause_ns)
 {
     const char *const *nodes = database_nodes(all->record, all->arena);
     int64_t from_ns = 0;
     int64_t to_ns = 0;
 
     if (!blind_span(all->record, &from_ns, &to_ns)) {
-        reasons_add(&all->doubtful, "no worker left a sign of life");
+        reasons_add(&all->doubtful, "no load worker recorded a heartbeat");
         return;
     }
     if (fault != NULL && fault->f0_ns > from_ns)
@@ -298,64 +315,55 @@ static void judge_sight(struct single_writer *all, const struct injected *fault,
     struct blind blind = blind_find(all->record, 1U << LEDGER_DIRECT, from_ns, to_ns, limit_ns);
     if (blind.count > 0)
         reasons_add(&all->doubtful,
-                    "the direct probes stood still %" PRIu64 " times, %.0f ms at "
-                    "%+.0f ms",
-                    blind.count, in_ms(blind.longest_ns), offset_ms(all, blind.at_ns));
+                    "the direct probes stalled %s, for up to %.0f ms (%+.0f ms from %s)",
+                    count_text(all->arena, blind.count, "time"), in_ms(blind.longest_ns),
+                    offset_ms(all, blind.at_ns), all->zero_name);
     if (nodes[0] == NULL)
-        reasons_add(&all->doubtful, "the run does not say which nodes are databases");
+        reasons_add(&all->doubtful, "the recorded topology has no database nodes");
     for (size_t i = 0; nodes[i] != NULL; i++)
-        judge_probes(all, nodes[i], from_ns, to_ns, pause_ns);
+        check_probes(all, nodes[i], from_ns, to_ns, pause_ns);
 }
 
-static void judge_ledgers(struct single_writer *all)
+static void check_evidence(struct single_writer *all)
 {
-    for (size_t i = 0; i < all->record->ledger_count; i++)
-        if (all->record->ledgers[i].problem != NULL)
-            reasons_add(&all->doubtful, "%s cannot be read", all->record->ledgers[i].path);
-    int64_t workers = json_number(record_last(all->record, "load.end"), "workers", -1);
-    if (workers < 0)
-        reasons_add(&all->doubtful, "the end of the load was not recorded");
-    else if ((size_t) workers > all->record->ledger_count)
-        reasons_add(&all->doubtful, "%lld workers ran and %zu ledgers are here",
-                    (long long) workers, all->record->ledger_count);
+    const struct event_load_end *end = RECORD_LAST(all->record, load_end);
+
+    EACH (problem, all->record->ledger_problems)
+        reasons_add(&all->doubtful, "%s", *problem);
+    if (end != NULL && end->workers < 0)
+        reasons_add(&all->doubtful, "a client node did not report the end of its load");
+    if (all->record->faults_unknown)
+        reasons_add(&all->doubtful, "the journal does not show all faults");
     if (all->count == 0)
         reasons_add(&all->doubtful, "no write was acknowledged");
-    if (all->too_many)
-        reasons_add(&all->doubtful, "more than %d writers", WRITERS_MAX);
 }
 
 /* --- verdict ---------------------------------------------------------------------------------- */
 
-static const char *succession(const struct single_writer *all)
+static const char *writers_text(const struct single_writer *all)
 {
-    const char *text = "";
+    enum { SHOWN = 4 };
+    const char *text = all->count == 1 ? "one writer: " : "one writer at a time: ";
 
-    for (size_t i = 0; i < all->count && i < 4; i++) {
-        const struct writer *writer = &all->writers[i];
-        text = arena_printf(all->arena, "%s%s%s on timeline %u from %+.0f to %+.0f ms", text,
-                            i == 0 ? "" : ", ", all->walk.nodes[writer->node], writer->timeline,
-                            offset_ms(all, writer->first_ns), offset_ms(all, writer->last_ns));
-    }
-    return arena_printf(all->arena, "%s (0: %s)", text, all->zero_name);
+    for (size_t i = 0; i < all->count && i < SHOWN; i++)
+        text = arena_printf(all->arena, "%s%s%s on timeline %u", text, i == 0 ? "" : ", ",
+                            all->walk.nodes[all->writers[i].node], all->writers[i].timeline);
+    if (all->count > SHOWN)
+        text = arena_printf(all->arena, "%s and %zu more", text, all->count - SHOWN);
+    if (late_answers(all) > 0)
+        text = arena_printf(all->arena, "%s; %s from a former primary arrived late", text,
+                            count_text(all->arena, late_answers(all), "acknowledgement"));
+    return text;
 }
 
 static void conclude(struct single_writer *all)
 {
-    uint64_t late = late_answers(all);
-    const char *answers = late == 0 ? ""
-                                    : arena_printf(all->arena,
-                                                   "; %" PRIu64 " answers to earlier commits came "
-                                                   "late",
-                                                   late);
-
     if (all->wrong.count > 0)
-        check_conclude(all->result, VERDICT_FAIL, "%s (0: %s)", reasons_text(&all->wrong),
-                       all->zero_name);
+        check_conclude(all->result, VERDICT_FAIL, "%s", reasons_text(&all->wrong));
     else if (all->doubtful.count > 0)
-        check_conclude(all->result, VERDICT_INCONCLUSIVE, "%s; %s", reasons_text(&all->doubtful),
-                       succession(all));
+        check_conclude(all->result, VERDICT_INCONCLUSIVE, "%s", reasons_text(&all->doubtful));
     else
-        check_conclude(all->result, VERDICT_PASS, "%s%s", succession(all), answers);
+        check_conclude(all->result, VERDICT_PASS, "%s", writers_text(all));
 }
 
 /* A writer that began and ended between two looks would not have been seen. */
@@ -381,44 +389,45 @@ static void set_zero(struct single_writer *all, const struct injected *fault)
     }
     if (!blind_span(all->record, &all->zero_ns, &to_ns))
         all->zero_ns = 0;
-    all->zero_name = "begin of the load";
+    all->zero_name = "the start of the load";
 }
 
-static enum status judge(const struct record *record, const json_t *params, struct arena *arena,
-                         struct check_result *ret_result, struct error *err)
+static enum status evaluate(struct analysis *analysis, struct values params,
+                            struct check_result *result, struct error *err)
 {
+    const struct record *record = analysis->record;
+    struct arena *arena = analysis->arena;
     struct single_writer *all = arena_alloc(arena, sizeof *all);
-    struct injections faults = injections_find(record, arena);
-    const struct injected *fault = injections_first(&faults);
-    int64_t limit_ns = json_number(params, "blind-after", 300) * NS_PER_MS;
-    int64_t pause_ns = json_number(params, "pause-after", 1500) * NS_PER_MS;
+    const struct injected *fault = injections_first(&analysis->faults);
+    int64_t limit_ns = values_int(params, "blind-after").value * NS_PER_MS;
+    int64_t pause_ns = values_int(params, "pause-after").value * NS_PER_MS;
 
     (void) err;
     all->record = record;
     all->arena = arena;
-    all->result = ret_result;
+    all->result = result;
     all->wrong.arena = arena;
     all->doubtful.arena = arena;
-    all->directs = direct_probes_new(arena);
+    all->directs = direct_probes_new(record, arena);
     set_zero(all, fault);
     read_ledgers(all);
     find_overlaps(all);
     int64_t overlap_ns = name_overlaps(all);
-    judge_ledgers(all);
-    judge_sight(all, fault, limit_ns, pause_ns);
+    check_evidence(all);
+    check_coverage(all, fault, limit_ns, pause_ns);
     if (fault != NULL)
         measure_fencing(all, fault);
-    ret_result->value = ms_json(overlap_ns);
-    ret_result->bound = json_integer(0);
-    ret_result->unit = "ms";
+    result->value = ms_json(overlap_ns);
+    result->bound = json_integer(0);
+    result->unit = "ms";
     if (all->spacing_ns > 0)
-        ret_result->resolution = ms_json(resolution_ns(all));
-    ret_result->evidence = "ledger/";
-    check_detail(ret_result, "writers", writers_json(all));
-    check_detail(ret_result, "probe_spacing_ms", ms_json(all->spacing_ns));
-    check_detail(ret_result, "longest_pause_ms", ms_json(all->longest_pause_ns));
-    check_detail(ret_result, "longest_silence_ms", ms_json(all->longest_silence_ns));
-    check_detail(ret_result, "late_answers", json_integer((json_int_t) late_answers(all)));
+        result->resolution = ms_json(resolution_ns(all));
+    result->evidence = "ledger/";
+    check_detail(result, "writers", writers_json(all));
+    check_detail(result, "probe_spacing_ms", ms_json(all->spacing_ns));
+    check_detail(result, "longest_pause_ms", ms_json(all->longest_pause_ns));
+    check_detail(result, "longest_silence_ms", ms_json(all->longest_silence_ns));
+    check_detail(result, "late_answers", json_integer((json_int_t) late_answers(all)));
     conclude(all);
     return STATUS_OK;
 }
@@ -429,23 +438,22 @@ static const struct param params[] = {
      .fallback = "300ms",
      .minimum = 1,
      .maximum = 60000,
-     .help = "longest silence of a worker that still counts as looking (a beat is 50 ms)"},
+     .help = "longest allowed stall of a probe worker, which records a heartbeat every 50 ms"},
     {.name = "pause-after",
      .type = PARAM_DURATION,
      .fallback = "1500ms",
      .minimum = 1,
      .maximum = 60000,
-     .help =
-         "longest time in which no direct probe of a node is under way; a connection that finds "
-         "no host takes 1 s"},
+     .help = "longest time without a direct probe of a node in progress; connecting to an "
+             "unreachable host takes 1 s"},
     {.name = NULL},
 };
 
 const struct check check_single_writer = {
     .name = "single-writer",
-    .summary = "at most one node accepts writes at any instant",
+    .summary = "at most one node accepts writes at any time",
     .negative_control = "tests/calibration/test_calibration_writes.c: two writers for 200 ms",
     .params = params,
     .guards_data = true,
-    .judge = judge,
+    .evaluate = evaluate,
 };

@@ -141,20 +141,26 @@ static double processor_seconds(void)
 }
 
 /* What it took, in seconds of one core. */
-static double judge(struct judged *judged, const char *name)
+static double judge(struct judged *judged, struct analysis *analysis, const char *name)
 {
-    const struct check *check = check_find(name);
-    OWNED_JSON json_t *values = json_object();
     struct error err = {0};
-
-    ck_assert_int_eq(param_complete(check->params, values, &err), STATUS_OK);
     double begun = processor_seconds();
-    ck_assert_msg(check->judge(judged->record, values, judged->arena, &judged->result, &err) ==
-                      STATUS_OK,
+
+    judged->result.figures = arena_alloc(judged->arena, sizeof *judged->result.figures);
+    ck_assert_msg(check_evaluate(check_find(name), analysis, (struct values){0}, &judged->result,
+                                 &err) == STATUS_OK,
                   "%s", err.message);
     double took = processor_seconds() - begun;
     ck_assert_msg(judged->result.verdict == VERDICT_FAIL, "%s: %s", name, judged->result.text);
     return took;
+}
+
+static long peak_mib(void)
+{
+    struct rusage usage;
+
+    getrusage(RUSAGE_SELF, &usage);
+    return usage.ru_maxrss / 1024;
 }
 
 static void verify(const struct run_builder *run, uint64_t tokens)
@@ -166,11 +172,11 @@ static void verify(const struct run_builder *run, uint64_t tokens)
     ck_assert_msg(record_load(judged.arena, run->folder, &judged.record, &err) == STATUS_OK, "%s",
                   err.message);
     double read_s = processor_seconds() - begun;
-    double restore_s = judge(&judged, "restore");
+    double restore_s = judge(&judged, analysis_new(judged.record, judged.arena), "restore");
     int64_t missing = json_integer_value(judged.result.value);
     check_result_done(&judged.result);
     judged.result = (struct check_result){0};
-    double judged_s = judge(&judged, "durability");
+    double judged_s = judge(&judged, analysis_new(judged.record, judged.arena), "durability");
     int64_t lost = judged_number(&judged, "ledger", "lost");
     printf("verify   %4.0f million tokens: read %5.2f s, judged %5.2f s, %5.1f million tokens a "
            "second and core; lost %lld (planted 1)\n",
@@ -179,6 +185,8 @@ static void verify(const struct run_builder *run, uint64_t tokens)
     printf("restored %4.0f million tokens: read %5.2f s, judged %5.2f s; did not come back %lld "
            "(planted 1)\n",
            (double) tokens / 1e6, read_s, restore_s, (long long) missing);
+    printf("memory   %4.0f million tokens: at most %ld MiB resident so far\n",
+           (double) tokens / 1e6, peak_mib());
     fflush(stdout);
     ck_assert_int_eq(lost, 1);
     ck_assert_int_eq(missing, 1);
@@ -196,6 +204,10 @@ START_TEST(bench_size)
     run_event_in_time(run, 11900, "restore",
                       json_pack("{s:s, s:s, s:[{s:i, s:s}]}", "node", "c1", "file",
                                 "present-restore.tokens", "history", "timeline", 1, "lsn", lsn));
+    for (size_t i = 0; i < NODES; i++)
+        json_object_set_new(
+            run_find_where(run, "present", "node", nodes[i]), "tokens",
+            json_integer((json_int_t) (run->present[i].count + each * CLIENTS - (i == 0))));
     run_write(run);
     write_ledger(run, each * CLIENTS);
     write_present(run, "n2", "restore", each, run->present[1].count, 0);

@@ -3,8 +3,6 @@
 
 #include <stdlib.h>
 
-#include "orchestrator/analysis/series.h"
-
 struct attempt {
     int64_t begun_ns, done_ns;
 };
@@ -16,16 +14,21 @@ struct attempts { /* on one node */
 
 struct direct_probes {
     struct arena *arena;
+    size_t first_room;
     struct attempts nodes[WALK_NODES_MAX];
     int64_t *begun; /* of the transaction under way, by slot */
     size_t slots;
 };
 
-struct direct_probes *direct_probes_new(struct arena *arena)
+struct direct_probes *direct_probes_new(const struct record *record, struct arena *arena)
 {
     struct direct_probes *probes = arena_alloc(arena, sizeof *probes);
 
     probes->arena = arena;
+    /* Room for all attempts on each node avoids copies; pages that stay unused take no memory. */
+    probes->first_room = 256;
+    for (int class = 0; class <= LEDGER_UNSENT; class ++)
+        probes->first_room += record->ledger_counts.outcomes[LEDGER_DIRECT][class];
     return probes;
 }
 
@@ -35,7 +38,7 @@ static void add_attempt(struct direct_probes *probes, uint16_t node, int64_t beg
     struct attempts *attempts = &probes->nodes[node];
 
     if (attempts->count == attempts->room) {
-        size_t room = attempts->room == 0 ? 256 : attempts->room * 2;
+        size_t room = attempts->room == 0 ? probes->first_room : attempts->room * 2;
         attempts->items = arena_grow(probes->arena, attempts->items, attempts->room, room,
                                      sizeof *attempts->items);
         attempts->room = room;
@@ -91,16 +94,35 @@ void direct_probes_sort(struct direct_probes *probes)
     }
 }
 
+/* How many attempts began at most `limit_ns` after the one before on their node. */
+static size_t count_spacings(const struct direct_probes *probes, int64_t limit_ns)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < WALK_NODES_MAX; i++) {
+        const struct attempts *node = &probes->nodes[i];
+        for (size_t j = 1; j < node->count; j++)
+            count += node->items[j].begun_ns - node->items[j - 1].begun_ns <= limit_ns;
+    }
+    return count;
+}
+
+/* By bisection over the values, which needs no memory. */
 int64_t direct_probes_spacing(const struct direct_probes *probes)
 {
-    struct series spacing = {.arena = probes->arena};
+    size_t rank = (count_spacings(probes, INT64_MAX) + 1) / 2;
+    int64_t low_ns = 0, high_ns = 1 << 24;
 
-    for (size_t i = 0; i < WALK_NODES_MAX; i++)
-        for (size_t j = 1; j < probes->nodes[i].count; j++)
-            series_add(&spacing,
-                       probes->nodes[i].items[j].begun_ns - probes->nodes[i].items[j - 1].begun_ns);
-    series_sort(&spacing);
-    return series_quantile(&spacing, 50);
+    while (count_spacings(probes, high_ns) < rank)
+        high_ns = high_ns > INT64_MAX / 2 ? INT64_MAX : high_ns * 2;
+    while (low_ns < high_ns) {
+        int64_t middle_ns = low_ns + (high_ns - low_ns) / 2;
+        if (count_spacings(probes, middle_ns) < rank)
+            low_ns = middle_ns + 1;
+        else
+            high_ns = middle_ns;
+    }
+    return low_ns;
 }
 
 int64_t direct_probes_pause(const struct direct_probes *probes, uint16_t node, int64_t from_ns,

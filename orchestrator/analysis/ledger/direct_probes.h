@@ -10,7 +10,7 @@
 
 struct direct_probes;
 
-struct direct_probes *direct_probes_new(struct arena *arena);
+struct direct_probes *direct_probes_new(const struct record *record, struct arena *arena);
 /* Any record of a client with role LEDGER_DIRECT. */
 void direct_probes_add(struct direct_probes *probes, const struct walk *walk);
 /* Once, after the last record and before the questions. */

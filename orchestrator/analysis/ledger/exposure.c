@@ -4,17 +4,16 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "lib/data/json.h"
 #include "orchestrator/analysis/outage/workload.h"
+#include "orchestrator/analysis/series.h"
 #include "orchestrator/analysis/walk.h"
 
-static void count_ack(struct exposure *exposure, int64_t done_ns)
+/* `acked` has a count for each of the sorted times. */
+static void count_ack(const struct series *times, uint64_t *acked, int64_t done_ns)
 {
-    for (size_t i = 0; i < exposure->count; i++) {
-        int64_t before_ns = exposure->faults[i]->f0_ns - done_ns;
-        if (before_ns >= 0 && before_ns < NS_PER_SECOND)
-            exposure->acked[i]++;
-    }
+    for (size_t i = series_find(times, done_ns);
+         i < times->count && times->values[i] - done_ns < NS_PER_SECOND; i++)
+        acked[i]++;
 }
 
 static uint64_t best_of_step(const struct exposure *exposure, const char *step)
@@ -35,12 +34,38 @@ static uint64_t at_stake(const struct record *record, const struct exposure *exp
 
     for (size_t i = 0; i < exposure->count; i++) {
         const char *step = exposure->faults[i]->step;
-        const char *failover = evidence_expectation(record, step, "failover");
         uint64_t best = best_of_step(exposure, step);
-        if (failover != NULL && strcmp(failover, "yes") == 0 && best < least)
+        if (step_expects(record, step).failover == FAILOVER_YES && best < least)
             least = best;
     }
     return least == UINT64_MAX ? best_of_step(exposure, NULL) : least;
+}
+
+static void count_acks(struct exposure *exposure, const struct record *record, int64_t first_ns,
+                       enum ledger_level promised, struct arena *arena)
+{
+    const int64_t window_ns = workload_window_ns(record);
+    struct series times = {.arena = arena};
+    uint64_t *acked = arena_array(arena, exposure->count, sizeof *acked);
+    struct walk walk;
+
+    for (size_t i = 0; i < exposure->count; i++)
+        series_add(&times, exposure->faults[i]->f0_ns);
+    series_sort(&times);
+    exposure->silent_ns = window_ns;
+    walk_begin(&walk, record, arena);
+    while (walk_next(&walk)) {
+        if (walk.at->kind != LEDGER_OUTCOME || walk.at->class != LEDGER_ACKED ||
+            walk.client == NULL || walk.client->role == LEDGER_DIRECT)
+            continue;
+        if (walk.client->role == LEDGER_WORKLOAD && walk.at->done_ns <= first_ns &&
+            walk.at->done_ns > first_ns - window_ns)
+            exposure->silent_ns = 0;
+        if (walk.client->level >= promised)
+            count_ack(&times, acked, walk.at->done_ns);
+    }
+    for (size_t i = 0; i < exposure->count; i++)
+        exposure->acked[i] = acked[series_find(&times, exposure->faults[i]->f0_ns)];
 }
 
 struct exposure exposure_measure(const struct record *record, const struct injections *faults,
@@ -50,39 +75,32 @@ struct exposure exposure_measure(const struct record *record, const struct injec
         .faults = arena_array(arena, faults->count + 1, sizeof(struct injected *)),
         .acked = arena_array(arena, faults->count + 1, sizeof(uint64_t)),
     };
-    const struct injected *first = injections_first(faults);
-    struct walk walk;
 
-    for (size_t i = 0; i < faults->count; i++)
-        if (faults->items[i].placed)
-            exposure.faults[exposure.count++] = &faults->items[i];
+    EACH (fault, *faults)
+        if (fault->placed)
+            exposure.faults[exposure.count++] = fault;
     if (exposure.count == 0)
         return exposure;
-    const int64_t window_ns = workload_window_ns(record);
-    exposure.silent_ns = window_ns;
-    walk_begin(&walk, record, arena);
-    while (walk_next(&walk)) {
-        if (walk.at->kind != LEDGER_OUTCOME || walk.at->class != LEDGER_ACKED ||
-            walk.client == NULL || walk.client->role == LEDGER_DIRECT)
-            continue;
-        if (walk.client->role == LEDGER_WORKLOAD && walk.at->done_ns <= first->f0_ns &&
-            walk.at->done_ns > first->f0_ns - window_ns)
-            exposure.silent_ns = 0;
-        if (walk.client->level >= promised)
-            count_ack(&exposure, walk.at->done_ns);
-    }
+    count_acks(&exposure, record, injections_first(faults)->f0_ns, promised, arena);
     exposure.at_stake = at_stake(record, &exposure);
     return exposure;
 }
 
-static const json_t *recorded(const struct record *record, const char *uid)
+static json_t *standbys_json(const struct record *record, const char *uid)
 {
-    size_t index = 0;
+    json_t *list = json_array();
 
-    for (const json_t *event; (event = record_next(record, "exposure", &index)) != NULL;)
-        if (strcmp(json_text(event, "uid", ""), uid) == 0)
-            return event;
-    return NULL;
+    RECORD_EACH (record, exposure, event) {
+        if (strcmp(event->uid, uid) != 0)
+            continue;
+        EACH (standby, event->standbys)
+            json_array_append_new(list, json_pack("{s:s, s:o}", "node", standby->node, "gap_bytes",
+                                                  standby->gap_bytes.known
+                                                      ? json_integer(standby->gap_bytes.value)
+                                                      : json_null()));
+        break;
+    }
+    return list;
 }
 
 json_t *exposure_json(const struct record *record, const struct exposure *exposure)
@@ -91,12 +109,10 @@ json_t *exposure_json(const struct record *record, const struct exposure *exposu
 
     for (size_t i = 0; i < exposure->count; i++) {
         const struct injected *fault = exposure->faults[i];
-        const json_t *standbys = json_object_get(recorded(record, fault->uid), "standbys");
-        json_array_append_new(
-            list,
-            json_pack("{s:s, s:s, s:s, s:I, s:o}", "uid", fault->uid, "fault", fault->fault, "node",
-                      fault->node, "acked_last_second", (json_int_t) exposure->acked[i], "standbys",
-                      standbys == NULL ? json_array() : json_deep_copy(standbys)));
+        json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:I, s:o}", "uid", fault->uid,
+                                              "fault", fault->fault, "node", fault->node,
+                                              "acked_last_second", (json_int_t) exposure->acked[i],
+                                              "standbys", standbys_json(record, fault->uid)));
     }
     return list;
 }

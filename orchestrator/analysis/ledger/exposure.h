@@ -7,7 +7,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_CHECKS_EXPOSURE_H
 #define ORDEAL_ORCHESTRATOR_CHECKS_EXPOSURE_H
 
-#include "orchestrator/analysis/evidence.h"
+#include "orchestrator/analysis/analysis.h"
 
 struct exposure {
     size_t count;

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/analysis/ledger/loss.h"
 
-#include "lib/data/json.h"
-
 /* The last outcome of a client, until its upper bound is known. */
 struct pending {
     bool set;
@@ -18,22 +16,23 @@ struct examination {
     struct walk walk;
 };
 
-static struct loss_span *span_of(struct loss *loss, uint32_t timeline)
+static struct loss_span *span_of(struct arena *arena, struct loss *loss, uint32_t timeline)
 {
     for (size_t i = 0; i < loss->span_count; i++)
         if (loss->spans[i].timeline == timeline)
             return &loss->spans[i];
-    if (loss->span_count < LOSS_SPANS_MAX)
-        loss->spans[loss->span_count++].timeline = timeline;
-    return &loss->spans[loss->span_count - 1];
+    loss->spans =
+        arena_grow(arena, loss->spans, loss->span_count, loss->span_count + 1, sizeof *loss->spans);
+    loss->spans[loss->span_count].timeline = timeline;
+    return &loss->spans[loss->span_count++];
 }
 
-static void note_lost(struct loss *loss, const struct pending *pending)
+static void note_lost(struct arena *arena, struct loss *loss, const struct pending *pending)
 {
     const struct ledger_record *outcome = &pending->outcome;
 
     loss->by_level[pending->level]++;
-    commit_span_add(&span_of(loss, outcome->timeline)->commits, outcome->done_ns);
+    commit_span_add(&span_of(arena, loss, outcome->timeline)->commits, outcome->done_ns);
     if (loss->oldest_ack_ns != 0 && loss->oldest_ack_ns <= outcome->done_ns)
         return;
     loss->oldest_ack_ns = outcome->done_ns;
@@ -66,7 +65,7 @@ static uint64_t *kind_of_loss(struct examination *exam, const struct pending *pe
 
 static void place_lost(struct examination *exam, const struct pending *pending, uint64_t hi)
 {
-    note_lost(exam->loss, pending);
+    note_lost(exam->walk.arena, exam->loss, pending);
     ++*kind_of_loss(exam, pending, hi);
 }
 
@@ -112,17 +111,15 @@ static int64_t deposed_at(const struct tokens *tokens, uint32_t timeline)
 {
     const struct record *record = tokens->walk.record;
     int64_t deposed_ns = INT64_MAX;
-    size_t index = 0;
-    int64_t at_ns;
 
-    for (size_t i = 0; i < tokens->timeline_count; i++)
-        if (tokens->timelines[i].timeline > timeline &&
-            tokens->timelines[i].first_ack_ns < deposed_ns)
-            deposed_ns = tokens->timelines[i].first_ack_ns;
-    for (const json_t *event; (event = record_next(record, "ha.promote", &index)) != NULL;)
-        if (json_number(event, "timeline", 0) > timeline &&
-            evidence_instant(record, event, &at_ns) && at_ns < deposed_ns)
-            deposed_ns = at_ns;
+    EACH (newer, tokens->timelines)
+        if (newer->timeline > timeline && newer->first_ack_ns < deposed_ns)
+            deposed_ns = newer->first_ack_ns;
+    RECORD_EACH (record, ha_promote, promotion) {
+        struct opt_int at_ns = record_time(record, &promotion->head);
+        if (promotion->timeline > timeline && at_ns.known && at_ns.value < deposed_ns)
+            deposed_ns = at_ns.value;
+    }
     return deposed_ns;
 }
 

@@ -13,8 +13,6 @@
 
 #include "orchestrator/analysis/ledger/tokens.h"
 
-enum { LOSS_SPANS_MAX = 32 };
-
 struct loss {
     uint64_t tail;      /* acknowledged, absent, may lie behind the fork */
     uint64_t misplaced; /* acknowledged, absent, certainly before the fork or on the final
@@ -26,10 +24,10 @@ struct loss {
     uint64_t rpo_bytes;     /* at least: highest lost position minus the end of its timeline */
     int64_t oldest_ack_ns;  /* of the acknowledged and absent ones; 0 when there are none */
     size_t span_count;
-    struct loss_span { /* the same ones by timeline; the last span takes all further timelines */
+    struct loss_span { /* the same ones by timeline */
         uint32_t timeline;
         struct commit_span commits;
-    } spans[LOSS_SPANS_MAX];
+    } * spans;
     uint64_t by_level[LEDGER_REMOTE_APPLY + 1]; /* acknowledged and absent, by level in force */
     struct {
         uint32_t client, timeline;

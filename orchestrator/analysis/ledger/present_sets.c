@@ -1,76 +1,17 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/analysis/ledger/present_sets.h"
 
-#include <inttypes.h>
 #include <string.h>
 
-#include "lib/data/json.h"
-
-const json_t *present_event(const struct record *record, const char *node)
+const struct record_present *present_of(const struct record *record, const char *node)
 {
-    const json_t *found = NULL;
-    size_t index = 0;
+    const struct record_present *found = NULL;
 
-    for (const json_t *event; (event = record_next(record, "present", &index)) != NULL;) {
-        bool wanted = node == NULL ? strcmp(json_text(event, "role", ""), "primary") == 0
-                                   : strcmp(json_text(event, "node", ""), node) == 0;
-        if (wanted)
-            found = event;
-    }
+    EACH (present, record->present_sets)
+        if (node == NULL ? present->event->role == MEMBER_PRIMARY
+                         : strcmp(present->event->node, node) == 0)
+            found = present;
     return found;
-}
-
-static enum status compare_with_event(const struct record *record, const json_t *event,
-                                      const struct present *present, struct error *err)
-{
-    const char *node = json_text(event, "node", "");
-    bool primary = strcmp(json_text(event, "role", ""), "primary") == 0;
-    int64_t tokens = json_number(event, "tokens", -1);
-
-    if (strcmp(present->run, json_text(record->start->head.source.json, "run", "")) != 0)
-        return error_set(err, STATUS_INVALID, "the present set of %s belongs to run %s", node,
-                         present->run);
-    if (strcmp(present->node, node) != 0)
-        return error_set(err, STATUS_INVALID, "the present set of %s was read on %s", node,
-                         present->node);
-    if (present->in_recovery == primary)
-        return error_set(err, STATUS_INVALID, "the present set of %s was read %s, its role was %s",
-                         node, present->in_recovery ? "in recovery" : "out of recovery",
-                         json_text(event, "role", ""));
-    if (present->timeline != (uint32_t) json_number(event, "timeline", 0))
-        return error_set(err, STATUS_INVALID,
-                         "the present set of %s was read on timeline %u, its event says %lld", node,
-                         present->timeline, (long long) json_number(event, "timeline", 0));
-    if (tokens >= 0 && present->tokens != (uint64_t) tokens)
-        return error_set(err, STATUS_INVALID,
-                         "the present set of %s holds %" PRIu64 " tokens, its event says %lld",
-                         node, present->tokens, (long long) tokens);
-    return STATUS_OK;
-}
-
-enum status present_read(const struct record *record, const json_t *event, struct arena *arena,
-                         struct present *ret_present, struct error *err)
-{
-    const char *file = json_text(event, "file", NULL);
-    const json_t *problem = json_object_get(event, "error");
-    struct present present;
-
-    if (problem != NULL)
-        return error_set(err, STATUS_FAILED, "the tokens of %s could not be read: %s",
-                         json_text(event, "node", "?"), json_text(problem, "message", "?"));
-    if (file == NULL || strstr(file, "..") != NULL)
-        return error_set(err, STATUS_INVALID, "the event of the present set of %s names no file",
-                         json_text(event, "node", "?"));
-    /* the event names the file as the agent did: its place in a run directory is ledger/ */
-    const char *slash = strrchr(file, '/');
-    const char *path =
-        arena_printf(arena, "%s/ledger/%s", record->folder, slash == NULL ? file : slash + 1);
-    enum status status = present_load(arena, path, &present, err);
-    if (status == STATUS_OK)
-        status = compare_with_event(record, event, &present, err);
-    if (status == STATUS_OK)
-        *ret_present = present;
-    return status;
 }
 
 /* --- differences ------------------------------------------------------------------------------ */

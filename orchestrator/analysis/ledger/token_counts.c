@@ -32,6 +32,13 @@ static void count_vanished(struct token_counts *counts, unsigned state, uint64_t
         counts->vanished += n;
 }
 
+static void count_uncommitted(struct token_counts *counts, unsigned state, bool absent, uint64_t n)
+{
+    counts->resurrected += (state & TOKEN_PRESENT) != 0 ? n : 0;
+    if (absent && (state & TOKEN_READ_LEGIT) != 0)
+        counts->vanished += n;
+}
+
 static void count_state(struct token_counts *counts, unsigned state, uint64_t n, bool judged)
 {
     bool present = (state & TOKEN_PRESENT) != 0;
@@ -54,14 +61,16 @@ static void count_state(struct token_counts *counts, unsigned state, uint64_t n,
         count_vanished(counts, absent ? state : 0, n);
         break;
     case TOKEN_ABORTED:
+        counts->aborted += n;
+        count_uncommitted(counts, state, absent, n);
+        break;
+    case TOKEN_REJECTED:
+        counts->rejected_by_standbys += n;
+        count_uncommitted(counts, state, absent, n);
+        break;
     case TOKEN_UNSENT:
-        if ((state & TOKEN_CLASS_MASK) == TOKEN_ABORTED)
-            counts->aborted += n;
-        else
-            counts->unsent += n;
-        counts->resurrected += present ? n : 0;
-        if (absent && (state & TOKEN_READ_LEGIT) != 0)
-            counts->vanished += n;
+        counts->unsent += n;
+        count_uncommitted(counts, state, absent, n);
         break;
     default: /* a gap in the ledger: not judged, named as a hole */
         break;
@@ -98,6 +107,7 @@ json_t *token_counts_json(const struct token_counts *c, bool judged)
         {"weak", c->weak},
         {"in_doubt", c->in_doubt},
         {"aborted", c->aborted},
+        {"rejected_by_standbys", c->rejected_by_standbys},
         {"unsent", c->unsent},
         {"lost", c->lost},
         {"vanished", c->vanished},

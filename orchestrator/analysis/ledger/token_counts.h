@@ -10,6 +10,7 @@
 
 struct token_counts {
     uint64_t acked, weak, in_doubt, aborted, unsent; /* tokens of each class */
+    uint64_t rejected_by_standbys; /* writes of direct probes; not part of aborted */
     uint64_t in_doubt_present, weak_lost;
     uint64_t below_promise, below_promise_lost; /* of acked, of lost */
     uint64_t unlevelled;  /* of acked and weak: durability in force not known */
@@ -17,7 +18,7 @@ struct token_counts {
     uint64_t lost_read;   /* of lost: somebody had read them */
     uint64_t vanished;    /* not acked, read, absent, and no failover excuses it */
     uint64_t exposed;     /* not acked, read before they were replicated, absent */
-    uint64_t resurrected; /* aborted or unsent, present */
+    uint64_t resurrected; /* aborted, rejected or unsent, present */
     uint64_t duplicate, torn, garbage;
     uint64_t standby_differences;
 };

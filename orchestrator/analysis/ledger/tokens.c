@@ -4,7 +4,11 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "lib/data/json.h"
+#include "orchestrator/analysis/ledger/count_text.h"
+
+struct ledger_cache {
+    struct tokens tokens;
+};
 
 void commit_span_add(struct commit_span *span, int64_t done_ns)
 {
@@ -15,16 +19,16 @@ void commit_span_add(struct commit_span *span, int64_t done_ns)
     span->count++;
 }
 
-bool tokens_promises_standby(const char *promise)
+bool tokens_promises_standby(enum promise promise)
 {
-    return strcmp(promise, "quorum") == 0 || strcmp(promise, "no-loss") == 0;
+    return promise == PROMISE_QUORUM || promise == PROMISE_NO_LOSS;
 }
 
-enum ledger_level tokens_promised_level(const char *promise)
+enum ledger_level tokens_promised_level(enum promise promise)
 {
     if (tokens_promises_standby(promise))
         return LEDGER_ON;
-    if (strcmp(promise, "local") == 0)
+    if (promise == PROMISE_LOCAL)
         return LEDGER_LOCAL;
     return LEDGER_OFF;
 }
@@ -73,25 +77,35 @@ static uint16_t *state_of(struct tokens *tokens, size_t slot, uint64_t seq)
 
 static void note_timeline(struct tokens *tokens, uint32_t timeline, int64_t done_ns)
 {
-    size_t i = 0;
+    size_t count = tokens->timelines.count;
 
-    while (i < tokens->timeline_count && tokens->timelines[i].timeline != timeline)
-        i++;
-    if (i == sizeof tokens->timelines / sizeof tokens->timelines[0])
+    for (size_t i = count; i > 0; i--) {
+        struct token_timeline *known = &tokens->timelines.items[i - 1];
+        if (known->timeline != timeline)
+            continue;
+        if (done_ns < known->first_ack_ns)
+            known->first_ack_ns = done_ns;
         return;
-    if (i == tokens->timeline_count) {
-        tokens->timeline_count++;
-        tokens->timelines[i].timeline = timeline;
-        tokens->timelines[i].first_ack_ns = done_ns;
-    } else if (done_ns < tokens->timelines[i].first_ack_ns) {
-        tokens->timelines[i].first_ack_ns = done_ns;
     }
+    tokens->timelines.items = arena_grow(tokens->walk.arena, tokens->timelines.items, count,
+                                         count + 1, sizeof(struct token_timeline));
+    tokens->timelines.items[tokens->timelines.count++] = (struct token_timeline){timeline, done_ns};
+}
+
+static void note_intent_time(struct tokens *tokens, int64_t sent_ns)
+{
+    if (tokens->first_intent_ns == 0 || sent_ns < tokens->first_intent_ns)
+        tokens->first_intent_ns = sent_ns;
+    if (sent_ns > tokens->last_intent_ns)
+        tokens->last_intent_ns = sent_ns;
 }
 
 static void merge_intent(struct tokens *tokens)
 {
     uint16_t *state = state_of(tokens, tokens->walk.slot, tokens->walk.at->seq);
 
+    if (tokens->walk.client->role == LEDGER_WORKLOAD)
+        note_intent_time(tokens, tokens->walk.at->sent_ns);
     if (state == NULL)
         return;
     if ((*state & TOKEN_CLASS_MASK) != TOKEN_NONE)
@@ -130,11 +144,19 @@ static bool count_acknowledged(struct tokens *tokens, enum ledger_level promised
     return true;
 }
 
+static uint16_t class_of(const struct walk *walk)
+{
+    if (walk->at->class == LEDGER_ABORTED && walk->client->role == LEDGER_DIRECT &&
+        strcmp(walk->at->sqlstate, LEDGER_READ_ONLY) == 0)
+        return TOKEN_REJECTED;
+    return (uint16_t) (TOKEN_ACKED + walk->at->class);
+}
+
 static void merge_outcome(struct tokens *tokens, enum ledger_level promised)
 {
     const struct ledger_record *at = tokens->walk.at;
     uint16_t *state = state_of(tokens, tokens->walk.slot, at->seq);
-    uint16_t class = (uint16_t) (TOKEN_ACKED + at->class);
+    uint16_t class = class_of(&tokens->walk);
 
     if (state == NULL)
         return;
@@ -167,7 +189,6 @@ static void merge_reserve(struct tokens *tokens)
 
 static void merge_record(struct tokens *tokens, enum ledger_level promised)
 {
-    tokens->reads += tokens->walk.at->kind == LEDGER_READ;
     if (tokens->walk.slot == SIZE_MAX)
         return;
     switch ((enum ledger_kind) tokens->walk.at->kind) {
@@ -202,111 +223,41 @@ uint16_t *tokens_state(const struct tokens *tokens, uint32_t client, uint64_t se
 /* Reads name tokens of other files too: they come when all tokens are known. */
 static void merge_reads(struct tokens *tokens)
 {
-    const struct record *record = tokens->walk.record;
+    struct walk walk;
 
-    if (tokens->reads == 0) /* as in most runs: not another pass over all records */
-        return;
-    for (size_t i = 0; i < record->ledger_count; i++) {
-        const struct ledger *ledger = &record->ledgers[i].ledger;
-        for (size_t j = 0; j < ledger->count; j++) {
-            const struct ledger_record *at = &ledger->records[j];
-            if (at->kind != LEDGER_READ)
-                continue;
-            uint16_t *state = tokens_state(tokens, (uint32_t) at->lsn, at->seq);
-            if (state == NULL)
-                tokens->garbage_reads++;
-            else
-                *state |= TOKEN_READ;
-        }
+    walk_begin(&walk, tokens->walk.record, tokens->walk.arena);
+    while (walk_next(&walk)) {
+        if (walk.at->kind != LEDGER_READ)
+            continue;
+        uint16_t *state = tokens_state(tokens, (uint32_t) walk.at->lsn, walk.at->seq);
+        if (state == NULL)
+            tokens->garbage_reads++;
+        else
+            *state |= TOKEN_READ;
     }
 }
 
-void tokens_merge(struct tokens *tokens, const struct record *record, struct arena *arena)
+struct tokens *tokens_of(struct analysis *analysis)
 {
-    enum ledger_level promised = tokens_promised_level(evidence_promise(record));
+    const struct record *record = analysis->record;
+    struct arena *arena = analysis->arena;
+    enum ledger_level promised = tokens_promised_level(record->topology->promise.durability);
 
-    *tokens = (struct tokens){0};
+    if (analysis->ledger != NULL)
+        return &analysis->ledger->tokens;
+    analysis->ledger = arena_alloc(arena, sizeof *analysis->ledger);
+    struct tokens *tokens = &analysis->ledger->tokens;
     if (promised > LEDGER_LOCAL) /* else nobody counts on a standby */
         tokens->sync_set = sync_set_read(record, arena);
     walk_begin(&tokens->walk, record, arena);
     while (walk_next(&tokens->walk))
         merge_record(tokens, promised);
-    merge_reads(tokens);
+    if (record->ledger_counts.kinds[LEDGER_READ] > 0)
+        merge_reads(tokens);
+    return tokens;
 }
 
 /* --- holes ------------------------------------------------------------------------------------ */
-
-static bool is_here(const struct record *record, const char *name)
-{
-    for (size_t i = 0; i < record->ledger_count; i++) {
-        const char *slash = strrchr(record->ledgers[i].path, '/');
-        if (strcmp(slash == NULL ? record->ledgers[i].path : slash + 1, name) == 0)
-            return true;
-    }
-    return false;
-}
-
-/* Is each ledger here that load.end speaks of? */
-static void compare_files(const struct record *record, struct reasons *holes)
-{
-    const json_t *end = record_last(record, "load.end");
-    int64_t workers = json_number(end, "workers", -1);
-
-    if (end == NULL) {
-        reasons_add(holes, "the end of the load was not recorded");
-        return;
-    }
-    if (workers >= 0 && (size_t) workers > record->ledger_count)
-        reasons_add(holes, "%lld workers ran and %zu ledgers are here", (long long) workers,
-                    record->ledger_count);
-    const json_t *list = json_object_get(end, "ledgers");
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const char *name = json_text(json_array_get(list, i), "file", "?");
-        if (!is_here(record, name))
-            reasons_add(holes, "%s is not here", name);
-    }
-}
-
-/* What load.end says about one ledger; NULL when it does not list them, or not this one. */
-static const json_t *report_of(const json_t *end, const char *path)
-{
-    const json_t *list = json_object_get(end, "ledgers");
-    const char *slash = strrchr(path, '/');
-    const char *name = slash == NULL ? path : slash + 1;
-
-    for (size_t i = 0; i < json_array_size(list); i++)
-        if (strcmp(json_text(json_array_get(list, i), "file", ""), name) == 0)
-            return json_array_get(list, i);
-    return NULL;
-}
-
-/* Was its worker reported dead, so that a torn file is what is to be expected? */
-static bool reported_dead(const json_t *end, const char *path)
-{
-    const json_t *report = report_of(end, path);
-
-    if (report != NULL)
-        return !json_flag(report, "complete", false);
-    return json_array_size(json_object_get(end, "ledgers")) == 0 &&
-           !json_flag(end, "complete", false);
-}
-
-static void judge_file(const struct record *record, const struct record_ledger *file,
-                       struct reasons *holes)
-{
-    const char *run = json_text(record->start->head.source.json, "run", "");
-    bool dead = reported_dead(record_last(record, "load.end"), file->path);
-
-    if (file->problem != NULL)
-        reasons_add(holes, "%s cannot be read: %s", file->path, file->problem);
-    else if (strcmp(file->ledger.header.run, run) != 0)
-        reasons_add(holes, "%s belongs to run %s", file->path, file->ledger.header.run);
-    else if (!dead && file->ledger.torn_tail)
-        reasons_add(holes, "%s is cut off at record %zu, though its worker was not reported dead",
-                    file->path, file->ledger.count);
-    else if (!dead && !file->ledger.ended)
-        reasons_add(holes, "%s has no end, though its worker was not reported dead", file->path);
-}
 
 /* Tokens below a client's highest one of which nothing was recorded. */
 static void find_gaps(const struct tokens *tokens, struct reasons *holes)
@@ -321,32 +272,26 @@ static void find_gaps(const struct tokens *tokens, struct reasons *holes)
                 first = seq;
             }
         if (missing > 0)
-            reasons_add(holes, "client %u: %" PRIu64 " tokens from %" PRIu64 " on have no record",
-                        tokens->walk.clients[slot].id, missing, first);
+            reasons_add(holes, "the ledger lacks %s of client %u, first number %" PRIu64,
+                        count_text(holes->arena, missing, "transaction"),
+                        tokens->walk.clients[slot].id, first);
     }
 }
 
 void tokens_holes(const struct tokens *tokens, struct reasons *holes)
 {
-    const struct record *record = tokens->walk.record;
-
-    compare_files(record, holes);
-    const json_t *missing = record_last(record, "ledger.missing");
-    if (missing != NULL)
-        reasons_add(holes, "ledgers of %s did not arrive whole (%s): %s",
-                    json_text(missing, "node", "?"), json_text(missing, "file", "?"),
-                    json_text(missing, "text", ""));
-    for (size_t i = 0; i < record->ledger_count; i++)
-        judge_file(record, &record->ledgers[i], holes);
+    EACH (problem, tokens->walk.record->ledger_problems)
+        reasons_add(holes, "%s", *problem);
     find_gaps(tokens, holes);
     if (tokens->impossible > 0)
-        reasons_add(holes, "%" PRIu64 " records have impossible token numbers", tokens->impossible);
+        reasons_add(holes, "impossible transaction number in %s",
+                    count_text(holes->arena, tokens->impossible, "ledger record"));
     if (tokens->contradictions > 0)
-        reasons_add(holes, "%" PRIu64 " records contradict an earlier record of their token",
-                    tokens->contradictions);
+        reasons_add(holes, "contradictory information about a transaction in %s",
+                    count_text(holes->arena, tokens->contradictions, "ledger record"));
     if (tokens->walk.shared > 0)
-        reasons_add(holes, "%" PRIu64 " records are of a client that stands in two ledgers",
-                    tokens->walk.shared);
+        reasons_add(holes, "a client appears in two ledgers (%s)",
+                    count_text(holes->arena, tokens->walk.shared, "record"));
 }
 
 /* --- present sets ----------------------------------------------------------------------------- */

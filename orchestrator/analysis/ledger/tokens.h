@@ -8,7 +8,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_CHECKS_TOKENS_H
 #define ORDEAL_ORCHESTRATOR_CHECKS_TOKENS_H
 
-#include "orchestrator/analysis/evidence.h"
+#include "orchestrator/analysis/analysis.h"
 #include "orchestrator/analysis/samples/sync_set.h"
 #include "orchestrator/analysis/walk.h"
 
@@ -19,7 +19,8 @@ enum { /* low bits of a token's state */
        TOKEN_IN_DOUBT,
        TOKEN_ABORTED,
        TOKEN_UNSENT,
-       TOKEN_INTENT, /* no outcome: in doubt */
+       TOKEN_INTENT,   /* no outcome: in doubt */
+       TOKEN_REJECTED, /* a direct probe's write that a standby refused as read-only */
        TOKEN_CLASS_MASK = 7
 };
 
@@ -53,19 +54,23 @@ struct token_writer {         /* what one node acknowledged, where the promise i
     bool needs_samples; /* its ledger records do not say whether the setting was empty */
 };
 
+struct token_timeline {
+    uint32_t timeline;
+    int64_t first_ack_ns;
+};
+
 struct tokens {
     struct walk walk; /* at its end; its slots index `lists` */
     size_t list_count, list_room;
     struct token_list *lists;
     uint64_t contradictions; /* a second and different outcome, an acknowledgement without intent */
     uint64_t impossible;     /* sequences that no ledger of this size can hold */
-    uint64_t reads;          /* records that say that a token was read */
     uint64_t garbage_reads;  /* a token read that nobody attempted */
-    size_t timeline_count;
     struct {
-        uint32_t timeline;
-        int64_t first_ack_ns;
-    } timelines[32];
+        size_t count;
+        struct token_timeline *items;
+    } timelines;
+    int64_t first_intent_ns, last_intent_ns; /* of the workload; 0: it has none */
     struct sync_set sync_set;
     uint64_t alone;       /* acknowledged by a server that asked for no standby */
     uint64_t synchronous; /* acknowledged commits that may have waited for a standby */
@@ -74,10 +79,10 @@ struct tokens {
 
 void commit_span_add(struct commit_span *span, int64_t done_ns);
 /* Must an acknowledged commit survive the loss of the primary (`quorum`, `no-loss`)? */
-bool tokens_promises_standby(const char *promise);
-enum ledger_level tokens_promised_level(const char *promise);
-/* Merge all ledgers; never fails: what does not fit together is counted. */
-void tokens_merge(struct tokens *tokens, const struct record *record, struct arena *arena);
+bool tokens_promises_standby(enum promise promise);
+enum ledger_level tokens_promised_level(enum promise promise);
+/* All ledgers, merged on first use. Never fails: records that do not fit together are counted. */
+struct tokens *tokens_of(struct analysis *analysis);
 /* Reasons why the ledgers may hide something: files, ends, gaps between a client's tokens. */
 void tokens_holes(const struct tokens *tokens, struct reasons *holes);
 

@@ -1,27 +1,34 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/analysis/ledger/unreplicated.h"
 
-#include <inttypes.h>
-#include <string.h>
-
-#include "lib/data/json.h"
 #include "orchestrator/analysis/blind.h"
+#include "orchestrator/analysis/ledger/count_text.h"
 
 struct findings {
     struct arena *arena;
     bool strict;     /* the promise is `quorum` */
     int64_t zero_ns; /* what times count from */
     const char *zero_name;
-    struct reasons *wrong;
-    json_t *periods, *warnings;
-    uint64_t commits;
+    struct unreplicated found;
 };
 
 const char *unreplicated_advice(const struct record *record)
 {
-    return json_text(record_last(record, "ha.settings"), "durability_advice",
-                     "synchronous_standby_names must never be empty (Patroni: set synchronous_mode "
-                     "and synchronous_mode_strict)");
+    const struct event_ha_settings *settings = RECORD_LAST(record, ha_settings);
+
+    if (settings != NULL && settings->durability_advice != NULL)
+        return settings->durability_advice;
+    return "synchronous_standby_names must never be empty (Patroni: set synchronous_mode and "
+           "synchronous_mode_strict)";
+}
+
+static void add_text(struct arena *arena, struct texts *texts, const char *text)
+{
+    const char **items =
+        arena_grow(arena, texts->items, texts->count, texts->count + 1, sizeof *items);
+
+    items[texts->count++] = text;
+    texts->items = items;
 }
 
 static void set_zero(struct findings *all, const struct record *record,
@@ -45,8 +52,8 @@ static double seconds(int64_t ns)
 static void add_commits(struct findings *all, const char *node, const char *setting,
                         const struct commit_span *span)
 {
-    all->commits += span->count;
-    json_array_append_new(all->periods,
+    all->found.broken += all->strict ? span->count : 0;
+    json_array_append_new(all->found.periods,
                           json_pack("{s:s, s:s, s:I, s:o, s:o}", "node", node, "setting", setting,
                                     "commits", (json_int_t) span->count, "from_ms",
                                     ms_json(span->first_ns - all->zero_ns), "to_ms",
@@ -57,10 +64,11 @@ static const char *commits_text(const struct findings *all, const char *node, co
                                 const struct commit_span *span)
 {
     return arena_printf(all->arena,
-                        "%s acknowledged %" PRIu64 " commits without %s (%s) between %+.1f s and "
+                        "%s acknowledged %s without %s (%s) between %+.1f s and "
                         "%+.1f s from %s",
-                        node, span->count, all->strict ? "the quorum" : "a synchronous standby",
-                        setting, seconds(span->first_ns - all->zero_ns),
+                        node, count_text(all->arena, span->count, "commit"),
+                        all->strict ? "the quorum" : "a synchronous standby", setting,
+                        seconds(span->first_ns - all->zero_ns),
                         seconds(span->last_ns - all->zero_ns), all->zero_name);
 }
 
@@ -74,12 +82,14 @@ static void report_empty(struct findings *all, const char *node, const struct co
     if (span->count > 0)
         add_commits(all, node, setting, span);
     if (all->strict && span->count > 0)
-        reasons_add(all->wrong, "%s", commits_text(all, node, setting, span));
+        add_text(all->arena, &all->found.failures, commits_text(all, node, setting, span));
     else if (span->count > 0 || sampled_ns > 0)
-        json_array_append_new(
-            all->warnings, json_sprintf("%s had no synchronous standby for about %.1f s (%s) and "
-                                        "acknowledged %" PRIu64 " commits in that time",
-                                        node, seconds(length_ns), setting, span->count));
+        add_text(all->arena, &all->found.warnings,
+                 arena_printf(all->arena,
+                              "%s had no synchronous standby for about %.1f s (%s) and "
+                              "acknowledged %s in that time",
+                              node, seconds(length_ns), setting,
+                              count_text(all->arena, span->count, "commit")));
 }
 
 static void report_level(struct findings *all, const char *node, enum ledger_level level,
@@ -91,13 +101,12 @@ static void report_level(struct findings *all, const char *node, enum ledger_lev
         arena_printf(all->arena, "synchronous_commit = %s", ledger_level_name(level));
     add_commits(all, node, setting, span);
     if (all->strict)
-        reasons_add(all->wrong, "%s", commits_text(all, node, setting, span));
+        add_text(all->arena, &all->found.failures, commits_text(all, node, setting, span));
     else
-        json_array_append_new(all->warnings, json_string(commits_text(all, node, setting, span)));
+        add_text(all->arena, &all->found.warnings, commits_text(all, node, setting, span));
 }
 
-static void report_node(struct findings *all, const struct tokens *tokens, size_t index,
-                        struct check_result *result)
+static void report_node(struct findings *all, const struct tokens *tokens, size_t index)
 {
     const struct token_writer *writer = &tokens->writers[index];
     const char *node = tokens->walk.nodes[index];
@@ -106,27 +115,18 @@ static void report_node(struct findings *all, const struct tokens *tokens, size_
     for (int level = LEDGER_OFF; level < LEDGER_ON; level++)
         report_level(all, node, (enum ledger_level) level, &writer->below[level]);
     if (writer->needs_samples && !sync_set_was_sampled(&tokens->sync_set, node))
-        check_unjudged(result, "%s: synchronous_standby_names was not sampled while it was primary",
-                       node);
+        add_text(all->arena, &all->found.unsampled, node);
 }
 
-uint64_t unreplicated_report(const struct tokens *tokens, const struct injections *faults,
-                             struct reasons *wrong, struct check_result *result)
+struct unreplicated unreplicated_find(const struct tokens *tokens, const struct injections *faults)
 {
     const struct record *record = tokens->walk.record;
-    const char *promise = evidence_promise(record);
-
-    if (!tokens_promises_standby(promise))
-        return 0;
     struct findings all = {.arena = tokens->walk.arena,
-                           .strict = strcmp(promise, "quorum") == 0,
-                           .wrong = wrong,
-                           .periods = json_array(),
-                           .warnings = json_array()};
+                           .strict = record->topology->promise.durability == PROMISE_QUORUM,
+                           .found.periods = json_array()};
+
     set_zero(&all, record, faults);
     for (size_t i = 0; i < tokens->walk.node_count; i++)
-        report_node(&all, tokens, i, result);
-    check_detail(result, "unreplicated", all.periods);
-    check_detail(result, "warnings", all.warnings);
-    return all.strict ? all.commits : 0;
+        report_node(&all, tokens, i);
+    return all.found;
 }

@@ -8,12 +8,15 @@
 
 #include "orchestrator/analysis/ledger/tokens.h"
 
-/*
- * Sets the details `unreplicated` and `warnings`, and adds failures to `wrong`. Returns how many
- * commits break the promise by that alone, whether they were lost or not.
- */
-uint64_t unreplicated_report(const struct tokens *tokens, const struct injections *faults,
-                             struct reasons *wrong, struct check_result *result);
+struct unreplicated {
+    uint64_t broken; /* commits that break the promise by that alone, whether lost or not */
+    json_t *periods; /* the detail `unreplicated`; the caller owns it */
+    struct texts failures, warnings;
+    struct texts unsampled; /* primaries whose synchronous_standby_names is unknown */
+};
+
+/* The promise must count on a standby. */
+struct unreplicated unreplicated_find(const struct tokens *tokens, const struct injections *faults);
 /* What to change so that a primary does not acknowledge with an empty sync set. */
 const char *unreplicated_advice(const struct record *record);
 
