@@ -6,7 +6,9 @@
  */
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
+#include "orchestrator/analysis/evidence.h"
 #include "orchestrator/analysis/outage/outage.h"
+#include "orchestrator/checks/check.h"
 #include "orchestrator/record/record_samples.h"
 
 enum { PAUSE_MS = 2000 /* without a login: nobody knows */ };
@@ -40,7 +42,7 @@ struct access {
     struct arena *arena;
     int64_t max_ns, from_ns, to_ns;
     struct injections faults;
-    struct outage outage;
+    const struct outage *outage;
     struct door admin, replication;
     struct reasons bad, doubtful;
 };
@@ -120,8 +122,8 @@ static int64_t without_primary(const struct access *access, int64_t from_ns, int
 {
     int64_t sum_ns = 0;
 
-    for (size_t i = 0; i < access->outage.gap_count; i++) {
-        const struct gap *gap = &access->outage.gaps[i];
+    for (size_t i = 0; i < access->outage->gap_count; i++) {
+        const struct gap *gap = &access->outage->gaps[i];
         int64_t begin_ns = gap->begin_ns > from_ns ? gap->begin_ns : from_ns;
         int64_t end_ns = gap->end_ns < to_ns ? gap->end_ns : to_ns;
         if ((gap->to > gap->from || follows_step(access, gap)) && end_ns > begin_ns)
@@ -287,9 +289,7 @@ static void judge_doors(struct access *access)
     if (!knows_admin || !find_time(access))
         return;
     access->faults = injections_find(access->record, access->arena);
-    struct history history = history_find(access->record);
-    outage_read(&access->outage, access->record, access->arena);
-    outage_find(&access->outage, &history, &access->faults, access->from_ns);
+    access->outage = outage_of(analysis_new(access->record, access->arena));
     judge_waits(access, &access->admin);
     if (read_logins(access, samples, replication) && replication->barred < replication->count)
         judge_waits(access, replication);

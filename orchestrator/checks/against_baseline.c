@@ -2,7 +2,6 @@
 #include "orchestrator/checks/against_baseline.h"
 
 #include "lib/base/clock.h"
-#include "lib/data/json.h"
 
 enum {
     SHORTEST_MS = 1000, /* of a time that is measured */
@@ -13,8 +12,8 @@ struct comparing {
     const struct baseline_measure *measure;
     const struct record *record;
     struct arena *arena;
-    struct outage outage;
-    struct injections faults;
+    const struct outage *outage;
+    const struct injections *faults;
     struct service baseline;
     double after_bound, during_bound; /* percent; during 0: none */
     struct estimate after, during;    /* percent of the baseline; during: of the worst fault */
@@ -78,35 +77,39 @@ static void hold_against(struct comparing *all, const struct estimate *percent, 
         return;
     bool certain = is_worse(all, worst_is_high ? percent->low : percent->high, bound);
     reasons_add(certain ? &all->bad : &all->doubtful,
-                "%.0f %% of the baseline ± %.0f %s, bound %.0f %%", percent->value,
+                "%.0f %% ± %.0f %% of the baseline %s, limit %.0f %%", percent->value,
                 error_of(percent), when, bound);
 }
 
 /* --- the end ---------------------------------------------------------------------------------- */
 
-/* Ordeal's own last look at all servers would be the slowest hundredth of a short time. */
-static int64_t end_of_calm(const struct comparing *all)
+/* The time of the last event of a kind if it lies between the two times, else `otherwise_ns`. */
+static int64_t event_between(const struct record *record, enum event_kind kind, int64_t from_ns,
+                             int64_t to_ns, int64_t otherwise_ns)
 {
-    int64_t until_ns = all->outage.workload_until_ns, look_ns = 0;
-    bool known = evidence_instant(all->record, record_last(all->record, "calm.end"), &look_ns);
-
-    return known && look_ns < until_ns ? look_ns : until_ns;
+    if (record->last[kind] == NULL)
+        return otherwise_ns;
+    struct opt_int at = record_time(record, record->last[kind]);
+    return at.known && at.value > from_ns && at.value < to_ns ? at.value : otherwise_ns;
 }
 
+/* It ends before Ordeal's own final queries, which would be the slowest 1% of a short time. */
 static void judge_end(struct comparing *all)
 {
-    int64_t to_ns = end_of_calm(all);
-    int64_t from_ns = evidence_settled(all->record, to_ns, SETTLED_MS);
+    int64_t until_ns = all->outage->workload_until_ns;
+    int64_t to_ns = event_between(all->record, EVENT_calm_end, INT64_MIN, until_ns, until_ns);
+    int64_t earliest_ns = to_ns - SETTLED_MS * NS_PER_MS;
+    int64_t from_ns = event_between(all->record, EVENT_recovered, earliest_ns, to_ns, earliest_ns);
 
-    for (size_t i = 0; i < all->faults.count; i++) {
-        const struct injected *fault = &all->faults.items[i];
+    for (size_t i = 0; i < all->faults->count; i++) {
+        const struct injected *fault = &all->faults->items[i];
         int64_t over_ns = fault->undone_ns != 0 ? fault->undone_ns : fault->f1_ns;
         if (fault->placed && over_ns > from_ns)
             from_ns = over_ns;
     }
-    struct service service = service_measure(&all->outage, from_ns, to_ns);
+    struct service service = service_measure(all->outage, from_ns, to_ns);
     if (!is_measured(all, &service)) {
-        reasons_add(&all->doubtful, "%zu writes in the last %.1f s of the load are too few",
+        reasons_add(&all->doubtful, "too few writes to measure: %zu in the last %.1f s of the load",
                     service.count, in_ms(to_ns - from_ns) / 1000);
         return;
     }
@@ -125,13 +128,13 @@ static void judge_fault(struct comparing *all, const struct injected *fault)
         return;
     if (to_ns == 0) {
         if (all->during_bound > 0)
-            reasons_add(&all->doubtful, "step %s was not seen to end", fault->step);
+            reasons_add(&all->doubtful, "the end of step %s was not recorded", fault->step);
         return;
     }
-    struct service service = service_measure(&all->outage, fault->f1_ns, to_ns);
+    struct service service = service_measure(all->outage, fault->f1_ns, to_ns);
     if (!is_measured(all, &service)) {
         if (all->during_bound > 0)
-            reasons_add(&all->doubtful, "%zu writes in the %.1f s of step %s are too few",
+            reasons_add(&all->doubtful, "too few writes to measure: %zu in the %.1f s of step %s",
                         service.count, in_ms(to_ns - fault->f1_ns) / 1000, fault->step);
         return;
     }
@@ -152,15 +155,15 @@ static void judge_fault(struct comparing *all, const struct injected *fault)
 
 static void judge_faults(struct comparing *all)
 {
-    for (size_t i = 0; i < all->faults.count; i++) {
-        if (!all->faults.items[i].placed)
-            reasons_add(&all->doubtful, "step %s could not be placed on the client's clock",
-                        all->faults.items[i].step);
-        judge_fault(all, &all->faults.items[i]);
+    for (size_t i = 0; i < all->faults->count; i++) {
+        if (!all->faults->items[i].placed)
+            reasons_add(&all->doubtful, "step %s has no known time on the client's clock",
+                        all->faults->items[i].step);
+        judge_fault(all, &all->faults->items[i]);
     }
-    if (all->during_bound > 0 && all->faults.count > 0 && json_array_size(all->during_json) == 0 &&
+    if (all->during_bound > 0 && all->faults->count > 0 && all->during_fault == NULL &&
         all->doubtful.count == 0)
-        reasons_add(&all->doubtful, "no fault held, so that there is nothing for `during`");
+        reasons_add(&all->doubtful, "`during` is set, but the run has only one-shot faults");
 }
 
 /* --- the whole -------------------------------------------------------------------------------- */
@@ -168,18 +171,24 @@ static void judge_faults(struct comparing *all)
 /* Until the first fault; in a run without one, until its baseline was over. */
 static const char *measure_baseline(struct comparing *all)
 {
-    const struct injected *first = injections_first(&all->faults);
-    struct history history = history_find(all->record);
-    int64_t to_ns = json_number(record_last(all->record, "baseline"), "to", 0);
+    const struct injected *first = injections_first(all->faults);
+    const struct event_baseline *baseline = RECORD_LAST(all->record, baseline);
+    int64_t to_ns;
 
+    if (all->record->faults_unknown)
+        return "the journal does not show which faults were injected";
+    if (all->outage->unreadable != NULL)
+        return all->outage->unreadable;
+    if (all->outage->branches_unknown)
+        return "the timeline history of the final primary was not recorded";
     if (first != NULL)
         to_ns = first->f0_ns;
-    outage_read(&all->outage, all->record, all->arena);
-    outage_find(&all->outage, &history, &all->faults, to_ns);
-    if (to_ns == 0)
+    else if (baseline != NULL)
+        to_ns = baseline->to;
+    else
         return "the run has no baseline";
     /* as it was, also when that was less than was asked for */
-    return service_baseline(&all->outage, to_ns, 0, &all->baseline);
+    return service_baseline(all->outage, to_ns, 0, &all->baseline);
 }
 
 static void conclude(const struct comparing *all, struct check_result *result)
@@ -212,16 +221,18 @@ static void put_numbers(const struct comparing *all, struct check_result *result
     check_detail(result, "during", json_incref(all->during_json));
 }
 
-enum status against_baseline(const struct baseline_measure *measure, const struct record *record,
-                             const json_t *params, struct arena *arena,
-                             struct check_result *ret_result)
+void against_baseline(const struct baseline_measure *measure, struct analysis *analysis,
+                      struct values params, struct check_result *result)
 {
+    struct arena *arena = analysis->arena;
+    struct opt_real during = values_real(params, "during");
     struct comparing all = {.measure = measure,
-                            .record = record,
+                            .record = analysis->record,
                             .arena = arena,
-                            .faults = injections_find(record, arena),
-                            .after_bound = json_number_value(json_object_get(params, "after")),
-                            .during_bound = json_number_value(json_object_get(params, "during")),
+                            .outage = outage_of(analysis),
+                            .faults = &analysis->faults,
+                            .after_bound = values_real(params, "after").value,
+                            .during_bound = during.known ? during.value : 0,
                             .during_json = json_array(),
                             .bad.arena = arena,
                             .doubtful.arena = arena};
@@ -233,8 +244,7 @@ enum status against_baseline(const struct baseline_measure *measure, const struc
         judge_end(&all);
         judge_faults(&all);
     }
-    put_numbers(&all, ret_result);
-    conclude(&all, ret_result);
+    put_numbers(&all, result);
+    conclude(&all, result);
     json_decref(all.during_json);
-    return STATUS_OK;
 }

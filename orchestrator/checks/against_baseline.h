@@ -7,6 +7,7 @@
 #define ORDEAL_ORCHESTRATOR_CHECKS_AGAINST_BASELINE_H
 
 #include "orchestrator/analysis/outage/service.h"
+#include "orchestrator/checks/check.h"
 
 struct baseline_measure {
     const char *name;    /* of a value, for people, with a blank behind it, or "" */
@@ -19,8 +20,7 @@ struct baseline_measure {
 };
 
 /* Parameters: percentages `after` and `during`, the latter only measured when absent. */
-enum status against_baseline(const struct baseline_measure *measure, const struct record *record,
-                             const json_t *params, struct arena *arena,
-                             struct check_result *ret_result);
+void against_baseline(const struct baseline_measure *measure, struct analysis *analysis,
+                      struct values params, struct check_result *result);
 
 #endif

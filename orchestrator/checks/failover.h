@@ -2,7 +2,8 @@
 /*
  * What the parts of the check `failover-time` share. failover_time.c measures and concludes,
  * failover_expected.c compares failovers with what steps expect, failover_limits.c compares outages
- * with their limits, failover_details.c and failover_phases.c write the details of the result.
+ * with their limits, failover_details.c writes the figures and details of the result, and
+ * failover_phases.c divides a failover into phases.
  */
 #ifndef ORDEAL_ORCHESTRATOR_CHECKS_FAILOVER_H
 #define ORDEAL_ORCHESTRATOR_CHECKS_FAILOVER_H
@@ -12,6 +13,7 @@
 #include "orchestrator/analysis/outage/new_connections.h"
 #include "orchestrator/analysis/outage/stalls.h"
 #include "orchestrator/analysis/outage/workload.h"
+#include "orchestrator/checks/check.h"
 
 struct failover {
     const struct record *record;
@@ -19,14 +21,16 @@ struct failover {
     struct check_result *result;
     int64_t max_ns, continue_max_ns, blind_ns;
     int64_t brownout_max_ns; /* 0: none was asked for */
-    struct injections faults;
-    struct history history;
+    int64_t floor_ns;        /* the least of the limits above: a gap this long is an outage */
+    const struct injections *faults;
+    const struct history *history;
+    const struct outage *outage;
     struct incidents incidents;
-    struct workload workload;
     struct brownout brownout;        /* of a run with a fault */
     const struct incident *longest;  /* the headline; NULL: nothing was acknowledged */
     const struct incident *failover; /* the slowest one, NULL without one */
     bool below_resolution;           /* the longest gap is none */
+    bool interrupted;                /* there was an outage, see failover_is_outage() */
     struct stalls stalls;
     struct new_connections connections;
     bool connections_required;
@@ -40,12 +44,18 @@ int64_t failover_length_ns(const struct incident *incident);
 int64_t failover_error_ns(const struct incident *incident);
 /* What is held against the bound: without the time in which writes may stall. */
 int64_t failover_judged_ns(const struct failover *f, const struct incident *incident);
+/* False for the jitter that a healthy cluster has, too. It decides the wording, never a verdict. */
+bool failover_is_outage(const struct failover *f, const struct incident *incident);
+/* The longest outage, of established sessions or of new connections. */
+const struct gap *failover_headline(const struct failover *f);
 /* Was there a failover whose time is known? */
 bool failover_timed(const struct failover *f);
 /* Does this gap count for the verdict and the headline, or is it only reported? */
 bool failover_requires(const struct failover *f, const struct connection_gap *item);
 /* What the endpoint address contributed to an incident, or NULL. */
 const char *failover_endpoint_cause(const struct failover *f, const struct incident *incident);
+/* Is it proven that the endpoint led to no primary for longer than the limit? */
+bool failover_endpoint_failed(const struct failover *f, int64_t for_ns);
 size_t failover_unplaced_faults(const struct failover *f);
 
 void failover_judge_expected(struct failover *f);
@@ -55,10 +65,16 @@ void failover_judge_limits(struct failover *f);
 /* Of a run in which no write through the endpoint was acknowledged. */
 void failover_judge_no_writes(struct failover *f);
 
+/* Fills in result->figures->availability. Both are for a run with acknowledged writes. */
+void failover_set_figures(struct failover *f);
+/* Value, resolution and details of the result, after failover_set_figures(). */
 void failover_describe(struct failover *f);
+/* The slowest failover if its time is known, else the longest gap. */
+const struct incident *failover_reported(const struct failover *f);
 /* Of a failover whose time is known. */
-json_t *failover_phases_json(const struct failover *f, const struct incident *failover);
-/* The predicted window beside the measurement; NULL when the step has no prediction. */
-json_t *failover_predicted_json(const struct failover *f, const struct incident *incident);
+void failover_set_phases(const struct failover *f, struct availability *figures);
+/* Of an incident with a fault. */
+void failover_set_prediction(const struct failover *f, const struct incident *incident,
+                             struct availability *figures);
 
 #endif

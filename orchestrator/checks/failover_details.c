@@ -1,12 +1,101 @@
 /* SPDX-License-Identifier: MIT */
-/* The details of the check `failover-time`, as result.json has them. */
-#include "lib/data/json.h"
+/* What the check `failover-time` has measured: figures for reports, details for result.json. */
 #include "orchestrator/checks/failover.h"
+
+/* --- figures ---------------------------------------------------------------------------------- */
+
+/* In order of time; those of new connections may contain those of established sessions. */
+static void set_outages(const struct failover *f, struct availability *figures)
+{
+    struct outage_span *spans =
+        arena_array(f->arena, f->incidents.count + f->connections.count + 1, sizeof *spans);
+    size_t count = 0;
+
+    EACH (item, f->incidents)
+        if (failover_is_outage(f, item))
+            spans[count++] = (struct outage_span){item->gap.begin_ns, item->gap.end_ns};
+    EACH (item, f->connections)
+        if (failover_requires(f, item))
+            spans[count++] = (struct outage_span){item->gap.begin_ns, item->gap.end_ns};
+    series_sort_items(spans, count, sizeof *spans);
+    figures->outages.count = count;
+    figures->outages.items = spans;
+}
+
+/* The longest gap of new connections, if it is an outage that is only reported. */
+static struct opt_int reported_connections_ns(const struct failover *f)
+{
+    const struct connection_gap *item = &f->connections.longest;
+    int64_t length_ns = item->gap.end_ns - item->gap.begin_ns;
+
+    if (!item->own || failover_requires(f, item) || length_ns < f->floor_ns ||
+        length_ns <= failover_length_ns(f->longest))
+        return (struct opt_int){0};
+    return (struct opt_int){length_ns, true};
+}
+
+void failover_set_figures(struct failover *f)
+{
+    struct availability *figures = &f->result->figures->availability;
+    const struct gap *headline = failover_headline(f);
+
+    *figures = (struct availability){.measured = true,
+                                     .interrupted = f->interrupted,
+                                     .open = headline->open,
+                                     .outage_ns = headline->end_ns - headline->begin_ns,
+                                     .resolution_ns = headline->resolution_ns,
+                                     .of_new_connections = f->longest_connections != NULL,
+                                     .established_ns = failover_length_ns(f->longest),
+                                     .new_connections_ns = reported_connections_ns(f),
+                                     .endpoint_cause = failover_endpoint_cause(
+                                         f, f->failover != NULL ? f->failover : f->longest)};
+    set_outages(f, figures);
+    if (injections_first(f->faults) != NULL) {
+        f->brownout = brownout_measure(f->record, f->outage, f->faults);
+        figures->brownout = brownout_text(&f->brownout, f->arena);
+    }
+    if (failover_reported(f)->fault != NULL)
+        failover_set_prediction(f, failover_reported(f), figures);
+    if (failover_timed(f)) {
+        figures->failover_ns = (struct opt_int){f->failover->time_ns, true};
+        figures->failover_error_ns = failover_error_ns(f->failover);
+        failover_set_phases(f, figures);
+    }
+}
+
+/* --- details ---------------------------------------------------------------------------------- */
+
+static json_t *phases_json(const struct availability *figures)
+{
+    json_t *object = json_object();
+
+    EACH (phase, figures->phases)
+        json_object_set_new(object, phase->name, ms_json(phase->ns));
+    return object;
+}
+
+static json_t *predicted_json(const struct availability *figures)
+{
+    const struct event_ha_prediction *prediction = figures->prediction;
+    struct opt_int measured = figures->predicted_measure_ns;
+    bool compared = figures->prediction_met || figures->prediction_missed;
+    json_t *phases = json_array();
+
+    EACH (phase, prediction->phases)
+        json_array_append_new(phases, json_pack("{s:s, s:I, s:I}", "name", phase->name, "min_ms",
+                                                (json_int_t) phase->min_ms, "max_ms",
+                                                (json_int_t) phase->max_ms));
+    return json_pack("{s:I, s:I, s:s, s:o, s:o, s:o}", "min_ms", (json_int_t) prediction->min_ms,
+                     "max_ms", (json_int_t) prediction->max_ms, "failure", prediction->failure,
+                     "measured_ms", measured.known ? ms_json(measured.value) : json_null(),
+                     "inside", compared ? json_boolean(figures->prediction_met) : json_null(),
+                     "phases", phases);
+}
 
 static json_t *clients_json(const struct failover *f, const struct incident *incident)
 {
     struct outage_clients clients = outage_clients(
-        &f->incidents.outage, incident->failover ? incident->gap.to : 0, incident->fault->f0_ns);
+        f->outage, incident->failover ? incident->gap.to : 0, incident->fault->f0_ns);
 
     return json_pack("{s:o, s:o, s:o, s:I, s:I}", "p50_ms", ms_json(clients.p50_ns), "p95_ms",
                      ms_json(clients.p95_ns), "max_ms", ms_json(clients.max_ns), "count",
@@ -65,11 +154,10 @@ static json_t *connections_json(const struct failover *f)
 static void describe_outage(struct failover *f)
 {
     struct check_result *result = f->result;
-    const struct outage *outage = &f->incidents.outage;
+    const struct outage *outage = f->outage;
     const struct gap *gap = &f->longest->gap;
-    const struct gap *headline =
-        f->longest_connections == NULL ? gap : &f->longest_connections->gap;
-    const char *cause = failover_endpoint_cause(f, f->failover != NULL ? f->failover : f->longest);
+    const struct gap *headline = failover_headline(f);
+    const char *cause = result->figures->availability.endpoint_cause;
 
     result->value = ms_json(headline->end_ns - headline->begin_ns);
     result->resolution = ms_json(headline->resolution_ns);
@@ -96,27 +184,23 @@ static void describe_outage(struct failover *f)
 void failover_describe(struct failover *f)
 {
     struct check_result *result = f->result;
+    const struct availability *figures = &result->figures->availability;
+    const struct incident *incident = failover_reported(f);
 
-    if (f->longest == NULL)
-        return;
     describe_outage(f);
-    if (injections_first(&f->faults) != NULL) {
-        f->brownout = brownout_measure(f->record, &f->incidents.outage, &f->faults);
+    if (figures->brownout != NULL)
         check_detail(result, "brownout", brownout_json(&f->brownout, f->arena));
-    }
-    const struct incident *incident = failover_timed(f) ? f->failover : f->longest;
     if (incident->fault == NULL)
         return;
     check_detail(result, "clock_error_ms", ms_json(incident->fault->error_ns));
     check_detail(result, "fault_interval_ms",
                  ms_json(incident->fault->f1_ns - incident->fault->f0_ns));
     check_detail(result, "clients", clients_json(f, incident));
-    json_t *predicted = failover_predicted_json(f, incident);
-    if (predicted != NULL)
-        check_detail(result, "predicted", predicted);
+    if (figures->prediction != NULL)
+        check_detail(result, "predicted", predicted_json(figures));
     if (failover_timed(f)) {
         check_detail(result, "time_ms", ms_json(f->failover->time_ns));
         check_detail(result, "time_error_ms", ms_json(failover_error_ns(f->failover)));
-        check_detail(result, "phases", failover_phases_json(f, f->failover));
+        check_detail(result, "phases", phases_json(figures));
     }
 }

@@ -2,7 +2,6 @@
 /* Did a failover happen when, and only when, the scenario expects one? */
 #include <string.h>
 
-#include "lib/data/json.h"
 #include "orchestrator/analysis/outage/endpoint_cause.h"
 #include "orchestrator/checks/failover.h"
 
@@ -10,8 +9,8 @@ size_t failover_unplaced_faults(const struct failover *f)
 {
     size_t count = 0;
 
-    for (size_t i = 0; i < f->faults.count; i++)
-        count += !f->faults.items[i].placed;
+    for (size_t i = 0; i < f->faults->count; i++)
+        count += !f->faults->items[i].placed;
     return count;
 }
 
@@ -24,37 +23,55 @@ static const char *unchanged_text(const struct failover *f, const struct injecte
                                 item->gap.from, item->gap.to);
     }
     return arena_printf(f->arena, "timeline still %u",
-                        outage_timeline_at(&f->incidents.outage, INT64_MAX));
+                        f->outage->acks[f->outage->count - 1].timeline);
 }
 
 static bool is_refused_switchover(const struct injected *fault)
 {
-    return strcmp(fault->fault, "switchover") == 0 &&
-           strcmp(effect_state_words[fault->effect->state], "absent") == 0;
+    return fault->switchover && fault->effect->state == STATE_ABSENT;
+}
+
+/* Without the final history, only ledgers that cover the time allowed show that none happened. */
+static bool failover_ruled_out(const struct failover *f, const struct injected *fault)
+{
+    if (f->history->known)
+        return true;
+    return f->outage->unreadable == NULL &&
+           (RECORD_LAST(f->record, load_end) != NULL ||
+            (f->max_ns != 0 && f->outage->work_until_ns > fault->f0_ns + f->max_ns));
+}
+
+static void judge_missing_failover(struct failover *f, const struct injected *fault)
+{
+    if (!failover_ruled_out(f, fault))
+        reasons_add(&f->unproven, "the record is incomplete, and shows no failover after %s",
+                    fault->step);
+    else
+        reasons_add(fault->effective ? &f->wrong : &f->unproven,
+                    "the expected failover did not happen after %s%s (%s)", fault->step,
+                    fault->effective ? "" : ", which was not seen to take effect",
+                    unchanged_text(f, fault));
 }
 
 static void judge_missing_failovers(struct failover *f)
 {
-    for (size_t i = 0; i < f->faults.count; i++) {
-        const struct injected *fault = &f->faults.items[i];
-        if (!fault->placed || !evidence_step_expects(f->record, fault->step, "failover", "yes"))
+    for (size_t i = 0; i < f->faults->count; i++) {
+        const struct injected *fault = &f->faults->items[i];
+        if (!fault->placed || step_expects(f->record, fault->step).failover != FAILOVER_YES)
             continue;
         if (is_refused_switchover(fault))
             reasons_add(&f->unproven, "the switchover of step %s was refused: %s", fault->step,
                         fault->effect->text);
         else if (!incidents_followed(&f->incidents, fault))
-            reasons_add(fault->effective ? &f->wrong : &f->unproven,
-                        "the expected failover did not happen after %s%s (%s)", fault->step,
-                        fault->effective ? "" : ", which was not seen to bite",
-                        unchanged_text(f, fault));
+            judge_missing_failover(f, fault);
     }
 }
 
 /* May a fault have begun before this failover, when it was placed behind it? */
 static bool clocks_may_explain(const struct failover *f, const struct incident *incident)
 {
-    for (size_t i = 0; i < f->faults.count; i++) {
-        const struct injected *fault = &f->faults.items[i];
+    for (size_t i = 0; i < f->faults->count; i++) {
+        const struct injected *fault = &f->faults->items[i];
         if (fault->f0_ns > incident->gap.end_ns &&
             fault->f0_ns - fault->error_ns <= incident->gap.end_ns)
             return true;
@@ -62,15 +79,13 @@ static bool clocks_may_explain(const struct failover *f, const struct incident *
     return false;
 }
 
-/* It was sent and never recorded as injected: it may have bitten all the same. */
+/* It was sent and never recorded as injected: it may have taken effect all the same. */
 static bool fault_of_unknown_effect(const struct failover *f)
 {
-    size_t index = 0;
-
-    for (const json_t *event; (event = record_next(f->record, "fault.inject", &index)) != NULL;) {
+    RECORD_EACH (f->record, fault_inject, sent) {
         bool known = false;
-        for (size_t i = 0; i < f->faults.count; i++)
-            known = known || strcmp(f->faults.items[i].uid, json_text(event, "uid", "")) == 0;
+        EACH (fault, *f->faults)
+            known = known || strcmp(fault->uid, sent->uid) == 0;
         if (!known)
             return true;
     }
@@ -81,11 +96,12 @@ static void judge_spontaneous(struct failover *f, const struct incident *inciden
 {
     if (clocks_may_explain(f, incident))
         reasons_add(&f->doubtful,
-                    "the clocks do not tell if a fault came before a failover (timeline %u to %u)",
+                    "the clocks are too imprecise to tell whether a fault preceded the "
+                    "failover (timeline %u to %u)",
                     incident->gap.from, incident->gap.to);
     else if (fault_of_unknown_effect(f))
         reasons_add(&f->doubtful,
-                    "a fault was sent, what it did is not known, and a failover has no other cause "
+                    "a fault with an unknown outcome may have caused the failover "
                     "(timeline %u to %u)",
                     incident->gap.from, incident->gap.to);
     else
@@ -102,15 +118,15 @@ static void judge_unused_primary(struct failover *f, const struct incident *inci
     if (cause.text == NULL)
         reasons_add(&f->doubtful, "no write was acknowledged on timeline %u", incident->gap.to);
     else
-        reasons_add(f->max_ns != 0 && cause.ns > f->max_ns ? &f->wrong : &f->doubtful, "%s",
+        reasons_add(failover_endpoint_failed(f, cause.ns) ? &f->wrong : &f->doubtful, "%s",
                     cause.text);
 }
 
 static void judge_unwanted_failover(struct failover *f, const struct incident *incident)
 {
     if (incident->fault != NULL &&
-        evidence_step_expects(f->record, incident->fault->step, "failover", "no"))
-        reasons_add(&f->wrong, "a failover happened that should not (timeline %u to %u)",
+        step_expects(f->record, incident->fault->step).failover == FAILOVER_NO)
+        reasons_add(&f->wrong, "an unexpected failover happened (timeline %u to %u)",
                     incident->gap.from, incident->gap.to);
     else if (incident->fault == NULL || incident->again)
         judge_spontaneous(f, incident);
@@ -125,7 +141,7 @@ static bool primaries_known(struct failover *f)
         const struct incident *item = &f->incidents.items[i];
         if (item->gap.to <= item->gap.from || item->failover || item->restart)
             continue;
-        reasons_add(&f->doubtful, "which node was the primary on timeline %u was not recorded",
+        reasons_add(&f->doubtful, "the primary of timeline %u was not recorded",
                     item->old_primary == NULL ? item->gap.from : item->gap.to);
         return false;
     }
@@ -134,10 +150,10 @@ static bool primaries_known(struct failover *f)
 
 void failover_judge_expected(struct failover *f)
 {
-    if (f->incidents.branches_unknown)
-        reasons_add(&f->doubtful, "which timelines lead to the final primary was not recorded");
-    if (f->incidents.old_timeline == 0 && f->faults.count > 0) {
-        reasons_add(&f->doubtful, "nothing was acknowledged before the fault");
+    if (f->outage->branches_unknown)
+        reasons_add(&f->doubtful, "the timeline history of the final primary was not recorded");
+    if (f->incidents.old_timeline == 0 && f->faults->count > 0) {
+        reasons_add(&f->doubtful, "no write was acknowledged before the fault");
         return;
     }
     if (primaries_known(f))

@@ -22,6 +22,11 @@ const char *failover_endpoint_cause(const struct failover *f, const struct incid
     return cause.text;
 }
 
+bool failover_endpoint_failed(const struct failover *f, int64_t for_ns)
+{
+    return f->max_ns != 0 && for_ns > f->max_ns && f->outage->unreadable == NULL;
+}
+
 /* ": CAUSE" when the endpoint is to blame, else "". */
 static const char *cause_text(const struct failover *f, const struct incident *incident)
 {
@@ -33,13 +38,13 @@ static const char *cause_text(const struct failover *f, const struct incident *i
 static bool breaks_continue(const struct failover *f, const struct incident *incident)
 {
     return incident->fault != NULL && failover_length_ns(incident) > f->continue_max_ns &&
-           evidence_step_expects(f->record, incident->fault->step, "writes", "continue");
+           step_expects(f->record, incident->fault->step).writes == WRITES_CONTINUE;
 }
 
 static void judge_continue(struct failover *f, const struct incident *incident)
 {
     if (breaks_continue(f, incident))
-        reasons_add(&f->wrong, "writes should go on and stood still for %.0f ms%s",
+        reasons_add(&f->wrong, "writes should continue, but stopped for %.0f ms%s",
                     in_ms(failover_length_ns(incident)), cause_text(f, incident));
 }
 
@@ -50,13 +55,13 @@ static void judge_bound(struct failover *f, const struct incident *incident)
     bool over = f->max_ns != 0 && value_ns - error_ns > f->max_ns;
 
     if (over)
-        reasons_add(&f->wrong, "%.3f s \u00b1 %.3f s is over the bound%s", in_ms(value_ns) / 1000,
+        reasons_add(&f->wrong, "%.3f s \u00b1 %.3f s exceeds the limit%s", in_ms(value_ns) / 1000,
                     in_ms(error_ns) / 1000, cause_text(f, incident));
     else if (incident->gap.open)
-        reasons_add(&f->doubtful, "writes did not come back in the %.3f s that the load went on%s",
+        reasons_add(&f->doubtful, "writes did not resume in the remaining %.3f s of load%s",
                     in_ms(failover_length_ns(incident)) / 1000, cause_text(f, incident));
     else if (f->max_ns != 0 && value_ns + error_ns > f->max_ns)
-        reasons_add(&f->doubtful, "the error (%.3f s) reaches across the bound",
+        reasons_add(&f->doubtful, "too close to the limit to decide (\u00b1 %.3f s)",
                     in_ms(error_ns) / 1000);
 }
 
@@ -71,14 +76,14 @@ static bool decides(const struct failover *f, const struct incident *incident)
 /* Such a gap, in which the load was ended: the workload had nothing to do in it, or after it. */
 static bool is_last_hitch(const struct failover *f, const struct incident *incident)
 {
-    return !decides(f, incident) && f->workload.until_ns <= incident->gap.begin_ns &&
-           f->incidents.outage.work_until_ns <= incident->gap.end_ns + f->blind_ns;
+    return !decides(f, incident) && f->outage->workload_until_ns <= incident->gap.begin_ns &&
+           f->outage->work_until_ns <= incident->gap.end_ns + f->blind_ns;
 }
 
 /* An outage is over when the workload is served too; what is no outage took nobody away. */
 static void judge_workload(struct failover *f, const struct incident *incident)
 {
-    struct workload_return workload = workload_return(&f->workload, &incident->gap);
+    struct workload_return workload = workload_return(f->outage, &incident->gap);
 
     if (incident->fault == NULL || !incident->gap.ended || workload.back == workload.before ||
         (!incident->failover && failover_length_ns(incident) <= f->blind_ns) ||
@@ -86,15 +91,13 @@ static void judge_workload(struct failover *f, const struct incident *incident)
         return;
     if (workload.back == 0 && workload.looked)
         reasons_add(&f->wrong,
-                    "writes through the endpoint are back for connections of the probes, and no "
-                    "workload client came back (of %zu)",
+                    "the probes can write again, but none of the %zu workload clients recovered",
                     workload.before);
     else if (workload.back == 0)
-        reasons_add(&f->doubtful,
-                    "the load ended before any of %zu workload clients was seen to come back",
+        reasons_add(&f->doubtful, "the load ended before any of the %zu workload clients recovered",
                     workload.before);
     else if (workload.looked)
-        reasons_add(&f->doubtful, "%zu of %zu workload clients never came back",
+        reasons_add(&f->doubtful, "%zu of %zu workload clients never recovered",
                     workload.before - workload.back, workload.before);
 }
 
@@ -114,14 +117,13 @@ static bool certainly_over(const struct failover *f, const struct incident *inci
 /* What happens to clients that had gone before says nothing about the fault. */
 static void judge_workload_before(struct failover *f)
 {
-    const struct injected *first = injections_first(&f->faults);
+    const struct injected *first = injections_first(f->faults);
     int64_t window_ns = workload_window_ns(f->record);
 
     if (first == NULL || window_ns == 0 ||
-        !workload_silent(&f->incidents.outage, first->f0_ns - window_ns, first->f0_ns))
+        !workload_silent(f->outage, first->f0_ns - window_ns, first->f0_ns))
         return;
-    reasons_add(&f->doubtful,
-                "no client of the workload was acknowledged in the last %.1f s before the fault",
+    reasons_add(&f->doubtful, "the workload committed nothing in the last %.1f s before the fault",
                 in_ms(window_ns) / 1000);
 }
 
@@ -137,13 +139,13 @@ static void judge_sight(struct failover *f, const struct incident *incident)
     if (certainly_over(f, incident, &blind))
         return;
     if (blind.count > 0)
-        reasons_add(&f->doubtful, "the load stood still for %.0f ms across the outage (%s)",
+        reasons_add(&f->doubtful, "a load worker did not run for %.0f ms during the outage (%s)",
                     in_ms(blind.longest_ns), blind.path);
     if (gap->edge_ns > f->blind_ns && gap->edge_ns > tenth_ns && !gap->open)
         reasons_add(&f->doubtful,
-                    "no probe began for %.0f ms at the edge of the outage (%" PRIu64 " starts were "
-                    "missed)",
-                    in_ms(gap->edge_ns), f->incidents.outage.missed);
+                    "no probe data for %.0f ms at the start or end of the outage (%" PRIu64
+                    " missed attempts)",
+                    in_ms(gap->edge_ns), f->outage->missed);
 }
 
 void failover_judge_evidence(struct failover *f)
@@ -152,13 +154,11 @@ void failover_judge_evidence(struct failover *f)
     for (size_t i = 0; i < f->incidents.count; i++)
         if (decides(f, &f->incidents.items[i]))
             judge_sight(f, &f->incidents.items[i]);
-    for (size_t i = 0; i < f->record->ledger_count; i++)
-        if (f->record->ledgers[i].problem != NULL)
-            reasons_add(&f->doubtful, "%s cannot be read", f->record->ledgers[i].path);
-    if (f->incidents.outage.unplaced > 0)
-        reasons_add(&f->doubtful,
-                    "%" PRIu64 " acknowledgements on an older timeline have no position",
-                    f->incidents.outage.unplaced);
+    if (f->outage->unreadable != NULL)
+        reasons_add(&f->doubtful, "%s", f->outage->unreadable);
+    if (f->outage->unplaced > 0)
+        reasons_add(&f->doubtful, "%" PRIu64 " commits on an older timeline have no WAL position",
+                    f->outage->unplaced);
 }
 
 /* --- new connections -------------------------------------------------------------------------- */
@@ -200,13 +200,13 @@ static bool judge_connection_limit(struct failover *f, const struct connection_g
 
 static void judge_connections(struct failover *f, const struct connection_gap *item)
 {
-    const struct injected *fault = incidents_fault_of(f->record, &f->faults, &item->gap);
+    const struct injected *fault = incidents_fault_of(f->record, f->faults, &item->gap);
     int64_t value_ns = stalls_outside_ns(&f->stalls, &item->gap);
     int64_t hitch_ns = f->continue_max_ns + (item->refused ? 0 : HANDSHAKE_NS);
     bool continues =
-        fault != NULL && evidence_step_expects(f->record, fault->step, "writes", "continue");
+        fault != NULL && step_expects(f->record, fault->step).writes == WRITES_CONTINUE;
 
-    if (f->max_ns != 0 && !judge_connection_limit(f, item, value_ns, f->max_ns, "over the bound"))
+    if (f->max_ns != 0 && !judge_connection_limit(f, item, value_ns, f->max_ns, "over the limit"))
         return;
     if (continues && !judge_connection_limit(f, item, value_ns, hitch_ns,
                                              "longer than `writes: continue` allows"))
@@ -224,8 +224,7 @@ void failover_judge_limits(struct failover *f)
 {
     for (size_t i = 0; i < f->stalls.count; i++)
         if (f->stalls.items[i].required)
-            stall_judge(&f->stalls.items[i], &f->incidents.outage, &f->wrong, &f->doubtful,
-                        &f->unproven);
+            stall_judge(&f->stalls.items[i], f->outage, &f->wrong, &f->doubtful, &f->unproven);
     for (size_t i = 0; i < f->incidents.count; i++) {
         judge_continue(f, &f->incidents.items[i]);
         judge_workload(f, &f->incidents.items[i]);
@@ -234,19 +233,21 @@ void failover_judge_limits(struct failover *f)
     for (size_t i = 0; i < f->connections.count; i++)
         if (failover_requires(f, &f->connections.items[i]))
             judge_connections(f, &f->connections.items[i]);
-    if (f->brownout_max_ns > 0 && f->faults.count > 0)
+    if (f->brownout_max_ns > 0 && f->faults->count > 0)
         brownout_judge(&f->brownout, f->brownout_max_ns, &f->wrong, &f->doubtful);
 }
 
 void failover_judge_no_writes(struct failover *f)
 {
-    const struct outage *outage = &f->incidents.outage;
+    int64_t first_ns = observations_first(&f->outage->missing, INT64_MIN, OUTAGE_ANY_NODE);
     struct endpoint_cause cause = {0};
 
-    if (outage->missing.count > 0)
-        cause = endpoint_cause_find(f->record, &f->incidents.primaries,
-                                    outage->missing.items[0].at_ns, outage->work_until_ns);
-    reasons_add(f->max_ns != 0 && cause.ns > f->max_ns ? &f->wrong : &f->doubtful,
+    if (f->outage->unreadable != NULL)
+        reasons_add(&f->doubtful, "%s", f->outage->unreadable);
+    if (first_ns != INT64_MAX)
+        cause = endpoint_cause_find(f->record, &f->incidents.primaries, first_ns,
+                                    f->outage->work_until_ns);
+    reasons_add(failover_endpoint_failed(f, cause.ns) ? &f->wrong : &f->doubtful,
                 "no write through the endpoint was acknowledged%s%s",
                 cause.text == NULL ? "" : ": ", cause.text == NULL ? "" : cause.text);
 }

@@ -3,45 +3,48 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "lib/data/json.h"
 #include "orchestrator/checks/failover.h"
 
 /* A phase ends with its event. */
 static const struct {
-    const char *event, *name;
+    enum event_kind event;
+    const char *name;
     int64_t late_ms; /* how long after the return of writes its event may be seen */
-} phases[] = {{"ha.detect", "detect", 1000},   {"ha.fence", "fence", 1000},
-              {"ha.expire", "expire", 1000},   {"ha.elect", "elect", 1000},
-              {"ha.promote", "promote", 5000}, {"ha.sync", "sync", 1000},
-              {"ha.route", "route", 5000}};
+} phases[] = {{EVENT_ha_detect, "detect", 1000},   {EVENT_ha_fence, "fence", 1000},
+              {EVENT_ha_expire, "expire", 1000},   {EVENT_ha_elect, "elect", 1000},
+              {EVENT_ha_promote, "promote", 5000}, {EVENT_ha_sync, "sync", 1000},
+              {EVENT_ha_route, "route", 5000}};
 enum { DETECT = 0, EXPIRE = 2, PHASES = sizeof phases / sizeof phases[0] };
 
 /*
  * The first such event in [after, until], else the last one in [from, after); 0 without one. A
  * reset by the watchdog is not a step that the failover waits for.
  */
-static int64_t find_event(const struct record *record, const char *name, int64_t from_ns,
+static int64_t find_event(const struct record *record, enum event_kind kind, int64_t from_ns,
                           int64_t after_ns, int64_t until_ns)
 {
-    size_t index = 0;
-    int64_t at_ns, found_ns = 0;
+    int64_t found_ns = 0;
 
-    for (const json_t *event; (event = record_next(record, name, &index)) != NULL;) {
-        if (!evidence_instant(record, event, &at_ns) || at_ns < from_ns || at_ns > until_ns ||
-            strcmp(json_text(event, "path", ""), "watchdog") == 0)
+    for (const struct event *event = record->first[kind]; event != NULL;
+         event = event->next_of_kind) {
+        const struct event_ha_fence *fence = EVENT_AS(event, ha_fence);
+        struct opt_int at = record_time(record, event);
+        if (!at.known || at.value < from_ns || at.value > until_ns ||
+            (fence != NULL && strcmp(fence->path, "watchdog") == 0))
             continue;
-        found_ns = at_ns;
-        if (at_ns >= after_ns)
+        found_ns = at.value;
+        if (at.value >= after_ns)
             break;
     }
     return found_ns;
 }
 
 /* Events are seen late, never early: a phase had ended by the time that a later one was seen to. */
-json_t *failover_phases_json(const struct failover *f, const struct incident *failover)
+void failover_set_phases(const struct failover *f, struct availability *figures)
 {
-    json_t *object = json_object();
-    int64_t from_ns = failover->fault->f0_ns, back_ns = from_ns + failover->time_ns;
+    struct phase_figure *items = arena_array(f->arena, PHASES + 1, sizeof *items);
+    size_t count = 0;
+    int64_t from_ns = f->failover->fault->f0_ns, back_ns = from_ns + f->failover->time_ns;
     int64_t ends_ns[PHASES], last_ns = from_ns, next_ns = back_ns;
 
     for (size_t i = 0; i < PHASES; i++) {
@@ -58,25 +61,23 @@ json_t *failover_phases_json(const struct failover *f, const struct incident *fa
     for (size_t i = 0; i < PHASES; i++) {
         if (ends_ns[i] == 0)
             continue;
-        json_object_set_new(object, phases[i].name, ms_json(ends_ns[i] - last_ns));
+        items[count++] = (struct phase_figure){phases[i].name, ends_ns[i] - last_ns};
         last_ns = ends_ns[i];
     }
-    if (json_object_size(object) > 0)
-        json_object_set_new(object, "reconnect", ms_json(back_ns - last_ns));
-    return object;
+    if (count > 0)
+        items[count++] = (struct phase_figure){"reconnect", back_ns - last_ns};
+    figures->phases.count = count;
+    figures->phases.items = items;
 }
 
 /* --- prediction ------------------------------------------------------------------------------- */
 
-static const json_t *find_prediction(const struct record *record, const char *step)
+static const struct event_ha_prediction *find_prediction(const struct record *record,
+                                                         const char *step)
 {
-    size_t index = 0;
-
-    for (const json_t *event; (event = record_next(record, "ha.prediction", &index)) != NULL;)
-        if (strcmp(json_text(event, "step", ""), step) == 0 &&
-            json_is_integer(json_object_get(event, "min_ms")) &&
-            json_is_integer(json_object_get(event, "max_ms")))
-            return event;
+    RECORD_EACH (record, ha_prediction, prediction)
+        if (strcmp(prediction->step, step) == 0)
+            return prediction;
     return NULL;
 }
 
@@ -90,23 +91,23 @@ static int64_t return_ns(const struct failover *f, const struct incident *incide
     return incident->gap.end_ns - incident->fault->f0_ns;
 }
 
-json_t *failover_predicted_json(const struct failover *f, const struct incident *incident)
+void failover_set_prediction(const struct failover *f, const struct incident *incident,
+                             struct availability *figures)
 {
-    const json_t *event = find_prediction(f->record, incident->fault->step);
-    const json_t *list = json_object_get(event, "phases");
-    json_int_t min_ms = json_number(event, "min_ms", 0), max_ms = json_number(event, "max_ms", 0);
+    const struct event_ha_prediction *prediction =
+        find_prediction(f->record, incident->fault->step);
     int64_t ns = return_ns(f, incident);
-    json_t *inside = json_null();
 
-    if (event == NULL)
-        return NULL;
-    if (ns >= 0)
-        inside = json_boolean(ns >= min_ms * NS_PER_MS && ns <= max_ms * NS_PER_MS);
-    else if (incident->gap.open &&
-             incident->gap.end_ns - incident->fault->f0_ns > max_ms * NS_PER_MS)
-        inside = json_false();
-    return json_pack("{s:I, s:I, s:s, s:o, s:o, s:o}", "min_ms", min_ms, "max_ms", max_ms,
-                     "failure", json_text(event, "failure", "unknown"), "measured_ms",
-                     ns >= 0 ? ms_json(ns) : json_null(), "inside", inside, "phases",
-                     json_is_array(list) ? json_deep_copy(list) : json_array());
+    figures->prediction = prediction;
+    if (prediction == NULL)
+        return;
+    int64_t min_ns = prediction->min_ms * NS_PER_MS, max_ns = prediction->max_ms * NS_PER_MS;
+    if (ns < 0) {
+        figures->prediction_missed =
+            incident->gap.open && incident->gap.end_ns - incident->fault->f0_ns > max_ns;
+        return;
+    }
+    figures->predicted_measure_ns = (struct opt_int){ns, true};
+    figures->prediction_met = ns >= min_ns && ns <= max_ns;
+    figures->prediction_missed = !figures->prediction_met;
 }

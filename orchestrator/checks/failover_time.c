@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * How long writes stood still, and how long a failover took, with the error of both.
+ * How long writes were unavailable, and how long a failover took, with the error of both.
  *
  * All instants are on the client node's clock. A verdict against a bound takes the error into
  * account: a value whose error reaches across the bound decides nothing.
@@ -9,23 +9,9 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/units.h"
-#include "lib/data/json.h"
 #include "orchestrator/checks/failover.h"
 
 /* --- what is asked ---------------------------------------------------------------------------- */
-
-/* "30s", or ms; 0 when the topology promises nothing. */
-static int64_t promised_ms(const struct record *record)
-{
-    const json_t *topology = json_object_get(record->start->head.source.json, "topology");
-    const json_t *promise = json_object_get(topology, "promise");
-    const char *text = json_text(promise, "failover", NULL);
-    int64_t ms = 0;
-
-    if (text != NULL)
-        return units_duration(text, &ms, NULL) == STATUS_OK ? ms : 0;
-    return json_number(promise, "failover_ms", json_number(promise, "failover", 0));
-}
 
 /*
  * Runs recorded without the event `limits` are older than the parameter `new-connections`, and
@@ -33,9 +19,9 @@ static int64_t promised_ms(const struct record *record)
  */
 static bool exhausted_on_purpose(const struct failover *f, const struct gap *gap)
 {
-    const struct injected *fault = incidents_fault_of(f->record, &f->faults, gap);
+    const struct injected *fault = incidents_fault_of(f->record, f->faults, gap);
 
-    return record_last(f->record, "limits") == NULL && fault != NULL &&
+    return RECORD_LAST(f->record, limits) == NULL && fault != NULL &&
            (strcmp(fault->fault, "postgres.connections") == 0 ||
             strcmp(fault->fault, "postgres.connect-storm") == 0);
 }
@@ -76,13 +62,44 @@ int64_t failover_judged_ns(const struct failover *f, const struct incident *inci
     return incident->time_ns > length_ns ? incident->time_ns : length_ns;
 }
 
-static void measure_connections(struct failover *f, int64_t floor_ns)
+/* New connections may be rejected while established sessions are served as usual. */
+static bool attempts_failed(const struct outage *outage, const struct gap *gap)
 {
-    const struct injected *first = injections_first(&f->faults);
+    size_t end = outage_failure_index(outage, gap->end_ns + 1);
+
+    for (size_t i = outage_failure_index(outage, gap->begin_ns); i < end; i++)
+        if (!outage->failures.items[i].new_connection)
+            return true;
+    return false;
+}
+
+static bool is_below_resolution(const struct failover *f, const struct incident *incident)
+{
+    return !incident->gap.open && failover_length_ns(incident) <= 3 * f->outage->spacing_ns;
+}
+
+bool failover_is_outage(const struct failover *f, const struct incident *incident)
+{
+    const struct gap *gap = &incident->gap;
+
+    if (is_below_resolution(f, incident))
+        return false;
+    return failover_length_ns(incident) >= f->floor_ns || gap->open || gap->to > gap->from ||
+           attempts_failed(f->outage, gap);
+}
+
+const struct gap *failover_headline(const struct failover *f)
+{
+    return f->longest_connections == NULL ? &f->longest->gap : &f->longest_connections->gap;
+}
+
+static void measure_connections(struct failover *f)
+{
+    const struct injected *first = injections_first(f->faults);
     int64_t longest_ns = failover_length_ns(f->longest);
 
-    f->connections = new_connections_find(f->record, &f->incidents.outage,
-                                          first == NULL ? INT64_MIN : first->f0_ns, floor_ns);
+    f->connections =
+        new_connections_find(f->outage, first == NULL ? INT64_MIN : first->f0_ns, f->floor_ns);
     if (!f->connections.probed)
         check_unjudged(f->result, "new connections: no probe opened any");
     for (size_t i = 0; i < f->connections.count; i++) {
@@ -94,23 +111,18 @@ static void measure_connections(struct failover *f, int64_t floor_ns)
     }
 }
 
-static void measure(struct failover *f)
+static void measure(struct failover *f, struct analysis *analysis)
 {
-    struct incidents *incidents = &f->incidents;
-    int64_t floor_ns = f->blind_ns < f->continue_max_ns ? f->blind_ns : f->continue_max_ns;
-
-    if (f->max_ns != 0 && f->max_ns < floor_ns)
-        floor_ns = f->max_ns;
-    incidents_find(incidents, f->record, &f->faults, &f->history, floor_ns, f->arena);
-    workload_read(&f->workload, &incidents->outage);
-    f->longest = incidents->longest;
+    f->stalls = stalls_find(analysis);
+    incidents_find(&f->incidents, analysis, f->floor_ns);
+    f->longest = f->incidents.longest;
     if (f->longest == NULL)
         return;
-    measure_connections(f, floor_ns);
-    f->below_resolution =
-        !f->longest->gap.open && failover_length_ns(f->longest) <= 3 * incidents->outage.spacing_ns;
-    for (size_t i = 0; i < incidents->count; i++) {
-        const struct incident *item = &incidents->items[i];
+    measure_connections(f);
+    f->below_resolution = is_below_resolution(f, f->longest);
+    f->interrupted = f->longest_connections != NULL;
+    EACH (item, f->incidents) {
+        f->interrupted = f->interrupted || failover_is_outage(f, item);
         if (item->failover && (f->failover == NULL || item->time_ns > f->failover->time_ns))
             f->failover = item;
     }
@@ -121,34 +133,42 @@ bool failover_timed(const struct failover *f)
     return f->failover != NULL && f->failover->time_ns >= 0;
 }
 
+const struct incident *failover_reported(const struct failover *f)
+{
+    return failover_timed(f) ? f->failover : f->longest;
+}
+
 /* --- judging ---------------------------------------------------------------------------------- */
 
 /* The load must go on after every fault, or nobody saw what that one did. */
 static bool workload_stopped(const struct failover *f)
 {
-    for (size_t i = 0; i < f->faults.count; i++)
-        if (f->faults.items[i].placed &&
-            f->incidents.outage.work_until_ns < f->faults.items[i].f0_ns)
+    for (size_t i = 0; i < f->faults->count; i++)
+        if (f->faults->items[i].placed && f->outage->work_until_ns < f->faults->items[i].f0_ns)
             return true;
     return false;
 }
 
 static void judge_all(struct failover *f)
 {
+    if (f->record->faults_unknown) {
+        reasons_add(&f->doubtful, "the journal does not show which faults were injected");
+        return;
+    }
     if (f->longest == NULL) {
         failover_judge_no_writes(f);
         return;
     }
-    if (f->faults.count > 0 && injections_first(&f->faults) == NULL) {
-        reasons_add(&f->doubtful, "no fault could be placed on the client's clock");
+    if (f->faults->count > 0 && injections_first(f->faults) == NULL) {
+        reasons_add(&f->doubtful, "no fault has a known time on the client's clock");
         return;
     }
     if (failover_unplaced_faults(f) > 0)
-        reasons_add(&f->doubtful, "%zu of %zu faults could not be placed on the client's clock",
-                    failover_unplaced_faults(f), f->faults.count);
+        reasons_add(&f->doubtful, "%zu of %zu faults have no known time on the client's clock",
+                    failover_unplaced_faults(f), f->faults->count);
     failover_judge_expected(f);
     if (workload_stopped(f)) {
-        reasons_add(&f->doubtful, "no work was scheduled after the fault");
+        reasons_add(&f->doubtful, "the load ended before the fault");
         return;
     }
     failover_judge_evidence(f);
@@ -185,40 +205,37 @@ static const char *restart_text(const struct failover *f)
     return "";
 }
 
+static const char *outage_text(const struct failover *f)
+{
+    const struct gap *gap = failover_headline(f);
+    double gap_ms = in_ms(gap->end_ns - gap->begin_ns);
+
+    if (!f->interrupted)
+        return arena_printf(f->arena, "no outage (longest gap between commits %.1f ms)", gap_ms);
+    const char *text =
+        arena_printf(f->arena, "write outage %s%.3f s \u00b1 %.3f s", gap->open ? "at least " : "",
+                     gap_ms / 1000, in_ms(gap->resolution_ns) / 1000);
+    if (f->longest_connections == NULL)
+        return text;
+    return arena_printf(f->arena, "%s for new connections, %.3f s for established sessions", text,
+                        in_ms(failover_length_ns(f->longest)) / 1000);
+}
+
 static const char *sentence(const struct failover *f)
 {
-    char bound[32];
-    const char *text;
+    char limit[32];
 
     if (f->longest == NULL)
         return "nothing to measure";
-    double gap_ms = in_ms(failover_length_ns(f->longest));
-    if (f->below_resolution)
-        text =
-            arena_printf(f->arena,
-                         "no outage: the longest gap, %.1f ms, is below the resolution (3 x %.1f "
-                         "ms)",
-                         gap_ms, in_ms(f->incidents.outage.spacing_ns));
-    else
-        text = arena_printf(f->arena, "write outage %s%.3f s \u00b1 %.3f s",
-                            f->longest->gap.open ? "at least " : "", gap_ms / 1000,
-                            in_ms(f->longest->gap.resolution_ns) / 1000);
-    if (f->longest_connections != NULL) {
-        const struct gap *gap = &f->longest_connections->gap;
-        text = arena_printf(f->arena,
-                            "write outage %s%.3f s \u00b1 %.3f s for new connections, %.3f s for "
-                            "established sessions",
-                            gap->open ? "at least " : "", in_ms(gap->end_ns - gap->begin_ns) / 1000,
-                            in_ms(gap->resolution_ns) / 1000, gap_ms / 1000);
-    }
-    text = arena_printf(f->arena, "%s%s%s", text, failover_text(f), restart_text(f));
+    const char *text =
+        arena_printf(f->arena, "%s%s%s", outage_text(f), failover_text(f), restart_text(f));
     if (f->max_ns > 0)
-        text = arena_printf(f->arena, "%s, bound %s", text,
-                            units_duration_text(f->max_ns / NS_PER_MS, bound, sizeof bound));
+        text = arena_printf(f->arena, "%s, limit %s", text,
+                            units_duration_text(f->max_ns / NS_PER_MS, limit, sizeof limit));
     if (f->brownout_max_ns > 0 && f->brownout.ended)
         text = arena_printf(
-            f->arena, "%s, brownout %s, bound %s", text, brownout_text(&f->brownout, f->arena),
-            units_duration_text(f->brownout_max_ns / NS_PER_MS, bound, sizeof bound));
+            f->arena, "%s, brownout %s, limit %s", text, brownout_text(&f->brownout, f->arena),
+            units_duration_text(f->brownout_max_ns / NS_PER_MS, limit, sizeof limit));
     return text;
 }
 
@@ -235,34 +252,48 @@ static void conclude(struct failover *f)
         check_conclude(f->result, VERDICT_PASS, "%s", sentence(f));
 }
 
-static enum status judge(const struct record *record, const json_t *params, struct arena *arena,
-                         struct check_result *ret_result, struct error *err)
+static void read_params(struct failover *f, struct values params)
 {
-    struct failover *f = arena_alloc(arena, sizeof *f);
+    struct opt_int max = values_int(params, "max");
+    struct opt_int brownout_max = values_int(params, "brownout-max");
+
+    f->max_ns = (max.known ? max.value : f->record->topology->promise.failover_ms) * NS_PER_MS;
+    f->continue_max_ns = values_int(params, "continue-max").value * NS_PER_MS;
+    f->blind_ns = values_int(params, "blind-after").value * NS_PER_MS;
+    f->brownout_max_ns = brownout_max.known ? brownout_max.value * NS_PER_MS : 0;
+    f->connections_required = strcmp(values_text(params, "new-connections"), "required") == 0;
+    f->floor_ns = f->blind_ns < f->continue_max_ns ? f->blind_ns : f->continue_max_ns;
+    if (f->max_ns != 0 && f->max_ns < f->floor_ns)
+        f->floor_ns = f->max_ns;
+}
+
+static enum status evaluate(struct analysis *analysis, struct values params,
+                            struct check_result *result, struct error *err)
+{
+    struct failover *f = arena_alloc(analysis->arena, sizeof *f);
 
     (void) err;
-    f->record = record;
-    f->arena = arena;
-    f->result = ret_result;
-    f->wrong.arena = arena;
-    f->doubtful.arena = arena;
-    f->unproven.arena = arena;
-    f->max_ns = json_number(params, "max", promised_ms(record)) * NS_PER_MS;
-    f->continue_max_ns = json_number(params, "continue-max", 1000) * NS_PER_MS;
-    f->blind_ns = json_number(params, "blind-after", 300) * NS_PER_MS;
-    f->brownout_max_ns = json_number(params, "brownout-max", 0) * NS_PER_MS;
-    f->connections_required = strcmp(json_text(params, "new-connections", ""), "reported") != 0;
-    f->faults = injections_find(record, arena);
-    f->history = history_find(record);
-    f->stalls = stalls_find(record, &f->faults, arena);
-    measure(f);
-    ret_result->unit = "ms";
-    ret_result->evidence = "ledger/";
+    *f = (struct failover){.record = analysis->record,
+                           .arena = analysis->arena,
+                           .result = result,
+                           .faults = &analysis->faults,
+                           .history = &analysis->history,
+                           .outage = outage_of(analysis),
+                           .wrong.arena = analysis->arena,
+                           .doubtful.arena = analysis->arena,
+                           .unproven.arena = analysis->arena};
+    read_params(f, params);
+    measure(f, analysis);
+    result->unit = "ms";
+    result->evidence = "ledger/";
     if (f->max_ns > 0)
-        ret_result->bound = json_integer(f->max_ns / NS_PER_MS);
+        result->bound = json_integer(f->max_ns / NS_PER_MS);
     else
-        check_unjudged(ret_result, "the length of the outage: no bound was promised");
-    failover_describe(f);
+        check_unjudged(result, "the length of the outage: the topology promises no limit");
+    if (f->longest != NULL) {
+        failover_set_figures(f);
+        failover_describe(f);
+    }
     judge_all(f);
     conclude(f);
     return STATUS_OK;
@@ -273,37 +304,37 @@ static const struct param params[] = {
      .type = PARAM_DURATION,
      .minimum = 1,
      .maximum = INT64_C(86400000),
-     .help = "longest write outage and failover; the topology's promise when absent"},
+     .help = "limit for a write outage or failover; by default the topology's promise"},
     {.name = "continue-max",
      .type = PARAM_DURATION,
      .fallback = "1s",
      .minimum = 1,
      .maximum = INT64_C(3600000),
-     .help = "longest gap where a step expects writes to continue"},
+     .help = "limit for a gap between commits when a step expects writes to continue"},
     {.name = "new-connections",
      .type = PARAM_CHOICE,
      .choices = "required|reported",
      .fallback = "required",
-     .help = "whether a time without new connections is an outage, or is only reported"},
+     .help = "whether failing new connections count as an outage, or are only reported"},
     {.name = "brownout-max",
      .type = PARAM_DURATION,
      .minimum = 1,
      .maximum = INT64_C(86400000),
-     .help = "longest brownout: writes are answered, but fewer or later than before the fault"},
+     .help = "limit for the brownout, in which commits are fewer or slower than in the baseline"},
     {.name = "blind-after",
      .type = PARAM_DURATION,
      .fallback = "300ms",
      .minimum = 1,
      .maximum = 60000,
-     .help = "longest silence of the probes that still counts as looking (a beat is 50 ms)"},
+     .help = "longest pause of the probes that is tolerated; a gap this long is an outage"},
     {.name = NULL},
 };
 
 const struct check check_failover_time = {
     .name = "failover-time",
-    .summary = "writes are back within the bound, and a failover happens when it should",
+    .summary = "writes resume within the limit, and a failover happens only when expected",
     .negative_control = "tests/calibration/test_calibration_writes.c: failover never comes",
     .params = params,
     .judges_expectations = true,
-    .judge = judge,
+    .evaluate = evaluate,
 };

@@ -8,8 +8,8 @@ static struct estimate of(const struct service *service)
     return service->p99_ns;
 }
 
-static enum status judge(const struct record *record, const json_t *params, struct arena *arena,
-                         struct check_result *ret_result, struct error *err)
+static enum status evaluate(struct analysis *analysis, struct values params,
+                            struct check_result *result, struct error *err)
 {
     static const struct baseline_measure measure = {.name = "p99 ",
                                                     .unit = "ms",
@@ -20,7 +20,8 @@ static enum status judge(const struct record *record, const json_t *params, stru
                                                     .of = of};
 
     (void) err;
-    return against_baseline(&measure, record, params, arena, ret_result);
+    against_baseline(&measure, analysis, params, result);
+    return STATUS_OK;
 }
 
 static const struct param params[] = {
@@ -29,21 +30,21 @@ static const struct param params[] = {
      .fallback = "200%",
      .minimum = 1,
      .maximum = 1000000,
-     .help = "of the baseline's p99 that it may be at the end, when every member is back"},
+     .help = "highest p99 after the recovery, as a percentage of the baseline"},
     {.name = "during",
      .type = PARAM_PERCENTAGE,
      .minimum = 1,
      .maximum = 1000000,
-     .help = "of the baseline's p99 that it may be while a fault holds; only measured when absent"},
+     .help = "highest p99 while a fault is active; by default it is only reported"},
     {.name = NULL},
 };
 
 const struct check check_latency = {
     .name = "latency",
-    .summary = "writes are answered as soon as before the faults",
+    .summary = "commit latency returns to the level of the baseline",
     .negative_control =
         "tests/calibration/test_calibration_state.c: writes that stay late after the recovery",
     .params = params,
     .by_name = true,
-    .judge = judge,
+    .evaluate = evaluate,
 };

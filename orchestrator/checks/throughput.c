@@ -7,14 +7,15 @@ static struct estimate of(const struct service *service)
     return service->rate;
 }
 
-static enum status judge(const struct record *record, const json_t *params, struct arena *arena,
-                         struct check_result *ret_result, struct error *err)
+static enum status evaluate(struct analysis *analysis, struct values params,
+                            struct check_result *result, struct error *err)
 {
     static const struct baseline_measure measure = {
         .name = "", .unit = "writes/s", .scale = 1, .of = of};
 
     (void) err;
-    return against_baseline(&measure, record, params, arena, ret_result);
+    against_baseline(&measure, analysis, params, result);
+    return STATUS_OK;
 }
 
 static const struct param params[] = {
@@ -23,23 +24,21 @@ static const struct param params[] = {
      .fallback = "90%",
      .minimum = 1,
      .maximum = 1000000,
-     .help = "of the baseline's writes a second that there must be at the end, when every member "
-             "is back"},
+     .help = "lowest commit rate after the recovery, as a percentage of the baseline"},
     {.name = "during",
      .type = PARAM_PERCENTAGE,
      .minimum = 1,
      .maximum = 1000000,
-     .help = "of the baseline's writes a second that there must be while a fault holds; only "
-             "measured when absent"},
+     .help = "lowest commit rate while a fault is active; by default it is only reported"},
     {.name = NULL},
 };
 
 const struct check check_throughput = {
     .name = "throughput",
-    .summary = "as many writes are acknowledged as before the faults",
+    .summary = "the commit rate returns to the level of the baseline",
     .negative_control =
         "tests/calibration/test_calibration_state.c: fewer writes than in the baseline",
     .params = params,
     .by_name = true,
-    .judge = judge,
+    .evaluate = evaluate,
 };

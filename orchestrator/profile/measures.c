@@ -6,6 +6,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "orchestrator/analysis/evidence.h"
 #include "orchestrator/analysis/outage/service.h"
 #include "orchestrator/record/record.h"
 
@@ -142,20 +143,17 @@ static void add_pauses(struct arena *arena, const struct record *record,
 }
 
 static void add_workload(struct arena *arena, const struct record *record,
-                         const struct injections *faults, struct measures *measures)
+                         struct measures *measures)
 {
     OWNED_ARENA struct arena *scratch = arena_new();
-    struct history history = history_find(record);
-    struct outage outage;
+    const struct outage *outage = outage_of(analysis_new(record, scratch));
     struct service service;
     int64_t until_ns;
 
-    outage_read(&outage, record, scratch);
-    outage_find(&outage, &history, faults, 0);
     if (instant_of(record, "phase", "phase", "method", &until_ns) &&
-        service_baseline(&outage, until_ns, 0, &service) == NULL)
+        service_baseline(outage, until_ns, 0, &service) == NULL)
         add_service(arena, "", &service, measures);
-    add_pauses(arena, record, &outage, measures);
+    add_pauses(arena, record, outage, measures);
 }
 
 enum status measures_read(struct arena *arena, const struct part *part,
@@ -169,7 +167,7 @@ enum status measures_read(struct arena *arena, const struct part *part,
     if (status != STATUS_OK)
         return status;
     struct injections faults = injections_find(record, scratch);
-    add_workload(arena, record, &faults, &measures);
+    add_workload(arena, record, &measures);
     if (part->failover.known)
         add(arena, &measures, (struct measure){"failover", "ms", false, part->failover.ms});
     for (size_t i = 0; i < faults.count; i++)

@@ -137,13 +137,15 @@ static void measure_steps(const struct windows *windows, size_t begin, size_t la
 static const char *find_unknown(const struct record *record, const struct outage *outage,
                                 const struct injections *faults)
 {
-    if (service_asked(record) <= 0)
-        return "the workload has no rate, and is as fast as the cluster lets it be";
+    if (record->scenario->workload.rate <= 0)
+        return "the workload has no fixed rate";
+    if (outage->unreadable != NULL)
+        return outage->unreadable;
     if (outage->longest.open)
-        return "writes did not come back";
+        return "writes did not resume";
     for (size_t i = 0; i < faults->count; i++)
         if (!faults->items[i].placed)
-            return "a fault could not be placed on the client's clock";
+            return "the time of a fault on the client's clock is unknown";
     return NULL;
 }
 
@@ -156,7 +158,8 @@ struct brownout brownout_measure(const struct record *record, const struct outag
     int64_t last_ns = 0, undone_ns = 0;
 
     if (brownout.unknown == NULL)
-        brownout.unknown = service_baseline(outage, first->f0_ns, service_asked(record), &baseline);
+        brownout.unknown =
+            service_baseline(outage, first->f0_ns, record->scenario->workload.rate, &baseline);
     if (brownout.unknown != NULL)
         return brownout;
     brownout.rate = baseline.rate.value;
@@ -200,8 +203,7 @@ const char *brownout_text(const struct brownout *brownout, struct arena *arena)
     if (least_ns(brownout) > 0)
         least = arena_printf(arena, ", at least %.3f s", in_ms(least_ns(brownout)) / 1000);
     return arena_printf(arena,
-                        "not seen to end%s: no 10 s as before the fault in the %.1f s of load "
-                        "after fault and outage",
+                        "not seen to end%s: no 10 s of normal service in the last %.1f s of load",
                         least, in_ms(brownout->load_ns) / 1000);
 }
 
@@ -225,9 +227,9 @@ void brownout_judge(const struct brownout *brownout, int64_t max_ns, struct reas
     const char *text = brownout_text(brownout, wrong->arena);
 
     if (brownout->unknown == NULL && brownout->ns - brownout->error_ns > max_ns)
-        reasons_add(wrong, "the brownout is over its bound (%s)", text);
+        reasons_add(wrong, "the brownout exceeds its limit (%s)", text);
     else if (!brownout->ended)
         reasons_add(doubtful, "brownout %s", text);
     else if (brownout->ns + brownout->error_ns > max_ns)
-        reasons_add(doubtful, "the error of the brownout (%s) reaches across its bound", text);
+        reasons_add(doubtful, "the brownout (%s) is too close to its limit to decide", text);
 }

@@ -2,7 +2,7 @@
 /*
  * The brownout: writes are answered, but fewer of them than before the fault, or later.
  *
- *     struct brownout brownout = brownout_measure(record, &outage, &faults);
+ *     struct brownout brownout = brownout_measure(record, outage, &faults);
  *     brownout_judge(&brownout, max_ns, &wrong, &doubtful);
  *
  * A moment is normal when it belongs to 10 s with at least 90 % of the baseline's goodput and at
@@ -24,7 +24,7 @@ struct brownout {
     int64_t load_ns;      /* how long the load went on after the last fault and the outage */
 };
 
-/* Of an outage whose gaps were found, in a run with a fault. */
+/* Of a run with a fault. */
 struct brownout brownout_measure(const struct record *record, const struct outage *outage,
                                  const struct injections *faults);
 /* "2.300 s +- 0.100 s", "not seen to end ...", "not measured: ..." */

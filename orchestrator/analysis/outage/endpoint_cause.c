@@ -5,13 +5,15 @@
 
 #include "lib/base/clock.h"
 #include "lib/data/ledger_server.h"
-#include "orchestrator/analysis/walk.h"
 
 /* Any proxy needs a moment to notice a new primary. */
 #define LEAST_NS NS_PER_SECOND
 
 /* What became of the attempts through the endpoint. */
 struct outcomes {
+    const struct primaries *primaries;
+    const struct write_period *writer;
+    const char *const *databases;
     uint64_t count, read_only;
     const char *wrong_node; /* that one of them reached; NULL: none, or not known */
     bool misrouted;
@@ -25,63 +27,70 @@ static bool is_listed(const char *const *names, const char *name)
 }
 
 /* The node of an attempt that never had a session says nothing about the routing. */
-static void add_outcome(struct outcomes *outcomes, const struct walk *walk,
-                        const struct primaries *primaries, const struct direct_writes *writer,
-                        const char *const *databases)
+static void add_outcome(struct outcomes *outcomes, const struct failed_attempt *attempt)
 {
-    const struct ledger_record *at = walk->at;
-    const char *node = walk->nodes[walk->node];
-    bool read_only = strncmp(at->sqlstate, LEDGER_READ_ONLY, sizeof at->sqlstate) == 0;
-    bool reached = read_only || at->phase != LEDGER_CONNECTING;
-    bool old_timeline = reached && at->timeline != 0 && at->timeline < writer->timeline;
+    const struct write_period *writer = outcomes->writer;
+    const char *node = outcomes->primaries->outage->nodes[attempt->node];
+    bool reached = attempt->read_only || attempt->connected;
+    bool old_timeline = reached && attempt->timeline != 0 && attempt->timeline < writer->timeline;
 
-    if (!is_listed(databases, node))
-        node = old_timeline ? primaries_owner(primaries, at->timeline) : NULL;
+    if (attempt->scheduled_ns < writer->from_ns)
+        return;
+    if (!is_listed(outcomes->databases, node))
+        node = old_timeline ? primaries_owner(outcomes->primaries, attempt->timeline) : NULL;
     bool elsewhere = reached && node != NULL && strcmp(node, writer->node) != 0;
     outcomes->count++;
-    outcomes->read_only += read_only;
-    outcomes->misrouted = outcomes->misrouted || read_only || old_timeline || elsewhere;
+    outcomes->read_only += attempt->read_only;
+    outcomes->misrouted = outcomes->misrouted || attempt->read_only || old_timeline || elsewhere;
     if (elsewhere)
         outcomes->wrong_node = node;
 }
 
-/* Only the second half counts: at first, clients still wait for the primary that has failed. */
+/*
+ * Only the second half counts: at first, clients still wait for the primary that has failed. A
+ * write that a former primary acknowledged has failed, too.
+ */
 static struct outcomes read_outcomes(const struct record *record, const struct primaries *primaries,
-                                     const struct direct_writes *writer)
+                                     const struct write_period *writer)
 {
-    const char *const *databases = database_nodes(record, primaries->arena);
+    const struct outage *outage = primaries->outage;
     int64_t from_ns = writer->from_ns + (writer->until_ns - writer->from_ns) / 2;
-    struct outcomes outcomes = {0};
-    struct walk walk;
+    struct outcomes outcomes = {.primaries = primaries,
+                                .writer = writer,
+                                .databases = database_nodes(record, outage->arena)};
+    size_t failures_end = outage_failure_index(outage, writer->until_ns);
+    size_t acks_end = outage_ack_index(outage, writer->until_ns);
 
-    walk_begin(&walk, record, primaries->arena);
-    while (walk_next(&walk))
-        if (walk.client != NULL && walk.client->role != LEDGER_DIRECT &&
-            walk.at->kind == LEDGER_OUTCOME && walk.at->scheduled_ns >= writer->from_ns &&
-            walk.at->done_ns >= from_ns && walk.at->done_ns < writer->until_ns)
-            add_outcome(&outcomes, &walk, primaries, writer, databases);
+    for (size_t i = outage_failure_index(outage, from_ns); i < failures_end; i++)
+        add_outcome(&outcomes, &outage->failures.items[i]);
+    for (size_t i = outage_ack_index(outage, from_ns); i < acks_end; i++) {
+        const struct ack *ack = &outage->acks[i];
+        add_outcome(&outcomes, &(struct failed_attempt){.scheduled_ns = ack->scheduled_ns,
+                                                        .timeline = ack->timeline,
+                                                        .node = ack->node,
+                                                        .connected = true});
+    }
     return outcomes;
 }
 
 static const char *destination_text(const struct primaries *primaries,
-                                    const struct direct_writes *writer, const char *node)
+                                    const struct write_period *writer, const char *node)
 {
     if (node == NULL)
         return "a server that is not the primary";
-    for (size_t i = 0; i < primaries->owner_count; i++)
-        if (primaries->owners[i].timeline < writer->timeline &&
-            strcmp(primaries->owners[i].node, node) == 0)
-            return arena_printf(primaries->arena, "the old primary %s", node);
-    return arena_printf(primaries->arena, "the standby %s", node);
+    EACH (owner, primaries->owners)
+        if (owner->timeline < writer->timeline && strcmp(owner->node, node) == 0)
+            return arena_printf(primaries->outage->arena, "the old primary %s", node);
+    return arena_printf(primaries->outage->arena, "the standby %s", node);
 }
 
 struct endpoint_cause endpoint_cause_find(const struct record *record,
                                           const struct primaries *primaries, int64_t from_ns,
                                           int64_t until_ns)
 {
-    struct arena *arena = primaries->arena;
+    struct arena *arena = primaries->outage->arena;
     const char *endpoint = endpoint_address(record, arena);
-    struct direct_writes writer = primaries_writer(primaries, from_ns, until_ns);
+    struct write_period writer = primaries_writer(primaries, from_ns, until_ns);
     struct endpoint_cause cause = {.ns = writer.until_ns - writer.from_ns};
 
     if (endpoint == NULL || writer.node == NULL || cause.ns < LEAST_NS)

@@ -10,7 +10,7 @@
 
 static bool is_expected(const struct record *record, const struct injected *fault)
 {
-    return evidence_step_expects(record, fault->step, "failover", "yes");
+    return step_expects(record, fault->step).failover == FAILOVER_YES;
 }
 
 /* What nothing ended goes on. */
@@ -77,8 +77,7 @@ static void classify(const struct primaries *primaries, struct incident *inciden
     incident->primary = primaries_owner(primaries, gap->to);
     if (incident->old_primary == NULL || incident->primary == NULL)
         return;
-    for (size_t i = 0; i < primaries->owner_count; i++) {
-        const struct timeline_owner *owner = &primaries->owners[i];
+    EACH (owner, primaries->owners) {
         if (owner->timeline > gap->from && owner->timeline <= gap->to &&
             strcmp(owner->node, incident->old_primary) != 0)
             incident->failover = true;
@@ -103,7 +102,7 @@ static struct incident incident_of(const struct incidents *incidents, const stru
     struct incident incident = {.gap = *gap, .time_ns = -1};
 
     classify(&incidents->primaries, &incident);
-    outage_measure(&incidents->outage, &incident.gap);
+    outage_measure(incidents->outage, &incident.gap);
     incident.fault = choose_fault(record, faults, &incident, since_ns);
     if (incident.fault == NULL && before != NULL)
         incident.fault = choose_fault(record, faults, &incident, left_over_since(before));
@@ -112,7 +111,7 @@ static struct incident incident_of(const struct incidents *incidents, const stru
         incident.fault = choose_fault(record, faults, &incident, INT64_MIN);
     }
     if (incident.failover && incident.fault != NULL) {
-        const struct ack *ack = outage_first(&incidents->outage, gap->to, incident.fault->f0_ns);
+        const struct ack *ack = outage_first(incidents->outage, gap->to, incident.fault->f0_ns);
         incident.time_ns = ack == NULL ? -1 : ack->done_ns - incident.fault->f0_ns;
     }
     return incident;
@@ -126,7 +125,7 @@ static bool is_same(const struct gap *one, const struct gap *other)
 static void find_items(struct incidents *incidents, const struct record *record,
                        const struct injections *faults, int64_t floor_ns, struct arena *arena)
 {
-    const struct outage *outage = &incidents->outage;
+    const struct outage *outage = incidents->outage;
     const struct incident *before = NULL; /* the last failover */
 
     incidents->items = arena_array(arena, outage->gap_count + 1, sizeof *incidents->items);
@@ -142,40 +141,27 @@ static void find_items(struct incidents *incidents, const struct record *record,
         if (longest && incidents->longest == NULL)
             incidents->longest = item;
     }
-    if (incidents->longest == NULL && outage->found) { /* so short that it is no outage */
+    if (incidents->longest == NULL && outage->count > 0) { /* so short that it is no outage */
         struct incident *item = &incidents->items[incidents->count++];
         *item = incident_of(incidents, record, faults, &outage->longest, NULL);
         incidents->longest = item;
     }
 }
 
-static bool several_timelines(const struct outage *outage)
+void incidents_find(struct incidents *incidents, struct analysis *analysis, int64_t floor_ns)
 {
-    for (size_t i = 1; i < outage->count; i++)
-        if (outage->acks[i].timeline != outage->acks[0].timeline)
-            return true;
-    return false;
-}
+    const struct injected *first = injections_first(&analysis->faults);
+    const struct history *history = &analysis->history;
+    const struct outage *outage = outage_of(analysis);
 
-void incidents_find(struct incidents *incidents, const struct record *record,
-                    const struct injections *faults, const struct history *history,
-                    int64_t floor_ns, struct arena *arena)
-{
-    const struct injected *first = injections_first(faults);
-    int64_t from_ns = first == NULL ? INT64_MIN : first->f0_ns;
-    struct outage *outage = &incidents->outage;
-
-    *incidents = (struct incidents){.primaries = primaries_read(record, arena)};
-    outage_read(outage, record, arena);
-    outage_find(outage, history, faults, from_ns);
-    incidents->branches_unknown = !history->known && several_timelines(outage);
+    *incidents = (struct incidents){.outage = outage, .primaries = primaries_find(analysis)};
     if (outage->count > 0) {
         incidents->old_timeline =
-            first == NULL ? outage->acks[0].timeline : outage_timeline_at(outage, from_ns);
+            first == NULL ? outage->acks[0].timeline : outage_timeline_at(outage, first->f0_ns);
         incidents->timeline =
             history->known ? history->timeline : outage->acks[outage->count - 1].timeline;
     }
-    find_items(incidents, record, faults, floor_ns, arena);
+    find_items(incidents, analysis->record, &analysis->faults, floor_ns, analysis->arena);
 }
 
 /* Faults of one step, and those that came while writes stood still already, share a failover. */

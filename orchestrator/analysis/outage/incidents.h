@@ -3,7 +3,7 @@
  * What a run's faults did to its writes, one by one: the gaps that are worth a verdict, each with
  * the fault that it counts from. A run may hold several, and each is held against the bound.
  *
- *     incidents_find(&incidents, record, &faults, &history, floor_ns, arena);
+ *     incidents_find(&incidents, analysis, floor_ns);
  */
 #ifndef ORDEAL_ORCHESTRATOR_CHECKS_INCIDENTS_H
 #define ORDEAL_ORCHESTRATOR_CHECKS_INCIDENTS_H
@@ -22,20 +22,16 @@ struct incident {
 };
 
 struct incidents {
-    struct outage outage;
+    const struct outage *outage;
     struct primaries primaries;
     size_t count;
     struct incident
         *items; /* in time: all new timelines, gaps of at least `floor_ns`, the longest one */
     const struct incident *longest;  /* NULL when nothing was acknowledged */
     uint32_t old_timeline, timeline; /* before the first fault; of the final primary */
-    bool
-        branches_unknown; /* several timelines were acknowledged, and which ones count is unknown */
 };
 
-void incidents_find(struct incidents *incidents, const struct record *record,
-                    const struct injections *faults, const struct history *history,
-                    int64_t floor_ns, struct arena *arena);
+void incidents_find(struct incidents *incidents, struct analysis *analysis, int64_t floor_ns);
 /* The fault that a gap without a failover counts from; NULL: there was none before its end. */
 const struct injected *incidents_fault_of(const struct record *record,
                                           const struct injections *faults, const struct gap *gap);

@@ -19,13 +19,13 @@ struct connection_gap {
 struct new_connections {
     bool probed;
     struct connection_gap longest; /* however short */
+    struct room room;
     size_t count;
     struct connection_gap *items; /* those that are `own`, and at least `floor_ns` long */
 };
 
-/* The gaps that end after `from_ns`, of an outage whose gaps were found. */
-struct new_connections new_connections_find(const struct record *record,
-                                            const struct outage *outage, int64_t from_ns,
+/* The gaps that end after `from_ns`. */
+struct new_connections new_connections_find(const struct outage *outage, int64_t from_ns,
                                             int64_t floor_ns);
 
 #endif

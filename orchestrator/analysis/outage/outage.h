@@ -1,23 +1,55 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The write outage as the clients felt it: acknowledgements through the endpoint, the gaps between
- * them, and how finely anybody looked. Definitions: docs/verdicts.md.
+ * Writes as the clients experienced them: the attempts through the endpoint, the gaps between
+ * acknowledgements, and how precisely those were observed. Definitions: docs/verdicts.md.
+ *
+ * outage_read.c reads the ledgers, outage.c finds the gaps, outage_edges.c measures their error.
  */
-#ifndef ORDEAL_ORCHESTRATOR_CHECKS_OUTAGE_H
-#define ORDEAL_ORCHESTRATOR_CHECKS_OUTAGE_H
+#ifndef ORDEAL_ORCHESTRATOR_ANALYSIS_OUTAGE_H
+#define ORDEAL_ORCHESTRATOR_ANALYSIS_OUTAGE_H
 
-#include "orchestrator/analysis/evidence.h"
-#include "orchestrator/analysis/series.h"
+#include "orchestrator/analysis/analysis.h"
+#include "orchestrator/analysis/outage/observations.h"
 
+/* There is one for each commit, so its size decides how much memory an evaluation needs. */
 struct ack {
     int64_t done_ns, sent_ns, begun_ns, scheduled_ns; /* sent: the COMMIT */
-    uint64_t lsn, next_lsn;                           /* its record lies between them; 0: unknown */
-    uint32_t client, timeline;
-    uint16_t node;       /* index in the walk's nodes */
-    bool workload;       /* of a workload client, else of an endpoint probe */
-    bool serves;         /* of the final primary's history, so that it can end an outage */
-    bool counts;         /* outage_find took it for service: it lies in no gap */
+    uint32_t timeline;
+    uint16_t client;         /* of a workload client: its index in outage.clients */
+    uint8_t node;            /* index in outage.nodes */
+    bool workload : 1;       /* of a workload client, else of an endpoint probe */
+    bool serves : 1;         /* of the final primary's history, so that it can end an outage */
+    bool counts : 1;         /* it counts as service, and so lies in no gap */
+    bool new_connection : 1; /* of the probe that connects for each write */
+};
+
+/* An attempt through the endpoint that was not acknowledged. */
+struct failed_attempt {
+    int64_t done_ns, scheduled_ns;
+    uint32_t timeline; /* 0: unknown */
+    uint8_t node;
+    bool connected;      /* it got as far as a session */
+    bool read_only;      /* the server rejected it as read-only */
     bool new_connection; /* of the probe that connects for each write */
+};
+
+/* Of the probe that connects for each write. */
+struct connection_attempt {
+    int64_t from_ns, until_ns;
+    bool refused; /* by the other side, as opposed to acknowledged or timed out */
+};
+
+struct workload_client {
+    int64_t first_ns, last_ns; /* acknowledged; last: in the final history, 0: never */
+};
+
+enum { WRITE_PAUSE_MS = 1000 }; /* direct probes write every 20 ms */
+
+/* A period in which a node acknowledged writes on one timeline without a longer pause. */
+struct write_period {
+    const char *node;
+    uint32_t timeline;
+    int64_t from_ns, until_ns;
 };
 
 /* Between two acknowledgements. */
@@ -38,60 +70,63 @@ struct gap {
     int64_t longest_ns;    /* longest spacing of starts from 1 s before to 1 s after */
 };
 
-enum { OUTAGE_ANY_NODE = UINT16_MAX };
-
-struct sight {
-    int64_t at_ns;
-    uint16_t node; /* what was seen holds for this one, or for OUTAGE_ANY_NODE */
-};
-
-struct sights {
-    size_t count, room;
-    struct sight *items; /* by at_ns */
-};
-
 struct outage {
     struct arena *arena;
+    const struct injections *faults;
+    const char *unreadable; /* says which ledger is missing or cannot be read; NULL: none */
     size_t node_count;
     const char **nodes; /* names by the index that all parts of it use */
-    size_t count;
-    struct ack *acks;          /* acknowledged through the endpoint, by done_ns */
-    struct series starts;      /* real begins of attempts of the endpoint probes (of the workload
-                                  when there are none) */
-    struct sights begins;      /* of attempts of all clients */
-    struct sights cuts;        /* ends of attempts that the other side ended */
-    struct sights missing;     /* the host, or every one, took no write at some moment after it */
-    struct sights waits;       /* ends of failed attempts: the host had taken no write until then */
-    struct sights reached;     /* COMMITs sent: the host had answered the first round trip */
-    int64_t work_until_ns;     /* the last scheduled start */
-    int64_t workload_until_ns; /* until then workload clients had work, or still tried */
-    uint64_t missed;           /* starts that could not begin in time */
-    int64_t spacing_ns;        /* median spacing of the starts */
-    int64_t latency_ns;        /* median time of an acknowledged transaction */
-    int64_t clocks_ns;         /* error of the distance between instants of two client nodes */
-    bool by_address;           /* the endpoint is one address, not a list of hosts */
 
-    /* outage_find */
-    const struct injections *faults;
-    bool found; /* something was acknowledged at all */
-    size_t gap_count, gap_room;
-    struct gap *gaps;   /* longer than three times the median spacing, or with a failover in it */
-    struct gap longest; /* after `from_ns`, however short */
+    size_t count;
+    struct ack *acks;                                 /* through the endpoint, by done_ns */
+    ROOM_LIST(struct failed_attempt) failures;        /* by done_ns */
+    ROOM_LIST(struct connection_attempt) connections; /* by from_ns */
+    ROOM_LIST(struct workload_client) clients;        /* each one that was ever acknowledged */
+    ROOM_LIST(struct write_period) direct;            /* of the direct probes */
+
+    struct series starts;        /* real begins of attempts of the endpoint probes (of the workload
+                                    when there are none) */
+    struct observations begins;  /* of attempts of all clients */
+    struct observations cuts;    /* ends of attempts that the other side ended */
+    struct observations missing; /* the host, or every one, took no write at some moment after it */
+    struct observations waits;   /* ends of failed attempts: the host took no write until then */
+    struct observations reached; /* COMMITs sent: the host had answered the first round trip */
+
+    int64_t work_from_ns, work_until_ns; /* the first and the last scheduled start; 0: none */
+    int64_t workload_until_ns;           /* until then workload clients had work, or still tried */
+    uint64_t missed;                     /* starts that could not begin in time */
+    int64_t spacing_ns;                  /* median spacing of the starts */
+    int64_t latency_ns;                  /* median time of an acknowledged transaction */
+    int64_t slowest_ns;    /* longest time from a scheduled start to its acknowledgement */
+    int64_t clocks_ns;     /* error of the distance between instants of two client nodes */
+    bool by_address;       /* the endpoint is one address, not a list of hosts */
+    bool branches_unknown; /* several timelines were acknowledged, and the history is unknown */
+    uint64_t unplaced;     /* acknowledged after the first fault, on an older timeline, at an
+                              unknown WAL position */
+
+    /*
+     * The gaps that end after the first fault (all of them in a run without one), and the changes
+     * of timeline before it. Only an acknowledgement of the final history ends a gap, and only of
+     * work that was scheduled after the last fault that began before it. Any other one (on an
+     * abandoned branch, or a late answer) is service only while there is no gap yet.
+     */
+    size_t gap_count;
+    struct room gap_room;
+    struct gap *gaps;   /* in order; longer than three median spacings, or with a new timeline */
+    struct gap longest; /* after the first fault, however short */
     int64_t union_ns;   /* all of those longer than three times the median spacing */
-    uint64_t unplaced;  /* acknowledged on an older timeline at an unknown position */
 };
 
-void outage_read(struct outage *outage, const struct record *record, struct arena *arena);
-/*
- * The gaps that end after `from_ns`, and the failovers before it. Only an acknowledgement of the
- * final history ends one, and only of work that was scheduled after the last fault that began
- * before it. One that is not (on an abandoned branch, or a late answer) is service only while there
- * is no gap yet.
- */
-void outage_find(struct outage *outage, const struct history *history,
-                 const struct injections *faults, int64_t from_ns);
+/* Reads the ledgers on first use; all callers share the result. */
+const struct outage *outage_of(struct analysis *analysis);
+/* The first half of outage_of(): everything but the gaps. */
+void outage_read(struct outage *outage, const struct analysis *analysis);
 /* Fill in the error of a gap. */
 void outage_measure(const struct outage *outage, struct gap *gap);
+
+/* Index of the first acknowledgement, or failed attempt, that ended at or after `at_ns`. */
+size_t outage_ack_index(const struct outage *outage, int64_t at_ns);
+size_t outage_failure_index(const struct outage *outage, int64_t at_ns);
 /* First one in the final history on a timeline (or a later one), of work that was scheduled at or
    after an instant; NULL: none. */
 const struct ack *outage_first(const struct outage *outage, uint32_t timeline, int64_t from_ns);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/owned.h"
 #include "orchestrator/analysis/outage/outage.h"
 
 enum {
@@ -15,47 +16,6 @@ enum {
     SILENCES_PERCENT = 99
 };
 
-/* --- sights ----------------------------------------------------------------------------------- */
-
-static bool shows(const struct sight *sight, uint16_t node)
-{
-    return sight->node == node || sight->node == OUTAGE_ANY_NODE || node == OUTAGE_ANY_NODE;
-}
-
-/* Index of the first one that is not before an instant. */
-static size_t find(const struct sights *sights, int64_t at_ns)
-{
-    return sights->count == 0 ? 0
-                              : series_lower_bound(&sights->items[0].at_ns, sights->count,
-                                                   sizeof sights->items[0], at_ns);
-}
-
-/* The first one of a node after an instant; INT64_MAX: none. */
-static int64_t first_after(const struct sights *sights, int64_t at_ns, uint16_t node)
-{
-    for (size_t i = find(sights, at_ns + 1); i < sights->count; i++)
-        if (shows(&sights->items[i], node))
-            return sights->items[i].at_ns;
-    return INT64_MAX;
-}
-
-/* The last one of a node at or before an instant, but after `from_ns`, which is the answer else. */
-static int64_t last_before(const struct sights *sights, int64_t at_ns, uint16_t node,
-                           int64_t from_ns)
-{
-    for (size_t i = find(sights, at_ns + 1); i > 0 && sights->items[i - 1].at_ns > from_ns; i--)
-        if (shows(&sights->items[i - 1], node))
-            return sights->items[i - 1].at_ns;
-    return from_ns;
-}
-
-static size_t first_ack(const struct outage *outage, int64_t done_ns)
-{
-    return outage->count == 0 ? 0
-                              : series_lower_bound(&outage->acks[0].done_ns, outage->count,
-                                                   sizeof outage->acks[0], done_ns);
-}
-
 /* --- the begin -------------------------------------------------------------------------------- */
 
 /*
@@ -64,10 +24,11 @@ static size_t first_ack(const struct outage *outage, int64_t done_ns)
  */
 static int64_t usual_silence(const struct outage *outage, const struct gap *gap)
 {
-    struct series silences = {.arena = outage->arena};
+    OWNED_ARENA struct arena *scratch = arena_new();
+    struct series silences = {.arena = scratch};
     int64_t later_ns = gap->begin_ns;
 
-    for (size_t i = first_ack(outage, gap->begin_ns); i > 0; i--) {
+    for (size_t i = outage_ack_index(outage, gap->begin_ns); i > 0; i--) {
         const struct ack *ack = &outage->acks[i - 1];
         if (ack->done_ns < gap->begin_ns - NS_PER_SECOND)
             break;
@@ -78,8 +39,7 @@ static int64_t usual_silence(const struct outage *outage, const struct gap *gap)
     }
     if (silences.count < SILENCES_MIN)
         return INT64_MAX;
-    series_sort(&silences);
-    return series_quantile(&silences, SILENCES_PERCENT);
+    return series_select_quantile(&silences, SILENCES_PERCENT);
 }
 
 /*
@@ -109,8 +69,8 @@ static int64_t silenced(const struct outage *outage, const struct gap *gap)
  */
 static int64_t begin_edge(const struct outage *outage, const struct gap *gap)
 {
-    int64_t cut_ns = first_after(&outage->cuts, gap->begin_ns, gap->from_node);
-    int64_t next_ns = first_after(&outage->begins, gap->begin_ns, gap->from_node);
+    int64_t cut_ns = observations_first(&outage->cuts, gap->begin_ns, gap->from_node);
+    int64_t next_ns = observations_first(&outage->begins, gap->begin_ns, gap->from_node);
     int64_t latency_ns =
         gap->latency_ns > outage->latency_ns ? gap->latency_ns : outage->latency_ns;
     int64_t silenced_ns = silenced(outage, gap), seen_ns = gap->end_ns;
@@ -136,7 +96,7 @@ static bool spares_clients(const struct outage *outage, const struct gap *gap,
 
     if (fault->held_ns != 0 && fault->held_ns < until_ns)
         until_ns = fault->held_ns;
-    return fault->holds && first_after(&outage->reached, from_ns, gap->to_node) < until_ns;
+    return fault->holds && observations_first(&outage->reached, from_ns, gap->to_node) < until_ns;
 }
 
 /*
@@ -171,9 +131,10 @@ static bool waits_observe(const struct outage *outage, const struct gap *gap)
 static int64_t last_missing(const struct outage *outage, const struct gap *gap, bool with_waits,
                             int64_t at_ns)
 {
-    int64_t missing_ns = last_before(&outage->missing, at_ns, gap->to_node, gap->begin_ns);
+    int64_t missing_ns = observations_last(&outage->missing, at_ns, gap->to_node, gap->begin_ns);
 
-    return with_waits ? last_before(&outage->waits, at_ns, gap->to_node, missing_ns) : missing_ns;
+    return with_waits ? observations_last(&outage->waits, at_ns, gap->to_node, missing_ns)
+                      : missing_ns;
 }
 
 /* A proxy or pooler may hold a new connection until it has a server for it. */
@@ -196,7 +157,7 @@ static int64_t end_edge(const struct outage *outage, const struct gap *gap)
 
     if (gap->open)
         return 0;
-    for (size_t i = first_ack(outage, gap->end_ns);
+    for (size_t i = outage_ack_index(outage, gap->end_ns);
          i < outage->count && outage->acks[i].done_ns - gap->end_ns < edge_ns; i++) {
         const struct ack *ack = &outage->acks[i];
         int64_t begun_ns = observing_since(outage, ack);

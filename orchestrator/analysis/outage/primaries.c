@@ -4,106 +4,110 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "lib/data/json.h"
-#include "orchestrator/analysis/walk.h"
 
-/* Direct probes write every 20 ms; a longer pause than this ends a period. */
-#define PAUSE_NS NS_PER_SECOND
+/* --- evidence --------------------------------------------------------------------------------- */
+
+/* That a node was the primary. The time comes first, for sorting. */
+struct claim {
+    int64_t from_ns;
+    struct primary_term term;
+    bool timed;
+};
+
+struct claims {
+    struct arena *arena;
+    ROOM_LIST(struct claim) list; /* the most reliable ones first */
+};
+
+static void add_period(struct claims *claims, struct write_period period)
+{
+    struct claim claim = {
+        period.from_ns, {period.node, period.timeline, period.from_ns, period.until_ns}, true};
+
+    if (period.node != NULL && period.timeline != 0)
+        ROOM_APPEND(claims->list, claims->arena, claim);
+}
+
+static void add_event(struct claims *claims, const struct record *record, const struct event *event,
+                      int64_t timeline)
+{
+    struct opt_int at = record_time(record, event);
+    struct claim claim = {
+        at.value, {event->node, (uint32_t) timeline, at.value, at.value}, at.known};
+
+    if (event->node != NULL && timeline != 0)
+        ROOM_APPEND(claims->list, claims->arena, claim);
+}
+
+/* Without an endpoint address every client chooses its node itself. */
+static void add_client_writes(struct claims *claims, const struct outage *outage)
+{
+    struct write_period periods[WALK_NODES_MAX] = {0};
+
+    for (size_t i = 0; !outage->by_address && i < outage->count; i++) {
+        const struct ack *ack = &outage->acks[i];
+        struct write_period *period = &periods[ack->node];
+        if (ack->timeline != period->timeline ||
+            ack->done_ns - period->until_ns > WRITE_PAUSE_MS * NS_PER_MS) {
+            add_period(claims, *period);
+            *period =
+                (struct write_period){outage->nodes[ack->node], ack->timeline, ack->done_ns, 0};
+        }
+        period->until_ns = ack->done_ns;
+    }
+    for (size_t i = 0; i < WALK_NODES_MAX; i++)
+        add_period(claims, periods[i]);
+}
+
+static struct claims find_claims(struct analysis *analysis)
+{
+    const struct record *record = analysis->record;
+    const struct outage *outage = outage_of(analysis);
+    struct claims claims = {.arena = analysis->arena};
+
+    EACH (period, outage->direct)
+        add_period(&claims, *period);
+    RECORD_EACH (record, member, member)
+        if (member->role == MEMBER_PRIMARY)
+            add_event(&claims, record, &member->head, member->timeline);
+    RECORD_EACH (record, ha_promote, promotion)
+        add_event(&claims, record, &promotion->head, promotion->timeline);
+    RECORD_EACH (record, timeline, final)
+        add_event(&claims, record, &final->head, final->timeline);
+    add_client_writes(&claims, outage);
+    return claims;
+}
+
+/* --- owners of timelines ---------------------------------------------------------------------- */
 
 const char *primaries_owner(const struct primaries *primaries, uint32_t timeline)
 {
-    for (size_t i = 0; i < primaries->owner_count; i++)
-        if (primaries->owners[i].timeline == timeline)
-            return primaries->owners[i].node;
+    EACH (owner, primaries->owners)
+        if (owner->timeline == timeline)
+            return owner->node;
     return NULL;
 }
 
 /* The first source that names a timeline's node decides. */
-static void add_owner(struct primaries *primaries, uint32_t timeline, const char *node)
+struct primaries primaries_find(struct analysis *analysis)
 {
-    size_t count = primaries->owner_count;
+    struct primaries primaries = {.outage = outage_of(analysis)};
+    struct claims claims = find_claims(analysis);
 
-    if (timeline == 0 || node == NULL || primaries_owner(primaries, timeline) != NULL)
-        return;
-    primaries->owners = arena_grow(primaries->arena, primaries->owners, count, count + 1,
-                                   sizeof *primaries->owners);
-    primaries->owners[primaries->owner_count++] = (struct timeline_owner){timeline, node};
-}
-
-/* `role`: that the event must state, or NULL. */
-static void add_events(struct primaries *primaries, const struct record *record, const char *name,
-                       const char *role)
-{
-    size_t index = 0;
-
-    for (const json_t *event; (event = record_next(record, name, &index)) != NULL;)
-        if (role == NULL || strcmp(json_text(event, "role", ""), role) == 0)
-            add_owner(primaries, (uint32_t) json_number(event, "timeline", 0),
-                      json_text(event, "node", NULL));
-}
-
-static void add_write(struct primaries *primaries, const char *node, uint32_t timeline,
-                      int64_t at_ns)
-{
-    size_t count = primaries->period_count;
-
-    for (size_t i = 0; i < count; i++) {
-        struct direct_writes *period = &primaries->periods[i];
-        if (period->timeline != timeline || strcmp(period->node, node) != 0 ||
-            at_ns < period->from_ns - PAUSE_NS || at_ns > period->until_ns + PAUSE_NS)
-            continue;
-        period->from_ns = at_ns < period->from_ns ? at_ns : period->from_ns;
-        period->until_ns = at_ns > period->until_ns ? at_ns : period->until_ns;
-        return;
+    EACH (claim, claims.list) {
+        struct timeline_owner owner = {claim->term.timeline, claim->term.node};
+        if (primaries_owner(&primaries, owner.timeline) == NULL)
+            ROOM_APPEND(primaries.owners, analysis->arena, owner);
     }
-    primaries->periods = arena_grow(primaries->arena, primaries->periods, count, count + 1,
-                                    sizeof *primaries->periods);
-    primaries->periods[primaries->period_count++] =
-        (struct direct_writes){node, timeline, at_ns, at_ns};
-}
-
-/* Without an endpoint address every client chooses its node itself. */
-static void read_ledgers(struct primaries *primaries, struct primaries *by_clients,
-                         const struct record *record)
-{
-    bool clients_know = endpoint_address(record, primaries->arena) == NULL;
-    struct walk walk;
-
-    walk_begin(&walk, record, primaries->arena);
-    while (walk_next(&walk)) {
-        const struct ledger_record *at = walk.at;
-        if (walk.client == NULL || at->kind != LEDGER_OUTCOME || at->class != LEDGER_ACKED)
-            continue;
-        uint32_t timeline = at->timeline != 0 ? at->timeline : walk.client->timeline;
-        if (walk.client->role == LEDGER_DIRECT)
-            add_write(primaries, walk.nodes[walk.node], timeline, at->done_ns);
-        else if (clients_know)
-            add_owner(by_clients, timeline, walk.nodes[walk.node]);
-    }
-}
-
-struct primaries primaries_read(const struct record *record, struct arena *arena)
-{
-    struct primaries primaries = {.arena = arena}, by_clients = {.arena = arena};
-
-    read_ledgers(&primaries, &by_clients, record);
-    for (size_t i = 0; i < primaries.period_count; i++)
-        add_owner(&primaries, primaries.periods[i].timeline, primaries.periods[i].node);
-    add_events(&primaries, record, "member", "primary");
-    add_events(&primaries, record, "ha.promote", NULL);
-    add_events(&primaries, record, "timeline", NULL);
-    for (size_t i = 0; i < by_clients.owner_count; i++)
-        add_owner(&primaries, by_clients.owners[i].timeline, by_clients.owners[i].node);
     return primaries;
 }
 
-struct direct_writes primaries_writer(const struct primaries *primaries, int64_t from_ns,
-                                      int64_t until_ns)
+struct write_period primaries_writer(const struct primaries *primaries, int64_t from_ns,
+                                     int64_t until_ns)
 {
-    struct direct_writes best = {0};
+    struct write_period best = {0};
 
-    for (size_t i = 0; i < primaries->period_count; i++) {
-        const struct direct_writes *period = &primaries->periods[i];
+    EACH (period, primaries->outage->direct) {
         if (period->until_ns <= from_ns || period->from_ns >= until_ns)
             continue;
         if (best.node == NULL || period->timeline > best.timeline ||
@@ -113,4 +117,49 @@ struct direct_writes primaries_writer(const struct primaries *primaries, int64_t
     best.from_ns = best.from_ns > from_ns ? best.from_ns : from_ns;
     best.until_ns = best.until_ns < until_ns ? best.until_ns : until_ns;
     return best;
+}
+
+/* --- terms ------------------------------------------------------------------------------------ */
+
+static bool ended_before(const struct record *record, const struct primary_term *term,
+                         int64_t at_ns)
+{
+    RECORD_EACH (record, member, member) {
+        if ((member->role != MEMBER_DOWN && member->role != MEMBER_STANDBY) ||
+            strcmp(member->node, term->node) != 0)
+            continue;
+        struct opt_int seen = record_time(record, &member->head);
+        if (seen.known && seen.value > term->to_ns && seen.value < at_ns)
+            return true;
+    }
+    return false;
+}
+
+/* The latest term of the same node and timeline, or NULL. */
+static struct primary_term *latest_like(struct primary_term *terms, size_t count,
+                                        const struct primary_term *like)
+{
+    for (size_t i = count; i-- > 0;)
+        if (terms[i].timeline == like->timeline && strcmp(terms[i].node, like->node) == 0)
+            return &terms[i];
+    return NULL;
+}
+
+struct primary_terms primary_terms(struct analysis *analysis)
+{
+    struct claims claims = find_claims(analysis);
+    struct primary_term *terms = arena_array(analysis->arena, claims.list.count + 1, sizeof *terms);
+    size_t count = 0;
+
+    series_sort_items(claims.list.items, claims.list.count, sizeof *claims.list.items);
+    EACH (claim, claims.list) {
+        if (!claim->timed)
+            continue;
+        struct primary_term *term = latest_like(terms, count, &claim->term);
+        if (term == NULL || ended_before(analysis->record, term, claim->from_ns))
+            terms[count++] = claim->term;
+        else if (claim->term.to_ns > term->to_ns)
+            term->to_ns = claim->term.to_ns;
+    }
+    return (struct primary_terms){count, terms};
 }

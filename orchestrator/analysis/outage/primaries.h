@@ -6,14 +6,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_CHECKS_PRIMARIES_H
 #define ORDEAL_ORCHESTRATOR_CHECKS_PRIMARIES_H
 
-#include "orchestrator/analysis/evidence.h"
-
-/* A period in which a node acknowledged direct probes on one timeline without a long pause. */
-struct direct_writes {
-    const char *node;
-    uint32_t timeline;
-    int64_t from_ns, until_ns;
-};
+#include "orchestrator/analysis/outage/outage.h"
 
 struct timeline_owner {
     uint32_t timeline;
@@ -21,20 +14,33 @@ struct timeline_owner {
 };
 
 struct primaries {
-    struct arena *arena;
-    size_t owner_count, period_count;
-    struct timeline_owner *owners;
-    struct direct_writes *periods;
+    const struct outage *outage;
+    ROOM_LIST(struct timeline_owner) owners;
 };
 
-struct primaries primaries_read(const struct record *record, struct arena *arena);
+struct primaries primaries_find(struct analysis *analysis);
 /* NULL when no evidence names it. */
 const char *primaries_owner(const struct primaries *primaries, uint32_t timeline);
 /*
- * The last period on the newest timeline within [from, until], cut to that interval. Its node is
- * NULL when there is none.
+ * The last period of direct writes on the newest timeline within [from, until], cut to that
+ * interval. Its node is NULL when there is none.
  */
-struct direct_writes primaries_writer(const struct primaries *primaries, int64_t from_ns,
-                                      int64_t until_ns);
+struct write_period primaries_writer(const struct primaries *primaries, int64_t from_ns,
+                                     int64_t until_ns);
+
+/* From the first to the last evidence that a node was the primary, on the client node's clock. */
+struct primary_term {
+    const char *node;
+    uint32_t timeline;
+    int64_t from_ns, to_ns;
+};
+
+struct primary_terms {
+    size_t count;
+    const struct primary_term *items; /* by from_ns; they overlap when there were two primaries */
+};
+
+/* A term ends with its timeline, or when the node is seen down or as a standby. */
+struct primary_terms primary_terms(struct analysis *analysis);
 
 #endif

@@ -4,6 +4,7 @@
 #include <math.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/owned.h"
 
 enum {
     WARM_UP_MS = 1000,
@@ -38,16 +39,17 @@ static struct estimate rate_of(const struct series *instants, int64_t from_ns, i
 
 /* How many are slower than it is a matter of chance: so many more or less of them, and its place is
    another one. */
-static struct estimate p99_of(const struct series *latencies)
+static struct estimate p99_of(struct series *latencies)
 {
     size_t slower = latencies->count / 100;
     size_t chance = (size_t) ceil(sqrt((double) slower));
     size_t last = latencies->count - 1;
+    struct estimate p99;
 
-    return (struct estimate){
-        .value = (double) series_quantile(latencies, 99),
-        .low = (double) latencies->values[last - slower - chance],
-        .high = (double) latencies->values[slower > chance ? last - slower + chance : last]};
+    p99.value = (double) series_select_quantile(latencies, 99);
+    p99.low = (double) series_select(latencies, last - slower - chance);
+    p99.high = (double) series_select(latencies, slower > chance ? last - slower + chance : last);
+    return p99;
 }
 
 /* --- some time -------------------------------------------------------------------------------- */
@@ -61,24 +63,24 @@ static struct service measure(const struct outage *outage, int64_t from_ns, int6
                               bool baseline)
 {
     struct service service = {.from_ns = from_ns, .to_ns = to_ns};
-    struct series instants = {.arena = outage->arena}, latencies = {.arena = outage->arena};
+    OWNED_ARENA struct arena *scratch = arena_new();
+    struct series instants = {.arena = scratch}, latencies = {.arena = scratch};
+    size_t end = outage_ack_index(outage, to_ns + outage->slowest_ns);
 
     if (to_ns <= from_ns)
         return service;
-    for (size_t i = 0; i < outage->count; i++) {
+    for (size_t i = outage_ack_index(outage, from_ns); i < end; i++) {
         const struct ack *ack = &outage->acks[i];
         int64_t counts_at_ns = baseline ? ack->done_ns : ack->scheduled_ns;
-        if (!ack->workload || ack->done_ns < from_ns || counts_at_ns >= to_ns ||
-            (!baseline && !ack->serves))
+        if (!ack->workload || counts_at_ns >= to_ns || (!baseline && !ack->serves))
             continue;
         if (ack->done_ns < to_ns)
             series_add(&instants, ack->done_ns);
         series_add(&latencies, ack->done_ns - ack->scheduled_ns);
     }
-    series_sort(&latencies);
     service.count = latencies.count;
-    service.rate = rate_of(&instants, from_ns, to_ns, outage->arena);
-    service.p50_ns = series_quantile(&latencies, 50);
+    service.rate = rate_of(&instants, from_ns, to_ns, scratch);
+    service.p50_ns = series_select_quantile(&latencies, 50);
     if (service.count >= SERVICE_LEAST)
         service.p99_ns = p99_of(&latencies);
     return service;
@@ -109,20 +111,13 @@ const char *service_baseline(const struct outage *outage, int64_t fault_ns, doub
     *ret_service = service;
     if (length_ns < SERVICE_BASELINE_LEAST_MS * NS_PER_MS || service.count < SERVICE_LEAST)
         return arena_printf(outage->arena,
-                            "the baseline is too short (%zu writes in %.1f s behind its first "
-                            "second; %d in %d s are needed)",
+                            "the baseline is too short (%zu writes in %.1f s after the first "
+                            "second, %d in %d s needed)",
                             service.count, length_ns < 0 ? 0.0 : in_ms(length_ns) / 1000,
                             SERVICE_LEAST, SERVICE_BASELINE_LEAST_MS / 1000);
     if (service.rate.value * 100 < asked * SERVICE_GOODPUT_PERCENT)
         return arena_printf(outage->arena,
-                            "the baseline had %.0f writes/s of the %.0f that were asked for",
+                            "the baseline reached only %.0f of the %.0f writes/s requested",
                             service.rate.value, asked);
     return NULL;
-}
-
-double service_asked(const struct record *record)
-{
-    const json_t *scenario = json_object_get(record->start->head.source.json, "scenario");
-
-    return json_number_value(json_object_get(json_object_get(scenario, "workload"), "rate"));
 }

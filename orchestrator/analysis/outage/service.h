@@ -4,8 +4,8 @@
  * how late, from their scheduled start. Whatever a run did to it is held against its own baseline,
  * the time before the first fault.
  *
- *     why = service_baseline(&outage, first->f0_ns, service_asked(record), &before);
- *     now = service_measure(&outage, from_ns, to_ns);
+ *     why = service_baseline(outage, first->f0_ns, record->scenario->workload.rate, &before);
+ *     now = service_measure(outage, from_ns, to_ns);
  */
 #ifndef ORDEAL_ORCHESTRATOR_CHECKS_SERVICE_H
 #define ORDEAL_ORCHESTRATOR_CHECKS_SERVICE_H
@@ -31,7 +31,7 @@ struct service {
     struct estimate p99_ns; /* says nothing with less than SERVICE_LEAST of them */
 };
 
-/* Of an outage whose gaps were found: an answer on a branch that was abandoned is no service. */
+/* An answer on a branch that was abandoned is no service. */
 struct service service_measure(const struct outage *outage, int64_t from_ns, int64_t to_ns);
 /*
  * From a second after the first write, since clients connect then and work off what waited for
@@ -39,7 +39,5 @@ struct service service_measure(const struct outage *outage, int64_t from_ns, int
  */
 const char *service_baseline(const struct outage *outage, int64_t fault_ns, double asked,
                              struct service *ret_service);
-/* Writes a second that the scenario asks for; 0: as many as possible. */
-double service_asked(const struct record *record);
 
 #endif

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "lib/data/json.h"
 #include "orchestrator/analysis/samples/standby_return.h"
 
 enum {
@@ -26,13 +25,11 @@ struct finder {
 /* INT64_MAX when it did not begin. */
 static int64_t recovery_begin_ns(const struct record *record)
 {
-    size_t index = 0;
-    int64_t at_ns = INT64_MAX;
-
-    for (const json_t *event; (event = record_next(record, "phase", &index)) != NULL;)
-        if (strcmp(json_text(event, "phase", ""), "recovery") == 0 &&
-            evidence_instant(record, event, &at_ns))
-            return at_ns;
+    RECORD_EACH (record, phase, event) {
+        struct opt_int at = record_time(record, &event->head);
+        if (event->phase == PHASE_RECOVERY && at.known)
+            return at.value;
+    }
     return INT64_MAX;
 }
 
@@ -87,7 +84,7 @@ static void find_required(struct finder *finder, const struct injections *faults
 
     for (size_t i = 0; i < faults->count; i++) {
         const struct injected *fault = &faults->items[i];
-        if (!evidence_step_expects(finder->record, fault->step, "writes", "stall"))
+        if (step_expects(finder->record, fault->step).writes != WRITES_STALL)
             continue;
         if (stall == NULL || (fault->placed && fault->f0_ns > stall->until_ns &&
                               strcmp(fault->step, finder->group[finder->count - 1]->step) != 0)) {
@@ -105,8 +102,7 @@ static void find_allowed(struct finder *finder, const struct injections *faults,
 {
     for (size_t i = 0; i < faults->count; i++) {
         const struct injected *fault = &faults->items[i];
-        if (!fault->placed ||
-            !evidence_step_expects(finder->record, fault->step, "writes", "may-stall"))
+        if (!fault->placed || step_expects(finder->record, fault->step).writes != WRITES_MAY_STALL)
             continue;
         struct stall *stall = &stalls->items[stalls->count++];
         *stall = (struct stall){.from_ns = fault->f0_ns, .until_ns = fault->undone_ns};
@@ -116,14 +112,15 @@ static void find_allowed(struct finder *finder, const struct injections *faults,
     }
 }
 
-struct stalls stalls_find(const struct record *record, const struct injections *faults,
-                          struct arena *arena)
+struct stalls stalls_find(struct analysis *analysis)
 {
+    const struct injections *faults = &analysis->faults;
+    struct arena *arena = analysis->arena;
     struct stalls stalls = {.items = arena_array(arena, faults->count + 1, sizeof *stalls.items)};
     struct finder finder = {
-        .record = record,
+        .record = analysis->record,
         .arena = arena,
-        .recovery_ns = recovery_begin_ns(record),
+        .recovery_ns = recovery_begin_ns(analysis->record),
         .group = arena_array(arena, faults->count + 1, sizeof(const struct injected *))};
 
     find_required(&finder, faults, &stalls);
@@ -175,11 +172,12 @@ int64_t stalls_outside_ns(const struct stalls *stalls, const struct gap *gap)
 static uint64_t acknowledged_until(const struct stall *stall, const struct outage *outage,
                                    int64_t until_ns)
 {
+    int64_t from_ns = stall->from_ns + GRACE_MS * NS_PER_MS;
+    size_t end = outage_ack_index(outage, until_ns);
     uint64_t count = 0;
 
-    for (size_t i = 0; i < outage->count; i++)
-        count += outage->acks[i].sent_ns > stall->from_ns + GRACE_MS * NS_PER_MS &&
-                 outage->acks[i].done_ns < until_ns;
+    for (size_t i = outage_ack_index(outage, from_ns); i < end; i++)
+        count += outage->acks[i].sent_ns > from_ns;
     return count;
 }
 
@@ -187,7 +185,7 @@ void stall_judge(const struct stall *stall, const struct outage *outage, struct 
                  struct reasons *doubtful, struct reasons *unproven)
 {
     if (stall->from_ns == 0 || stall->until_ns == INT64_MAX) {
-        reasons_add(doubtful, "the time in which writes should stall was not recorded");
+        reasons_add(doubtful, "the period in which writes must stall was not recorded");
         return;
     }
     uint64_t acknowledged = acknowledged_until(stall, outage, stall->certain_ns);
@@ -200,16 +198,16 @@ void stall_judge(const struct stall *stall, const struct outage *outage, struct 
 
     if (acknowledged > 0)
         reasons_add(stall->effective ? wrong : unproven,
-                    "writes should stall, and %" PRIu64 " were acknowledged%s", acknowledged,
-                    stall->effective ? "" : ", but the fault was not seen to bite");
+                    "writes should stall, but %" PRIu64 " were acknowledged%s", acknowledged,
+                    stall->effective ? "" : " (the fault was not seen to take effect)");
     else if (early > 0)
         reasons_add(doubtful,
-                    "writes should stall; %" PRIu64 " were acknowledged at a time for which no "
-                    "sample or event shows whether a standby was back",
+                    "writes should stall; %" PRIu64 " were acknowledged while no "
+                    "sample or event shows whether a standby had returned",
                     early);
     if (stall->until_ns - stall->from_ns < 3 * GRACE_MS * NS_PER_MS)
-        reasons_add(doubtful, "the fault held for %.0f ms only: too short to see a stall",
+        reasons_add(doubtful, "the fault was active for only %.0f ms, too short to observe a stall",
                     in_ms(stall->until_ns - stall->from_ns));
     if (!back) /* too late is what the bound says */
-        reasons_add(doubtful, "writes did not go on after the stall");
+        reasons_add(doubtful, "writes did not resume after the stall");
 }

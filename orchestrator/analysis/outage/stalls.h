@@ -21,8 +21,7 @@ struct stalls {
     struct stall *items;
 };
 
-struct stalls stalls_find(const struct record *record, const struct injections *faults,
-                          struct arena *arena);
+struct stalls stalls_find(struct analysis *analysis);
 /* Does one of the periods overlap the gap? */
 bool stalls_touch(const struct stalls *stalls, const struct gap *gap);
 /* The longest part of the gap that lies outside all periods. */

@@ -24,7 +24,6 @@ static struct outage outage;
 static struct injections faults;
 static struct injected fault;
 static struct ack acks[400];
-static struct sight begins[8], cuts[8], missing[8];
 static struct gap gap;
 
 static int64_t ns(double ms)
@@ -38,10 +37,10 @@ static void add_ack(double begun_ms, double done_ms, uint16_t node)
         (struct ack){.begun_ns = ns(begun_ms), .done_ns = ns(done_ms), .node = node};
 }
 
-static void add(struct sights *sights, double at_ms, uint16_t node)
+static void add(struct observations *observations, double at_ms, uint16_t node)
 {
-    ck_assert_uint_lt(sights->count, 8);
-    sights->items[sights->count++] = (struct sight){ns(at_ms), node};
+    observations_add(observations, arena, ns(at_ms), node);
+    observations_sort(observations);
 }
 
 static void setup(void)
@@ -54,9 +53,6 @@ static void setup(void)
                              .nodes = nodes,
                              .acks = acks,
                              .starts.arena = arena,
-                             .begins.items = begins,
-                             .cuts.items = cuts,
-                             .missing.items = missing,
                              .spacing_ns = ns(4),
                              .latency_ns = ns(3),
                              .faults = &faults};

@@ -1,0 +1,370 @@
+/* SPDX-License-Identifier: MIT */
+/* One pass over the ledgers, which collects all that the analysis of outages needs from them. */
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "orchestrator/analysis/outage/outage.h"
+
+enum {
+    /* The minimum of commit_timeout: an attempt that failed sooner was ended by the other side. */
+    DEADLINE_MIN_MS = 100,
+    /* The probe waits a second for a connection: an earlier failure came from the other side. */
+    REFUSED_WITHIN_MS = 900
+};
+
+struct client_state {
+    int64_t begun_ns; /* of the transaction under way */
+    struct ack *open; /* its last acknowledgement, while the end of that commit's WAL is unknown */
+    size_t workload_id; /* index + 1 in outage.clients */
+};
+
+struct direct_acks {
+    uint16_t node;
+    uint32_t timeline;
+    struct series times;
+};
+
+struct reading {
+    struct outage *outage;
+    const struct history *history;
+    struct arena *scratch;
+    int64_t fault_ns; /* the first one */
+    int64_t tick_ns;  /* schedule of the last start of the probe on warm connections */
+    struct series workload_starts;
+    ROOM_LIST(struct client_state) clients; /* by slot */
+    ROOM_LIST(struct direct_acks) direct;
+};
+
+static uint32_t timeline_of(const struct walk *walk)
+{
+    return walk->at->timeline != 0 ? walk->at->timeline : walk->client->timeline;
+}
+
+/* --- acknowledgements ------------------------------------------------------------------------- */
+
+/* No scenario has as many clients as an index can number. */
+static uint16_t workload_index(struct outage *outage, struct client_state *client)
+{
+    if (client->workload_id == 0) {
+        if (outage->clients.count <= UINT16_MAX)
+            ROOM_APPEND(outage->clients, outage->arena, (struct workload_client){0});
+        client->workload_id = outage->clients.count;
+    }
+    return (uint16_t) (client->workload_id - 1);
+}
+
+static void add_ack(const struct reading *reading, struct client_state *client,
+                    const struct walk *walk)
+{
+    struct outage *outage = reading->outage;
+    const struct ledger_record *at = walk->at;
+    struct ack *ack = &outage->acks[outage->count++];
+    bool workload = walk->client->role == LEDGER_WORKLOAD;
+
+    *ack = (struct ack){
+        .done_ns = at->done_ns,
+        .sent_ns = at->sent_ns,
+        .begun_ns = client->begun_ns != 0 ? client->begun_ns : at->sent_ns,
+        .scheduled_ns = at->scheduled_ns,
+        .timeline = timeline_of(walk),
+        .client = workload ? workload_index(outage, client) : 0,
+        .node = (uint8_t) walk->node,
+        .workload = workload,
+        .serves = !reading->history->known || timeline_of(walk) == reading->history->timeline,
+        .new_connection = walk->client->role == LEDGER_ENDPOINT_NEW,
+    };
+    client->open = ack->serves || at->lsn == 0 ? NULL : ack;
+    if (!ack->serves && at->lsn == 0 && at->done_ns > reading->fault_ns)
+        outage->unplaced++;
+}
+
+/*
+ * A commit on an older timeline belongs to the final history when its record lies before the end of
+ * that timeline. The next position that its client saw there is an upper limit for the record;
+ * without one, the commit counts as abandoned.
+ */
+static void place_last_ack(const struct history *history, struct client_state *client,
+                           const struct walk *walk)
+{
+    struct ack *ack = client->open;
+    uint64_t end;
+
+    if (ack == NULL || walk->at->lsn == 0 || ack->timeline != timeline_of(walk))
+        return;
+    ack->serves = history_end(history, ack->timeline, &end) && walk->at->lsn <= end;
+    client->open = NULL;
+}
+
+/* --- attempts --------------------------------------------------------------------------------- */
+
+/*
+ * When an attempt really began: its transaction, or its connection when it found no host. Never its
+ * schedule, which may lie far back, since late starts queue.
+ */
+static int64_t begin_of(const struct ledger_record *at)
+{
+    return at->sent_ns != 0 ? at->sent_ns : at->done_ns;
+}
+
+static bool has_sqlstate(const struct ledger_record *at, const char *sqlstate)
+{
+    return strncmp(at->sqlstate, sqlstate, sizeof at->sqlstate) == 0;
+}
+
+/*
+ * A failed attempt shows that service was missing at some moment after its last request, and the
+ * time of that request is the safe assumption. An attempt that found no host asked every host; one
+ * in a transaction asked only its own. Its end shows that service had ended on that host if the
+ * other side ended the session. An ERROR, or the client's own deadline, does not.
+ */
+static void add_failure(struct outage *outage, const struct walk *walk)
+{
+    const struct ledger_record *at = walk->at;
+    bool searching = at->phase == LEDGER_CONNECTING;
+    bool cut = at->class == LEDGER_UNSENT || at->class == LEDGER_IN_DOUBT;
+    struct failed_attempt failure = {.done_ns = at->done_ns,
+                                     .scheduled_ns = at->scheduled_ns,
+                                     .timeline = at->timeline,
+                                     .node = (uint8_t) walk->node,
+                                     .connected = !searching,
+                                     .read_only = has_sqlstate(at, LEDGER_READ_ONLY),
+                                     .new_connection = walk->client->role == LEDGER_ENDPOINT_NEW};
+
+    ROOM_APPEND(outage->failures, outage->arena, failure);
+    observations_add(&outage->missing, outage->arena, begin_of(at),
+                     searching ? OUTAGE_ANY_NODE : walk->node);
+    observations_add(&outage->waits, outage->arena, at->done_ns, walk->node);
+    if (!searching && cut && at->done_ns - begin_of(at) < DEADLINE_MIN_MS * NS_PER_MS)
+        observations_add(&outage->cuts, outage->arena, at->done_ns, walk->node);
+}
+
+/* Only an attempt that failed to connect records when it began; the others began on schedule. */
+static void add_connection(struct outage *outage, const struct ledger_record *at)
+{
+    bool connecting = at->phase == LEDGER_CONNECTING;
+    struct connection_attempt attempt = {
+        .from_ns = connecting && at->sent_ns != 0 ? at->sent_ns : at->scheduled_ns,
+        .until_ns = at->done_ns};
+
+    if (at->class != LEDGER_ACKED && !has_sqlstate(at, LEDGER_BACKLOG))
+        attempt.refused = at->sqlstate[0] != '\0' ||
+                          attempt.until_ns - attempt.from_ns < REFUSED_WITHIN_MS * NS_PER_MS;
+    ROOM_APPEND(outage->connections, outage->arena, attempt);
+}
+
+/* A tick that is tried on several hosts is one start. */
+static void add_start(struct reading *reading, const struct walk *walk)
+{
+    const struct ledger_record *at = walk->at;
+    bool tick = walk->client->role == LEDGER_ENDPOINT_OLD;
+
+    if (tick && at->scheduled_ns == reading->tick_ns)
+        return;
+    if (tick)
+        reading->tick_ns = at->scheduled_ns;
+    series_add(walk->client->role == LEDGER_WORKLOAD ? &reading->workload_starts
+                                                     : &reading->outage->starts,
+               begin_of(at));
+}
+
+/* A client that hangs has no later schedule: it tried until it gave up. */
+static void note_schedule(struct outage *outage, const struct walk *walk, bool failed)
+{
+    const struct ledger_record *at = walk->at;
+    int64_t until_ns = failed && at->done_ns > at->scheduled_ns ? at->done_ns : at->scheduled_ns;
+
+    if (outage->work_from_ns == 0 || at->scheduled_ns < outage->work_from_ns)
+        outage->work_from_ns = at->scheduled_ns;
+    if (at->scheduled_ns > outage->work_until_ns)
+        outage->work_until_ns = at->scheduled_ns;
+    if (walk->client->role == LEDGER_WORKLOAD && until_ns > outage->workload_until_ns)
+        outage->workload_until_ns = until_ns;
+}
+
+static void add_attempt(struct reading *reading, const struct walk *walk)
+{
+    struct outage *outage = reading->outage;
+    const struct ledger_record *at = walk->at;
+    bool ended = at->kind == LEDGER_OUTCOME, failed = ended && at->class != LEDGER_ACKED;
+
+    note_schedule(outage, walk, failed);
+    if (failed)
+        add_failure(outage, walk);
+    if (ended && walk->client->role == LEDGER_ENDPOINT_NEW)
+        add_connection(outage, at);
+    if (ended && at->phase == LEDGER_COMMITTING) {
+        observations_add(&outage->reached, outage->arena, begin_of(at), walk->node);
+        return; /* its intent record has its begin */
+    }
+    observations_add(&outage->begins, outage->arena, begin_of(at),
+                     ended && at->phase == LEDGER_CONNECTING ? OUTAGE_ANY_NODE : walk->node);
+    add_start(reading, walk);
+}
+
+static void read_endpoint_record(struct reading *reading, const struct walk *walk)
+{
+    struct outage *outage = reading->outage;
+    const struct ledger_record *at = walk->at;
+
+    if (at->kind == LEDGER_MISSED)
+        outage->missed += at->seq;
+    if (at->kind == LEDGER_SESSION_END && at->seq == 1) /* an idle one, by the other side */
+        observations_add(&outage->cuts, outage->arena, at->done_ns, walk->node);
+    if (at->kind != LEDGER_INTENT && at->kind != LEDGER_OUTCOME)
+        return;
+    while (reading->clients.count <= walk->slot)
+        ROOM_APPEND(reading->clients, reading->scratch, (struct client_state){0});
+    struct client_state *client = &reading->clients.items[walk->slot];
+    add_attempt(reading, walk);
+    if (at->kind == LEDGER_INTENT) {
+        client->begun_ns = at->sent_ns;
+        return;
+    }
+    place_last_ack(reading->history, client, walk);
+    if (at->class == LEDGER_ACKED)
+        add_ack(reading, client, walk);
+}
+
+/* --- direct probes ---------------------------------------------------------------------------- */
+
+static void add_direct_ack(struct reading *reading, const struct walk *walk)
+{
+    struct direct_acks added = {walk->node, timeline_of(walk), {.arena = reading->scratch}};
+    size_t i = 0;
+
+    while (i < reading->direct.count && (reading->direct.items[i].node != added.node ||
+                                         reading->direct.items[i].timeline != added.timeline))
+        i++;
+    if (i == reading->direct.count)
+        ROOM_APPEND(reading->direct, reading->scratch, added);
+    series_add(&reading->direct.items[i].times, walk->at->done_ns);
+}
+
+static void add_direct_periods(struct outage *outage, struct direct_acks *acks)
+{
+    series_sort(&acks->times);
+    for (size_t i = 0; i < acks->times.count; i++) {
+        int64_t at_ns = acks->times.values[i];
+        struct write_period period = {outage->nodes[acks->node], acks->timeline, at_ns, at_ns};
+        if (i == 0 || at_ns - acks->times.values[i - 1] > WRITE_PAUSE_MS * NS_PER_MS)
+            ROOM_APPEND(outage->direct, outage->arena, period);
+        outage->direct.items[outage->direct.count - 1].until_ns = at_ns;
+    }
+}
+
+/* --- all ledgers ------------------------------------------------------------------------------ */
+
+/* The part of the array that stays unused is never touched, and so takes no memory. */
+static struct ack *allocate_acks(const struct record *record, struct arena *arena)
+{
+    size_t records = 0;
+
+    for (size_t i = 0; i < record->ledger_count; i++)
+        records += record->ledgers[i].ledger.count;
+    return arena_array(arena, records + 1, sizeof(struct ack));
+}
+
+static void read_ledgers(struct outage *outage, const struct analysis *analysis)
+{
+    OWNED_ARENA struct arena *scratch = arena_new();
+    const struct injected *first = injections_first(&analysis->faults);
+    struct reading reading = {.outage = outage,
+                              .history = &analysis->history,
+                              .scratch = scratch,
+                              .fault_ns = first == NULL ? INT64_MIN : first->f0_ns,
+                              .workload_starts.arena = scratch};
+    struct walk walk;
+
+    walk_begin(&walk, analysis->record, scratch);
+    while (walk_next(&walk)) {
+        if (walk.client == NULL)
+            continue;
+        if (walk.client->role != LEDGER_DIRECT)
+            read_endpoint_record(&reading, &walk);
+        else if (walk.at->kind == LEDGER_OUTCOME && walk.at->class == LEDGER_ACKED)
+            add_direct_ack(&reading, &walk);
+    }
+    outage->node_count = walk.node_count;
+    outage->nodes = arena_array(outage->arena, walk.node_count + 1, sizeof *outage->nodes);
+    for (size_t i = 0; i < walk.node_count; i++)
+        outage->nodes[i] = walk.nodes[i];
+    EACH (acks, reading.direct)
+        add_direct_periods(outage, acks);
+    if (outage->starts.count >= 2)
+        return;
+    outage->starts.count = 0;
+    for (size_t i = 0; i < reading.workload_starts.count; i++)
+        series_add(&outage->starts, reading.workload_starts.values[i]);
+}
+
+static void sort_all(struct outage *outage)
+{
+    series_sort_items(outage->acks, outage->count, sizeof *outage->acks);
+    series_sort_items(outage->failures.items, outage->failures.count,
+                      sizeof *outage->failures.items);
+    series_sort_items(outage->connections.items, outage->connections.count,
+                      sizeof *outage->connections.items);
+    series_sort(&outage->starts);
+    observations_sort(&outage->begins);
+    observations_sort(&outage->cuts);
+    observations_sort(&outage->missing);
+    observations_sort(&outage->waits);
+    observations_sort(&outage->reached);
+}
+
+static void note_workload_ack(struct workload_client *client, const struct ack *ack)
+{
+    if (client->first_ns == 0)
+        client->first_ns = ack->done_ns;
+    if (ack->serves)
+        client->last_ns = ack->done_ns;
+}
+
+static void summarize_acks(struct outage *outage, const struct history *history)
+{
+    OWNED_ARENA struct arena *scratch = arena_new();
+    struct series latencies = {.arena = scratch};
+
+    for (size_t i = 0; i < outage->count; i++) {
+        const struct ack *ack = &outage->acks[i];
+        series_add(&latencies, ack->done_ns - ack->begun_ns);
+        if (ack->done_ns - ack->scheduled_ns > outage->slowest_ns)
+            outage->slowest_ns = ack->done_ns - ack->scheduled_ns;
+        if (!history->known && ack->timeline != outage->acks[0].timeline)
+            outage->branches_unknown = true;
+        if (ack->workload)
+            note_workload_ack(&outage->clients.items[ack->client], ack);
+    }
+    outage->latency_ns = series_select_quantile(&latencies, 50);
+}
+
+static const char *find_unreadable(const struct record *record, struct arena *arena)
+{
+    const struct event_ledger_missing *missing = RECORD_FIRST(record, ledger_missing);
+
+    for (size_t i = 0; i < record->ledger_count; i++)
+        if (record->ledgers[i].problem != NULL)
+            return arena_printf(arena, "%s cannot be read", record->ledgers[i].path);
+    if (missing == NULL)
+        return NULL;
+    return arena_printf(arena, "a ledger of %s is missing (%s)", missing->node, missing->file);
+}
+
+void outage_read(struct outage *outage, const struct analysis *analysis)
+{
+    const struct record *record = analysis->record;
+
+    *outage = (struct outage){.arena = analysis->arena,
+                              .faults = &analysis->faults,
+                              .unreadable = find_unreadable(record, analysis->arena),
+                              .acks = allocate_acks(record, analysis->arena),
+                              .starts.arena = analysis->arena,
+                              .clocks_ns = record->ledgers_error_ns,
+                              .by_address = record->topology->endpoint.address != NULL};
+    read_ledgers(outage, analysis);
+    sort_all(outage);
+    summarize_acks(outage, &analysis->history);
+    outage->spacing_ns = series_median_spacing(outage->starts.values, outage->starts.count,
+                                               sizeof *outage->starts.values);
+}
