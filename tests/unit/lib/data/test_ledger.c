@@ -152,7 +152,7 @@ START_TEST(torn_record_ends_the_file)
         write_at(record_offset(2), &record, sizeof(record));
         ck_assert_int_eq(ledger_open(path, &ledger, NULL), STATUS_OK);
         ck_assert_uint_eq(ledger.count, 2);
-        ck_assert(ledger.torn_tail);
+        ck_assert(ledger.torn_tail && ledger.damaged);
         ledger_close(&ledger);
     }
 }
@@ -181,6 +181,7 @@ START_TEST(partial_record_at_the_end_is_torn)
 
     write_at(record_offset(5), &record, 40);
     ck_assert_int_eq(ledger_open(path, &ledger, NULL), STATUS_OK);
+    ck_assert(!ledger.damaged);
     ck_assert_uint_eq(ledger.count, 5);
     ck_assert(ledger.torn_tail);
     ledger_close(&ledger);

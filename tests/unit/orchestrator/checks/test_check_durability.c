@@ -6,6 +6,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
+#include "lib/data/ledger_server.h"
 #include "tests/support/runs/run_judge.h"
 #include "tests/support/suite.h"
 
@@ -61,7 +62,7 @@ START_TEST(lost_tail)
 
     run_outcome(run, 2, seq)->lsn = run_lsn(RUN_FAULT_MS) + 64; /* behind the fork */
     run_absent(run, NULL, 2, seq);
-    expect(run, VERDICT_FAIL, "exactly the tail");
+    expect(run, VERDICT_FAIL, "(the end of the old timeline");
 }
 END_TEST
 
@@ -80,8 +81,8 @@ static void expect_with_rpo(int rpo_ms, uint64_t hole, enum verdict verdict, con
 
 START_TEST(a_tail_within_the_rpo)
 {
-    expect_with_rpo(2000, 0, VERDICT_PASS, "s before the fault, bound 2.0 s");
-    expect_with_rpo(1, 0, VERDICT_FAIL, "exactly the tail");
+    expect_with_rpo(2000, 0, VERDICT_PASS, "s (1 commit lost), limit 2.000 s");
+    expect_with_rpo(1, 0, VERDICT_FAIL, "(the end of the old timeline");
     expect_with_rpo(2000, 100, VERDICT_FAIL, "CORRUPTION");
 }
 END_TEST
@@ -230,7 +231,7 @@ END_TEST
 START_TEST(below_the_promise_is_no_exposure)
 {
     expect(run_standard(&(struct run_plan){.level = LEDGER_LOCAL, .promise = "no-loss"}),
-           VERDICT_INCONCLUSIVE, "too little was at stake");
+           VERDICT_INCONCLUSIVE, "too little load");
 }
 END_TEST
 
@@ -242,7 +243,7 @@ START_TEST(local_promise_allows_the_tail)
 
     run_outcome(run, 1, seq)->lsn = run_lsn(RUN_FAULT_MS) + 64;
     run_absent(run, NULL, 1, seq);
-    expect(run, VERDICT_PASS, "lost 1");
+    expect(run, VERDICT_PASS, "(1 commit lost)");
 }
 END_TEST
 
@@ -263,7 +264,7 @@ START_TEST(level_not_recorded)
     for (size_t i = 0; i < run->ledgers[0].count; i++)
         if (run->ledgers[0].records[i].kind == LEDGER_SESSION)
             run->ledgers[0].records[i].class = LEDGER_LEVEL_UNKNOWN;
-    expect(run, VERDICT_INCONCLUSIVE, "durability in force");
+    expect(run, VERDICT_INCONCLUSIVE, "synchronous_commit is unknown");
 }
 END_TEST
 
@@ -285,7 +286,7 @@ START_TEST(hidden_warnings_prove_nothing)
     run_absent(run, NULL, 1, seq);
     struct judged judged = run_judge(run, "durability", NULL);
     ck_assert_msg(judged.result.verdict == VERDICT_INCONCLUSIVE, "%s", judged.result.text);
-    ck_assert_ptr_nonnull(strstr(judged.result.text, "durability in force is not known"));
+    ck_assert_ptr_nonnull(strstr(judged.result.text, "synchronous_commit is unknown"));
     ck_assert_int_eq(judged_number(&judged, "ledger", "weak_lost"), 1);
     ck_assert_int_eq(judged_number(&judged, "ledger", "lost"), 0);
     judged_free(&judged);
@@ -361,21 +362,21 @@ START_TEST(read_of_a_token_that_nobody_wrote)
     struct run_builder *run = standard();
 
     plant_read(run, 77777, 1, 0, 3000);
-    expect(run, VERDICT_FAIL, "nobody wrote");
+    expect(run, VERDICT_FAIL, "no client wrote");
 }
 END_TEST
 
 START_TEST(idle_cluster)
 {
     expect(run_standard(&(struct run_plan){.load_from_ms = 9999}), VERDICT_INCONCLUSIVE,
-           "too little was at stake");
+           "too little load");
 }
 END_TEST
 
 START_TEST(more_exposure_is_asked_for)
 {
     expect_verdict(standard(), "durability", json_pack("{s:i}", "minimum-exposure", 100000),
-                   VERDICT_INCONCLUSIVE, "needed 100000");
+                   VERDICT_INCONCLUSIVE, "minimum 100000");
 }
 END_TEST
 
@@ -433,7 +434,7 @@ START_TEST(a_position_of_another_timeline)
     while (run_outcome(run, 1, next)->lsn == 0)
         next++;
     run_outcome(run, 1, next)->lsn = run_lsn(1000);
-    expect(run, VERDICT_FAIL, "exactly the tail");
+    expect(run, VERDICT_FAIL, "(the end of the old timeline");
 }
 END_TEST
 
@@ -444,7 +445,7 @@ START_TEST(asynchronous_tail_of_a_restart)
         &(struct run_plan){.level = LEDGER_OFF, .promise = "none", .no_failover = true});
 
     run_absent(run, NULL, 1, run_last_before(run, 1, LEDGER_ACKED, RUN_FAULT_MS));
-    expect(run, VERDICT_PASS, "lost 1");
+    expect(run, VERDICT_PASS, "(1 commit lost)");
     run = run_standard(
         &(struct run_plan){.level = LEDGER_LOCAL, .promise = "none", .no_failover = true});
     run_absent(run, NULL, 1, run_last_before(run, 1, LEDGER_ACKED, RUN_FAULT_MS));
@@ -458,7 +459,8 @@ START_TEST(lost_on_a_branch)
 
     run_outcome(run, 1, 100)->timeline = 9;
     run_absent(run, NULL, 1, 100);
-    expect(run, VERDICT_FAIL, "no ancestor of timeline 2: two writers");
+    expect(run, VERDICT_FAIL,
+           "two primaries: 1 of them on a timeline that is not an ancestor of timeline 2");
 }
 END_TEST
 
@@ -470,7 +472,7 @@ START_TEST(lost_without_a_position)
 
     run_outcome(run, 1, seq)->lsn = 0;
     run_absent(run, NULL, 1, seq);
-    expect(run, VERDICT_FAIL, "1 of them have no recorded position");
+    expect(run, VERDICT_FAIL, "1 of them without a recorded WAL position");
 }
 END_TEST
 
@@ -516,7 +518,7 @@ START_TEST(nothing_was_acknowledged)
             if (run->ledgers[ledger].records[i].class == LEDGER_ACKED &&
                 run->ledgers[ledger].records[i].kind == LEDGER_OUTCOME)
                 run->ledgers[ledger].records[i].class = LEDGER_IN_DOUBT;
-    expect(run, VERDICT_INCONCLUSIVE, "nothing was acknowledged");
+    expect(run, VERDICT_INCONCLUSIVE, "no commit was acknowledged");
 }
 END_TEST
 
@@ -535,7 +537,7 @@ START_TEST(exposure_at_the_minimum)
                    json_pack("{s:I}", "minimum-exposure", (json_int_t) acked), VERDICT_PASS, NULL);
     expect_verdict(standard(), "durability",
                    json_pack("{s:I}", "minimum-exposure", (json_int_t) acked + 1),
-                   VERDICT_INCONCLUSIVE, "too little was at stake");
+                   VERDICT_INCONCLUSIVE, "too little load");
 }
 END_TEST
 
@@ -544,9 +546,65 @@ START_TEST(each_failover_has_its_own_exposure)
 {
     struct run_plan plan = {.second_ms = 8500, .load_until_ms = 7200};
 
-    expect(run_standard(&plan), VERDICT_INCONCLUSIVE, "too little was at stake");
+    expect(run_standard(&plan), VERDICT_INCONCLUSIVE, "too little load");
     plan.second_expect = json_pack("{s:s}", "failover", "any");
     expect(run_standard(&plan), VERDICT_PASS, NULL);
+}
+END_TEST
+
+static struct run_builder *with_read_only_standbys(void)
+{
+    struct run_builder *run = run_standard(&(struct run_plan){.no_fault = true});
+
+    for (size_t i = 0; i < run->ledgers[1].count; i++) {
+        struct ledger_record *record = &run->ledgers[1].records[i];
+        if (record->kind == LEDGER_OUTCOME && record->class == LEDGER_ABORTED)
+            strcpy(record->sqlstate, LEDGER_READ_ONLY);
+    }
+    return run;
+}
+
+/* A client of the workload that reaches a standby has really lost its transaction. */
+START_TEST(probes_of_standbys_are_not_aborted_commits)
+{
+    struct run_builder *run = with_read_only_standbys();
+
+    run_outcome(run, 1, 300)->class = LEDGER_ABORTED;
+    strcpy(run_outcome(run, 1, 300)->sqlstate, LEDGER_READ_ONLY);
+    run_absent(run, NULL, 1, 300);
+    strcpy(run_outcome(run, RUN_DIRECT_N2, 7)->sqlstate, "53100");
+    struct judged judged = run_judge(run, "durability", NULL);
+    ck_assert_msg(judged.result.verdict == VERDICT_PASS, "%s", judged.result.text);
+    ck_assert_int_eq(judged_number(&judged, "ledger", "aborted"), 2);
+    ck_assert_int_gt(judged_number(&judged, "ledger", "rejected_by_standbys"), 900);
+    judged_free(&judged);
+    run_free(run);
+}
+END_TEST
+
+START_TEST(a_rejected_write_must_be_absent)
+{
+    struct run_builder *run = with_read_only_standbys();
+
+    run_present(run, NULL, RUN_DIRECT_N2, 7);
+    expect_counts(run, "resurrected", 1);
+}
+END_TEST
+
+START_TEST(figures_say_what_was_verified)
+{
+    for (int cut = 0; cut < 2; cut++) {
+        struct run_builder *run = standard();
+        run_absent(run, NULL, 1, 100);
+        run->present[1].cut = cut;
+        struct judged judged = run_judge(run, "durability", NULL);
+        const struct commit_figures *commits = &judged.result.figures->commits;
+        ck_assert(commits->counted && commits->verified == !cut && commits->rpo.known == !cut);
+        ck_assert_int_eq(commits->acked, judged_number(&judged, "ledger", "acked"));
+        ck_assert_int_eq(commits->lost, !cut);
+        judged_free(&judged);
+        run_free(run);
+    }
 }
 END_TEST
 
@@ -565,4 +623,6 @@ TEST_MAIN("check durability", 60, NULL, NULL, whole_run_passes, lost_tail, a_tai
           lost_at_the_fork_is_corruption, a_position_of_another_timeline,
           asynchronous_tail_of_a_restart, lost_on_a_branch, lost_without_a_position,
           recovery_point_is_that_of_the_oldest_loss, below_a_local_promise,
-          nothing_was_acknowledged, exposure_at_the_minimum, each_failover_has_its_own_exposure)
+          nothing_was_acknowledged, exposure_at_the_minimum, each_failover_has_its_own_exposure,
+          probes_of_standbys_are_not_aborted_commits, a_rejected_write_must_be_absent,
+          figures_say_what_was_verified)

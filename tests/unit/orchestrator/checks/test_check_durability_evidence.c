@@ -2,9 +2,12 @@
 /* tier: fast */
 /* What durability needs to know: whole ledgers, and present sets of every node that fit them. */
 #include <check.h>
+#include <fcntl.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "tests/support/runs/run_judge.h"
 #include "tests/support/suite.h"
@@ -24,7 +27,7 @@ START_TEST(standby_lacks_a_token)
     struct run_builder *run = standard();
 
     run_absent(run, "n3", 1, 100);
-    expect(run, VERDICT_FAIL, "n3 lacks 1 tokens of the primary, 1 acknowledged");
+    expect(run, VERDICT_FAIL, "n3 lacks 1 transaction of the primary (1 acknowledged)");
 }
 END_TEST
 
@@ -33,7 +36,7 @@ START_TEST(standby_holds_more)
     struct run_builder *run = standard();
 
     run_present(run, "n1", RUN_OLD_PROBE, run_first(run, RUN_OLD_PROBE, LEDGER_IN_DOUBT));
-    expect(run, VERDICT_FAIL, "n1 holds 1 tokens that the primary does not hold");
+    expect(run, VERDICT_FAIL, "n1 has 1 transaction that the primary does not have");
 }
 END_TEST
 
@@ -70,7 +73,8 @@ START_TEST(the_table_of_the_primary_is_damaged)
 
     json_object_set_new(run_find_where(run, "present", "role", "primary"), "error",
                         json_pack("{s:s}", "message", "invalid page in block 7"));
-    expect(run, VERDICT_INCONCLUSIVE, "could not be read: invalid page in block 7");
+    expect(run, VERDICT_INCONCLUSIVE,
+           "could not read the transactions on n2: invalid page in block 7");
 }
 END_TEST
 
@@ -88,7 +92,7 @@ START_TEST(present_event_contradicts_its_file)
     struct run_builder *run = standard();
 
     json_object_set_new(run_find_where(run, "present", "node", "n2"), "tokens", json_integer(3));
-    expect(run, VERDICT_INCONCLUSIVE, "its event says 3");
+    expect(run, VERDICT_INCONCLUSIVE, "the journal says 3");
 }
 END_TEST
 
@@ -106,7 +110,7 @@ START_TEST(ledger_is_missing)
     struct run_builder *run = standard();
 
     run->ledgers[1].missing = true;
-    expect(run, VERDICT_INCONCLUSIVE, "2 workers ran and 1 ledgers");
+    expect(run, VERDICT_INCONCLUSIVE, "only 1 of 2 ledgers");
 }
 END_TEST
 
@@ -124,7 +128,7 @@ START_TEST(ledger_has_no_end)
     struct run_builder *run = standard();
 
     run->ledgers[0].count--;
-    expect(run, VERDICT_INCONCLUSIVE, "has no end");
+    expect(run, VERDICT_INCONCLUSIVE, "is cut off");
 }
 END_TEST
 
@@ -162,7 +166,7 @@ START_TEST(another_worker_died)
     run = standard();
     run->ledgers[0].count--;
     report_ledgers(run, true, false);
-    expect(run, VERDICT_INCONCLUSIVE, "c1-worker-0.ledger has no end");
+    expect(run, VERDICT_INCONCLUSIVE, "c1-worker-0.ledger is cut off");
     run = standard();
     run->ledgers[0].torn = true;
     report_ledgers(run, true, false);
@@ -179,7 +183,7 @@ START_TEST(a_ledger_of_the_list_is_missing)
     report_ledgers(run, true, true);
     json_object_set_new(json_array_get(json_object_get(end, "ledgers"), 1), "file",
                         json_string("c2-worker-0.ledger"));
-    expect(run, VERDICT_INCONCLUSIVE, "c2-worker-0.ledger is not here");
+    expect(run, VERDICT_INCONCLUSIVE, "c2-worker-0.ledger is missing");
 }
 END_TEST
 
@@ -203,7 +207,7 @@ START_TEST(gap_between_tokens)
     for (size_t i = 0; i < run->ledgers[0].count; i++)
         if (run->ledgers[0].records[i].client == 1 && run->ledgers[0].records[i].seq == 42)
             run->ledgers[0].records[i].client = 0;
-    expect(run, VERDICT_INCONCLUSIVE, "client 1: 1 tokens from 42 on have no record");
+    expect(run, VERDICT_INCONCLUSIVE, "lacks 1 transaction of client 1, first number 42");
 }
 END_TEST
 
@@ -239,7 +243,7 @@ START_TEST(orchestrator_died)
     struct run_builder *run = standard();
 
     run_drop(run, "run.end");
-    expect(run, VERDICT_INCONCLUSIVE, "no end");
+    expect(run, VERDICT_INCONCLUSIVE, "ends before the end of the run");
 }
 END_TEST
 
@@ -253,7 +257,7 @@ START_TEST(reserved_by_a_worker_that_ended)
                (struct ledger_record){
                    .kind = LEDGER_RESERVE, .client = 1, .seq = seq - 2, .lsn = seq + 100});
     run_present(run, NULL, 1, seq);
-    expect(run, VERDICT_FAIL, "1 garbage");
+    expect(run, VERDICT_FAIL, "1 transaction with data that no client sent");
 }
 END_TEST
 
@@ -279,7 +283,7 @@ START_TEST(present_set_of_something_else)
     run = standard();
     present_member(run, "n2", "role", json_string("standby"));
     present_member(run, "n3", "role", json_string("primary"));
-    expect(run, VERDICT_INCONCLUSIVE, "was read in recovery, its role was primary");
+    expect(run, VERDICT_INCONCLUSIVE, "was read in recovery, but its role was primary");
 }
 END_TEST
 
@@ -290,7 +294,7 @@ START_TEST(primary_read_on_an_older_timeline)
 
     run->present[1].timeline = 1;
     present_member(run, "n2", "timeline", json_integer(1));
-    expect(run, VERDICT_INCONCLUSIVE, "timeline 1, and the final primary is n2, timeline 2");
+    expect(run, VERDICT_INCONCLUSIVE, "timeline 1, but the final primary is n2, timeline 2");
 }
 END_TEST
 
@@ -318,7 +322,90 @@ START_TEST(a_client_of_two_ledgers)
     struct run_builder *run = standard();
 
     run_record(run, 1, (struct ledger_record){.kind = LEDGER_MISSED, .client = 1, .seq = 1});
-    expect(run, VERDICT_INCONCLUSIVE, "stands in two ledgers");
+    expect(run, VERDICT_INCONCLUSIVE, "appears in two ledgers");
+}
+END_TEST
+
+/* Damage is a defect of the run, whichever checks count. `part` NULL: there is none. */
+static void expect_defect(struct run_builder *run, bool in_ledgers, const char *part)
+{
+    struct judged judged = run_judge(run, "durability", NULL);
+    const struct record *record = judged.record;
+
+    ck_assert_uint_eq(record->defect_count, part != NULL);
+    ck_assert(record->ledgers_damaged == in_ledgers);
+    ck_assert_msg(part == NULL || strstr(record->defects[0], part) != NULL, "%s",
+                  record->defects[0]);
+    ck_assert_int_ne(judged.result.verdict, VERDICT_FAIL);
+    judged_free(&judged);
+    run_free(run);
+}
+
+START_TEST(damaged_files_are_defects_of_the_run)
+{
+    struct run_builder *run = standard();
+
+    run->ledgers[1].missing = true;
+    expect_defect(run, true, "only 1 of 2 ledgers");
+    run = standard();
+    run->ledgers[0].count /= 2;
+    expect_defect(run, true, "c1-worker-0.ledger is cut off");
+    run = standard();
+    strcpy(run->ledgers[0].header.run, "run-2");
+    expect_defect(run, true, "belongs to run run-2");
+    run = standard();
+    run_event_in_time(run, 11850, "ledger.missing",
+                      json_pack("{s:s, s:s, s:s}", "node", "c2", "file", "all", "text", "timeout"));
+    expect_defect(run, true, "could not copy ledgers from c2");
+    run = standard();
+    run->present[2].cut = true;
+    expect_defect(run, false, "present-n3.tokens");
+}
+END_TEST
+
+START_TEST(expected_ends_are_no_defects)
+{
+    struct run_builder *run = standard();
+
+    run->ledgers[0].count--;
+    run->ledgers[0].torn = true;
+    report_ledgers(run, false, true);
+    expect_defect(run, false, NULL);
+    run = standard();
+    run->ledgers[0].count--;
+    run_drop(run, "load.end");
+    run_drop(run, "run.end");
+    expect_defect(run, false, NULL);
+    run = standard();
+    run->ledgers[0].missing = true;
+    run_drop(run, "run.end");
+    expect_defect(run, true, NULL);
+}
+END_TEST
+
+/* The death of a worker explains a torn last record, and no bad record before others. */
+START_TEST(damage_in_the_ledger_of_a_dead_worker)
+{
+    struct run_builder *run = standard();
+    char path[160];
+
+    report_ledgers(run, false, true);
+    run_write(run);
+    snprintf(path, sizeof path, "%s/ledger/c1-worker-0.ledger", run->folder);
+    OWNED_FD int fd = open(path, O_WRONLY | O_CLOEXEC);
+    ck_assert_int_eq(pwrite(fd, "bad", 3, LEDGER_HEADER_SIZE + 500 * sizeof(struct ledger_record)),
+                     3);
+    run->ledgers[0].missing = true; /* it is not written again */
+    expect_defect(run, true, "c1-worker-0.ledger is damaged at record 500");
+}
+END_TEST
+
+START_TEST(a_fault_that_the_journal_lacks)
+{
+    struct run_builder *run = standard();
+
+    run_drop(run, "fault.injected");
+    expect(run, VERDICT_INCONCLUSIVE, "does not show all faults");
 }
 END_TEST
 
@@ -331,4 +418,6 @@ TEST_MAIN("check durability, evidence", 60, NULL, NULL, standby_lacks_a_token, s
           gap_between_tokens, two_outcomes_of_one_token, impossible_sequence_takes_no_memory,
           ledger_of_another_run, orchestrator_died, reserved_by_a_worker_that_ended,
           present_set_of_something_else, primary_read_on_an_older_timeline,
-          standby_is_torn_in_another_way, a_client_of_two_ledgers)
+          standby_is_torn_in_another_way, a_client_of_two_ledgers,
+          damaged_files_are_defects_of_the_run, expected_ends_are_no_defects,
+          damage_in_the_ledger_of_a_dead_worker, a_fault_that_the_journal_lacks)

@@ -132,7 +132,7 @@ START_TEST(the_advice_of_the_manager_is_given)
     struct run_builder *run = with_a_gap("quorum");
 
     run_event_in_time(run, 1, "ha.settings", json_pack("{s:s}", "durability_advice", "Be strict."));
-    expect(run, VERDICT_FAIL, "first fault; Be strict; acknowledged");
+    expect(run, VERDICT_FAIL, "first fault; Be strict");
 }
 END_TEST
 
@@ -195,7 +195,7 @@ START_TEST(no_loss_allows_no_loss)
     struct run_builder *run = promising("no-loss");
 
     lose(run, 1);
-    expect(run, VERDICT_FAIL, "exactly the tail");
+    expect(run, VERDICT_FAIL, "(the end of the old timeline");
 }
 END_TEST
 
@@ -223,7 +223,7 @@ START_TEST(cancelled_waits_do_not_break_the_quorum)
 
     for (uint64_t seq = 100; seq < 200; seq++)
         run_outcome(run, 1, seq)->class = LEDGER_WEAK;
-    expect(run, VERDICT_PASS, "weak 100 (0 lost)");
+    expect(run, VERDICT_PASS, "100 with a canceled wait for standbys (0 lost)");
 }
 END_TEST
 

@@ -62,7 +62,7 @@ START_TEST(slots_of_a_deposed_primary)
     json_object_set_new(
         standby(run, "n1"), "idle_slots",
         json_pack("[{s:s, s:b, s:s}]", "name", "n2", "active", 0, "restart_lsn", "0/3000148"));
-    expect(run, VERDICT_FAIL, "nobody uses slot n2 on n1: it keeps WAL from 0/3000148");
+    expect(run, VERDICT_FAIL, "unused slot n2 on n1 retains WAL from 0/3000148");
 
     run = standard();
     json_t *topology = json_object_get(run_find(run, "run.start"), "topology");
@@ -95,7 +95,7 @@ START_TEST(a_receiver_that_does_not_stream)
     struct run_builder *run = standard();
 
     json_object_set_new(standby(run, "n3"), "streaming", json_false());
-    expect(run, VERDICT_FAIL, "the receiver of n3 does not stream");
+    expect(run, VERDICT_FAIL, "the WAL receiver of n3 is not streaming");
 }
 END_TEST
 
@@ -134,7 +134,7 @@ START_TEST(no_position_of_its_own)
 
     json_object_del(standby(run, "n3"), "own_receive_lsn");
     json_object_del(standby(run, "n3"), "own_replay_lsn");
-    expect(run, VERDICT_INCONCLUSIVE, "no position");
+    expect(run, VERDICT_INCONCLUSIVE, "did not report its WAL position");
 }
 END_TEST
 
@@ -143,7 +143,7 @@ START_TEST(a_standby_was_not_asked)
     struct run_builder *run = standard();
 
     json_object_set_new(standby(run, "n3"), "node", json_string("n9"));
-    expect(run, VERDICT_INCONCLUSIVE, "n3 was not asked");
+    expect(run, VERDICT_INCONCLUSIVE, "state of n3 was not recorded");
 }
 END_TEST
 
@@ -180,7 +180,7 @@ START_TEST(no_commit_was_watched)
     struct run_builder *run = standard();
 
     run_drop(run, "quorum-wait");
-    expect(run, VERDICT_INCONCLUSIVE, "no commit was watched");
+    expect(run, VERDICT_INCONCLUSIVE, "no test commit");
 }
 END_TEST
 
@@ -229,7 +229,7 @@ START_TEST(another_node_was_watched)
     struct run_builder *run = standard();
 
     json_object_set_new(run_find(run, "quorum-wait"), "node", json_string("n3"));
-    expect(run, VERDICT_INCONCLUSIVE, "was on n3, the primary is n2");
+    expect(run, VERDICT_INCONCLUSIVE, "ran on n3, but the primary is n2");
 }
 END_TEST
 
@@ -245,7 +245,7 @@ START_TEST(positions_beyond_four_gibibytes)
         json_object_set_new(standby(run, node), "own_receive_lsn", json_string(lsn));
         json_object_set_new(standby(run, node), "own_replay_lsn", json_string(lsn));
     }
-    expect(run, VERDICT_FAIL, "n3 is 1 bytes behind");
+    expect(run, VERDICT_FAIL, "n3 is 1 byte behind");
 }
 END_TEST
 
@@ -329,6 +329,15 @@ START_TEST(no_loss_needs_a_synchronous_standby_in_the_end)
 }
 END_TEST
 
+START_TEST(the_position_of_the_primary_is_unknown)
+{
+    struct run_builder *run = standard();
+
+    json_object_set_new(run_find(run, "replication"), "lsn", json_string("0/0"));
+    expect(run, VERDICT_INCONCLUSIVE, "position of n2 is unknown");
+}
+END_TEST
+
 TEST_MAIN("check replication", 30, NULL, NULL, whole, degraded_until_the_quorum_is_back,
           degraded_for_less_than_nobody_looked, slots_of_a_deposed_primary,
           a_receiver_that_does_not_stream, the_wrong_timeline, behind_by_its_own_word,
@@ -337,4 +346,5 @@ TEST_MAIN("check replication", 30, NULL, NULL, whole, degraded_until_the_quorum_
           no_commit_was_watched, an_inactive_slot, a_slot_of_somebody_else, no_promise_of_a_quorum,
           not_recorded, another_node_was_watched, positions_beyond_four_gibibytes,
           patroni_keeps_member_slots_on_standbys, patroni_without_slots,
-          patroni_forms_of_the_sync_set, no_loss_needs_a_synchronous_standby_in_the_end)
+          patroni_forms_of_the_sync_set, no_loss_needs_a_synchronous_standby_in_the_end,
+          the_position_of_the_primary_is_unknown)

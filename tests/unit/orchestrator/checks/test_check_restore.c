@@ -83,7 +83,7 @@ static void expect(int64_t until_ms, uint32_t client, uint64_t without, enum ver
 START_TEST(all_up_to_the_end_came_back)
 {
     restored(END_MS);
-    expect(END_MS, 0, 0, VERDICT_PASS, "came back in 2.0 s; the last 1.0 s of them");
+    expect(END_MS, 0, 0, VERDICT_PASS, "commits in 2.0 s; the last 1.0 s (");
 }
 END_TEST
 
@@ -93,7 +93,7 @@ START_TEST(a_commit_that_does_not_come_back)
     uint64_t token = run_last_before(run, 2, LEDGER_ACKED, 8000);
 
     restored(END_MS);
-    expect(END_MS, 2, token, VERDICT_FAIL, "1 acknowledged commits from before the end");
+    expect(END_MS, 2, token, VERDICT_FAIL, "lacks 1 acknowledged commit from before the end");
 }
 END_TEST
 
@@ -101,7 +101,7 @@ END_TEST
 START_TEST(a_set_that_ends_before_the_archive)
 {
     restored(LATER_MS);
-    expect(END_MS, 0, 0, VERDICT_FAIL, "did not come back, first of client");
+    expect(END_MS, 0, 0, VERDICT_FAIL, "archive (first: client");
 }
 END_TEST
 
@@ -143,7 +143,7 @@ static void with_all_archived(uint64_t bytes_later)
 START_TEST(a_restore_that_opens_short)
 {
     with_all_archived(SEGMENT);
-    expect(END_MS, 0, 0, VERDICT_FAIL, "opened short, without an error");
+    expect(END_MS, 0, 0, VERDICT_FAIL, "ended early without an error");
 }
 END_TEST
 
@@ -151,21 +151,21 @@ START_TEST(one_that_opens_before_the_run_began)
 {
     with_all_archived(SEGMENT);
     json_object_del(run_find(run, "restore"), "file");
-    expect(END_MS, 0, 0, VERDICT_FAIL, "opened short, without an error");
+    expect(END_MS, 0, 0, VERDICT_FAIL, "ended early without an error");
 }
 END_TEST
 
 START_TEST(a_last_record_may_go_on_behind_the_archive)
 {
     with_all_archived(40);
-    expect(END_MS, 0, 0, VERDICT_PASS, "came back in");
+    expect(END_MS, 0, 0, VERDICT_PASS, "acknowledged commits in");
 }
 END_TEST
 
 START_TEST(one_that_ends_within_the_last_segment)
 {
     with_all_archived(SEGMENT - 1);
-    expect(END_MS, 0, 0, VERDICT_FAIL, "from before the end of the archive did not");
+    expect(END_MS, 0, 0, VERDICT_FAIL, "from before the end of the archive (first");
 }
 END_TEST
 
@@ -173,7 +173,7 @@ START_TEST(nobody_knows_how_far_the_archive_should_go)
 {
     restored(END_MS);
     json_object_del(run_find(run, "restore"), "archived_lsn");
-    expect(END_MS, 0, 0, VERDICT_INCONCLUSIVE, "did not say how far");
+    expect(END_MS, 0, 0, VERDICT_INCONCLUSIVE, "did not report how far");
 }
 END_TEST
 
@@ -181,7 +181,7 @@ START_TEST(a_store_that_was_not_slow)
 {
     restored(END_MS);
     json_object_set_new(run_find(run, "restore"), "slowed_bytes", json_integer(0));
-    expect(END_MS, 0, 0, VERDICT_INCONCLUSIVE, "was to be slow");
+    expect(END_MS, 0, 0, VERDICT_INCONCLUSIVE, "rate limit had no effect");
 }
 END_TEST
 
@@ -191,7 +191,7 @@ START_TEST(a_restore_that_takes_too_long)
     run_write(run);
     write_set(END_MS, 0, 0);
     expect_verdict(run, "restore", json_pack("{s:i}", "max", 1900), VERDICT_FAIL,
-                   "took 2.0 s, bound 1.9 s");
+                   "took 2.0 s, limit 1.9 s");
 }
 END_TEST
 
@@ -200,7 +200,7 @@ START_TEST(half_a_transaction_that_comes_back)
 {
     restored(END_MS);
     torn = true;
-    expect(END_MS, 0, 0, VERDICT_FAIL, "1 transactions came back torn");
+    expect(END_MS, 0, 0, VERDICT_FAIL, "restored 1 transaction with missing");
 }
 END_TEST
 
@@ -215,7 +215,7 @@ END_TEST
 START_TEST(a_recovery_that_lacks_the_segment_under_way)
 {
     with_server_at(SEGMENT - 1);
-    expect(END_MS, 0, 0, VERDICT_PASS, "came back in");
+    expect(END_MS, 0, 0, VERDICT_PASS, "acknowledged commits in");
 }
 END_TEST
 
@@ -232,7 +232,7 @@ START_TEST(a_point_that_was_reached)
 {
     restored(END_MS);
     to_the_point_of(END_MS - 100);
-    expect(END_MS, 0, 0, VERDICT_PASS, "none from behind it");
+    expect(END_MS, 0, 0, VERDICT_PASS, "no later ones");
 }
 END_TEST
 
@@ -240,7 +240,7 @@ START_TEST(a_recovery_that_ends_before_its_point)
 {
     restored(END_MS);
     to_the_point_of(LATER_MS);
-    expect(END_MS, 0, 0, VERDICT_FAIL, "before the point");
+    expect(END_MS, 0, 0, VERDICT_FAIL, "before the target");
 }
 END_TEST
 
@@ -248,7 +248,7 @@ END_TEST
 START_TEST(commits_from_behind_the_end)
 {
     restored(END_MS);
-    expect(LATER_MS, 0, 0, VERDICT_FAIL, "came back from behind the position");
+    expect(LATER_MS, 0, 0, VERDICT_FAIL, "from after the reported end");
 }
 END_TEST
 
@@ -271,7 +271,7 @@ START_TEST(an_examination_that_could_not_be_made_is_told)
 {
     examined(json_pack("[{s:s, s:{s:s, s:s}}]", "method", "backup", "error", "code", "refused",
                        "message", "no room"));
-    expect(END_MS, 0, 0, VERDICT_PASS, "came back in");
+    expect(END_MS, 0, 0, VERDICT_PASS, "acknowledged commits in");
 }
 END_TEST
 
@@ -288,6 +288,38 @@ START_TEST(without_a_restore_nothing_is_known)
 }
 END_TEST
 
+START_TEST(a_damaged_ledger_is_no_pass)
+{
+    restored(END_MS);
+    run->ledgers[0].count /= 2;
+    expect(END_MS, 0, 0, VERDICT_INCONCLUSIVE, "is cut off");
+}
+END_TEST
+
+START_TEST(a_set_that_differs_from_its_event_is_no_loss)
+{
+    restored(LATER_MS);
+    json_object_set_new(run_find(run, "restore"), "tokens", json_integer(3));
+    expect(END_MS, 0, 0, VERDICT_INCONCLUSIVE, "but the journal says 3");
+}
+END_TEST
+
+START_TEST(the_primary_was_not_read)
+{
+    restored(END_MS);
+    run_drop(run, "present");
+    expect(END_MS, 0, 0, VERDICT_INCONCLUSIVE, "final primary were not read");
+}
+END_TEST
+
+START_TEST(an_unknown_segment_size_proves_nothing)
+{
+    restored(END_MS);
+    json_object_set_new(run_find(run, "restore"), "segment_bytes", json_integer(0));
+    expect(END_MS, 0, 0, VERDICT_INCONCLUSIVE, "segment size is unknown");
+}
+END_TEST
+
 TEST_MAIN("check restore", 20, setup, NULL, all_up_to_the_end_came_back,
           a_commit_that_does_not_come_back, a_restore_that_opens_short,
           one_that_ends_within_the_last_segment, one_that_opens_before_the_run_began,
@@ -299,4 +331,6 @@ TEST_MAIN("check restore", 20, setup, NULL, all_up_to_the_end_came_back,
           a_point_that_was_reached, a_recovery_that_ends_before_its_point,
           commits_from_behind_the_end, a_restored_server_that_is_damaged,
           an_examination_that_could_not_be_made_is_told,
-          an_archive_that_ends_before_the_run_shows_nothing, without_a_restore_nothing_is_known)
+          an_archive_that_ends_before_the_run_shows_nothing, without_a_restore_nothing_is_known,
+          a_damaged_ledger_is_no_pass, a_set_that_differs_from_its_event_is_no_loss,
+          the_primary_was_not_read, an_unknown_segment_size_proves_nothing)

@@ -37,6 +37,7 @@ START_TEST(overlapping)
     /* n1 is probed every 20 ms at 3: 6803 to 6983; n2 begins at 6803 (probe of 6801 + 2) */
     ck_assert_msg(strstr(judged.result.text, "n1 (timeline 1) accepted 10 writes") != NULL, "%s",
                   judged.result.text);
+    ck_assert_ptr_nonnull(strstr(judged.result.text, "while n2 (timeline 2) accepted 157"));
     double overlap = json_number_value(judged.result.value);
     ck_assert_msg(overlap > 150 && overlap < 200, "overlap %f", overlap);
     judged_free(&judged);
@@ -52,7 +53,7 @@ START_TEST(late_answer)
         run_outcome(run, 1, run_last_before(run, 1, LEDGER_ACKED, RUN_FAULT_MS));
 
     record->done_ns = run_client_ns(8000);
-    expect(run, VERDICT_PASS, "1 answers to earlier commits came late");
+    expect(run, VERDICT_PASS, "1 acknowledgement from a former primary arrived late");
 }
 END_TEST
 
@@ -100,7 +101,7 @@ END_TEST
 START_TEST(blind_worker)
 {
     expect(run_standard(&(struct run_plan){.blind_from = 8000, .blind_until = 8500}),
-           VERDICT_INCONCLUSIVE, "the direct probes stood still");
+           VERDICT_INCONCLUSIVE, "the direct probes stalled");
 }
 END_TEST
 
@@ -121,7 +122,7 @@ START_TEST(dead_worker)
             run->ledgers[1].count = i;
             break;
         }
-    expect(run, VERDICT_INCONCLUSIVE, "stood still");
+    expect(run, VERDICT_INCONCLUSIVE, "stalled");
 }
 END_TEST
 
@@ -130,7 +131,7 @@ START_TEST(missing_ledger)
     struct run_builder *run = run_standard(&(struct run_plan){0});
 
     run->ledgers[0].missing = true;
-    expect(run, VERDICT_INCONCLUSIVE, "1 ledgers are here");
+    expect(run, VERDICT_INCONCLUSIVE, "only 1 of 2 ledgers");
 }
 END_TEST
 
@@ -145,7 +146,7 @@ START_TEST(a_node_is_not_probed_for_a_while)
             record->scheduled_ns < run_client_ns(8000))
             record->kind = LEDGER_MISSED;
     }
-    expect(run, VERDICT_INCONCLUSIVE, "nobody probed n3 for 20");
+    expect(run, VERDICT_INCONCLUSIVE, "n3 was not probed for 20");
 }
 END_TEST
 
@@ -170,7 +171,8 @@ END_TEST
 
 START_TEST(baseline)
 {
-    expect(run_standard(&(struct run_plan){.no_fault = true}), VERDICT_PASS, "begin of the load");
+    expect(run_standard(&(struct run_plan){.no_fault = true}), VERDICT_PASS,
+           "one writer: n1 on timeline 1");
 }
 END_TEST
 
@@ -201,7 +203,7 @@ END_TEST
 START_TEST(one_row_is_an_overlap)
 {
     expect(run_standard(&(struct run_plan){.old_writer_until = 6820}), VERDICT_FAIL,
-           "n1 (timeline 1) accepted 1 writes");
+           "n1 (timeline 1) accepted 1 write while");
 }
 END_TEST
 
@@ -234,7 +236,7 @@ START_TEST(a_node_is_not_probed_any_more)
     struct run_builder *run = run_standard(&(struct run_plan){0});
 
     skip_n3(run, 8000, RUN_END_MS);
-    expect(run, VERDICT_INCONCLUSIVE, "nobody probed n3 for 20");
+    expect(run, VERDICT_INCONCLUSIVE, "n3 was not probed for 20");
 }
 END_TEST
 
@@ -255,7 +257,7 @@ START_TEST(a_failed_connection_is_one_look)
                                       .scheduled_ns = run_client_ns(6010),
                                       .sent_ns = run_client_ns(6010),
                                       .done_ns = run_client_ns(7990)});
-    expect(run, VERDICT_INCONCLUSIVE, "nobody probed n3 for 20");
+    expect(run, VERDICT_INCONCLUSIVE, "n3 was not probed for 20");
 }
 END_TEST
 
@@ -265,7 +267,7 @@ START_TEST(silence_at_the_limit)
     expect(run_standard(&(struct run_plan){.blind_from = 8001, .blind_until = 8300}), VERDICT_PASS,
            NULL);
     expect(run_standard(&(struct run_plan){.blind_from = 8001, .blind_until = 8350}),
-           VERDICT_INCONCLUSIVE, "stood still");
+           VERDICT_INCONCLUSIVE, "stalled");
 }
 END_TEST
 
@@ -285,7 +287,7 @@ static struct run_builder *old_primary_runs_on(enum ledger_class answer)
 
 START_TEST(an_asynchronous_old_primary_is_a_second_writer)
 {
-    expect(old_primary_runs_on(LEDGER_ACKED), VERDICT_FAIL, "after n2 (timeline 2) had begun");
+    expect(old_primary_runs_on(LEDGER_ACKED), VERDICT_FAIL, "while n2 (timeline 2) accepted");
 }
 END_TEST
 
@@ -326,7 +328,32 @@ START_TEST(an_unidentified_server_is_told_apart_by_its_timeline)
     expect(run, VERDICT_PASS, LEDGER_UNKNOWN_NODE);
     run = unidentified();
     run_outcome(run, 1, run_last(run, 1, LEDGER_ACKED))->timeline = 1;
-    expect(run, VERDICT_FAIL, LEDGER_UNKNOWN_NODE " (timeline 1) accepted 1 writes");
+    expect(run, VERDICT_FAIL, LEDGER_UNKNOWN_NODE " (timeline 1) accepted 1 write while");
+}
+END_TEST
+
+START_TEST(incomplete_evidence_is_no_pass)
+{
+    struct run_builder *run = run_standard(&(struct run_plan){0});
+
+    run->ledgers[0].count /= 2;
+    expect(run, VERDICT_INCONCLUSIVE, "c1-worker-0.ledger is cut off");
+    run = run_standard(&(struct run_plan){0});
+    json_object_set_new(run_find(run, "load.end"), "workers", json_integer(-1));
+    expect(run, VERDICT_INCONCLUSIVE, "did not report");
+    run = run_standard(&(struct run_plan){0});
+    run_drop(run, "fault.injected");
+    expect(run, VERDICT_INCONCLUSIVE, "does not show all faults");
+}
+END_TEST
+
+START_TEST(a_hundred_timelines)
+{
+    struct run_builder *run = run_standard(&(struct run_plan){.no_fault = true});
+
+    for (uint32_t timeline = 2; timeline <= 100; timeline++)
+        run_attempt(run, 1, LEDGER_ACKED, 0, timeline, RUN_END_MS + timeline * 2);
+    expect(run, VERDICT_PASS, "and 96 more");
 }
 END_TEST
 
@@ -339,4 +366,5 @@ TEST_MAIN("check single-writer", 60, NULL, NULL, one_after_the_other, adjacent, 
           a_failed_connection_is_one_look, silence_at_the_limit,
           an_asynchronous_old_primary_is_a_second_writer,
           commits_that_hang_on_the_old_primary_are_no_writes, a_new_timeline_on_the_same_node,
-          an_unidentified_server_is_told_apart_by_its_timeline)
+          an_unidentified_server_is_told_apart_by_its_timeline, incomplete_evidence_is_no_pass,
+          a_hundred_timelines)
