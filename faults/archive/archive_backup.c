@@ -174,12 +174,6 @@ static enum status observe(const struct fault_context *context, const json_t *re
     return STATUS_OK;
 }
 
-static enum status undo(const struct fault_context *context, const json_t *record,
-                        struct error *err)
-{
-    return burden_end(json_object_get(record, "burden"), context->deadline_ns, err);
-}
-
 const struct fault fault_archive_backup = {
     .abi = FAULT_ABI,
     .name = "archive.backup",
@@ -196,6 +190,6 @@ const struct fault fault_archive_backup = {
     .prepare = prepare,
     .inject = inject,
     .observe = observe,
-    .undo = undo,
+    .undo = burden_undo,
     .settle_ms = SETTLE_MS,
 };

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "faults/common/needs.h"
+#include "faults/common/process_set.h"
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
@@ -341,8 +342,7 @@ static bool is_on_server(const json_t *burden)
 bool burden_ended_with_server(const json_t *burden)
 {
     const json_t *landmark = json_object_get(burden, "landmark");
-    struct process_id server = {.pid = (pid_t) json_number(landmark, "pid", 0),
-                                .start_ticks = (uint64_t) json_number(landmark, "start_ticks", 0)};
+    struct process_id server = process_id_from_json(landmark);
 
     return is_on_server(burden) && server.pid != 0 && !process_alive(server);
 }
@@ -408,4 +408,10 @@ enum status burden_end(const json_t *burden, int64_t deadline_ns, struct error *
             status = cgroup_remove_in(controller, json_string_value(path), deadline_ns, err);
     }
     return status;
+}
+
+enum status burden_undo(const struct fault_context *context, const json_t *record,
+                        struct error *err)
+{
+    return burden_end(json_object_get(record, "burden"), context->deadline_ns, err);
 }

@@ -80,5 +80,8 @@ MUST_CHECK enum status burden_look(const json_t *burden, int64_t ret_numbers[BUR
                                    struct error *err);
 /* Kill and remove; fine when there is nothing. */
 MUST_CHECK enum status burden_end(const json_t *burden, int64_t deadline_ns, struct error *err);
+/* fault.undo for a record whose member "burden" is one: burden_end() of that member. */
+MUST_CHECK enum status burden_undo(const struct fault_context *context, const json_t *record,
+                                   struct error *err);
 
 #endif

@@ -175,3 +175,9 @@ enum status touches_every_disk(const struct fault_context *context, const json_t
     json_array_append_new(paths, json_string("/"));
     return STATUS_OK;
 }
+
+enum fault_failure failure_of_node(const json_t *values)
+{
+    (void) values;
+    return FAILURE_NODE;
+}

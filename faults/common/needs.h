@@ -36,6 +36,9 @@ MUST_CHECK enum status needs_group_of(struct arena *arena, pid_t pid, const char
 enum status touches_every_disk(const struct fault_context *context, const json_t *values,
                                json_t *paths, struct error *err);
 
+/* fault.failure of one that takes its whole node away, whatever its parameters. */
+enum fault_failure failure_of_node(const json_t *values);
+
 /* The address of a node of the topology; NULL when it has no such node. */
 const char *context_address(const struct fault_context *context, const char *node);
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "faults/common/process_set.h"
 
+#include <linux/capability.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -286,4 +287,25 @@ enum status process_witness_death(const struct fault_context *context, const jso
                     "connect from %s to %s port %d: %s", context->node, address, port,
                     tcp_outcome_name(outcome));
     return STATUS_OK;
+}
+
+enum status process_can_signal(const struct fault_context *context, const json_t *values,
+                               struct error *err)
+{
+    enum status status = process_word_needs(context, json_text(values, "process", ""), err);
+
+    if (status == STATUS_OK)
+        status = needs_pidfd(err);
+    return status == STATUS_OK ? needs_capability(CAP_KILL, "CAP_KILL", err) : status;
+}
+
+json_t *process_id_to_json(struct process_id id)
+{
+    return json_pack("{s:i, s:I}", "pid", (int) id.pid, "start_ticks", (json_int_t) id.start_ticks);
+}
+
+struct process_id process_id_from_json(const json_t *json)
+{
+    return (struct process_id){.pid = (pid_t) json_number(json, "pid", 0),
+                               .start_ticks = (uint64_t) json_number(json, "start_ticks", 0)};
 }

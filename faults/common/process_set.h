@@ -41,6 +41,9 @@ bool process_word_is_manager(const char *word);
 /* STATUS_UNSUPPORTED when this node cannot have such a process. */
 MUST_CHECK enum status process_word_needs(const struct fault_context *context, const char *word,
                                           struct error *err);
+/* fault.supported of one that signals the processes of its parameter `process`. */
+MUST_CHECK enum status process_can_signal(const struct fault_context *context, const json_t *values,
+                                          struct error *err);
 /* process_choose(), or every process of the daemon that the choice names. */
 MUST_CHECK enum status process_choose_on_node(struct arena *arena,
                                               const struct fault_context *context,
@@ -50,6 +53,9 @@ MUST_CHECK enum status process_choose_on_node(struct arena *arena,
 json_t *process_set_to_json(const struct pg_processes *set);
 MUST_CHECK enum status process_set_from_json(struct arena *arena, const json_t *json,
                                              struct pg_processes *ret_set, struct error *err);
+/* {"pid", "start_ticks"} and back; a missing member gives an id that no process has. */
+json_t *process_id_to_json(struct process_id id);
+struct process_id process_id_from_json(const json_t *json);
 bool process_set_has(const struct pg_processes *set, struct process_id id);
 
 /*

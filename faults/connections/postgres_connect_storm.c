@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "faults/common/needs.h"
 #include "faults/connections/storm_fault.h"
 #include "faults/connections/storm_process.h"
 #include "lib/base/owned.h"
@@ -108,65 +107,21 @@ static enum status validate(const json_t *values, struct error *err)
     return STATUS_INVALID;
 }
 
-/* All of a storm, as the parameters in the record have it. */
-struct storming {
-    struct storm_target target;
-    struct storm_plan plan;
-};
-
-static enum status make_plan(struct arena *arena, const struct fault_context *context,
-                             const json_t *values, struct storming *ret_storming, struct error *err)
+static struct storm_plan plan_of(const json_t *values)
 {
-    struct storming storming = {.target = storm_target_read(arena, context, values),
-                                .plan = {.kind = kind_of(values),
-                                         .clients = clients_of(values),
-                                         .rate = json_number_value(json_object_get(values, "rate")),
-                                         .timeout_ms = json_number(values, "timeout", 0),
-                                         .retry_ms = json_number(values, "retry", 0),
-                                         .sql = json_text(values, "query", "")}};
-    enum status status = storm_aim(arena, &storming.target, &storming.plan, err);
-
-    if (status == STATUS_OK)
-        *ret_storming = storming;
-    return status;
+    return (struct storm_plan){.kind = kind_of(values),
+                               .clients = clients_of(values),
+                               .rate = json_number_value(json_object_get(values, "rate")),
+                               .timeout_ms = json_number(values, "timeout", 0),
+                               .retry_ms = json_number(values, "retry", 0),
+                               .sql = json_text(values, "query", "")};
 }
 
-/* --- before ---------------------------------------------------------------------------------- */
-
-static enum status supported(const struct fault_context *context, const json_t *values,
-                             struct error *err)
+static int run_clients(void *argument, struct burden_board *board)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    struct storming storming;
-    enum status status = needs_endpoint(context, err);
+    const struct storm_clients *clients = argument;
 
-    if (status == STATUS_OK)
-        status = make_plan(arena, context, values, &storming, err);
-    return status == STATUS_OK ? storm_can_hold(&storming.plan, err) : status;
-}
-
-/* --- inject ---------------------------------------------------------------------------------- */
-
-static int rage(void *argument, struct burden_board *board)
-{
-    const struct storming *storming = argument;
-
-    return storm_rage(&storming->plan, &storming->target, board->numbers);
-}
-
-static enum status inject(const struct fault_context *context, const json_t *record,
-                          struct error *err)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-    const json_t *burden = NULL, *values = NULL;
-    struct storming storming = {0};
-    enum status status = storm_parts(context, record, &burden, &values, err);
-
-    if (status == STATUS_OK)
-        status = make_plan(arena, context, values, &storming, err);
-    return status == STATUS_OK ? burden_start(burden, "postgres.connect-storm", rage, &storming,
-                                              context->deadline_ns, err)
-                               : status;
+    return storm_rage(&clients->plan, &clients->target, board->numbers);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
@@ -218,8 +173,9 @@ static json_t *logins_json(const int64_t *numbers)
     return json;
 }
 
-static json_t *numbers_json(enum storm_kind kind, const int64_t *numbers)
+static json_t *numbers_json(const json_t *values, const int64_t *numbers)
 {
+    enum storm_kind kind = kind_of(values);
     double seconds = (double) numbers[STORM_ELAPSED_US] / 1e6;
     int64_t ended = numbers[STORM_DONE] + numbers[STORM_FAILED];
     json_t *json = json_pack(
@@ -349,21 +305,32 @@ static void describe(const json_t *values, const int64_t *numbers, struct buffer
         buffer_puts(text, "; the server keeps up");
 }
 
+static const struct storm_fault storm_fault = {
+    .name = "postgres.connect-storm",
+    .plan = plan_of,
+    .run = run_clients,
+    .describe = describe,
+    .effect = effect_of,
+    .numbers = numbers_json,
+};
+
+static enum status supported(const struct fault_context *context, const json_t *values,
+                             struct error *err)
+{
+    return storm_fault_supported(&storm_fault, context, values, err);
+}
+
+static enum status inject(const struct fault_context *context, const json_t *record,
+                          struct error *err)
+{
+    return storm_fault_inject(&storm_fault, context, record, err);
+}
+
 static enum status observe(const struct fault_context *context, const json_t *record,
                            struct observation *ret_observation, struct error *err)
 {
-    const json_t *values = json_object_get(record, "params");
-    int64_t numbers[BURDEN_NUMBERS] = {0};
-    OWNED_BUFFER struct buffer text = BUFFER(sizeof ret_observation->text);
-    enum status status = storm_look(record, numbers, ret_observation, err);
-
     (void) context;
-    if (status != STATUS_OK || ret_observation->effect == EFFECT_ABSENT)
-        return status;
-    describe(values, numbers, &text);
-    observation_set(ret_observation, effect_of(values, numbers),
-                    numbers_json(kind_of(values), numbers), "%s", buffer_text(&text));
-    return STATUS_OK;
+    return storm_fault_observe(&storm_fault, record, ret_observation, err);
 }
 
 static const struct fault_metric totals[] = {
@@ -408,6 +375,6 @@ const struct fault fault_postgres_connect_storm = {
     .prepare = storm_prepare,
     .inject = inject,
     .observe = observe,
-    .undo = storm_undo,
+    .undo = burden_undo,
     .settles_ms = settles_ms,
 };

@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "faults/common/needs.h"
 #include "faults/connections/ramp.h"
 #include "faults/connections/storm_fault.h"
 #include "lib/base/owned.h"
@@ -90,12 +89,6 @@ static const struct param params[] = {
 
 /* --- the plan -------------------------------------------------------------------------------- */
 
-struct ramping {
-    struct ramp_plan ramp;
-    struct storm_plan plan;
-    struct storm_target target;
-};
-
 static struct ramp_plan ramp_of(const json_t *values)
 {
     size_t most = (size_t) json_number(values, "connections", 0);
@@ -141,60 +134,24 @@ static int64_t settles_ms(const json_t *values)
     return holds * ramp.hold_ms;
 }
 
-static enum status make_plan(struct arena *arena, const struct fault_context *context,
-                             const json_t *values, struct ramping *ret_ramping, struct error *err)
+static struct storm_plan plan_of(const json_t *values)
 {
-    struct ramping ramping = {.ramp = ramp_of(values),
-                              .target = storm_target_read(arena, context, values)};
+    struct ramp_plan ramp = ramp_of(values);
 
-    ramping.plan = (struct storm_plan){.kind = STORM_HOLD,
-                                       .clients = ramping.ramp.most,
-                                       .empty = true,
-                                       .timeout_ms = ramping.ramp.fill > 0 ? FILL_MS : TIMEOUT_MS,
-                                       .retry_ms = RETRY_MS,
-                                       .sql = "SELECT 1"};
-    enum status status = storm_aim(arena, &ramping.target, &ramping.plan, err);
-    if (status == STATUS_OK)
-        *ret_ramping = ramping;
-    return status;
+    return (struct storm_plan){.kind = STORM_HOLD,
+                               .clients = ramp.most,
+                               .empty = true,
+                               .timeout_ms = ramp.fill > 0 ? FILL_MS : TIMEOUT_MS,
+                               .retry_ms = RETRY_MS,
+                               .sql = "SELECT 1"};
 }
 
-/* --- before ---------------------------------------------------------------------------------- */
-
-static enum status supported(const struct fault_context *context, const json_t *values,
-                             struct error *err)
+static int run_clients(void *argument, struct burden_board *board)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    struct ramping ramping;
-    enum status status = needs_endpoint(context, err);
+    const struct storm_clients *clients = argument;
+    struct ramp_plan ramp = ramp_of(clients->values);
 
-    if (status == STATUS_OK)
-        status = make_plan(arena, context, values, &ramping, err);
-    return status == STATUS_OK ? storm_can_hold(&ramping.plan, err) : status;
-}
-
-/* --- inject ---------------------------------------------------------------------------------- */
-
-static int climb(void *argument, struct burden_board *board)
-{
-    const struct ramping *ramping = argument;
-
-    return ramp_climb(&ramping->ramp, &ramping->plan, &ramping->target, board->numbers);
-}
-
-static enum status inject(const struct fault_context *context, const json_t *record,
-                          struct error *err)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-    const json_t *burden = NULL, *values = NULL;
-    struct ramping ramping = {0};
-    enum status status = storm_parts(context, record, &burden, &values, err);
-
-    if (status == STATUS_OK)
-        status = make_plan(arena, context, values, &ramping, err);
-    return status == STATUS_OK ? burden_start(burden, "postgres.connections", climb, &ramping,
-                                              context->deadline_ns, err)
-                               : status;
+    return ramp_climb(&ramp, &clients->plan, &clients->target, board->numbers);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
@@ -289,8 +246,9 @@ static json_t *each_json(const int64_t *more, const int64_t *less)
     return each;
 }
 
-static json_t *numbers_json(const int64_t *numbers)
+static json_t *numbers_json(const json_t *values, const int64_t *numbers)
 {
+    (void) values;
     const int64_t *top = find_row(numbers, RAMP_STEP), *closed = find_row(numbers, RAMP_CLOSED);
 
     return json_pack("{s:I, s:I, s:I, s:I, s:b, s:o, s:o, s:o, s:o}", "open",
@@ -374,21 +332,32 @@ static void describe(const json_t *values, const int64_t *numbers, struct buffer
     }
 }
 
+static const struct storm_fault storm_fault = {
+    .name = "postgres.connections",
+    .plan = plan_of,
+    .run = run_clients,
+    .describe = describe,
+    .effect = effect_of,
+    .numbers = numbers_json,
+};
+
+static enum status supported(const struct fault_context *context, const json_t *values,
+                             struct error *err)
+{
+    return storm_fault_supported(&storm_fault, context, values, err);
+}
+
+static enum status inject(const struct fault_context *context, const json_t *record,
+                          struct error *err)
+{
+    return storm_fault_inject(&storm_fault, context, record, err);
+}
+
 static enum status observe(const struct fault_context *context, const json_t *record,
                            struct observation *ret_observation, struct error *err)
 {
-    int64_t numbers[BURDEN_NUMBERS] = {0};
-    const json_t *values = json_object_get(record, "params");
-    OWNED_BUFFER struct buffer text = BUFFER(sizeof ret_observation->text);
-    enum status status = storm_look(record, numbers, ret_observation, err);
-
     (void) context;
-    if (status != STATUS_OK || ret_observation->effect == EFFECT_ABSENT)
-        return status;
-    describe(values, numbers, &text);
-    observation_set(ret_observation, effect_of(values, numbers), numbers_json(numbers), "%s",
-                    buffer_text(&text));
-    return STATUS_OK;
+    return storm_fault_observe(&storm_fault, record, ret_observation, err);
 }
 
 static const struct fault_metric totals[] = {
@@ -449,6 +418,6 @@ const struct fault fault_postgres_connections = {
     .prepare = storm_prepare,
     .inject = inject,
     .observe = observe,
-    .undo = storm_undo,
+    .undo = burden_undo,
     .settles_ms = settles_ms,
 };

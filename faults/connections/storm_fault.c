@@ -3,6 +3,7 @@
 
 #include "faults/common/needs.h"
 #include "faults/connections/storm_sources.h"
+#include "lib/base/owned.h"
 #include "lib/data/json.h"
 
 enum status storm_can_hold(const struct storm_plan *plan, struct error *err)
@@ -25,11 +26,6 @@ enum status storm_prepare(const struct fault_context *context, const json_t *val
     return status;
 }
 
-enum status storm_undo(const struct fault_context *context, const json_t *record, struct error *err)
-{
-    return burden_end(json_object_get(record, "burden"), context->deadline_ns, err);
-}
-
 enum status storm_parts(const struct fault_context *context, const json_t *record,
                         const json_t **ret_burden, const json_t **ret_values, struct error *err)
 {
@@ -49,5 +45,59 @@ enum status storm_look(const json_t *record, int64_t ret_numbers[BURDEN_NUMBERS]
         return status;
     error_clear(err);
     observation_set(ret_observation, EFFECT_ABSENT, NULL, "no client of it runs");
+    return STATUS_OK;
+}
+
+static enum status plan_clients(struct arena *arena, const struct storm_fault *fault,
+                                const struct fault_context *context, const json_t *values,
+                                struct storm_clients *ret_clients, struct error *err)
+{
+    *ret_clients = (struct storm_clients){.target = storm_target_read(arena, context, values),
+                                          .plan = fault->plan(values),
+                                          .values = values};
+    return storm_aim(arena, &ret_clients->target, &ret_clients->plan, err);
+}
+
+enum status storm_fault_supported(const struct storm_fault *fault,
+                                  const struct fault_context *context, const json_t *values,
+                                  struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct storm_clients clients;
+    enum status status = needs_endpoint(context, err);
+
+    if (status == STATUS_OK)
+        status = plan_clients(arena, fault, context, values, &clients, err);
+    return status == STATUS_OK ? storm_can_hold(&clients.plan, err) : status;
+}
+
+enum status storm_fault_inject(const struct storm_fault *fault, const struct fault_context *context,
+                               const json_t *record, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const json_t *burden = NULL, *values = NULL;
+    struct storm_clients clients;
+    enum status status = storm_parts(context, record, &burden, &values, err);
+
+    if (status == STATUS_OK)
+        status = plan_clients(arena, fault, context, values, &clients, err);
+    if (status != STATUS_OK)
+        return status;
+    return burden_start(burden, fault->name, fault->run, &clients, context->deadline_ns, err);
+}
+
+enum status storm_fault_observe(const struct storm_fault *fault, const json_t *record,
+                                struct observation *ret_observation, struct error *err)
+{
+    const json_t *values = json_object_get(record, "params");
+    int64_t numbers[BURDEN_NUMBERS] = {0};
+    OWNED_BUFFER struct buffer text = BUFFER(sizeof ret_observation->text);
+    enum status status = storm_look(record, numbers, ret_observation, err);
+
+    if (status != STATUS_OK || ret_observation->effect == EFFECT_ABSENT)
+        return status;
+    fault->describe(values, numbers, &text);
+    observation_set(ret_observation, fault->effect(values, numbers),
+                    fault->numbers(values, numbers), "%s", buffer_text(&text));
     return STATUS_OK;
 }

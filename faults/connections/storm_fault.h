@@ -8,6 +8,7 @@
 
 #include "faults/common/burden.h"
 #include "faults/connections/storm.h"
+#include "faults/connections/storm_process.h"
 #include "faults/fault.h"
 
 /* Of storm_target_read(). */
@@ -31,9 +32,6 @@ MUST_CHECK enum status storm_can_hold(const struct storm_plan *plan, struct erro
 /* fault.prepare: the record is {"burden", "params"}. */
 enum status storm_prepare(const struct fault_context *context, const json_t *values,
                           json_t **ret_record, struct error *err);
-/* fault.undo: the kernel closes the sockets of the dead, and the server ends their sessions. */
-enum status storm_undo(const struct fault_context *context, const json_t *record,
-                       struct error *err);
 /* For fault.inject: both parts of the record, where there is an endpoint to go to. */
 MUST_CHECK enum status storm_parts(const struct fault_context *context, const json_t *record,
                                    const json_t **ret_burden, const json_t **ret_values,
@@ -44,5 +42,32 @@ MUST_CHECK enum status storm_parts(const struct fault_context *context, const js
  */
 MUST_CHECK enum status storm_look(const json_t *record, int64_t ret_numbers[BURDEN_NUMBERS],
                                   struct observation *ret_observation, struct error *err);
+
+/* The clients of one fault, as its parameters describe them. */
+struct storm_clients {
+    struct storm_target target;
+    struct storm_plan plan;
+    const json_t *values; /* the parameters */
+};
+
+/* What differs between faults that consist only of such clients. */
+struct storm_fault {
+    const char *name;
+    struct storm_plan (*plan)(const json_t *values);       /* without its hosts */
+    int (*run)(void *clients, struct burden_board *board); /* of a struct storm_clients */
+    void (*describe)(const json_t *values, const int64_t *numbers, struct buffer *text);
+    enum effect (*effect)(const json_t *values, const int64_t *numbers);
+    json_t *(*numbers)(const json_t *values, const int64_t *numbers);
+};
+
+/* fault.supported, fault.inject and fault.observe of such a fault. */
+MUST_CHECK enum status storm_fault_supported(const struct storm_fault *fault,
+                                             const struct fault_context *context,
+                                             const json_t *values, struct error *err);
+MUST_CHECK enum status storm_fault_inject(const struct storm_fault *fault,
+                                          const struct fault_context *context, const json_t *record,
+                                          struct error *err);
+MUST_CHECK enum status storm_fault_observe(const struct storm_fault *fault, const json_t *record,
+                                           struct observation *ret_observation, struct error *err);
 
 #endif

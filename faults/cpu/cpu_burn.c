@@ -99,12 +99,6 @@ static enum status inject(const struct fault_context *context, const json_t *rec
     return status == STATUS_OK ? await_workers(burden, workers, context->deadline_ns, err) : status;
 }
 
-static enum status undo(const struct fault_context *context, const json_t *record,
-                        struct error *err)
-{
-    return burden_end(json_object_get(record, "burden"), context->deadline_ns, err);
-}
-
 /* --- observe --------------------------------------------------------------------------------- */
 
 /* Processor time of another process since it began; 0 when it has ended. */
@@ -192,5 +186,5 @@ const struct fault fault_cpu_burn = {
     .prepare = prepare,
     .inject = inject,
     .observe = observe,
-    .undo = undo,
+    .undo = burden_undo,
 };

@@ -230,3 +230,11 @@ enum status disk_touches(const struct fault_context *context, const json_t *para
         json_array_append_new(paths, json_string(mount.point));
     return status;
 }
+
+enum status disk_open_recorded(const json_t *record, const char **ret_path, int *ret_fd,
+                               struct error *err)
+{
+    enum status status = disk_read_path(record, ret_path, err);
+
+    return status == STATUS_OK ? disk_open(*ret_path, ret_fd, err) : status;
+}

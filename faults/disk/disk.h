@@ -57,6 +57,9 @@ MUST_CHECK enum status disk_touches(const struct fault_context *context, const j
 /* `path` of a disk fault's record. */
 MUST_CHECK enum status disk_read_path(const json_t *record, const char **ret_path,
                                       struct error *err);
+/* disk_open() of that path. */
+MUST_CHECK enum status disk_open_recorded(const json_t *record, const char **ret_path, int *ret_fd,
+                                          struct error *err);
 /* STATUS_UNSUPPORTED for a file system of none of these types (NULL ends them). */
 MUST_CHECK enum status disk_check_type(const struct fault_volume *volume, const char *const *types,
                                        const char *what_cannot_be_done, struct error *err);

@@ -63,8 +63,7 @@ static bool read_any(const char *folder, const char *by, char text[NAME_MAX_BYTE
                                       : read_mark(folder, by, text);
 }
 
-/* The folder of a device below "devices"; a partition's lies in that of its disk. */
-static bool resolve(const char *sysfs, const char *device, char folder[PATH_MAX])
+bool disk_device_directory(const char *sysfs, const char *device, char folder[PATH_MAX])
 {
     char link[PATH_MAX];
 
@@ -76,7 +75,7 @@ bool disk_device_exists(const char *sysfs, const char *device)
 {
     char folder[PATH_MAX];
 
-    return resolve(sysfs, device, folder);
+    return disk_device_directory(sysfs, device, folder);
 }
 
 json_t *disk_device_mark(const char *sysfs, const char *device)
@@ -84,7 +83,7 @@ json_t *disk_device_mark(const char *sysfs, const char *device)
     char folder[PATH_MAX], text[NAME_MAX_BYTES];
     size_t i = 0, count = sizeof marks / sizeof marks[0];
 
-    if (!resolve(sysfs, device, folder))
+    if (!disk_device_directory(sysfs, device, folder))
         return NULL;
     int partition = read_mark(folder, "partition", text) ? (int) strtol(text, NULL, 10) : 0;
     if (partition > 0)

@@ -9,10 +9,13 @@
 #define ORDEAL_FAULTS_DISK_DEVICE_H
 
 #include <jansson.h>
+#include <limits.h>
 #include <stdbool.h>
 
 #include "lib/base/arena.h"
 
+/* The directory of a device under "devices"; a partition's is inside that of its disk. */
+bool disk_device_directory(const char *sysfs, const char *device, char folder[PATH_MAX]);
 /* {"by": "wwid", "is": "eui.1234", "partition": 2}; NULL when nothing of it stays. */
 json_t *disk_device_mark(const char *sysfs, const char *device);
 /* Its path in /dev now; NULL: it is not there. */

@@ -72,13 +72,10 @@ static enum status inject(const struct fault_context *context, const json_t *rec
                           struct error *err)
 {
     const char *path = NULL;
-    enum status status = disk_read_path(record, &path, err);
+    OWNED_FD int fd = -1;
+    enum status status = disk_open_recorded(record, &path, &fd, err);
 
     (void) context;
-    if (status != STATUS_OK)
-        return status;
-    OWNED_FD int fd = -1;
-    status = disk_open(path, &fd, err);
     if (status == STATUS_OK && ioctl(fd, FIFREEZE, 0) != 0)
         status = error_system(err, "freezing %s", path);
     KILL_POINT("inside-inject");
@@ -90,13 +87,10 @@ static enum status undo(const struct fault_context *context, const json_t *recor
                         struct error *err)
 {
     const char *path = NULL;
-    enum status status = disk_read_path(record, &path, err);
+    OWNED_FD int fd = -1;
+    enum status status = disk_open_recorded(record, &path, &fd, err);
 
     (void) context;
-    if (status != STATUS_OK)
-        return status;
-    OWNED_FD int fd = -1;
-    status = disk_open(path, &fd, err);
     if (status == STATUS_OK && ioctl(fd, FITHAW, 0) != 0 && errno != EINVAL)
         status = error_system(err, "thawing %s", path);
     KILL_POINT("inside-undo");

@@ -123,11 +123,6 @@ static enum status undo(const struct fault_context *context, const json_t *recor
 
 /* --- observe --------------------------------------------------------------------------------- */
 
-static bool waits(const struct disk_use *use)
-{
-    return use->done > 0 && 2 * use->done >= use->allowed;
-}
-
 static bool is_set(const json_t *record, enum disk_limit limit)
 {
     const json_t *setting;
@@ -174,7 +169,7 @@ static void describe(const json_t *record, const struct disk_use use[DISK_LIMITS
         double seconds = (double) use[limit].elapsed_ms / 1000;
         if (!is_set(record, limit))
             continue;
-        felt = felt || waits(&use[limit]);
+        felt = felt || disk_use_is_throttled(&use[limit]);
         json_object_set_new(numbers, members[limit],
                             json_real((double) use[limit].done / (seconds > 0 ? seconds : 1)));
         snprintf(text + length, sizeof text - length, "%s%" PRId64 " of %" PRId64 " %s",

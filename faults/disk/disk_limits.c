@@ -224,3 +224,8 @@ enum status disk_limits_look(const json_t *json, struct group_settings_seen *see
         error_clear(err);
     return status == STATUS_NOT_FOUND ? STATUS_OK : status; /* that group took its limits along */
 }
+
+bool disk_use_is_throttled(const struct disk_use *use)
+{
+    return use->done > 0 && 2 * use->done >= use->allowed;
+}

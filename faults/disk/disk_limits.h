@@ -45,6 +45,8 @@ struct disk_use {
 };
 MUST_CHECK enum status disk_limits_use(const json_t *json, enum disk_limit limit,
                                        struct disk_use *ret_use, struct error *err);
+/* The group had to wait for the disk for at least half of the time. */
+bool disk_use_is_throttled(const struct disk_use *use);
 /* Adds its settings to what was seen of others. `json` NULL: there are none. */
 MUST_CHECK enum status disk_limits_look(const json_t *json, struct group_settings_seen *seen,
                                         struct error *err);

@@ -50,11 +50,9 @@ static enum status inject(const struct fault_context *context, const json_t *rec
     const char *path = NULL;
     uint32_t flags = DISK_NO_LOG_FLUSH;
     OWNED_FD int fd = -1;
-    enum status status = disk_read_path(record, &path, err);
+    enum status status = disk_open_recorded(record, &path, &fd, err);
 
     (void) context;
-    if (status == STATUS_OK)
-        status = disk_open(path, &fd, err);
     if (status == STATUS_OK && ioctl(fd, DISK_GOING_DOWN, &flags) != 0)
         status = error_system(err, "shutting the file system of %s down", path);
     KILL_POINT("inside-inject");

@@ -9,18 +9,11 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
+#include "faults/disk/disk_device.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 
 enum { HOLDER_DEPTH = 5 };
-
-static bool resolve(const char *sysfs, const char *device, char folder[PATH_MAX])
-{
-    char link[PATH_MAX];
-
-    return snprintf(link, sizeof link, "%s/dev/block/%s", sysfs, device) < (int) sizeof link &&
-           realpath(link, folder) != NULL;
-}
 
 /*
  * .../0000:00:1f.0/nvme/nvme0/nvme0n1 and, of a partition, /nvme0n1p1. What lies upon a disk
@@ -31,7 +24,7 @@ enum status nvme_find(struct arena *arena, const char *sysfs, const char *device
 {
     char folder[PATH_MAX] = "";
 
-    if (!resolve(sysfs, device, folder))
+    if (!disk_device_directory(sysfs, device, folder))
         return error_system(err, "looking for block device %s in %s", device, sysfs);
     const char *name = strrchr(folder, '/');
     const char *below = strstr(folder, "/nvme/nvme");
@@ -49,7 +42,7 @@ bool nvme_has(const char *sysfs, const char *controller, const char *device)
 {
     char folder[PATH_MAX];
 
-    return resolve(sysfs, device, folder) && path_is_within(folder, controller);
+    return disk_device_directory(sysfs, device, folder) && path_is_within(folder, controller);
 }
 
 /* Folders "holders" of the disk and its partitions: nvme/nvme0/nvme0n1/nvme0n1p1/holders. */

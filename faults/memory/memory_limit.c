@@ -278,12 +278,6 @@ static enum status undo(const struct fault_context *context, const json_t *recor
 
 /* --- observe --------------------------------------------------------------------------------- */
 
-/* For at least half of the time the server had to wait for that disk. */
-static bool waits(const struct disk_use *use)
-{
-    return use->done > 0 && 2 * use->done >= use->allowed;
-}
-
 /* The first look comes right after the limits, when a single read says nothing. */
 static enum status look_at_reads(const struct fault_context *context, const json_t *record,
                                  struct disk_use *ret_use, struct error *err)
@@ -323,7 +317,7 @@ static void describe_reads(const json_t *record, const struct disk_use *use,
     snprintf(observation->text + length, sizeof observation->text - length,
              "; the disk of its swap did %" PRId64 " of %" PRId64 " reads", use->done,
              use->allowed);
-    if (waits(use))
+    if (disk_use_is_throttled(use))
         return;
     if (observation->effect == EFFECT_ACTIVE)
         observation->effect = EFFECT_PARTIAL;

@@ -257,7 +257,7 @@ static json_t *without_sessions(struct pg_processes *all)
 
 static json_t *id_json(struct process_id id)
 {
-    return json_pack("{s:i, s:I}", "pid", (int) id.pid, "start_ticks", (json_int_t) id.start_ticks);
+    return process_id_to_json(id);
 }
 
 static enum status prepare(const struct fault_context *context, const json_t *values,
@@ -298,10 +298,7 @@ static enum status prepare(const struct fault_context *context, const json_t *va
 
 static struct process_id chosen_of(const json_t *record)
 {
-    const json_t *chosen = json_object_get(record, "chosen");
-
-    return (struct process_id){.pid = (pid_t) json_number(chosen, "pid", 0),
-                               .start_ticks = (uint64_t) json_number(chosen, "start_ticks", 0)};
+    return process_id_from_json(json_object_get(record, "chosen"));
 }
 
 /* "walwriter", or the name of a named one. */
@@ -324,7 +321,7 @@ static enum status undo(const struct fault_context *context, const json_t *recor
     enum status status = group_settings_restore(json_object_get(record, "limits"), err);
 
     if (status == STATUS_OK)
-        status = burden_end(json_object_get(record, "burden"), context->deadline_ns, err);
+        status = burden_undo(context, record, err);
     return status == STATUS_OK ? oom_scores_restore(json_object_get(record, "scores"), err)
                                : status;
 }

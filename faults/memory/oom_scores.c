@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "faults/common/process_set.h"
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
@@ -116,12 +117,6 @@ enum status oom_scores_record(const char *group, struct process_id chosen, json_
     return STATUS_OK;
 }
 
-static struct process_id id_of(const json_t *one)
-{
-    return (struct process_id){.pid = (pid_t) json_number(one, "pid", 0),
-                               .start_ticks = (uint64_t) json_number(one, "start_ticks", 0)};
-}
-
 static enum status write_listed(const json_t *scores, const char *which, struct error *err)
 {
     const json_t *listed = json_object_get(scores, "processes"), *one;
@@ -132,7 +127,7 @@ static enum status write_listed(const json_t *scores, const char *which, struct 
         return error_set(err, STATUS_INVALID, "record: no scores");
     json_array_foreach(listed, i, one)
     {
-        status = write_score(id_of(one), (int) json_number(one, which, 0), err);
+        status = write_score(process_id_from_json(one), (int) json_number(one, which, 0), err);
         if (status == STATUS_NOT_FOUND)
             status = STATUS_OK;
         if (status != STATUS_OK)
@@ -151,7 +146,8 @@ static bool had(const json_t *scores, struct process_id id, int score)
 
     json_array_foreach(json_object_get(scores, "processes"), i, one)
     {
-        if (id_of(one).pid == id.pid && id_of(one).start_ticks == id.start_ticks)
+        if (process_id_from_json(one).pid == id.pid &&
+            process_id_from_json(one).start_ticks == id.start_ticks)
             return json_number(one, "prior", 0) == score;
     }
     return false;

@@ -5,6 +5,7 @@
  * peers, and one more for who is no node of the topology: its archive, its name server, its
  * operators.
  */
+#include "faults/common/needs.h"
 #include "faults/network/partition.h"
 
 #include "lib/base/owned.h"
@@ -39,12 +40,6 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     return make_record(context, ret_record, err);
 }
 
-static enum fault_failure failure(const json_t *values)
-{
-    (void) values;
-    return FAILURE_NODE;
-}
-
 const struct fault fault_node_isolate = {
     .abi = FAULT_ABI,
     .name = "node.isolate",
@@ -63,5 +58,5 @@ const struct fault fault_node_isolate = {
     .observe = partition_observe,
     .undo = partition_undo,
     .witness = partition_witness,
-    .failure = failure,
+    .failure = failure_of_node,
 };

@@ -3,18 +3,13 @@
  * node.crash: everything on a node ends at once, and nobody is told. The power driver's word "off":
  * what was written is on the disks afterwards, flushed or not.
  */
+#include "faults/common/needs.h"
 #include "faults/node/power_off.h"
 
 static enum status prepare(const struct fault_context *context, const json_t *values,
                            json_t **ret_record, struct error *err)
 {
     return power_off_prepare(context, values, "off", ret_record, err);
-}
-
-static enum fault_failure failure(const json_t *values)
-{
-    (void) values;
-    return FAILURE_NODE;
 }
 
 const struct fault fault_node_crash = {
@@ -40,5 +35,5 @@ const struct fault fault_node_crash = {
     .observe = power_off_observe,
     .undo = power_off_undo,
     .witness = power_off_witness,
-    .failure = failure,
+    .failure = failure_of_node,
 };

@@ -13,12 +13,6 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     return power_off_prepare(context, values, "cut", ret_record, err);
 }
 
-static enum fault_failure failure(const json_t *values)
-{
-    (void) values;
-    return FAILURE_NODE;
-}
-
 const struct fault fault_node_power_loss = {
     .abi = FAULT_ABI,
     .name = "node.power-loss",
@@ -44,5 +38,5 @@ const struct fault fault_node_power_loss = {
     .observe = power_off_observe,
     .undo = power_off_undo,
     .witness = power_off_witness,
-    .failure = failure,
+    .failure = failure_of_node,
 };

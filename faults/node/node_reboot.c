@@ -154,12 +154,6 @@ static enum status undo(const struct fault_context *context, const json_t *recor
     return read_record(record, &boot_id, err);
 }
 
-static enum fault_failure failure(const json_t *values)
-{
-    (void) values;
-    return FAILURE_NODE;
-}
-
 const struct fault fault_node_reboot = {
     .abi = FAULT_ABI,
     .name = "node.reboot",
@@ -180,5 +174,5 @@ const struct fault fault_node_reboot = {
     .inject = inject,
     .observe = observe,
     .undo = undo,
-    .failure = failure,
+    .failure = failure_of_node,
 };

@@ -124,7 +124,7 @@ static enum status inject(const struct fault_context *context, const json_t *rec
 static enum status undo(const struct fault_context *context, const json_t *record,
                         struct error *err)
 {
-    enum status status = burden_end(json_object_get(record, "burden"), context->deadline_ns, err);
+    enum status status = burden_undo(context, record, err);
 
     KILL_POINT("inside-undo");
     return status == STATUS_OK

@@ -176,7 +176,7 @@ enum status stress_undo(const struct fault_context *context, const json_t *recor
                         struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    enum status status = storm_undo(context, record, err);
+    enum status status = burden_undo(context, record, err);
 
     KILL_POINT("inside-undo");
     while (status == STATUS_OK) {

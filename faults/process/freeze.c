@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <string.h>
 
+#include "faults/common/process_set.h"
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
@@ -29,8 +30,7 @@ enum status freeze_read(struct arena *arena, const json_t *record, struct freeze
         .group = json_text(record, "group", NULL),
         .home = json_text(record, "home", NULL),
         .has_postmaster = json_is_object(postmaster),
-        .postmaster = {.pid = (pid_t) json_number(postmaster, "pid", 0),
-                       .start_ticks = (uint64_t) json_number(postmaster, "start_ticks", 0)},
+        .postmaster = process_id_from_json(postmaster),
     };
     freeze->tree = is_tree(freeze->process);
     if (freeze->data_directory == NULL && !process_word_is_daemon(freeze->process))

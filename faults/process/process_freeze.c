@@ -7,7 +7,6 @@
  * nobody runs. The record names the postmaster, so that undo finds what was born between the look
  * and the stop: children of that very postmaster that are stopped.
  */
-#include <linux/capability.h>
 #include <string.h>
 
 #include "faults/common/needs.h"
@@ -49,12 +48,8 @@ static bool uses_cgroup(const json_t *values)
 static enum status supported(const struct fault_context *context, const json_t *values,
                              struct error *err)
 {
-    enum status status = process_word_needs(context, json_text(values, "process", ""), err);
+    enum status status = process_can_signal(context, values, err);
 
-    if (status == STATUS_OK)
-        status = needs_pidfd(err);
-    if (status == STATUS_OK)
-        status = needs_capability(CAP_KILL, "CAP_KILL", err);
     if (status == STATUS_OK && uses_cgroup(values) && !cgroup_has("freezer")) {
         error_set(err, STATUS_UNSUPPORTED, "node %s has no freezer for control groups",
                   context->node);
@@ -123,8 +118,7 @@ static json_t *postmaster_of(const struct pg_processes *all)
 {
     if (all->count == 0 || all->items[0].class != PG_POSTMASTER)
         return json_null();
-    return json_pack("{s:i, s:I}", "pid", (int) all->items[0].id.pid, "start_ticks",
-                     (json_int_t) all->items[0].id.start_ticks);
+    return process_id_to_json(all->items[0].id);
 }
 
 static enum status prepare(const struct fault_context *context, const json_t *values,

@@ -9,7 +9,6 @@
  * the postmaster was seen dead belongs to a restart and is left alone.
  */
 #include <errno.h>
-#include <linux/capability.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/syscall.h>
@@ -90,18 +89,6 @@ static enum status validate(const json_t *values, struct error *err)
         return STATUS_INVALID;
     }
     return STATUS_OK;
-}
-
-static enum status supported(const struct fault_context *context, const json_t *values,
-                             struct error *err)
-{
-    enum status status = process_word_needs(context, json_text(values, "process", ""), err);
-
-    if (status == STATUS_OK)
-        status = needs_pidfd(err);
-    if (status == STATUS_OK)
-        status = needs_capability(CAP_KILL, "CAP_KILL", err);
-    return status;
 }
 
 static enum status prepare(const struct fault_context *context, const json_t *values,
@@ -378,7 +365,7 @@ const struct fault fault_process_kill = {
     .destroys = DESTROYS_PROCESSES,
     .tests = {.quick = "process=everything", .representative = true},
     .validate = validate,
-    .supported = supported,
+    .supported = process_can_signal,
     .prepare = prepare,
     .inject = inject,
     .observe = observe,
