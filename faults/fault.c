@@ -77,10 +77,12 @@ enum status fault_check_settled(const struct fault *fault, const json_t *params,
 
     if (hold_ms >= least_ms)
         return STATUS_OK;
-    error_set(err, STATUS_INVALID, "%s is held for %s, and is complete and measured after %s",
+    error_set(err, STATUS_INVALID,
+              "%s has a duration of %s, but needs %s to take full effect and be measured",
               fault->name, units_duration_text(hold_ms, held, sizeof held),
               units_duration_text(least_ms, least, sizeof least));
-    error_hint(err, "Hold it for longer, or let it build up faster.");
+    error_hint(
+        err, "Increase the duration, or choose parameters with which the effect builds up faster.");
     return STATUS_INVALID;
 }
 

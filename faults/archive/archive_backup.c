@@ -31,7 +31,7 @@ static const struct param params[] = {
      .fallback = "8MiB",
      .minimum = 4 << 20, /* a program reads some before it does anything */
      .maximum = INT64_MAX,
-     .help = "that the archiver has read when it is killed"},
+     .help = "amount that the archiver reads before it is killed"},
     {0},
 };
 
@@ -41,12 +41,13 @@ static enum status supported(const struct fault_context *context, const json_t *
     (void) values;
     if (context->archive == NULL) {
         error_set(err, STATUS_UNSUPPORTED, "the topology has no archive");
-        error_hint(err, "Give the topology an archive section.");
+        error_hint(err, "Add an archive section to the topology.");
         return STATUS_UNSUPPORTED;
     }
     if (access("/proc/self/io", R_OK) != 0) {
-        error_set(err, STATUS_UNSUPPORTED, "this kernel does not count what a process reads");
-        error_hint(err, "Use one with CONFIG_TASK_IO_ACCOUNTING.");
+        error_set(err, STATUS_UNSUPPORTED,
+                  "this kernel does not count the bytes that a process reads");
+        error_hint(err, "Use a kernel built with CONFIG_TASK_IO_ACCOUNTING.");
         return STATUS_UNSUPPORTED;
     }
     return needs_database(context, err);
@@ -61,7 +62,8 @@ static enum status prepare(const struct fault_context *context, const json_t *va
         stat(context->data_directory, &info) == 0 ? getpwuid(info.st_uid) : NULL;
 
     if (owner == NULL)
-        return error_set(err, STATUS_NOT_FOUND, "nobody owns %s", context->data_directory);
+        return error_set(err, STATUS_NOT_FOUND, "could not find the user that owns %s",
+                         context->data_directory);
     OWNED_JSON json_t *user = json_string(owner->pw_name);
     enum status status = burden_record(context, BURDEN_NODE, &burden, err);
     if (status == STATUS_OK)
@@ -146,16 +148,16 @@ static void describe(const int64_t *board, struct observation *observation)
 
     if (board[BOARD_STATE] == KILLED)
         observation_set(observation, EFFECT_ACTIVE, numbers,
-                        "a base backup was killed when it had read %.1f MiB", mib);
+                        "the base backup was killed after reading %.1f MiB", mib);
     else if (board[BOARD_STATE] == RUNNING)
         observation_set(observation, EFFECT_PARTIAL, numbers,
-                        "a base backup has read %.1f MiB so far", mib);
+                        "the base backup has read %.1f MiB so far", mib);
     else if (board[BOARD_STATE] == ENDED)
         observation_set(observation, EFFECT_PARTIAL, numbers,
-                        "the archiver ended by itself, with %" PRId64 ", before it was killed",
+                        "the archiver exited with status %" PRId64 " before it could be killed",
                         board[BOARD_EXIT_CODE]);
     else
-        observation_set(observation, EFFECT_PARTIAL, numbers, "the archiver could not be started");
+        observation_set(observation, EFFECT_PARTIAL, numbers, "could not start the archiver");
 }
 
 static enum status observe(const struct fault_context *context, const json_t *record,
@@ -170,18 +172,19 @@ static enum status observe(const struct fault_context *context, const json_t *re
     if (status != STATUS_NOT_FOUND)
         return status;
     error_clear(err);
-    observation_set(ret_observation, EFFECT_ABSENT, NULL, "no process of that backup runs");
+    observation_set(ret_observation, EFFECT_ABSENT, NULL,
+                    "no process of the base backup is running");
     return STATUS_OK;
 }
 
 const struct fault fault_archive_backup = {
     .abi = FAULT_ABI,
     .name = "archive.backup",
-    .summary = "a base backup is begun, and killed in its middle",
+    .summary = "start a base backup and kill it midway",
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
-    .loses = "room in the store, for the parts of that backup, until the archiver removes them",
+    .loses = "archive space for the partial backup, until the archiver removes it",
     .excludes = "base-backup",
     .params = params,
     .example = {.target = "n1", .hold_ms = 5000},

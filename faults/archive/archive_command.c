@@ -22,8 +22,9 @@ static const struct param params[] = {
      .type = PARAM_CHOICE,
      .choices = "fail|fatal|signal|hang|lie|empty|cut",
      .required = true,
-     .help = "it ends with 1; above 125, which ends the archiver, too; by a signal; not at all; or "
-             "with 0, and has stored nothing, an object of no bytes, or the begin of the segment"},
+     .help = "fail: exit status 1; fatal: status above 125, which also restarts the archiver; "
+             "signal: death by a signal; hang: no exit; lie, empty, cut: status 0 after storing "
+             "nothing, an empty object or a truncated segment"},
     {0},
 };
 
@@ -57,7 +58,7 @@ static enum status shortened(struct arena *arena, const json_t *state, const cha
         return status;
     if (strstr(own, "%p") == NULL)
         return error_set(err, STATUS_UNSUPPORTED,
-                         "an archive_command without %%p cannot be given another file");
+                         "cannot substitute another file: archive_command does not contain %%p");
     buffer_printf(&text, "mkdir -p " SCRATCH " && head -c %d %%p >" SCRATCH "/%%f && ( ",
                   strcmp(kind, "cut") == 0 ? CUT_BYTES : 0);
     for (size_t length; *own != '\0'; own += length) {
@@ -69,7 +70,7 @@ static enum status shortened(struct arena *arena, const json_t *state, const cha
     }
     buffer_puts(&text, " ); rm -rf " SCRATCH);
     if (text.overflow)
-        return error_set(err, STATUS_UNSUPPORTED, "this server's archive_command is too long");
+        return error_set(err, STATUS_UNSUPPORTED, "the server's archive_command is too long");
     *ret_command = arena_strdup(arena, buffer_text(&text));
     return STATUS_OK;
 }
@@ -128,11 +129,12 @@ static void describe(const json_t *record, const json_t *now, struct observation
                                                               : waiting;
 
     json_decref(observation->numbers);
-    observation_set(observation, felt > 0 ? EFFECT_ACTIVE : EFFECT_PARTIAL,
-                    json_pack("{s:I, s:I, s:I}", "archived", (json_int_t) archived, "failed",
-                              (json_int_t) failed, "waiting", (json_int_t) waiting),
-                    "%lld segments were archived by its own word, %lld attempts failed, %lld wait",
-                    (long long) archived, (long long) failed, (long long) waiting);
+    observation_set(
+        observation, felt > 0 ? EFFECT_ACTIVE : EFFECT_PARTIAL,
+        json_pack("{s:I, s:I, s:I}", "archived", (json_int_t) archived, "failed",
+                  (json_int_t) failed, "waiting", (json_int_t) waiting),
+        "the server reports %lld segments archived, %lld failed attempts, %lld segments waiting",
+        (long long) archived, (long long) failed, (long long) waiting);
 }
 
 static enum status observe(const struct fault_context *context, const json_t *record,
@@ -153,13 +155,12 @@ static enum status observe(const struct fault_context *context, const json_t *re
 const struct fault fault_archive_command = {
     .abi = FAULT_ABI,
     .name = "archive.command",
-    .summary = "what archives the WAL fails, dies, hangs or lies",
+    .summary = "make archive_command fail, die, hang or falsely report success",
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
-    .loses = "with lie, empty and cut, WAL: segments that were finished meanwhile are nowhere, and "
-             "nothing can be "
-             "restored to a point behind them before the next base backup",
+    .loses = "with lie, empty and cut: the WAL segments completed during the fault; recovery past "
+             "them is impossible until the next base backup",
     .excludes = "postgres-settings",
     .secret = "settings", /* an archive_command may have the store's key in it */
     .params = params,

@@ -35,13 +35,14 @@ static const struct param params[] = {
      .type = PARAM_CHOICE,
      .choices = "segment|history|backup",
      .required = true,
-     .help = "the last segment of WAL, the last history of a timeline, or the largest file of the "
-             "last base backup"},
+     .help = "the newest WAL segment, the newest timeline history file, or the largest file of the "
+             "newest base backup"},
     {.name = "kind",
      .type = PARAM_CHOICE,
      .choices = "missing|empty|cut|damaged",
      .required = true,
-     .help = "it is not there; it has no byte; its second half is missing; one byte is another"},
+     .help = "missing: removed; empty: zero bytes; cut: second half removed; damaged: one byte "
+             "changed"},
     {0},
 };
 
@@ -132,7 +133,7 @@ static enum status look_in_folder(const struct store *store, const char *name, b
 
     *ret_there = access(path, F_OK) == 0;
     if (!*ret_there && (errno != ENOENT || access(folder_of(arena, path), F_OK) != 0))
-        return error_system(err, "looking for %s", path);
+        return error_system(err, "could not look up %s", path);
     return STATUS_OK;
 }
 
@@ -171,7 +172,7 @@ static enum status duplicate(const struct store *store, const char *from, const 
     if (store->files == NULL)
         return ask(arena, store, "duplicate", from, to, NULL, err);
     if (link(path_of(arena, store, from), path_of(arena, store, to)) != 0)
-        return error_system(err, "keeping %s", from);
+        return error_system(err, "could not save a copy of %s", from);
     return STATUS_OK;
 }
 
@@ -182,7 +183,7 @@ static enum status take_away(const struct store *store, const char *name, struct
     if (store->files == NULL)
         return ask(arena, store, "remove", name, NULL, NULL, err);
     if (unlink(path_of(arena, store, name)) != 0 && errno != ENOENT)
-        return error_system(err, "removing %s", name);
+        return error_system(err, "could not remove %s", name);
     return STATUS_OK;
 }
 
@@ -191,7 +192,7 @@ static enum status sync_folder(const char *path, struct error *err)
 {
     OWNED_FD int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-    return fd >= 0 && fsync(fd) == 0 ? STATUS_OK : error_system(err, "syncing %s", path);
+    return fd >= 0 && fsync(fd) == 0 ? STATUS_OK : error_system(err, "could not sync %s", path);
 }
 
 /* `to` is replaced if it is there. */
@@ -205,7 +206,7 @@ static enum status move(const struct store *store, const char *from, const char 
         return status == STATUS_OK ? take_away(store, from, err) : status;
     }
     if (rename(path_of(arena, store, from), path_of(arena, store, to)) != 0)
-        return error_system(err, "renaming %s", from);
+        return error_system(err, "could not rename %s", from);
     /* nothing is renamed where both are the same file already */
     enum status status = take_away(store, from, err);
     return status == STATUS_OK ? sync_folder(folder_of(arena, path_of(arena, store, to)), err)
@@ -237,8 +238,8 @@ static enum status refuse_second(const struct store *store, const char *name, co
     for (const char *line = names; status == STATUS_OK && *line != '\0';) {
         size_t length = strcspn(line, "\n");
         if (!is_own(line, length, own)) {
-            error_set(err, STATUS_CONFLICT, "another fault keeps %s", name);
-            error_hint(err, "One node at a time: they all see the same archive.");
+            error_set(err, STATUS_CONFLICT, "another fault has already saved %s", name);
+            error_hint(err, "Target one node at a time, because all nodes use the same archive.");
             status = STATUS_CONFLICT;
         }
         line += length + (line[length] == '\n');
@@ -254,12 +255,12 @@ static enum status supported(const struct fault_context *context, const json_t *
     (void) values;
     if (context->archive == NULL) {
         error_set(err, STATUS_UNSUPPORTED, "the topology has no archive");
-        error_hint(err, "Say which archiver it has under 'archive'.");
+        error_hint(err, "Name the archiver in the topology's archive section.");
         return STATUS_UNSUPPORTED;
     }
     if (context->archive->files != NULL && access(context->archive->files, W_OK) != 0) {
-        error_system(err, "the archive in %s", context->archive->files);
-        error_hint(err, "Target a node that sees the repository.");
+        error_system(err, "could not access the archive in %s", context->archive->files);
+        error_hint(err, "Target a node that can access the repository.");
         return STATUS_UNSUPPORTED;
     }
     return STATUS_OK;
@@ -290,7 +291,7 @@ static enum status choose(struct arena *arena, const struct fault_archive *archi
         status = ask(arena, store, "newest", below, kind, ret_name, err);
     }
     if (status == STATUS_OK && (*ret_name)[0] == '\0')
-        status = error_set(err, STATUS_NOT_FOUND, "the archive has no %s below %s", kind, below);
+        status = error_set(err, STATUS_NOT_FOUND, "the archive has no %s under %s", kind, below);
     return status;
 }
 
@@ -326,16 +327,16 @@ static enum status spoil(int fd, const char *kind, struct error *err)
     unsigned char byte = 0;
 
     if (fstat(fd, &info) != 0)
-        return error_system(err, "reading the object's size");
+        return error_system(err, "could not read the size of the object");
     off_t middle = info.st_size / 2;
     if (strcmp(kind, "damaged") == 0) {
         bool done = pread(fd, &byte, 1, middle) == 1;
         byte ^= 1;
         done = done && pwrite(fd, &byte, 1, middle) == 1;
-        return done ? STATUS_OK : error_system(err, "changing a byte");
+        return done ? STATUS_OK : error_system(err, "could not change a byte of the object");
     }
     if (ftruncate(fd, strcmp(kind, "empty") == 0 ? 0 : middle) != 0)
-        return error_system(err, "cutting the object");
+        return error_system(err, "could not truncate the object");
     return STATUS_OK;
 }
 
@@ -347,12 +348,12 @@ static enum status copy_file(const char *from, int to, struct error *err)
     ssize_t got = 0;
 
     if (fd < 0 || fstat(fd, &info) != 0)
-        return error_system(err, "reading %s", from);
+        return error_system(err, "could not read %s", from);
     while ((got = read(fd, data, sizeof data)) > 0)
         if (write(to, data, (size_t) got) != got)
-            return error_system(err, "copying %s", from);
+            return error_system(err, "could not copy %s", from);
     if (got < 0 || fchown(to, info.st_uid, info.st_gid) != 0 || fchmod(to, info.st_mode) != 0)
-        return error_system(err, "copying %s", from);
+        return error_system(err, "could not copy %s", from);
     return STATUS_OK;
 }
 
@@ -364,7 +365,7 @@ static enum status put_spoilt_in_bucket(const struct object *object, struct erro
     const char *path = arena_printf(arena, "/proc/%d/fd/%d", (int) getpid(), fd);
 
     if (fd < 0)
-        return error_system(err, "creating a file in /var/tmp");
+        return error_system(err, "could not create a file in /var/tmp");
     enum status status = ask(arena, &object->store, "get", object->kept, path, NULL, err);
     if (status == STATUS_OK)
         status = spoil(fd, object->kind, err);
@@ -383,7 +384,7 @@ static enum status put_spoilt(const struct object *object, struct error *err)
     const char *path = path_of(arena, store, object->name);
     OWNED_FD int fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0)
-        return error_system(err, "creating %s", path);
+        return error_system(err, "could not create %s", path);
     enum status status = copy_file(path_of(arena, store, object->kept), fd, err);
     return status == STATUS_OK ? spoil(fd, object->kind, err) : status;
 }
@@ -455,8 +456,8 @@ static enum status observe(const struct fault_context *context, const json_t *re
                     : by_others ? EFFECT_PARTIAL
                                 : EFFECT_ACTIVE,
                     json_pack("{s:s}", "object", object.name), "%s is %s", object.name,
-                    !is_kept    ? "as it was"
-                    : by_others ? "changed by somebody else"
+                    !is_kept    ? "unchanged"
+                    : by_others ? "modified by another process"
                                 : object.kind);
     return STATUS_OK;
 }
@@ -464,13 +465,12 @@ static enum status observe(const struct fault_context *context, const json_t *re
 const struct fault fault_archive_object = {
     .abi = FAULT_ABI,
     .name = "archive.object",
-    .summary = "an object of the archive is missing, empty, cut off or damaged",
+    .summary = "remove, empty, truncate or damage one object in the archive",
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
-    .loses =
-        "nothing: the object comes back. A restore that is made meanwhile may fail, or end too "
-        "early",
+    .loses = "nothing, because the object is restored; a restore during the fault may fail or stop "
+             "too early",
     .excludes = "archive-object",
     .params = params,
     .example = {.target = "c1", .with = "object=segment kind=missing", .hold_ms = 2000},

@@ -25,8 +25,8 @@ enum status archive_state(const json_t *server, int64_t deadline_ns, json_t **re
     if (status != STATUS_OK)
         return status;
     if (strcmp(json_text(state, "mode", ""), "off") == 0) {
-        error_set(err, STATUS_UNSUPPORTED, "this PostgreSQL archives nothing: archive_mode is off");
-        error_hint(err, "Archiving needs archive_mode = on, and a restart.");
+        error_set(err, STATUS_UNSUPPORTED, "PostgreSQL does not archive WAL: archive_mode is off");
+        error_hint(err, "Set archive_mode = on and restart PostgreSQL.");
         return STATUS_UNSUPPORTED;
     }
     *ret_state = json_incref(state);

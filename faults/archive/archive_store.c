@@ -37,30 +37,30 @@ static const struct param params[] = {
      .type = PARAM_CHOICE,
      .choices = "error|slow|cut|damage",
      .required = true,
-     .help = "it refuses; it takes its time; the connection ends in the middle of an upload; or a "
-             "byte of each upload arrives as another one"},
+     .help = "error: reject requests; slow: delay them; cut: close the connection during an "
+             "upload; damage: change one byte of each upload"},
     {.name = "code",
      .type = PARAM_INTEGER,
      .fallback = "503",
      .minimum = 400,
      .maximum = 599,
-     .help = "of an error: 503 is what S3 says to who asks too often"},
+     .help = "with error: HTTP status; S3 sends 503 when it throttles a client"},
     {.name = "share",
      .type = PARAM_PERCENTAGE,
      .fallback = "100%",
      .minimum = 1,
      .maximum = 100,
-     .help = "of the requests that this happens to"},
+     .help = "share of the requests that are affected"},
     {.name = "delay",
      .type = PARAM_DURATION,
      .fallback = "0s",
      .maximum = 600000,
-     .help = "of each request, when it is slow"},
+     .help = "with slow: delay of each request"},
     {.name = "rate",
      .type = PARAM_THROUGHPUT,
      .minimum = 1024,
      .maximum = INT64_C(1) << 40,
-     .help = "of all requests together, when it is slow"},
+     .help = "with slow: total throughput of all requests"},
     {0},
 };
 
@@ -78,13 +78,13 @@ static enum status need_store(const struct fault_context *context, struct error 
     OWNED_JSON json_t *way = NULL;
 
     if (context->archive == NULL || context->archive->files != NULL) {
-        error_set(err, STATUS_UNSUPPORTED, "the topology has no archive in a bucket of S3");
-        error_hint(err, "archive.command breaks any archive on the server's side.");
+        error_set(err, STATUS_UNSUPPORTED, "the topology has no archive in an S3 bucket");
+        error_hint(err, "Use archive.command, which works with any archive.");
         return STATUS_UNSUPPORTED;
     }
     if (store_way_find(context->archive->tool, context->archive->config, &way, err) == STATUS_OK)
         return STATUS_OK;
-    error_context(err, "the way to the archive's store");
+    error_context(err, "could not find the endpoint of the object storage");
     error_hint(err, "Its address must be in %s.", context->archive->config);
     return STATUS_UNSUPPORTED;
 }
@@ -166,10 +166,10 @@ static enum status await_proxy(const json_t *burden, int64_t deadline_ns, struct
         if (status != STATUS_OK || numbers[PROXY_READY] > 0)
             return status;
         if (numbers[PROXY_READY] < 0)
-            return error_set(err, STATUS_FAILED, "the proxy does not listen: %s",
+            return error_set(err, STATUS_FAILED, "the proxy is not listening: %s",
                              strerror((int) -numbers[PROXY_READY]));
         if (deadline_passed(deadline_ns))
-            return error_set(err, STATUS_TIMEOUT, "the proxy does not listen");
+            return error_set(err, STATUS_TIMEOUT, "the proxy is not listening");
         poll(NULL, 0, PACE_MS);
     }
 }
@@ -225,7 +225,8 @@ static enum status undo(const struct fault_context *context, const json_t *recor
     enum status status = json_read(record, "record", err, "{s:s}", "mark", &mark);
 
     if (status == STATUS_OK && strncmp(mark, MARK, strlen(MARK)) != 0)
-        status = error_set(err, STATUS_INVALID, "record: \"%s\" marks no fault", mark);
+        status =
+            error_set(err, STATUS_INVALID, "record: \"%s\" is not the marker of a fault", mark);
     if (status != STATUS_OK)
         return status;
     status = settings_undo(context, record, err);
@@ -250,7 +251,7 @@ static enum status see_burden(const json_t *record, struct observation *observat
     if (status != STATUS_OK || count == 0)
         return status;
     json_decref(observation->numbers);
-    observation_set(observation, EFFECT_PARTIAL, NULL, "%zu processes of the proxy are left",
+    observation_set(observation, EFFECT_PARTIAL, NULL, "%zu proxy processes are still running",
                     count);
     return STATUS_OK;
 }
@@ -269,14 +270,14 @@ static enum status observe(const struct fault_context *context, const json_t *re
     ret_observation->numbers = NULL;
     if (burden_look(json_object_get(record, "burden"), numbers, NULL) != STATUS_OK) {
         observation_set(ret_observation, EFFECT_PARTIAL, NULL,
-                        "the proxy is gone, and the store out of reach for the archiver");
+                        "the proxy has exited, so the archiver cannot reach the object storage");
         return STATUS_OK;
     }
     observation_set(ret_observation, numbers[PROXY_HIT] > 0 ? EFFECT_ACTIVE : EFFECT_PARTIAL,
                     json_pack("{s:I, s:I, s:I}", "requests", (json_int_t) numbers[PROXY_REQUESTS],
                               "hit", (json_int_t) numbers[PROXY_HIT], "bytes",
                               (json_int_t) numbers[PROXY_BYTES]),
-                    "%lld of %lld requests of the archiver were met, %.0f KiB went through",
+                    "%lld of %lld archiver requests were affected, %.0f KiB transferred",
                     (long long) numbers[PROXY_HIT], (long long) numbers[PROXY_REQUESTS],
                     (double) numbers[PROXY_BYTES] / 1024);
     return STATUS_OK;
@@ -285,12 +286,12 @@ static enum status observe(const struct fault_context *context, const json_t *re
 const struct fault fault_archive_store = {
     .abi = FAULT_ABI,
     .name = "archive.store",
-    .summary = "the archive's store refuses, is slow, loses connections, or gets other bytes",
+    .summary = "make the archive's object storage reject, delay, interrupt or corrupt uploads",
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
-    .loses = "nothing by itself: the server keeps its WAL until it is archived. With damage, "
-             "segments, if neither archiver nor store holds checksums against what arrives",
+    .loses = "nothing directly, because the server keeps WAL until it is archived; with damage: "
+             "WAL segments, unless the archiver or the object storage verifies checksums",
     .excludes = "postgres-settings",
     .secret = "settings", /* an archive_command may have the store's key in it */
     .params = params,

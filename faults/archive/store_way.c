@@ -22,7 +22,7 @@ static enum status free_port(int *ret_port, struct error *err)
 
     if (fd < 0 || bind(fd, (struct sockaddr *) &address, size) != 0 ||
         getsockname(fd, (struct sockaddr *) &address, &size) != 0)
-        return error_system(err, "finding a free port");
+        return error_system(err, "could not find a free port");
     *ret_port = ntohs(address.sin_port);
     return STATUS_OK;
 }

@@ -138,7 +138,7 @@ static enum status read_group(const json_t *burden, const char **ret_group, stru
 {
     *ret_group = json_text(json_object_get(burden, "groups"), controllers[0], NULL);
     if (*ret_group == NULL)
-        return error_set(err, STATUS_INVALID, "record: a burden without a group");
+        return error_set(err, STATUS_INVALID, "record: the helper process has no cgroup");
     return STATUS_OK;
 }
 
@@ -190,7 +190,7 @@ static void keep_descriptors(struct start *start)
     int report = fcntl(start->report, F_DUPFD_CLOEXEC, FAR_FD);
 
     if (null < 0 || board < 0 || report < 0)
-        fail(start, "giving up the agent's descriptors");
+        fail(start, "could not close the agent's file descriptors");
     for (int fd = 0; fd < BOARD_FD; fd++)
         dup2(null, fd);
     dup2(board, BOARD_FD);
@@ -215,7 +215,7 @@ static _Noreturn void be_burden(struct start *start)
     own_signals_reset();
     setsid();
     if (!own_oom_score_set(0)) /* an agent's lowered one would save the burden */
-        fail(start, "giving up the agent's protection from the OOM killer");
+        fail(start, "could not drop the agent's protection from the OOM killer");
     join_groups(start, start->groups);
     join_groups(start, start->joined);
     prctl(PR_SET_PDEATHSIG, 0);
@@ -223,9 +223,9 @@ static _Noreturn void be_burden(struct start *start)
     struct burden_board *board =
         mmap(NULL, sizeof *board, PROT_READ | PROT_WRITE, MAP_SHARED, BOARD_FD, 0);
     if (board == MAP_FAILED)
-        fail(start, "mapping its numbers");
+        fail(start, "could not map the shared counters");
     if (chdir("/") != 0)
-        fail(start, "changing the directory");
+        fail(start, "could not change the working directory");
     title_set("ordeal %s", start->title);
     if (write(REPORT_FD, &ready, sizeof ready) != (ssize_t) sizeof ready)
         _exit(1);
@@ -242,14 +242,15 @@ static enum status await_report(int fd, const char *title, int64_t deadline_ns, 
 
     while (poll(&ready, 1, deadline_left_ms(deadline_ns)) <= 0)
         if (deadline_passed(deadline_ns))
-            return error_set(err, STATUS_TIMEOUT, "the process of %s does not get into its group",
-                             title);
+            return error_set(err, STATUS_TIMEOUT,
+                             "the helper process of %s could not enter its cgroup", title);
     if (read(fd, &report, sizeof report) != (ssize_t) sizeof report)
-        return error_set(err, STATUS_FAILED, "the process of %s was killed as it started", title);
+        return error_set(err, STATUS_FAILED, "the helper process of %s was killed during startup",
+                         title);
     if (report.errnum == 0)
         return STATUS_OK;
     errno = report.errnum;
-    return error_system(err, "starting the process of %s: %s", title, report.step);
+    return error_system(err, "could not start the helper process of %s: %s", title, report.step);
 }
 
 static enum status create_groups(const json_t *groups, struct error *err)
@@ -272,10 +273,10 @@ static enum status bear(struct start *start, int64_t deadline_ns, struct error *
     int go[2], report[2];
 
     if (pipe2(go, O_CLOEXEC) != 0)
-        return error_system(err, "making a pipe");
+        return error_system(err, "could not create a pipe");
     OWNED_FD int go_in = go[0], go_out = go[1];
     if (pipe2(report, O_CLOEXEC) != 0)
-        return error_system(err, "making a pipe");
+        return error_system(err, "could not create a pipe");
     OWNED_FD int report_in = report[0], report_out = report[1];
     start->go = go_in;
     start->report = report_out;
@@ -291,7 +292,7 @@ static enum status bear(struct start *start, int64_t deadline_ns, struct error *
     close(take_fd(&report_out));
     KILL_POINT("inside-inject");
     if (write(go_out, "g", 1) != 1)
-        return error_system(err, "writing to the process of %s", start->title);
+        return error_system(err, "could not write to the helper process of %s", start->title);
     return await_report(report_in, start->title, deadline_ns, err);
 }
 
@@ -311,7 +312,7 @@ enum status burden_start(const json_t *burden, const char *title,
 
     if (status == STATUS_OK &&
         (board < 0 || ftruncate(board, (off_t) sizeof(struct burden_board)) != 0))
-        status = error_system(err, "making memory for the numbers of %s", title);
+        status = error_system(err, "could not allocate the shared counters of %s", title);
     if (status == STATUS_OK)
         status = create_groups(start.groups, err);
     return status == STATUS_OK ? bear(&start, deadline_ns, err) : status;
@@ -386,7 +387,7 @@ enum status burden_look(const json_t *burden, int64_t ret_numbers[BURDEN_NUMBERS
         return STATUS_OK;
     }
     if (status == STATUS_OK)
-        status = error_set(err, STATUS_NOT_FOUND, "no process of the fault lives");
+        status = error_set(err, STATUS_NOT_FOUND, "no helper process of the fault is running");
     return status;
 }
 

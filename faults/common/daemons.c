@@ -222,7 +222,9 @@ enum status daemon_find_manager(struct arena *arena, const char *name, const cha
         error_set(err, STATUS_CONFLICT,
                   "%zu instances of %s are running; cannot tell which one manages this cluster",
                   count_instances(&all), name);
-        error_hint(err, "Run each in a systemd unit or cgroup of its own, with its PostgreSQL.");
+        error_hint(
+            err,
+            "Run each instance in its own systemd unit or cgroup, together with its PostgreSQL.");
         return STATUS_CONFLICT;
     }
     *ret_found = chosen;

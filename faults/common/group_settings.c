@@ -21,7 +21,7 @@ static enum status read_changed(const json_t *json, struct changed *changed, str
                                 .settings = json_object_get(json, "settings")};
     if (changed->controller == NULL || changed->group == NULL ||
         json_array_size(changed->settings) == 0)
-        return error_set(err, STATUS_INVALID, "record: no settings of a control group");
+        return error_set(err, STATUS_INVALID, "record: no cgroup settings");
     return STATUS_OK;
 }
 

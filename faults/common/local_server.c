@@ -19,7 +19,7 @@ enum status needs_local_server(const struct fault_context *context, struct error
 
     if (status != STATUS_OK || server != NULL)
         return status;
-    error_set(err, STATUS_UNSUPPORTED, "node %s: no superuser of its PostgreSQL is known",
+    error_set(err, STATUS_UNSUPPORTED, "no PostgreSQL superuser is configured for node %s",
               context->node);
     error_hint(err, "Name one under \"database: superuser\" of the topology.");
     return STATUS_UNSUPPORTED;
@@ -52,7 +52,7 @@ enum status local_server_connect(const json_t *server, int64_t deadline_ns, PGco
     };
 
     if (target.host == NULL || target.port == 0 || target.user == NULL)
-        return error_set(err, STATUS_INVALID, "record: it does not say how to reach PostgreSQL");
+        return error_set(err, STATUS_INVALID, "record: no PostgreSQL connection parameters");
     if (target.ssl_root != NULL)
         target.sslmode = "verify-ca";
     return pg_connect(&target, limit_ns < deadline_ns ? limit_ns : deadline_ns, ret_connection,
@@ -69,7 +69,8 @@ enum status local_server_json_query(PGconn *connection, const char *sql, int cou
     if (status != STATUS_OK)
         return status;
     if (PQntuples(result) != 1 || PQnfields(result) != 1)
-        return error_set(err, STATUS_INTERNAL, "a query for JSON gave %d rows", PQntuples(result));
+        return error_set(err, STATUS_INTERNAL, "a query for one JSON value returned %d rows",
+                         PQntuples(result));
     return json_parse_text(PQgetvalue(result, 0, 0), (size_t) PQgetlength(result, 0, 0), ret_json,
                            err);
 }
@@ -91,9 +92,9 @@ enum status local_server_either_way(
         if (status == STATUS_OK && (pg_postmaster(data_directory) != 0) == running)
             return STATUS_OK;
         if (deadline_passed(limit_ns))
-            return status == STATUS_OK ? error_set(err, STATUS_TIMEOUT,
-                                                   "PostgreSQL starts and ends again and again")
-                                       : status;
+            return status == STATUS_OK
+                       ? error_set(err, STATUS_TIMEOUT, "PostgreSQL keeps restarting")
+                       : status;
         poll(NULL, 0, TURN_MS); /* the pace of trying */
     }
 }
@@ -102,7 +103,7 @@ enum status local_server_observed(enum status status, const struct error *why,
                                   struct observation *ret_observation, struct error *err)
 {
     if (status == STATUS_UNREACHABLE || status == STATUS_TIMEOUT || status == STATUS_DATABASE) {
-        observation_set(ret_observation, EFFECT_UNKNOWN, NULL, "nobody could be asked: %s",
+        observation_set(ret_observation, EFFECT_UNKNOWN, NULL, "could not query PostgreSQL: %s",
                         why->message);
         return STATUS_OK;
     }

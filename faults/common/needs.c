@@ -18,7 +18,7 @@ enum status needs_database(const struct fault_context *context, struct error *er
 {
     if (context->data_directory != NULL)
         return STATUS_OK;
-    error_set(err, STATUS_UNSUPPORTED, "node %s serves no PostgreSQL", context->node);
+    error_set(err, STATUS_UNSUPPORTED, "node %s is not a database node", context->node);
     error_hint(err, "Choose a target with the role \"database\".");
     return STATUS_UNSUPPORTED;
 }
@@ -27,8 +27,9 @@ enum status needs_endpoint(const struct fault_context *context, struct error *er
 {
     if (context->database != NULL && context->database->host_count > 0)
         return STATUS_OK;
-    error_set(err, STATUS_UNSUPPORTED, "node %s knows no PostgreSQL to connect to", context->node);
-    error_hint(err, "Give the topology a database, and its endpoint hosts.");
+    error_set(err, STATUS_UNSUPPORTED, "node %s has no PostgreSQL server to connect to",
+              context->node);
+    error_hint(err, "Add a database section and the endpoint's hosts to the topology.");
     return STATUS_UNSUPPORTED;
 }
 
@@ -57,8 +58,8 @@ enum status needs_pidfd(struct error *err)
 
     if (pidfd >= 0)
         return STATUS_OK;
-    error_set(err, STATUS_UNSUPPORTED, "this kernel gives no pidfd: %s", strerror(errno));
-    error_hint(err, "A kernel of 5.4 or later is needed.");
+    error_set(err, STATUS_UNSUPPORTED, "this kernel does not support pidfd: %s", strerror(errno));
+    error_hint(err, "Use Linux 5.4 or later.");
     return STATUS_UNSUPPORTED;
 }
 
@@ -91,9 +92,9 @@ enum status needs_program(const char *name, const char *package, struct error *e
 static enum status complain_of_group(const char *what, const char *controller, const char *why,
                                      struct error *err)
 {
-    error_set(err, STATUS_UNSUPPORTED, "%s has no control group of its own for %s%s", what,
-              controller, why);
-    error_hint(err, "Start it as a unit of systemd, or in a control group of its own.");
+    error_set(err, STATUS_UNSUPPORTED, "%s is not in its own cgroup for %s%s", what, controller,
+              why);
+    error_hint(err, "Start it as a systemd unit or in its own cgroup.");
     return STATUS_UNSUPPORTED;
 }
 
@@ -114,13 +115,12 @@ static enum status needs_controller_in(const char *group, const char *what, cons
     for (size_t i = 0; i < sizeof switches / sizeof switches[0]; i++)
         if (strcmp(switches[i].controller, controller) == 0)
             setting = switches[i].setting;
-    error_set(err, STATUS_UNSUPPORTED,
-              "the control group of %s, %s, does not have the controller \"%s\"", what, group,
-              strcmp(controller, "blkio") == 0 ? "io" : controller);
+    error_set(err, STATUS_UNSUPPORTED, "the cgroup of %s (%s) does not have the controller \"%s\"",
+              what, group, strcmp(controller, "blkio") == 0 ? "io" : controller);
     if (strchr(unit, '.') != NULL)
         error_hint(err, "Run: systemctl set-property %s %s", unit, setting);
     else
-        error_hint(err, "Pass it down in cgroup.subtree_control of all groups above it.");
+        error_hint(err, "Enable the controller in cgroup.subtree_control of all parent cgroups.");
     return STATUS_UNSUPPORTED;
 }
 
@@ -137,7 +137,7 @@ enum status needs_group_of(struct arena *arena, pid_t pid, const char *what, con
     if (group[0] == '\0')
         return complain_of_group(what, controller, "", err);
     if (path_is_within(agents, group))
-        return complain_of_group(what, controller, ": this agent is in it, too", err);
+        return complain_of_group(what, controller, ": the agent is in the same cgroup", err);
     *ret_group = group;
     return needs_controller_in(group, what, controller, err);
 }
@@ -151,7 +151,7 @@ enum status needs_own_group(struct arena *arena, const struct fault_context *con
     if (status == STATUS_OK)
         status = pg_processes_list(arena, context->data_directory, &all, err);
     if (status == STATUS_OK && all.count == 0)
-        return error_set(err, STATUS_NOT_FOUND, "no PostgreSQL runs in %s",
+        return error_set(err, STATUS_NOT_FOUND, "PostgreSQL is not running in %s",
                          context->data_directory);
     return status == STATUS_OK ? needs_group_of(arena, all.items[0].id.pid, "PostgreSQL",
                                                 controller, ret_group, err)

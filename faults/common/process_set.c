@@ -46,7 +46,9 @@ enum status process_word_needs(const struct fault_context *context, const char *
     if (daemon_name(context, word) != NULL)
         return STATUS_OK;
     error_set(err, STATUS_UNSUPPORTED, "the topology's HA manager has no daemon that Ordeal knows");
-    error_hint(err, "process: manager needs a manager such as patroni under ha in the topology.");
+    error_hint(
+        err,
+        "To use process: manager, set ha.manager in the topology to a manager such as patroni.");
     return STATUS_UNSUPPORTED;
 }
 
@@ -130,9 +132,9 @@ static void choose_archiving(const struct pg_processes *all, struct pg_processes
 
 static enum status complain_of_none(const char *data_directory, const char *word, struct error *err)
 {
-    error_set(err, STATUS_NOT_FOUND, "no process \"%s\" of the server in %s runs", word,
+    error_set(err, STATUS_NOT_FOUND, "no process \"%s\" of the server in %s is running", word,
               data_directory);
-    error_hint(err, "Choose a node and a moment at which it runs: a walreceiver runs on a standby, "
+    error_hint(err, "Choose a node and a time at which it runs: a walreceiver runs on a standby, "
                     "an archiver with archive_mode on, a startup process during recovery, an "
                     "archive command while a segment is being archived.");
     return STATUS_NOT_FOUND;
@@ -274,7 +276,7 @@ enum status process_witness_death(const struct fault_context *context, const jso
     enum tcp_outcome outcome = TCP_SILENT;
 
     if (!process_word_has_postmaster(json_text(record, "process", "")) || address == NULL) {
-        observation_set(ret_observation, EFFECT_UNKNOWN, NULL, "%s cannot see the death of %s",
+        observation_set(ret_observation, EFFECT_UNKNOWN, NULL, "%s cannot observe the exit of %s",
                         context->node, victim);
         return STATUS_OK;
     }

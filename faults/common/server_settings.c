@@ -74,27 +74,28 @@ enum status server_settings_check(const json_t *setting, const json_t *seen, boo
         return error_set(err, STATUS_INVALID, "this PostgreSQL has no setting %s", name);
     if (strcmp(context, "internal") == 0) {
         error_set(err, STATUS_UNSUPPORTED, "%s cannot be set", name);
-        return unsupported(err, "It tells how the server was built or made.");
+        return unsupported(err, "The value is fixed when the server is built or initialized.");
     }
     if (strcmp(context, "postmaster") == 0 && !restart) {
-        error_set(err, STATUS_UNSUPPORTED, "%s is read at the start of PostgreSQL only", name);
-        return unsupported(err, "With restart=yes it is restarted, now and at the end.");
+        error_set(err, STATUS_UNSUPPORTED, "%s can only be changed by restarting PostgreSQL", name);
+        return unsupported(
+            err, "Set restart=yes to restart PostgreSQL at the start and the end of the fault.");
     }
     if (stops_standbys(name, json_text(setting, "value", ""), json_text(seen, "value", ""))) {
         error_set(err, STATUS_UNSUPPORTED, "%s cannot be raised on one server alone", name);
-        return unsupported(err, "Standbys with less would stop their recovery, and stay so: raise "
-                                "it on all servers, standbys first.");
+        return unsupported(err, "Standbys with a lower value would pause recovery permanently. "
+                                "Raise it on all servers, standbys first.");
     }
     if (strcmp(source, "command line") == 0 && !json_flag(setting, "dcs", false)) {
-        error_set(err, STATUS_UNSUPPORTED, "%s stands on the server's command line", name);
-        return unsupported(err,
-                           "What the service or the HA manager sets there outranks every file.");
+        error_set(err, STATUS_UNSUPPORTED, "%s is set on the server's command line", name);
+        return unsupported(err, "A value that the service or the HA manager passes there overrides "
+                                "all configuration files.");
     }
     if (strstr(source, "database") != NULL || strcmp(source, "user") == 0 ||
         strcmp(source, "global") == 0 || strcmp(source, "client") == 0) {
-        error_set(err, STATUS_UNSUPPORTED, "%s of Ordeal's own sessions is set by their %s", name,
-                  source);
-        return unsupported(err, "Nobody would see whether the server's value is in force.");
+        error_set(err, STATUS_UNSUPPORTED,
+                  "%s is overridden for Ordeal's own sessions (source: %s)", name, source);
+        return unsupported(err, "Ordeal could not verify that the server's value is in effect.");
     }
     return STATUS_OK;
 }
@@ -110,7 +111,7 @@ enum status server_settings_alter(PGconn *connection, const char *name, const ch
     if (value != NULL) {
         char *literal = PQescapeLiteral(connection, value, strlen(value));
         if (literal == NULL)
-            return error_set(err, STATUS_INVALID, "%s: a value that is no text", name);
+            return error_set(err, STATUS_INVALID, "%s: the value is not a string", name);
         sql = arena_printf(arena, "ALTER SYSTEM SET %s = %s", name, literal);
         PQfreemem(literal);
     }
@@ -125,7 +126,8 @@ static enum status check_files(PGconn *connection, int64_t deadline_ns, struct e
         pg_query_text(connection, "SELECT " PROBLEM, deadline_ns, problem, sizeof problem, err);
 
     if (status == STATUS_OK && problem[0] != '\0')
-        return error_set(err, STATUS_FAILED, "PostgreSQL cannot load its files: %s", problem);
+        return error_set(err, STATUS_FAILED,
+                         "PostgreSQL could not load its configuration files: %s", problem);
     return status;
 }
 
@@ -149,8 +151,8 @@ enum status server_settings_reload(PGconn *connection, int64_t deadline_ns, stru
         if (status != STATUS_OK || strcmp(before, now) != 0)
             return status;
         if (deadline_passed(limit_ns))
-            return error_set(err, STATUS_TIMEOUT, "PostgreSQL did not load its files within %d ms",
-                             RELOAD_MS);
+            return error_set(err, STATUS_TIMEOUT,
+                             "PostgreSQL did not reload its configuration within %d ms", RELOAD_MS);
         poll(NULL, 0, TURN_MS); /* the pace of looking */
     }
     return status;

@@ -10,10 +10,10 @@
 
 enum { SETTINGS_MAX = 16, NAME_MAX_LENGTH = 63 };
 
-#define UNREACHABLE "Ordeal has to reach the server to put it back"
+#define UNREACHABLE "Ordeal must be able to reach the server to restore the setting"
 #define LOADS_CODE "it names code that PostgreSQL runs"
 #define TAKES_LIST "ALTER SYSTEM takes a list for one name"
-#define OF_MANAGER "the HA manager changes it"
+#define OF_MANAGER "the HA manager controls it"
 
 /* Which are refused, and why: patterns of fnmatch(3). */
 static const struct {
@@ -36,7 +36,7 @@ static const struct {
     {"primary_conninfo", OF_MANAGER},
     {"primary_slot_name", OF_MANAGER},
     {"recovery_target*", OF_MANAGER},
-    {"wal_level", "standbys may not be able to go on behind it, also after the undo"},
+    {"wal_level", "standbys might be unable to continue recovery, even after the undo"},
 };
 
 enum status setting_list_check_name(const char *name, struct error *err)
@@ -45,7 +45,8 @@ enum status setting_list_check_name(const char *name, struct error *err)
 
     if (length == 0 || length > NAME_MAX_LENGTH || strchr("0123456789.", name[0]) != NULL ||
         strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.") != length)
-        return error_set(err, STATUS_INVALID, "settings: '%.64s' is no name of a setting", name);
+        return error_set(err, STATUS_INVALID, "settings: '%.64s' is not a valid setting name",
+                         name);
     for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++)
         if (fnmatch(refused[i].pattern, name, FNM_CASEFOLD) == 0)
             return error_set(err, STATUS_INVALID, "settings: %s cannot be changed: %s", name,
@@ -80,7 +81,7 @@ static enum status add_setting(char *pair, setting_name_check *check_name, json_
     enum status status = check_name(name, err);
     for (size_t i = 0; status == STATUS_OK && i < json_array_size(list); i++)
         if (strcasecmp(json_text(json_array_get(list, i), "name", ""), name) == 0)
-            status = error_set(err, STATUS_INVALID, "settings: %s is there twice", name);
+            status = error_set(err, STATUS_INVALID, "settings: %s is given twice", name);
     if (status == STATUS_OK)
         json_array_append_new(list, json_pack("{s:s, s:s}", "name", name, "value", value));
     return status;
@@ -100,7 +101,7 @@ enum status setting_list_split(const char *text, setting_name_check *check_name,
     if (status != STATUS_OK)
         return status;
     if (json_array_size(list) == 0 || json_array_size(list) > SETTINGS_MAX)
-        return error_set(err, STATUS_INVALID, "settings: 1 to %d are allowed, not %zu",
+        return error_set(err, STATUS_INVALID, "settings: 1 to %d settings are allowed, not %zu",
                          SETTINGS_MAX, json_array_size(list));
     *ret_list = json_incref(list);
     return STATUS_OK;

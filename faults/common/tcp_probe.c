@@ -60,7 +60,7 @@ static enum status resolve(const char *address, int port, struct destination *re
         destination.address.v6.sin6_family = AF_INET6;
         destination.address.v6.sin6_port = htons((uint16_t) port);
         if (inet_pton(AF_INET6, address, &destination.address.v6.sin6_addr) != 1)
-            return error_set(err, STATUS_INVALID, "not an address in numbers: \"%s\"", address);
+            return error_set(err, STATUS_INVALID, "not a numeric IP address: \"%s\"", address);
     }
     *ret_destination = destination;
     return STATUS_OK;
@@ -93,7 +93,7 @@ static enum status outcome_of(int errnum, const struct tcp_probe *probe,
         return STATUS_OK;
     default:
         errno = errnum;
-        return error_system(err, "connecting to %s port %d", probe->address, probe->port);
+        return error_system(err, "could not connect to %s port %d", probe->address, probe->port);
     }
 }
 
@@ -108,7 +108,7 @@ static enum status begin(struct tcp_probe *probe, int *ret_fd, struct error *err
     OWNED_FD int fd = socket(destination.address.any.sa_family,
                              SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, IPPROTO_TCP);
     if (fd < 0)
-        return error_system(err, "opening a socket for %s", probe->address);
+        return error_system(err, "could not open a socket for %s", probe->address);
     int errnum = connect(fd, &destination.address.any, destination.length) == 0 ? 0 : errno;
     status = outcome_of(errnum, probe, &probe->outcome, err);
     if (status == STATUS_OK && (errnum == 0 || errnum == EINPROGRESS))
@@ -122,7 +122,8 @@ static enum status finish(struct tcp_probe *probe, int fd, struct error *err)
     socklen_t length = sizeof errnum;
 
     if (getsockopt(fd, SOL_SOCKET, SO_ERROR, &errnum, &length) != 0)
-        return error_system(err, "asking how the connection to %s ended", probe->address);
+        return error_system(err, "could not get the status of the connection to %s",
+                            probe->address);
     return outcome_of(errnum, probe, &probe->outcome, err);
 }
 
@@ -137,7 +138,7 @@ static enum status await(struct tcp_probe *probes, struct pollfd *fds, size_t co
         if (ready == 0)
             return STATUS_OK;
         if (ready < 0 && errno != EINTR)
-            return error_system(err, "waiting for connections");
+            return error_system(err, "could not wait for connections");
         open = 0;
         for (size_t i = 0; i < count; i++) {
             open += fds[i].fd >= 0;

@@ -65,7 +65,7 @@ enum status tcp_table_read(struct arena *arena, struct tcp_table *ret_table, str
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
         OWNED_FILE FILE *file = fopen(paths[i], "re");
         if (file == NULL && (i == 0 || errno != ENOENT)) /* a kernel may lack IPv6 */
-            return error_system(err, "opening %s", paths[i]);
+            return error_system(err, "could not open %s", paths[i]);
         while (file != NULL && fgets(line, sizeof line, file) != NULL) {
             if (!parse_line(line, &socket))
                 continue;

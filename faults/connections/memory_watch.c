@@ -40,7 +40,7 @@ enum status memory_watch_start(struct memory_watch *watch, struct error *err)
 
     /* each message is whole, or not there */
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0)
-        return error_system(err, "making a socket to a child");
+        return error_system(err, "could not create a socket to a child process");
     struct child child = {.server = watch->server, .fd = ends[1]};
     enum status status = process_fork(look, &child, &process, err);
     close(ends[1]);

@@ -30,40 +30,39 @@ static const struct param params[] = {
      .type = PARAM_CHOICE,
      .choices = "reconnect|hold|half-done|in-transaction",
      .fallback = "reconnect",
-     .help = "what a client does once it is connected"},
+     .help = "what a client does after connecting"},
     {.name = "clients",
      .type = PARAM_INTEGER,
      .minimum = 1,
      .maximum = STORM_CLIENTS_MAX,
-     .help = "how many at once, at most; when not given, 20, and 1000 with a rate"},
+     .help = "maximum number of concurrent clients; default 20, or 1000 with rate"},
     {.name = "rate",
      .type = PARAM_RATE,
      .minimum = 0,
      .maximum = RATE_MAX,
-     .help = "so many begin in a second, whether the server keeps up or not; when not given, each "
-             "begins anew when it is done"},
+     .help = "connections started per second, even if the server falls behind; by default each "
+             "client reconnects when it is done"},
     {.name = "saturate",
      .type = PARAM_BOOLEAN,
      .fallback = "no",
-     .help =
-         "the rate has to be more than the server can take: while it keeps up, the storm is only "
-         "partial"},
+     .help = "require rate to exceed the server's capacity; the effect is partial while the server "
+             "keeps up"},
     {.name = "query",
      .type = PARAM_STRING,
      .fallback = "SELECT 1",
-     .help = "what each connection asks first"},
+     .help = "first query of each connection"},
     STORM_TARGET_PARAMS,
     {.name = "timeout",
      .type = PARAM_DURATION,
      .fallback = "10s",
      .minimum = 1,
      .maximum = DURATION_MAX_MS,
-     .help = "a client gives up when its first answer takes longer"},
+     .help = "how long a client waits for its first result"},
     {.name = "retry",
      .type = PARAM_DURATION,
      .fallback = "100ms",
      .maximum = DURATION_MAX_MS,
-     .help = "pause of a client that did not get in"},
+     .help = "pause after a failed connection attempt"},
     {0},
 };
 
@@ -102,8 +101,9 @@ static enum status validate(const json_t *values, struct error *err)
 
     if (!json_flag(values, "saturate", false) || (open_loop && kind_of(values) == STORM_RECONNECT))
         return STATUS_OK;
-    error_set(err, STATUS_INVALID, "saturate: only with a rate at which clients reconnect");
-    error_hint(err, "Without one each client waits for the server, and nobody is ever late.");
+    error_set(err, STATUS_INVALID, "saturate requires rate and kind: reconnect");
+    error_hint(err,
+               "Without a rate each client waits for the server, so no connection is ever late.");
     return STATUS_INVALID;
 }
 
@@ -253,13 +253,13 @@ static void describe_clients(const json_t *values, const int64_t *numbers, struc
                       seconds > 0 ? (double) numbers[STORM_DONE] / seconds : 0.0,
                       (double) numbers[STORM_P50_US] / 1000, (double) numbers[STORM_P99_US] / 1000);
     else if (kind == STORM_HALF_DONE)
-        buffer_printf(text, "%" PRId64 " of %zu clients keep the server waiting",
+        buffer_printf(text, "%" PRId64 " of %zu clients are stalled before login",
                       numbers[STORM_STALLED], clients_of(values));
     else
         buffer_printf(text, "%" PRId64 " of %zu clients have a session", numbers[STORM_OPEN],
                       clients_of(values));
     if (numbers[STORM_BACK_US] > 0)
-        buffer_printf(text, ", as many as before were back after %.1f s",
+        buffer_printf(text, ", the previous number reconnected after %.1f s",
                       (double) numbers[STORM_BACK_US] / 1e6);
 }
 
@@ -269,30 +269,30 @@ static void describe_server(const json_t *values, const int64_t *numbers, struct
     enum storm_kind kind = kind_of(values);
 
     if (kind == STORM_RECONNECT && numbers[STORM_SERVER_CONNECTIONS] > 0)
-        buffer_printf(text, ", %.1f ms of the server's processors each%s",
+        buffer_printf(text, ", %.1f ms of server CPU time each%s",
                       (double) server_us(numbers) / 1000,
-                      numbers[STORM_SERVER_SHARED] != 0 ? " with others' logins" : "");
+                      numbers[STORM_SERVER_SHARED] != 0 ? " including other logins" : "");
     else if (kind != STORM_RECONNECT && numbers[STORM_SESSIONS] >= 0)
-        buffer_printf(text, ", the server counts %" PRId64, numbers[STORM_SESSIONS]);
+        buffer_printf(text, ", sessions on the server: %" PRId64, numbers[STORM_SESSIONS]);
 }
 
 static void describe_logins(const int64_t *numbers, struct buffer *text)
 {
     int64_t tried = numbers[STORM_REPLICATION_LOGINS] + numbers[STORM_REPLICATION_REFUSALS];
 
-    buffer_printf(text, "; the superuser got in %" PRId64 " times of %" PRId64,
+    buffer_printf(text, "; superuser logins succeeded: %" PRId64 " of %" PRId64,
                   numbers[STORM_LOGINS], numbers[STORM_LOGINS] + numbers[STORM_REFUSALS]);
     if (tried > 0)
-        buffer_printf(text, ", replication %" PRId64 " of %" PRId64,
+        buffer_printf(text, ", replication logins: %" PRId64 " of %" PRId64,
                       numbers[STORM_REPLICATION_LOGINS], tried);
     else
-        buffer_puts(text, ", replication was not tried");
+        buffer_puts(text, ", replication logins were not tried");
 }
 
 static void describe(const json_t *values, const int64_t *numbers, struct buffer *text)
 {
     if (numbers[STORM_DONE] + numbers[STORM_FAILED] + numbers[STORM_STALLED] == 0) {
-        buffer_printf(text, "%zu clients are on their way", clients_of(values));
+        buffer_printf(text, "%zu clients are connecting", clients_of(values));
         return;
     }
     describe_clients(values, numbers, text);
@@ -300,7 +300,7 @@ static void describe(const json_t *values, const int64_t *numbers, struct buffer
     buffer_printf(text, ", %" PRId64 " failed", numbers[STORM_FAILED]);
     describe_logins(numbers, text);
     if (is_own_limit(numbers))
-        buffer_puts(text, "; it is limited by its own client");
+        buffer_puts(text, "; limited by the load generator");
     else if (json_flag(values, "saturate", false) && !is_beyond(values, numbers))
         buffer_puts(text, "; the server keeps up");
 }
@@ -358,13 +358,13 @@ static const struct fault_metrics metrics = {.params = shown_params, .totals = t
 const struct fault fault_postgres_connect_storm = {
     .abi = FAULT_ABI,
     .name = "postgres.connect-storm",
-    .summary = "many clients connect at once: in a loop, to stay, without ever logging in, or into "
-               "transactions that do not end",
+    .summary = "connect many clients at once: in a loop, to stay idle, to stall before login, or "
+               "to idle in a transaction",
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
-    .loses = "nothing by itself; others may find no connection left, and a manager that gets none "
-             "may promote another node",
+    .loses = "nothing directly; other clients may find no free connection, and an HA manager that "
+             "cannot connect may promote another node",
     .excludes = "postgres-connect-storm",
     .params = params,
     .metrics = &metrics,

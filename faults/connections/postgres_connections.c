@@ -37,52 +37,55 @@ static const struct param params[] = {
      .fallback = "100",
      .minimum = 1,
      .maximum = STORM_CLIENTS_MAX,
-     .help = "how many in the end, unless the server or the memory ends before"},
+     .help =
+         "final number of connections, unless the server runs out of connections or memory first"},
     {.name = "step",
      .type = PARAM_INTEGER,
      .minimum = 1,
      .maximum = STORM_CLIENTS_MAX,
-     .help = "how many more at a time; when not given, a fifth of all"},
+     .help = "connections added in each step; default one fifth of the total"},
     {.name = "hold",
      .type = PARAM_DURATION,
      .fallback = "5s",
      .minimum = 1,
      .maximum = DURATION_MAX_MS,
-     .help = "how long memory is measured before the first step and after each"},
+     .help = "how long memory is measured before the first step and after each step"},
     {.name = "query",
      .type = PARAM_STRING,
      .fallback = "SELECT 1",
-     .help = "what each connection asks after each step; catalog: a join of the catalog"},
+     .help = "query that each connection runs after each step; catalog: a join of catalog tables"},
     {.name = "trickle",
      .type = PARAM_RATE,
      .minimum = 0,
      .maximum = RATE_MAX,
-     .help = "questions a second meanwhile, in all; when not given, they are idle"},
+     .help =
+         "total queries per second during the measurement; by default the connections are idle"},
     {.name = "fill",
      .type = PARAM_PERCENTAGE,
      .minimum = 1,
      .maximum = 10000,
-     .help = "of the memory that the server may have: so much all of them keep in the end, each "
-             "its share, beside what it needs by itself"},
+     .help = "share of the server's memory limit that all connections allocate in equal parts, in "
+             "addition to their normal use"},
     {.name = "phases",
      .type = PARAM_BOOLEAN,
      .fallback = "no",
-     .help = "once all are there, memory is measured three times more: they are idle, each asks "
-             "SELECT 1, each joins the catalog"},
+     .help = "after the last step, measure three more times: idle, after SELECT 1, and after a "
+             "catalog join"},
     {.name = "reach",
      .type = PARAM_CHOICE,
      .choices = "swap|crash",
-     .help = "what has to come of it, so that it is more than partial"},
+     .help = "outcome required for the effect to count as active"},
     {.name = "available",
      .type = PARAM_SIZE,
      .minimum = 1,
      .maximum = INT64_MAX,
-     .help = "no further step once MemAvailable of the server's host is down to this"},
+     .help = "stop adding steps when MemAvailable on the server's host falls to this value"},
     {.name = "close",
      .type = PARAM_PERCENTAGE,
      .minimum = 1,
      .maximum = 100,
-     .help = "this part of them leaves after the last step, and memory is measured again"},
+     .help =
+         "share of the connections closed after the last step, before memory is measured again"},
     STORM_TARGET_PARAMS,
     {0},
 };
@@ -119,7 +122,7 @@ static enum status validate(const json_t *values, struct error *err)
     if (steps_of(&ramp) <= RAMP_STEPS_MAX)
         return STATUS_OK;
     error_set(err, STATUS_INVALID,
-              "step: %zu connections in steps of %zu are %zu steps, at most %d", ramp.most,
+              "step: %zu connections in steps of %zu need %zu steps, the limit is %d", ramp.most,
               ramp.step, steps_of(&ramp), RAMP_STEPS_MAX);
     return STATUS_INVALID;
 }
@@ -229,9 +232,9 @@ static double each_mib(const int64_t *more, const int64_t *less, enum ramp_colum
 static const struct {
     const char *name, *words;
     enum ramp_column column;
-} measures[] = {{"available", "by the host", RAMP_AVAILABLE},
-                {"group", "by its control group", RAMP_GROUP},
-                {"own", "by its own memory", RAMP_OWN},
+} measures[] = {{"available", "of host memory", RAMP_AVAILABLE},
+                {"group", "of cgroup memory", RAMP_GROUP},
+                {"own", "of private memory", RAMP_OWN},
                 {"page_tables", NULL, RAMP_PAGE_TABLES}};
 
 enum { MEASURES = sizeof measures / sizeof measures[0] };
@@ -266,12 +269,12 @@ static const struct {
     enum effect effect;
     const char *text;
 } states[] = {
-    [RAMP_BEGINS] = {EFFECT_PARTIAL, "memory is measured before the first"},
-    [RAMP_GROWS] = {EFFECT_PARTIAL, "it still grows"},
+    [RAMP_BEGINS] = {EFFECT_PARTIAL, "measuring memory before the first step"},
+    [RAMP_GROWS] = {EFFECT_PARTIAL, "still adding connections"},
     [RAMP_COMPLETE] = {EFFECT_ACTIVE, "all steps are done"},
-    [RAMP_SHORT] = {EFFECT_ACTIVE, "memory is down to the set point"},
-    [RAMP_FULL] = {EFFECT_PARTIAL, "the server lets nobody else in"},
-    [RAMP_LOST] = {EFFECT_PARTIAL, "sessions were lost, and nothing shows that the server crashed"},
+    [RAMP_SHORT] = {EFFECT_ACTIVE, "available memory has reached the set point"},
+    [RAMP_FULL] = {EFFECT_PARTIAL, "the server accepts no more connections"},
+    [RAMP_LOST] = {EFFECT_PARTIAL, "sessions were lost without evidence of a server crash"},
     [RAMP_CRASHED] = {EFFECT_ACTIVE, "the server crashed"},
 };
 
@@ -318,16 +321,16 @@ static void describe(const json_t *values, const int64_t *numbers, struct buffer
     const int64_t *top = find_row(numbers, RAMP_STEP), *before = find_row(numbers, RAMP_BEFORE);
     const char *gap = ";";
 
-    buffer_printf(text, "%" PRId64 " connections at most, %s", numbers[RAMP_REACHED],
+    buffer_printf(text, "up to %" PRId64 " connections, %s", numbers[RAMP_REACHED],
                   states[numbers[RAMP_STATE]].text);
     if (asks_too_little(values, numbers))
-        buffer_printf(text, ", %.0f of %.0f questions/s were answered", asked_rate(numbers),
+        buffer_printf(text, ", %.0f of %.0f queries/s were answered", asked_rate(numbers),
                       ramp_of(values).trickle);
     for (size_t i = 0; i < MEASURES; i++) {
         double mib = each_mib(top, before, measures[i].column);
         if (mib < 0 || measures[i].words == NULL)
             continue;
-        buffer_printf(text, "%s %.1f MiB each %s", gap, mib, measures[i].words);
+        buffer_printf(text, "%s each uses %.1f MiB %s", gap, mib, measures[i].words);
         gap = ",";
     }
 }
@@ -400,12 +403,12 @@ static const struct fault_metrics metrics = {
 const struct fault fault_postgres_connections = {
     .abi = FAULT_ABI,
     .name = "postgres.connections",
-    .summary = "idle connections in steps, to a count, a level of memory or the crash: what each "
-               "costs the server",
+    .summary = "add idle connections in steps, up to a count, a memory level or a crash, and "
+               "measure the memory of each",
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
-    .loses = "what a crash of the server loses, when its memory ends before the connections do",
+    .loses = "whatever a server crash loses, if memory runs out before the last step",
     .excludes = "postgres-connections",
     .params = params,
     .metrics = &metrics,

@@ -306,13 +306,13 @@ enum status storm_can_open(size_t clients, struct error *err)
     rlim_t needed = clients + OTHER_FILES;
 
     if (getrlimit(RLIMIT_NOFILE, &files) != 0)
-        return error_system(err, "reading the limit of open files");
+        return error_system(err, "could not read the limit of open files");
     if (files.rlim_max >= needed)
         return STATUS_OK;
     error_set(err, STATUS_UNSUPPORTED,
-              "%zu connections need as many open files, and %llu are allowed", clients,
+              "%zu connections need as many open files, but the limit is %llu", clients,
               (unsigned long long) files.rlim_max);
-    error_hint(err, "Raise the agent's limit (LimitNOFILE of its service), or take fewer clients.");
+    error_hint(err, "Raise the agent's limit (LimitNOFILE of its service), or use fewer clients.");
     return STATUS_UNSUPPORTED;
 }
 
@@ -327,7 +327,7 @@ static enum status raise_files(size_t clients, struct error *err)
         files.rlim_cur = clients + OTHER_FILES;
     return setrlimit(RLIMIT_NOFILE, &files) == 0
                ? STATUS_OK
-               : error_system(err, "raising the limit of open files");
+               : error_system(err, "could not raise the limit of open files");
 }
 
 static enum status open_events(struct storm *storm, struct error *err)
@@ -338,7 +338,7 @@ static enum status open_events(struct storm *storm, struct error *err)
     storm->clock = timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
     if (storm->epoll < 0 || storm->clock < 0 ||
         epoll_ctl(storm->epoll, EPOLL_CTL_ADD, storm->clock, &event) != 0)
-        return error_system(err, "making the events of a storm");
+        return error_system(err, "could not create the event queue for the clients");
     return STATUS_OK;
 }
 
@@ -368,7 +368,7 @@ enum status storm_new(const struct storm_plan *plan, struct storm **ret_storm, s
     int length = snprintf(storm->first_sql, SQL_SIZE, "%s%s",
                           plan->kind == STORM_IN_TRANSACTION ? BEGIN_TRANSACTION : "", plan->sql);
     if (status == STATUS_OK && length >= SQL_SIZE)
-        status = error_set(err, STATUS_INVALID, "the question is too long");
+        status = error_set(err, STATUS_INVALID, "the query is too long");
     if (status == STATUS_OK)
         status = wire_client_new(&login, &storm->client, err);
     if (status == STATUS_OK)

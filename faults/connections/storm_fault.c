@@ -44,7 +44,7 @@ enum status storm_look(const json_t *record, int64_t ret_numbers[BURDEN_NUMBERS]
     if (status != STATUS_NOT_FOUND)
         return status;
     error_clear(err);
-    observation_set(ret_observation, EFFECT_ABSENT, NULL, "no client of it runs");
+    observation_set(ret_observation, EFFECT_ABSENT, NULL, "no client of the fault is running");
     return STATUS_OK;
 }
 

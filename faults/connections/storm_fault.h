@@ -17,11 +17,12 @@
      .type = PARAM_CHOICE,                                                                         \
      .choices = "topology|on|off|direct",                                                          \
      .fallback = "topology",                                                                       \
-     .help = "topology: on when that has an ssl-root; direct: without asking first, of "           \
+     .help = "topology: on if the topology has an ssl-root; direct: TLS without negotiation, "     \
              "PostgreSQL 17 and later"},                                                           \
     {                                                                                              \
         .name = "port", .type = PARAM_INTEGER, .minimum = 1, .maximum = UINT16_MAX,                \
-        .help = "on the database hosts, such as a pooler's; when not given, the endpoint is used"  \
+        .help =                                                                                    \
+            "port on the database hosts, such as a pooler's; by default clients use the endpoint"  \
     }
 
 /*

@@ -103,11 +103,10 @@ enum status storm_has_ports(const struct sockaddr_storage *server, size_t client
     if (addresses * each == 0 || addresses * each >= clients)
         return STATUS_OK;
     error_set(err, STATUS_UNSUPPORTED,
-              "%zu connections to one server need as many ports, and this node has %zu: %zu for "
-              "each of %zu addresses",
+              "%zu connections to one server need as many local ports, but this node has %zu: %zu "
+              "for each of %zu addresses",
               clients, addresses * each, each, addresses);
-    error_hint(err,
-               "Give its network device more addresses, widen net.ipv4.ip_local_port_range, or "
-               "take fewer clients.");
+    error_hint(err, "Add addresses to the network device, widen net.ipv4.ip_local_port_range, or "
+                    "use fewer clients.");
     return STATUS_UNSUPPORTED;
 }

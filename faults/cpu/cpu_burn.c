@@ -22,12 +22,12 @@ static const struct param params[] = {
      .type = PARAM_INTEGER,
      .minimum = 1,
      .maximum = WORKERS_MAX,
-     .help = "how many processes spin; when not given, one for each processor"},
+     .help = "number of busy processes; default one per CPU"},
     {.name = "scope",
      .type = PARAM_CHOICE,
      .choices = "node|server",
      .fallback = "node",
-     .help = "node: a neighbour of PostgreSQL; server: in its own control group, within its quota"},
+     .help = "node: outside PostgreSQL's cgroup; server: inside it, sharing its CPU quota"},
     {0},
 };
 
@@ -82,7 +82,7 @@ static enum status await_workers(const json_t *burden, int64_t workers, int64_t 
         if (status != STATUS_OK || (int64_t) count >= workers)
             return status;
         if (deadline_passed(deadline_ns))
-            return error_set(err, STATUS_TIMEOUT, "only %zu of %" PRId64 " processes began to spin",
+            return error_set(err, STATUS_TIMEOUT, "only %zu of %" PRId64 " busy processes started",
                              count, workers);
         poll(NULL, 0, PACE_MS);
     }
@@ -155,7 +155,7 @@ static enum status observe(const struct fault_context *context, const json_t *re
         return status;
     if (seen.alive == 0 && burden_ended_with_server(json_object_get(record, "burden"))) {
         observation_set(ret_observation, EFFECT_ABSENT, json_pack("{s:b}", "over", true),
-                        "PostgreSQL has ended, and no process spins");
+                        "PostgreSQL has exited, and no busy process is running");
         return STATUS_OK;
     }
     observation_set(ret_observation,
@@ -164,7 +164,7 @@ static enum status observe(const struct fault_context *context, const json_t *re
                                                              : EFFECT_ACTIVE,
                     json_pack("{s:I, s:I, s:f}", "alive", (json_int_t) seen.alive, "busy",
                               (json_int_t) seen.busy, "cpu_percent", seen.percent),
-                    "%zu of %zu processes spin and used %.0f %% of a processor within %d ms",
+                    "%zu of %zu busy processes are running and used %.0f %% of one CPU over %d ms",
                     seen.alive, workers, seen.percent, LOOK_MS);
     return STATUS_OK;
 }
@@ -172,12 +172,12 @@ static enum status observe(const struct fault_context *context, const json_t *re
 const struct fault fault_cpu_burn = {
     .abi = FAULT_ABI,
     .name = "cpu.burn",
-    .summary = "processes that only use processor time run beside PostgreSQL, or among its own",
+    .summary = "run processes that only consume CPU time, outside or inside PostgreSQL's cgroup",
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
-    .loses = "nothing by itself; what is slow may be taken for dead, and a manager may promote "
-             "another node",
+    .loses = "nothing directly; an HA manager may mistake a slow node for a failed one and promote "
+             "another",
     .excludes = "cpu-burn",
     .params = params,
     .example = {.target = "n3", .hold_ms = 3000},

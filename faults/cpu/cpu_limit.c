@@ -26,7 +26,7 @@ static const struct param params[] = {
      .required = true,
      .minimum = 1,
      .maximum = 100000,
-     .help = "what PostgreSQL may use, of one processor: 50% is half of one, 200% are two"},
+     .help = "CPU quota of PostgreSQL: 50% is half a CPU, 200% is two CPUs"},
     {0},
 };
 
@@ -64,7 +64,7 @@ static enum status read_quota(struct arena *arena, const char *group, struct quo
     *ret_quota = (struct quota){.quota_us = quota[0] == 'm' ? NO_QUOTA : strtoll(quota, NULL, 10),
                                 .period_us = strtoll(period, NULL, 10)};
     if (ret_quota->period_us <= 0)
-        return error_set(err, STATUS_SYSTEM, "the quota of control group %s has no period", group);
+        return error_set(err, STATUS_SYSTEM, "the CPU quota of cgroup %s has no period", group);
     return STATUS_OK;
 }
 
@@ -80,8 +80,7 @@ static enum status record_quota(struct arena *arena, const char *group, double p
     if (quota_us < LEAST_QUOTA_US)
         quota_us = LEAST_QUOTA_US;
     if (now.quota_us >= 0 && quota_us >= now.quota_us)
-        return error_set(err, STATUS_REFUSED,
-                         "cpu: PostgreSQL may use no more than %" PRId64 "%% already",
+        return error_set(err, STATUS_REFUSED, "cpu: PostgreSQL is already limited to %" PRId64 "%%",
                          now.quota_us * 100 / now.period_us);
     bool first = cgroup_version() == CGROUP_V1;
     struct group_setting setting = {
@@ -158,12 +157,12 @@ static void describe(const json_t *record, const struct cgroup_cpu *cpu,
 
     if (throttled > 0)
         observation_set(observation, EFFECT_ACTIVE, numbers,
-                        "PostgreSQL may use %g %% of a processor and was held back %" PRId64
-                        " times, %" PRId64 " ms",
+                        "PostgreSQL is limited to %g %% of one CPU and was throttled %" PRId64
+                        " times for %" PRId64 " ms",
                         percent, throttled, ms);
     else
         observation_set(observation, EFFECT_PARTIAL, numbers,
-                        "PostgreSQL may use %g %% of a processor, and has not wanted more so far",
+                        "PostgreSQL is limited to %g %% of one CPU and has not been throttled yet",
                         percent);
 }
 
@@ -184,20 +183,20 @@ static enum status observe(const struct fault_context *context, const json_t *re
         describe(record, &cpu, ret_observation);
     else
         observation_set(ret_observation, EFFECT_ABSENT, json_pack("{s:b}", "over", seen.gone),
-                        seen.gone ? "PostgreSQL's control group is gone"
-                                  : "PostgreSQL has the quota that it had before");
+                        seen.gone ? "PostgreSQL's cgroup no longer exists"
+                                  : "PostgreSQL has its previous CPU quota");
     return STATUS_OK;
 }
 
 const struct fault fault_cpu_limit = {
     .abi = FAULT_ABI,
     .name = "cpu.limit",
-    .summary = "PostgreSQL gets less processor time: a quota of its control group",
+    .summary = "lower the CPU quota of PostgreSQL's cgroup",
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
-    .loses = "nothing by itself; what is slow may be taken for dead, and a manager may promote "
-             "another node",
+    .loses = "nothing directly; an HA manager may mistake a slow node for a failed one and promote "
+             "another",
     .excludes = "cpu-limit",
     .params = params,
     .example = {.target = "n1", .with = "cpu=20%", .hold_ms = 3000},

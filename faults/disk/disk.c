@@ -26,7 +26,7 @@ static enum status no_such_volume(const struct fault_context *context, const cha
     error_set(err, STATUS_UNSUPPORTED, "node %s has no volume \"%s\" under test", context->node,
               name);
     if (context->volume_count > 0)
-        error_hint(err, "It has: %s.", buffer_text(&known));
+        error_hint(err, "Its volumes are: %s.", buffer_text(&known));
     else
         error_hint(err, "List it in the topology: volumes: { %s: /its/mount/point }.", name);
     return STATUS_UNSUPPORTED;
@@ -38,12 +38,12 @@ static enum status check_root(const struct fault_volume *volume, bool root_allow
     struct stat info, root;
 
     if (stat(volume->path, &info) != 0 || stat("/", &root) != 0)
-        return error_system(err, "looking at volume %s, %s", volume->name, volume->path);
+        return error_system(err, "could not stat volume %s (%s)", volume->name, volume->path);
     if (info.st_dev != root.st_dev || root_allowed)
         return STATUS_OK;
-    error_set(err, STATUS_UNSUPPORTED, "volume %s, %s, lies on the root file system", volume->name,
+    error_set(err, STATUS_UNSUPPORTED, "volume %s (%s) is on the root file system", volume->name,
               volume->path);
-    error_hint(err, "Give PostgreSQL a file system of its own, or choose another volume.");
+    error_hint(err, "Give PostgreSQL its own file system, or choose another volume.");
     return STATUS_UNSUPPORTED;
 }
 
@@ -73,10 +73,10 @@ enum status disk_open(const char *point, int *ret_fd, struct error *err)
     struct stat info, around;
 
     if (fd < 0)
-        return errno == ENOENT ? error_set(err, STATUS_NOT_FOUND, "there is no %s", point)
-                               : error_system(err, "opening %s", point);
+        return errno == ENOENT ? error_set(err, STATUS_NOT_FOUND, "%s does not exist", point)
+                               : error_system(err, "could not open %s", point);
     if (fstat(fd, &info) != 0 || fstatat(fd, "..", &around, 0) != 0)
-        return error_system(err, "looking at %s", point);
+        return error_system(err, "could not stat %s", point);
     if (info.st_dev == around.st_dev)
         return error_set(err, STATUS_NOT_FOUND, "nothing is mounted on %s", point);
     *ret_fd = take_fd(&fd);
@@ -170,7 +170,7 @@ enum status disk_find_mount(struct arena *arena, const char *path, struct disk_m
             (best == NULL || strlen(mounts[i].point) >= strlen(best->point)))
             best = &mounts[i];
     if (best == NULL)
-        return error_set(err, STATUS_NOT_FOUND, "no mount holds %s", path);
+        return error_set(err, STATUS_NOT_FOUND, "no mounted file system contains %s", path);
     *ret_mount = *best;
     return STATUS_OK;
 }
@@ -179,7 +179,7 @@ enum status disk_read_path(const json_t *record, const char **ret_path, struct e
 {
     *ret_path = json_text(record, "path", "");
     return (*ret_path)[0] == '/' ? STATUS_OK
-                                 : error_set(err, STATUS_INVALID, "record: no path of a volume");
+                                 : error_set(err, STATUS_INVALID, "record: no volume path");
 }
 
 enum status disk_check_type(const struct fault_volume *volume, const char *const *types,
@@ -194,7 +194,7 @@ enum status disk_check_type(const struct fault_volume *volume, const char *const
     for (size_t i = 0; types[i] != NULL; i++)
         if (strcmp(mount.type, types[i]) == 0)
             return STATUS_OK;
-    error_set(err, STATUS_UNSUPPORTED, "volume %s, %s, is a file system %s, which cannot be %s",
+    error_set(err, STATUS_UNSUPPORTED, "volume %s (%s) has the file system %s, which cannot be %s",
               volume->name, volume->path, mount.type, what_cannot_be_done);
     error_hint(err, "Use XFS or ext4.");
     return STATUS_UNSUPPORTED;

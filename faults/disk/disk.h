@@ -20,7 +20,7 @@
 #define DISK_PARAM_VOLUME                                                                          \
     {                                                                                              \
         .name = "volume", .type = PARAM_STRING, .fallback = "data",                                \
-        .help = "which volume of the node, by its name in the topology"                            \
+        .help = "name of the node's volume in the topology"                                        \
     }
 
 /*

@@ -50,21 +50,21 @@ static const struct param params[] = {
      .type = PARAM_CHOICE,
      .choices = "blocks|inodes",
      .fallback = "blocks",
-     .help = "what runs out: room for data, or for new files"},
+     .help = "what runs out: space for data, or inodes for new files"},
     {.name = "leave",
      .type = PARAM_SIZE,
      .fallback = "0B",
-     .help = "room that PostgreSQL still has; 0: none"},
+     .help = "space left free for PostgreSQL"},
     {.name = "leave-inodes",
      .type = PARAM_INTEGER,
      .fallback = "0",
      .minimum = 0,
      .maximum = INT64_MAX,
-     .help = "files that can still be made; 0: none"},
+     .help = "number of inodes left free"},
     {.name = "root",
      .type = PARAM_BOOLEAN,
      .fallback = "no",
-     .help = "the volume may lie on the node's root file system"},
+     .help = "allow a volume on the node's root file system"},
     {0},
 };
 
@@ -89,7 +89,7 @@ static enum status read_record(const json_t *record, struct fill *fill, struct e
     /* undo empties this folder: never any other */
     if (fill->path[0] != '/' || name == NULL ||
         strncmp(name + 1, folder_prefix, sizeof folder_prefix - 1) != 0)
-        return error_set(err, STATUS_INVALID, "record: no folder of a fill: \"%s\"", fill->folder);
+        return error_set(err, STATUS_INVALID, "record: not a fill directory: \"%s\"", fill->folder);
     return STATUS_OK;
 }
 
@@ -104,7 +104,8 @@ static enum status look(const struct fill *fill, struct room *room, struct error
     struct statvfs info;
 
     if (statvfs(fill->path, &info) != 0)
-        return error_system(err, "asking volume %s, %s, for its room", fill->volume, fill->path);
+        return error_system(err, "could not read the free space of volume %s (%s)", fill->volume,
+                            fill->path);
     room->free =
         fill->inodes ? (int64_t) info.f_favail : (int64_t) info.f_bavail * (int64_t) info.f_frsize;
     room->total =
@@ -134,19 +135,19 @@ static enum status check_room(const struct fill *fill, const struct room *room, 
     const char *unit = fill->inodes ? "inodes" : "bytes";
 
     if (room->total == 0)
-        return error_set(err, STATUS_UNSUPPORTED, "volume %s does not count its %s", fill->volume,
+        return error_set(err, STATUS_UNSUPPORTED, "volume %s does not report its %s", fill->volume,
                          unit);
     if (room->free <= fill->leave)
         return error_set(err, STATUS_REFUSED,
-                         "volume %s has %" PRId64 " %s left, no more than the %" PRId64
-                         " that are to be left",
+                         "volume %s has only %" PRId64
+                         " %s free, and the fault must leave %" PRId64,
                          fill->volume, room->free, unit, fill->leave);
     if (!fill->inodes || room->free - fill->leave <= INODES_MAX)
         return STATUS_OK;
     error_set(err, STATUS_UNSUPPORTED,
-              "volume %s has room for %" PRId64 " more files; no more than %d can be made in %d s",
+              "volume %s has %" PRId64 " free inodes; at most %d files can be created in %d s",
               fill->volume, room->free, INODES_MAX, INODES_MS / 1000);
-    error_hint(err, "Use a volume made with fewer inodes, or leave-inodes.");
+    error_hint(err, "Use a volume created with fewer inodes, or set leave-inodes.");
     return STATUS_UNSUPPORTED;
 }
 
@@ -220,7 +221,7 @@ static enum status take_piece(int fd, int64_t bytes, bool *ret_fits, struct erro
     struct stat info;
 
     if (fstat(fd, &info) != 0)
-        return error_system(err, "looking at the file that fills");
+        return error_system(err, "could not stat the fill file");
     for (; bytes >= BLOCK; bytes /= 2) {
         int problem = take(fd, info.st_size, bytes - bytes % BLOCK);
         *ret_fits = problem == 0;
@@ -228,7 +229,7 @@ static enum status take_piece(int fd, int64_t bytes, bool *ret_fits, struct erro
             return STATUS_OK;
         errno = problem;
         if (!is_full(problem))
-            return error_system(err, "filling with %" PRId64 " bytes", bytes);
+            return error_system(err, "could not allocate %" PRId64 " bytes", bytes);
     }
     return STATUS_OK;
 }
@@ -248,7 +249,7 @@ static enum status take_blocks(const struct fill *fill, int folder, int64_t dead
     struct room room = {0};
 
     if (fd < 0)
-        return error_system(err, "creating %s/%s", fill->folder, file_name);
+        return error_system(err, "could not create %s/%s", fill->folder, file_name);
     enum status status = look(fill, &room, err);
     if (status == STATUS_OK)
         status = take_piece(fd, piece(fill, &room) / 2, &fits, err);
@@ -274,7 +275,8 @@ static enum status make_files(int folder, int64_t *number, int64_t count, bool *
         if (mknodat(folder, name, S_IFREG | 0600, 0) == 0 || errno == EEXIST)
             continue;
         *ret_fits = false;
-        return is_full(errno) ? STATUS_OK : error_system(err, "creating the empty file %s", name);
+        return is_full(errno) ? STATUS_OK
+                              : error_system(err, "could not create the empty file %s", name);
     }
     return STATUS_OK;
 }
@@ -288,11 +290,11 @@ static enum status check_pace(const struct fill *fill, const struct room *room, 
     if (wanted <= within)
         return STATUS_OK;
     error_set(err, STATUS_REFUSED,
-              "volume %s has room for %" PRId64 " more files than are to be left: %" PRId64
-              " s at %" PRId64 " a second, and there are %" PRId64 " s",
+              "volume %s needs %" PRId64 " more files to be full: that takes %" PRId64
+              " s at %" PRId64 " files/s, but only %" PRId64 " s are left",
               fill->volume, wanted, wanted * elapsed_ms / made / 1000, made * 1000 / elapsed_ms,
               left_ms / 1000);
-    error_hint(err, "Use a volume made with fewer inodes, or leave-inodes: %" PRId64 ".",
+    error_hint(err, "Use a volume created with fewer inodes, or set leave-inodes: %" PRId64 ".",
                room->free - within / 2);
     return STATUS_REFUSED;
 }
@@ -336,10 +338,10 @@ static enum status inject(const struct fault_context *context, const json_t *rec
     if (status != STATUS_OK)
         return status;
     if (mkdir(fill.folder, 0700) != 0)
-        return error_system(err, "creating %s", fill.folder);
+        return error_system(err, "could not create %s", fill.folder);
     OWNED_FD int folder = open(fill.folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (folder < 0)
-        return error_system(err, "opening %s", fill.folder);
+        return error_system(err, "could not open %s", fill.folder);
     int64_t deadline_ns = deadline_in_ms(fill.inodes ? INODES_MS : FILL_MS);
     if (context->deadline_ns < deadline_ns)
         deadline_ns = context->deadline_ns;
@@ -354,13 +356,13 @@ static enum status empty_folder(const struct fill *fill, int fd, struct error *e
 
     if (folder == NULL) {
         close(fd);
-        return error_system(err, "reading %s", fill->folder);
+        return error_system(err, "could not read %s", fill->folder);
     }
     for (errno = 0; (entry = readdir(folder)) != NULL; errno = 0)
         if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
             unlinkat(dirfd(folder), entry->d_name, 0) != 0 && errno != ENOENT)
-            return error_system(err, "removing %s/%s", fill->folder, entry->d_name);
-    return errno == 0 ? STATUS_OK : error_system(err, "reading %s", fill->folder);
+            return error_system(err, "could not remove %s/%s", fill->folder, entry->d_name);
+    return errno == 0 ? STATUS_OK : error_system(err, "could not read %s", fill->folder);
 }
 
 /* After a restart of the node a volume may be mounted late: then nothing is seen of what fills it.
@@ -376,7 +378,7 @@ static enum status check_mounted(const struct fill *fill, struct error *err)
     if (status != STATUS_OK || strcmp(mount.point, fill->point) == 0)
         return status;
     error_set(err, STATUS_FAILED, "volume %s is not mounted on %s", fill->volume, fill->point);
-    error_hint(err, "Mount it: what fills it is removed then.");
+    error_hint(err, "Mount the volume. Ordeal then removes the fill files.");
     return STATUS_FAILED;
 }
 
@@ -386,11 +388,11 @@ static enum status remove_folder(const struct fill *fill, struct error *err)
 
     if (fd < 0)
         return errno == ENOENT ? check_mounted(fill, err)
-                               : error_system(err, "opening %s", fill->folder);
+                               : error_system(err, "could not open %s", fill->folder);
     enum status status = empty_folder(fill, fd, err);
     KILL_POINT("inside-undo");
     if (status == STATUS_OK && rmdir(fill->folder) != 0 && errno != ENOENT)
-        status = error_system(err, "removing %s", fill->folder);
+        status = error_system(err, "could not remove %s", fill->folder);
     return status;
 }
 
@@ -410,7 +412,8 @@ static enum status undo(const struct fault_context *context, const json_t *recor
     OWNED_FD int fd = open(fill.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0 && errno == ENOENT)
         return STATUS_OK;
-    return fd >= 0 && fsync(fd) == 0 ? STATUS_OK : error_system(err, "syncing %s", fill.path);
+    return fd >= 0 && fsync(fd) == 0 ? STATUS_OK
+                                     : error_system(err, "could not sync %s", fill.path);
 }
 
 /* ---- observe ---- */
@@ -427,13 +430,13 @@ static void describe(const struct fill *fill, const struct room *room, bool ours
 
     if (fill->inodes)
         observation_set(observation, effect, numbers,
-                        "volume %s has room for %" PRId64 " of %" PRId64 " files%s", fill->volume,
-                        room->free, room->total, ours ? "" : ", and nothing of ours");
+                        "volume %s has %" PRId64 " of %" PRId64 " inodes free%s", fill->volume,
+                        room->free, room->total, ours ? "" : ", and no fill files");
     else
         observation_set(observation, effect, numbers,
                         "volume %s has %.1f of %.0f MiB free for PostgreSQL%s", fill->volume,
                         (double) room->free / MIB, (double) room->total / MIB,
-                        ours ? "" : ", and nothing of ours");
+                        ours ? "" : ", and no fill files");
 }
 
 static enum status observe(const struct fault_context *context, const json_t *record,
@@ -451,7 +454,7 @@ static enum status observe(const struct fault_context *context, const json_t *re
         return status;
     bool ours = lstat(fill.folder, &info) == 0;
     if (!ours && errno != ENOENT)
-        return error_system(err, "looking for %s", fill.folder);
+        return error_system(err, "could not look up %s", fill.folder);
     if (!ours && check_mounted(&fill, err) != STATUS_OK)
         return STATUS_FAILED;
     describe(&fill, &room, ours, ret_observation);
@@ -461,12 +464,12 @@ static enum status observe(const struct fault_context *context, const json_t *re
 const struct fault fault_disk_fill = {
     .abi = FAULT_ABI,
     .name = "disk.fill",
-    .summary = "a volume has no room left, or only a margin",
+    .summary = "fill a volume completely or up to a margin",
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
-    .loses = "nothing by itself; PostgreSQL ends when it cannot write WAL, and comes back by crash "
-             "recovery or a failover",
+    .loses = "nothing directly; PostgreSQL stops when it cannot write WAL, and service returns by "
+             "crash recovery or failover",
     .excludes = "disk",
     .params = params,
     .example = {.target = "n3", .with = "leave=16MiB", .hold_ms = 3000},

@@ -59,8 +59,8 @@ static enum status prepare(const struct fault_context *context, const json_t *va
         return status;
     /* what a backup has frozen would be thawed by our undo */
     if (state.health != DISK_ANSWERS)
-        return error_set(err, STATUS_REFUSED, "volume %s, %s, %s already", volume->name,
-                         mount.point, disk_health_text(state.health));
+        return error_set(err, STATUS_REFUSED, "volume %s (%s) %s even before the fault",
+                         volume->name, mount.point, disk_health_text(state.health));
     *ret_record = json_pack("{s:s, s:s}", "volume", volume->name, "path", mount.point);
     return STATUS_OK;
 }
@@ -77,7 +77,7 @@ static enum status inject(const struct fault_context *context, const json_t *rec
 
     (void) context;
     if (status == STATUS_OK && ioctl(fd, FIFREEZE, 0) != 0)
-        status = error_system(err, "freezing %s", path);
+        status = error_system(err, "could not freeze %s", path);
     KILL_POINT("inside-inject");
     return status;
 }
@@ -92,7 +92,7 @@ static enum status undo(const struct fault_context *context, const json_t *recor
 
     (void) context;
     if (status == STATUS_OK && ioctl(fd, FITHAW, 0) != 0 && errno != EINVAL)
-        status = error_system(err, "thawing %s", path);
+        status = error_system(err, "could not thaw %s", path);
     KILL_POINT("inside-undo");
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
@@ -114,10 +114,10 @@ static enum status observe(const struct fault_context *context, const json_t *re
     json_t *numbers = json_pack("{s:I}", "hung_ms", (json_int_t) state.hung_ms);
     if (state.health == DISK_HANGS)
         observation_set(ret_observation, EFFECT_ACTIVE, numbers,
-                        "a write to volume %s hangs in the kernel, %lld ms so far", volume,
+                        "a write to volume %s has been blocked in the kernel for %lld ms", volume,
                         (long long) state.hung_ms);
     else
-        observation_set(ret_observation, EFFECT_ABSENT, numbers, "volume %s, %s, %s", volume, path,
+        observation_set(ret_observation, EFFECT_ABSENT, numbers, "volume %s (%s) %s", volume, path,
                         disk_health_text(state.health));
     return STATUS_OK;
 }
@@ -131,12 +131,12 @@ static enum fault_failure failure(const json_t *values)
 const struct fault fault_disk_freeze = {
     .abi = FAULT_ABI,
     .name = "disk.freeze",
-    .summary = "a volume hangs: writes wait in the kernel, reading is answered",
+    .summary = "freeze a volume: writes block in the kernel, reads still succeed",
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
-    .loses = "nothing by itself; writes go on when it ends, also those of a primary that was "
-             "replaced meanwhile",
+    .loses = "nothing directly; blocked writes resume after the fault, including those of a former "
+             "primary",
     .excludes = "disk",
     .params = params,
     .example = {.target = "n3", .hold_ms = 3000},

@@ -64,8 +64,8 @@ static enum status watch(const struct process *child, int64_t *ret_hung_ms, stru
             return STATUS_OK;
         }
         if (deadline_passed(deadline_ns))
-            return error_set(err, STATUS_TIMEOUT, "a write neither ends nor hangs for %d ms",
-                             PROBE_MS);
+            return error_set(err, STATUS_TIMEOUT,
+                             "a test write neither completed nor blocked within %d ms", PROBE_MS);
     }
     return STATUS_OK;
 }
@@ -116,10 +116,10 @@ enum status disk_look(const char *point, struct disk_state *ret_state, struct er
     if (status == STATUS_OK)
         status = try_write(point, &hung_ms, &problem, err);
     if (status != STATUS_OK)
-        return error_context(err, "looking at %s", point);
+        return error_context(err, "could not stat %s", point);
     if (problem != 0 && problem != EIO) {
         errno = problem;
-        return error_system(err, "writing to %s", point);
+        return error_system(err, "could not write to %s", point);
     }
     ret_state->hung_ms = hung_ms;
     ret_state->health = hung_ms > 0                      ? DISK_HANGS

@@ -38,11 +38,11 @@ enum status disk_identify(const char *device, const char *type, struct disk_iden
 
     *ret_identity = (struct disk_identity){0};
     if (fd < 0 || pread(fd, head, sizeof head, 0) != sizeof head)
-        return error_system(err, "reading %s", device);
+        return error_system(err, "could not read %s", device);
     while (i < count && strcmp(layouts[i].type, type) != 0)
         i++;
     if (i == count)
-        return error_set(err, STATUS_INVALID, "no file system is called \"%s\" here", type);
+        return error_set(err, STATUS_INVALID, "this node has no file system named \"%s\"", type);
     if (memcmp(head + layouts[i].magic_at, layouts[i].magic, strlen(layouts[i].magic)) != 0)
         return STATUS_OK;
     write_uuid(head + layouts[i].uuid_at, ret_identity->uuid);

@@ -26,22 +26,22 @@ static const struct param params[] = {
      .type = PARAM_INTEGER,
      .minimum = 1,
      .maximum = IOPS_MAX,
-     .help = "reads in a second"},
+     .help = "reads per second"},
     {.name = "write-iops",
      .type = PARAM_INTEGER,
      .minimum = 1,
      .maximum = IOPS_MAX,
-     .help = "synced writes in a second"},
+     .help = "synchronous writes per second"},
     {.name = "read-rate",
      .type = PARAM_THROUGHPUT,
      .minimum = 4096,
      .maximum = INT64_MAX,
-     .help = "what it may read"},
+     .help = "read throughput"},
     {.name = "write-rate",
      .type = PARAM_THROUGHPUT,
      .minimum = 4096,
      .maximum = INT64_MAX,
-     .help = "what it may write"},
+     .help = "write throughput"},
     {0},
 };
 
@@ -58,7 +58,7 @@ static enum status validate(const json_t *values, struct error *err)
         if (json_object_get(values, names[i]) != NULL)
             return STATUS_OK;
     return error_set(err, STATUS_INVALID,
-                     "one of read-iops, write-iops, read-rate and write-rate is needed");
+                     "one of read-iops, write-iops, read-rate and write-rate is required");
 }
 
 /* --- prepare --------------------------------------------------------------------------------- */
@@ -85,9 +85,9 @@ static enum status record_limits(const struct fault_context *context, const json
     disk_limits_add_disk(context->sysfs != NULL ? context->sysfs : "/sys", mount.device, disks);
     if (json_object_size(disks) > 0)
         return disk_limits_record(group, disks, per_second, ret_json, err);
-    error_set(err, STATUS_UNSUPPORTED, "volume %s lies on no disk whose use can be limited: %s",
+    error_set(err, STATUS_UNSUPPORTED, "volume %s is not on a disk whose I/O can be limited: %s",
               volume->name, mount.source);
-    error_hint(err, "It has to be a file system on a block device, such as ext4 or XFS.");
+    error_hint(err, "Use a file system on a block device, such as ext4 or XFS.");
     return STATUS_UNSUPPORTED;
 }
 
@@ -176,8 +176,8 @@ static void describe(const json_t *record, const struct disk_use use[DISK_LIMITS
                  length > 0 ? ", " : "", use[limit].done, use[limit].allowed, words[limit]);
     }
     observation_set(observation, felt ? EFFECT_ACTIVE : EFFECT_PARTIAL, numbers,
-                    "PostgreSQL did %s that it might have done%s", text,
-                    felt ? "" : ": it did not want more");
+                    "PostgreSQL used %s allowed%s", text,
+                    felt ? "" : ": it did not reach the limit");
 }
 
 static enum status observe(const struct fault_context *context, const json_t *record,
@@ -198,8 +198,8 @@ static enum status observe(const struct fault_context *context, const json_t *re
         describe(record, use, ret_observation);
     else
         observation_set(ret_observation, EFFECT_ABSENT, json_pack("{s:b}", "over", seen.count == 0),
-                        seen.count == 0 ? "PostgreSQL's control group is gone"
-                                        : "PostgreSQL may use the disk as before");
+                        seen.count == 0 ? "PostgreSQL's cgroup no longer exists"
+                                        : "PostgreSQL has its previous disk limits");
     return STATUS_OK;
 }
 
@@ -217,13 +217,12 @@ static const struct fault_metrics metrics = {.params = shown_params, .totals = t
 const struct fault fault_disk_limit = {
     .abi = FAULT_ABI,
     .name = "disk.limit",
-    .summary = "PostgreSQL gets fewer operations or bytes a second from a disk, as from network "
-               "storage",
+    .summary = "limit PostgreSQL's disk operations or bytes per second, as network storage does",
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
-    .loses = "nothing by itself; what is slow may be taken for dead, and a manager may promote "
-             "another node",
+    .loses = "nothing directly; an HA manager may mistake a slow node for a failed one and promote "
+             "another",
     .excludes = "memory", /* whose swap-reads are the same settings */
     .params = params,
     .limitation =

@@ -66,7 +66,7 @@ enum status disk_remount_observe(const json_t *record, struct observation *ret_o
     if (status == STATUS_OK)
         status = look(record, point, &state, err);
     if (status == STATUS_OK)
-        observation_set(ret_observation, effects[state.health], NULL, "volume %s, %s, %s",
+        observation_set(ret_observation, effects[state.health], NULL, "volume %s (%s) %s",
                         json_text(record, "volume", ""), point, disk_health_text(state.health));
     return status;
 }
@@ -121,12 +121,12 @@ static enum status let_clear_itself(const char *source, bool clears, struct erro
     struct loop_info64 info;
 
     if (fd < 0 || ioctl(fd, LOOP_GET_STATUS64, &info) != 0)
-        return error_system(err, "looking at loop device %s", source);
+        return error_system(err, "could not inspect loop device %s", source);
     if (((info.lo_flags & LO_FLAGS_AUTOCLEAR) != 0) == clears)
         return STATUS_OK;
     info.lo_flags ^= LO_FLAGS_AUTOCLEAR;
     if (ioctl(fd, LOOP_SET_STATUS64, &info) != 0)
-        return error_system(err, "changing loop device %s", source);
+        return error_system(err, "could not configure loop device %s", source);
     return STATUS_OK;
 }
 
@@ -179,7 +179,7 @@ static void name_holders(const char *point, struct buffer *text)
             buffer_printf(text, "%s%d", text->length == 0 ? "" : ", ", (int) pid);
     }
     if (text->length == 0)
-        buffer_puts(text, "none that is seen here");
+        buffer_puts(text, "none visible in this namespace");
 }
 
 /* ---- the record ---- */
@@ -187,8 +187,9 @@ static void name_holders(const char *point, struct buffer *text)
 static enum status refuse_mount(const struct fault_volume *volume, const char *why,
                                 const char *other, struct error *err)
 {
-    error_set(err, STATUS_UNSUPPORTED, "volume %s, %s, could not be mounted again: %s%s",
-              volume->name, volume->path, why, other);
+    error_set(err, STATUS_UNSUPPORTED,
+              "volume %s (%s) could not be remounted after the fault: %s%s", volume->name,
+              volume->path, why, other);
     error_hint(err, "List the mount point of a whole file system as the volume.");
     return STATUS_UNSUPPORTED;
 }
@@ -206,8 +207,8 @@ static enum status check_daemon(const struct fault_volume *volume, const char *p
         if (!holds(found.items[i].pid, point))
             continue;
         error_set(err, STATUS_UNSUPPORTED,
-                  "volume %s, %s, could not be mounted again: %s (pid %d) has its working "
-                  "directory or an open file on it",
+                  "volume %s (%s) could not be remounted after the fault: %s (pid %d) has its "
+                  "working directory or an open file on it",
                   volume->name, volume->path, name, (int) found.items[i].pid);
         error_hint(
             err,
@@ -249,10 +250,10 @@ enum status disk_remount_record(const struct fault_context *context,
     if (status != STATUS_OK)
         return status;
     if (strcmp(mount.root, "/") != 0)
-        return refuse_mount(volume, "it shows only a part of its file system, ", mount.root, err);
+        return refuse_mount(volume, "it mounts only a part of its file system, ", mount.root, err);
     if (dependent != NULL)
-        return refuse_mount(volume, "the mount on it or of the same device stays, ", dependent,
-                            err);
+        return refuse_mount(volume, "another mount is nested in it or uses the same device, ",
+                            dependent, err);
     const char *sysfs = context->sysfs != NULL ? context->sysfs : "/sys";
     *ret_record =
         json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:b, s:s?, s:s, s:o*}", "boot_id", boot_id,
@@ -268,8 +269,8 @@ enum status disk_remount_check_mark(const json_t *record, struct error *err)
     if (json_object_get(record, "disk") != NULL)
         return STATUS_OK;
     error_set(err, STATUS_UNSUPPORTED,
-              "the disk of volume %s, %s, has no serial number or the like: nobody would find it "
-              "under another name",
+              "the disk of volume %s (%s) has no serial number or other identifier, so it could "
+              "not be found under a new device name",
               json_text(record, "volume", ""), json_text(record, "source", ""));
     error_hint(err, "Give a virtual disk a serial number, or use disk.shutdown.");
     return STATUS_UNSUPPORTED;
@@ -320,7 +321,7 @@ static enum status end_server(const char *data_directory, const char *point, int
             return STATUS_OK;
         enum status status = end_all(&server, deadline_ns, err);
         if (status != STATUS_OK)
-            return error_context(err, "ending PostgreSQL, which lives on %s", point);
+            return error_context(err, "could not stop PostgreSQL, which uses %s", point);
     }
 }
 
@@ -333,12 +334,13 @@ static enum status unmount(const char *point, int64_t deadline_ns, struct error 
 
     while (umount2(point, UMOUNT_NOFOLLOW) != 0) {
         if (errno != EBUSY)
-            return error_system(err, "unmounting %s", point);
+            return error_system(err, "could not unmount %s", point);
         if (deadline_passed(release_ns) || deadline_passed(deadline_ns)) {
             name_holders(point, &holders);
-            error_set(err, STATUS_CONFLICT, "%s cannot be unmounted; held by processes: %s", point,
+            error_set(err, STATUS_CONFLICT,
+                      "could not unmount %s, which is in use by these processes: %s", point,
                       buffer_text(&holders));
-            error_hint(err, "End them; the volume is mounted again then.");
+            error_hint(err, "Stop these processes. Ordeal then remounts the volume.");
             return STATUS_CONFLICT;
         }
         poll(NULL, 0, LOOK_MS);
@@ -391,7 +393,7 @@ static enum status mount_as_before(const json_t *record, const char *source, con
     if ((flags & (MS_NOATIME | MS_RELATIME)) == 0)
         flags |= MS_STRICTATIME;
     if (mount(source, point, json_text(record, "type", ""), flags, buffer_text(&own)) != 0)
-        return error_system(err, "mounting %s on %s", source, point);
+        return error_system(err, "could not mount %s on %s", source, point);
     return STATUS_OK;
 }
 
@@ -402,8 +404,9 @@ static enum status expect_answer(const char *point, struct error *err)
 
     if (status != STATUS_OK || state.health != DISK_FAILS)
         return status;
-    error_set(err, STATUS_CONFLICT, "%s is mounted again and still dead", point);
-    error_hint(err, "Another mount namespace (a container, a service) holds it: end that.");
+    error_set(err, STATUS_CONFLICT, "%s was remounted but still fails every access", point);
+    error_hint(err,
+               "Stop the container or service whose mount namespace still has the volume mounted.");
     return STATUS_CONFLICT;
 }
 
@@ -442,9 +445,9 @@ static enum status mount_from(const json_t *record, const char *source, const ch
                               struct error *err)
 {
     if (source == NULL) {
-        error_set(err, STATUS_NOT_FOUND, "the disk of volume %s, %s, is not there",
+        error_set(err, STATUS_NOT_FOUND, "the disk of volume %s (%s) is missing",
                   json_text(record, "volume", ""), point);
-        error_hint(err, "Mount the volume: the fault is over then.");
+        error_hint(err, "Mount the volume to end the fault.");
         return STATUS_NOT_FOUND;
     }
     enum status status = mount_as_before(record, source, point, err);

@@ -44,8 +44,8 @@ static enum status check_alone(struct arena *arena, const char *sysfs, const cha
             other = mounts[i].point;
     if (status != STATUS_OK || other == NULL)
         return status;
-    error_set(err, STATUS_UNSUPPORTED, "the controller of %s also holds %s", own->point, other);
-    error_hint(err, "Use disk.shutdown, or give PostgreSQL an NVMe of its own.");
+    error_set(err, STATUS_UNSUPPORTED, "the controller of %s also serves %s", own->point, other);
+    error_hint(err, "Use disk.shutdown, or give PostgreSQL its own NVMe device.");
     return STATUS_UNSUPPORTED;
 }
 
@@ -95,7 +95,7 @@ static enum status tell(const char *folder, const char *file, struct error *err)
     OWNED_FD int fd = open(path, O_WRONLY | O_CLOEXEC);
 
     if (fd < 0 || write(fd, "1", 1) != 1)
-        return error_system(err, "writing to %s", path);
+        return error_system(err, "could not write to %s", path);
     return STATUS_OK;
 }
 
@@ -105,7 +105,7 @@ static enum status read_controller(const json_t *record, const char **ret_contro
     *ret_controller = json_text(record, "controller", "");
     return (*ret_controller)[0] == '/'
                ? STATUS_OK
-               : error_set(err, STATUS_INVALID, "record: no controller of an NVMe");
+               : error_set(err, STATUS_INVALID, "record: no NVMe controller");
 }
 
 static enum status inject(const struct fault_context *context, const json_t *record,
@@ -132,7 +132,7 @@ static enum status search_bus(const json_t *record, int64_t deadline_ns, struct 
         tell(arena_printf(arena, "%s/bus/pci", json_text(record, "sysfs", "")), "rescan", err);
     while (status == STATUS_OK && disk_remount_source(arena, record) == NULL) {
         if (deadline_passed(deadline_ns))
-            return error_set(err, STATUS_TIMEOUT, "the NVMe %s did not come back to the bus",
+            return error_set(err, STATUS_TIMEOUT, "NVMe controller %s did not reappear on the bus",
                              json_text(json_object_get(record, "disk"), "is", "?"));
         poll(NULL, 0, LOOK_MS);
     }
@@ -161,7 +161,7 @@ static enum status observe(const struct fault_context *context, const json_t *re
     if (status != STATUS_OK || access(controller, F_OK) == 0)
         return status == STATUS_OK ? disk_remount_observe(record, ret_observation, err) : status;
     observation_set(ret_observation, EFFECT_ACTIVE, NULL,
-                    "the NVMe controller %s below volume %s is not on the bus",
+                    "NVMe controller %s of volume %s is not on the bus",
                     strrchr(controller, '/') + 1, json_text(record, "volume", ""));
     return STATUS_OK;
 }
@@ -169,12 +169,12 @@ static enum status observe(const struct fault_context *context, const json_t *re
 const struct fault fault_disk_remove = {
     .abi = FAULT_ABI,
     .name = "disk.remove",
-    .summary = "the NVMe below a volume is taken off the bus, as if it had been pulled",
+    .summary = "remove a volume's NVMe device from the bus, as if it had been unplugged",
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = false,
-    .restores = "found on the bus, mounted again, then restart and rejoin through the HA layer",
-    .loses = "what was not synced to that volume, and all sessions of a server that lives on it",
+    .restores = "bus rescan and remount, then restart and rejoin through the HA manager",
+    .loses = "unsynced writes to the volume, and all sessions of a server that uses it",
     .excludes = "disk",
     .params = params,
     .example = {.target = "n3", .hold_ms = 3000},

@@ -54,7 +54,7 @@ static enum status inject(const struct fault_context *context, const json_t *rec
 
     (void) context;
     if (status == STATUS_OK && ioctl(fd, DISK_GOING_DOWN, &flags) != 0)
-        status = error_system(err, "shutting the file system of %s down", path);
+        status = error_system(err, "could not shut down the file system of %s", path);
     KILL_POINT("inside-inject");
     return status;
 }
@@ -75,12 +75,12 @@ static enum status observe(const struct fault_context *context, const json_t *re
 const struct fault fault_disk_shutdown = {
     .abi = FAULT_ABI,
     .name = "disk.shutdown",
-    .summary = "a volume fails every access at once, like a disk that dropped off the bus",
+    .summary = "make every access to a volume fail, like a disk that dropped off the bus",
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = false,
-    .restores = "mounted again with log replay, then restart and rejoin through the HA layer",
-    .loses = "what was not synced to that volume, and all sessions of a server that lives on it",
+    .restores = "remount with log replay, then restart and rejoin through the HA manager",
+    .loses = "unsynced writes to the volume, and all sessions of a server that uses it",
     .excludes = "disk",
     .params = params,
     .example = {.target = "n3", .hold_ms = 3000},

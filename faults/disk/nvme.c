@@ -25,13 +25,13 @@ enum status nvme_find(struct arena *arena, const char *sysfs, const char *device
     char folder[PATH_MAX] = "";
 
     if (!disk_device_directory(sysfs, device, folder))
-        return error_system(err, "looking for block device %s in %s", device, sysfs);
+        return error_system(err, "could not find block device %s in %s", device, sysfs);
     const char *name = strrchr(folder, '/');
     const char *below = strstr(folder, "/nvme/nvme");
     if (below == NULL || name == NULL) {
-        error_set(err, STATUS_UNSUPPORTED, "block device %s (%s) lies on no NVMe directly", device,
-                  name == NULL ? "?" : name + 1);
-        error_hint(err, "Use disk.shutdown: for PostgreSQL it is the same.");
+        error_set(err, STATUS_UNSUPPORTED, "block device %s (%s) is not directly on an NVMe device",
+                  device, name == NULL ? "?" : name + 1);
+        error_hint(err, "Use disk.shutdown, which has the same effect on PostgreSQL.");
         return STATUS_UNSUPPORTED;
     }
     *ret_controller = arena_strndup(arena, folder, (size_t) (below - folder));

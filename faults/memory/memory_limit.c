@@ -33,23 +33,22 @@ static const struct param params[] = {
      .required = true,
      .minimum = 4 * MIB,
      .maximum = INT64_MAX,
-     .help = "what the server and the files that it reads and writes may have in memory"},
+     .help = "memory limit for the server, including its page cache"},
     {.name = "swap",
      .type = PARAM_SIZE,
      .maximum = INT64_MAX,
-     .help = "what it may have in swap on top of that; when not given, what it loses in memory it "
-             "may have in swap"},
+     .help = "swap limit in addition to memory; by default the swap limit grows by as much as the "
+             "memory limit shrinks"},
     {.name = "high",
      .type = PARAM_SIZE,
      .minimum = 4 * MIB,
      .maximum = INT64_MAX,
-     .help = "cgroup version 2: from here on whoever asks for memory is slowed down"},
+     .help = "cgroup v2 only: memory use above which allocations are throttled"},
     {.name = "swap-reads",
      .type = PARAM_RATE,
      .minimum = 1,
      .maximum = 1000000,
-     .help = "reads that each disk with swap does for it, as a slow disk would; when not given, as "
-             "many as it can"},
+     .help = "limit on reads from each swap disk, to model a slow disk; default unlimited"},
     {0},
 };
 
@@ -58,7 +57,8 @@ static enum status validate(const json_t *values, struct error *err)
     int64_t high = json_number(values, "high", 0);
 
     if (high > json_number(values, "memory", 0))
-        return error_set(err, STATUS_INVALID, "high is more than memory, and would never be felt");
+        return error_set(err, STATUS_INVALID,
+                         "high is greater than memory and would have no effect");
     return STATUS_OK;
 }
 
@@ -95,8 +95,8 @@ static enum status supported(const struct fault_context *context, const json_t *
     if (status != STATUS_OK || cgroup_version() == CGROUP_V2 ||
         json_object_get(values, "high") == NULL)
         return status;
-    error_set(err, STATUS_UNSUPPORTED, "control groups of version 1 have no \"high\"");
-    error_hint(err, "Leave it out, or boot with systemd.unified_cgroup_hierarchy=1.");
+    error_set(err, STATUS_UNSUPPORTED, "cgroup v1 does not support \"high\"");
+    error_hint(err, "Omit high, or boot with systemd.unified_cgroup_hierarchy=1.");
     return STATUS_UNSUPPORTED;
 }
 
@@ -146,13 +146,13 @@ static enum status plan_v1(struct plan *plan, struct error *err)
         return STATUS_OK;
     enum status status = limit_now(plan, both, &now, err);
     if (status == STATUS_NOT_FOUND) {
-        error_set(err, STATUS_UNSUPPORTED, "this kernel does not limit swap");
-        error_hint(err, "Boot with swapaccount=1, or leave swap out.");
+        error_set(err, STATUS_UNSUPPORTED, "this kernel cannot limit swap");
+        error_hint(err, "Boot with swapaccount=1, or omit swap.");
         return STATUS_UNSUPPORTED;
     }
     if (status == STATUS_OK && plan->memory + plan->swap > now)
         return error_set(err, STATUS_REFUSED,
-                         "memory and swap together are more than PostgreSQL may have now");
+                         "memory plus swap exceeds PostgreSQL's current limit");
     if (status == STATUS_OK)
         add(plan, both, plan->memory + plan->swap);
     return status;
@@ -194,7 +194,7 @@ static enum status make_plan(struct plan *plan, struct error *err)
     if (status != STATUS_OK)
         return status;
     if (plan->memory >= plan->before.limit_bytes)
-        return error_set(err, STATUS_REFUSED, "memory: %s is no tighter than the limit of now, %s",
+        return error_set(err, STATUS_REFUSED, "memory: %s is not below the current limit of %s",
                          units_size_text(plan->memory, wanted, sizeof wanted),
                          units_size_text(plan->before.limit_bytes, now, sizeof now));
     return cgroup_version() == CGROUP_V1 ? plan_v1(plan, err) : plan_v2(plan, err);
@@ -257,8 +257,9 @@ static enum status inject(const struct fault_context *context, const json_t *rec
     if (status == STATUS_OK)
         status = shrink(json_object_get(record, "limits"), context->deadline_ns, &cause);
     if (status != STATUS_OK && cause.errnum == EBUSY) {
-        error_set(err, STATUS_FAILED, "PostgreSQL does not shrink that far: %s", cause.message);
-        error_hint(err, "Choose more memory, or give the node swap.");
+        error_set(err, STATUS_FAILED, "could not reduce PostgreSQL's memory to the limit: %s",
+                  cause.message);
+        error_hint(err, "Choose a higher limit, or add swap to the node.");
         return STATUS_FAILED;
     }
     if (status != STATUS_OK && err != NULL)
@@ -315,7 +316,7 @@ static void describe_reads(const json_t *record, const struct disk_use *use,
     json_object_set_new(observation->numbers, "reads", json_integer(use->done));
     json_object_set_new(observation->numbers, "reads_allowed", json_integer(use->allowed));
     snprintf(observation->text + length, sizeof observation->text - length,
-             "; the disk of its swap did %" PRId64 " of %" PRId64 " reads", use->done,
+             "; its swap disk did %" PRId64 " of %" PRId64 " allowed reads", use->done,
              use->allowed);
     if (disk_use_is_throttled(use))
         return;
@@ -343,14 +344,14 @@ static void describe(const json_t *record, const struct cgroup_memory *now, bool
                   "refused", refused, "slowed_down", slowed, "oom_kills", kills);
 
     if (high >= 0)
-        snprintf(slowed_text, sizeof slowed_text, ", slowed down %" PRId64 " times", slowed);
+        snprintf(slowed_text, sizeof slowed_text, ", throttled %" PRId64 " times", slowed);
     observation_set(observation, whole && felt ? EFFECT_ACTIVE : EFFECT_PARTIAL, numbers,
-                    "PostgreSQL has %" PRId64 " of %" PRId64 " MiB in memory, before %" PRId64
-                    ", and %" PRId64 " in swap; refused %" PRId64 " times%s, %" PRId64
-                    " killed for memory%s",
+                    "PostgreSQL uses %" PRId64 " of %" PRId64 " MiB of memory (%" PRId64
+                    " before) and %" PRId64 " MiB of swap; limit hit %" PRId64 " times%s, %" PRId64
+                    " OOM kills%s",
                     now->usage_bytes / MIB, limit / MIB, usage_before / MIB,
                     now->swap_bytes > 0 ? now->swap_bytes / MIB : 0, refused, slowed_text, kills,
-                    felt ? "" : ": it did not need more");
+                    felt ? "" : ": it did not reach the limit");
 }
 
 static enum status observe(const struct fault_context *context, const json_t *record,
@@ -376,20 +377,20 @@ static enum status observe(const struct fault_context *context, const json_t *re
             describe_reads(record, &use, ret_observation);
     } else
         observation_set(ret_observation, EFFECT_ABSENT, json_pack("{s:b}", "over", seen.gone),
-                        seen.gone ? "PostgreSQL's control group is gone"
-                                  : "PostgreSQL has the limits that it had before");
+                        seen.gone ? "PostgreSQL's cgroup no longer exists"
+                                  : "PostgreSQL has its previous memory limits");
     return STATUS_OK;
 }
 
 const struct fault fault_memory_limit = {
     .abi = FAULT_ABI,
     .name = "memory.limit",
-    .summary = "PostgreSQL may have less memory: the limits of its control group become tighter",
+    .summary = "lower the memory limits of PostgreSQL's cgroup",
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
-    .loses = "nothing by itself; when PostgreSQL needs more than it gets, the kernel kills one of "
-             "its processes, and all sessions end",
+    .loses = "nothing directly; if PostgreSQL needs more than the limit, the OOM killer kills one "
+             "of its processes and all sessions end",
     .excludes = "memory",
     .params = params,
     .example = {.target = "n3", .with = "memory=16MiB", .hold_ms = 3000},

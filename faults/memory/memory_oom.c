@@ -41,11 +41,11 @@ static const struct param params[] = {
      .required = true,
      .choices = "postmaster|backend|checkpointer|walwriter|walsender|walreceiver|startup|archiver|"
                 "archive-command|named",
-     .help = "whom the kernel kills: the oldest of that kind; archive-command: what the archiver "
-             "has called just now; named: one outside of PostgreSQL"},
+     .help = "process to kill, the oldest of its kind; archive-command: the command that the "
+             "archiver is running; named: a process outside PostgreSQL"},
     {.name = "name",
      .type = PARAM_STRING,
-     .help = "with named: its name as ps -o comm shows it, for instance that of an HA agent"},
+     .help = "with named: the process name as ps -o comm shows it, such as that of an HA manager"},
     {0},
 };
 
@@ -59,8 +59,8 @@ static enum status validate(const json_t *values, struct error *err)
     if (is_named(values) == (json_text(values, "name", NULL) != NULL))
         return STATUS_OK;
     return error_set(err, STATUS_INVALID,
-                     is_named(values) ? "process: named needs a name"
-                                      : "name: only together with process: named");
+                     is_named(values) ? "process: named requires the parameter name"
+                                      : "name requires process: named");
 }
 
 /* --- the chosen process ---------------------------------------------------------------------- */
@@ -95,8 +95,8 @@ static enum status find_named(const char *wanted, struct process_id *ret_id, str
             oldest = id;
     }
     if (oldest.pid == 0) {
-        error_set(err, STATUS_NOT_FOUND, "no process is called \"%s\"", wanted);
-        error_hint(err, "Its name is what ps -o comm shows, 15 characters at most.");
+        error_set(err, STATUS_NOT_FOUND, "no process is named \"%s\"", wanted);
+        error_hint(err, "Use the name that ps -o comm shows, which has at most 15 characters.");
         return STATUS_NOT_FOUND;
     }
     *ret_id = oldest;
@@ -135,9 +135,9 @@ static enum status kills_one(struct arena *arena, const char *group, struct erro
     if (status != STATUS_OK ||
         (first ? strstr(text, "oom_kill_disable 1") == NULL : text[0] == '0'))
         return status;
-    error_set(err, STATUS_UNSUPPORTED, "control group %s %s", group,
-              first ? "has no OOM killer: its processes would hang"
-                    : "is killed as a whole when it has no memory left");
+    error_set(err, STATUS_UNSUPPORTED, "cgroup %s %s", group,
+              first ? "has the OOM killer disabled, so its processes would hang"
+                    : "is killed as a whole when it runs out of memory");
     error_hint(err, "%s",
                first ? "Write 0 to its memory.oom_control."
                      : "Set OOMPolicy=continue in its systemd unit, or 0 in memory.oom.group.");
@@ -160,7 +160,7 @@ static enum status children_have_own_scores(struct arena *arena, pid_t postmaste
     free(variable);
     if (found)
         return STATUS_OK;
-    error_set(err, STATUS_UNSUPPORTED, "children of this postmaster inherit its OOM score");
+    error_set(err, STATUS_UNSUPPORTED, "child processes inherit the postmaster's OOM score");
     error_hint(err, "Start PostgreSQL with PG_OOM_ADJUST_FILE=/proc/self/oom_score_adj and "
                     "PG_OOM_ADJUST_VALUE=0 in its environment.");
     return STATUS_UNSUPPORTED;
@@ -235,7 +235,7 @@ static enum status record_limits(struct arena *arena, const char *group, json_t 
     json_object_set_new(record, "total_bytes", json_integer(memory + swap));
     json_object_set_new(record, "oom_kills", json_integer(now.oom_kills));
     if (status == STATUS_NOT_FOUND) {
-        error_set(err, STATUS_UNSUPPORTED, "this kernel does not limit the swap of a group");
+        error_set(err, STATUS_UNSUPPORTED, "this kernel cannot limit the swap of a cgroup");
         error_hint(err, "Boot with swapaccount=1.");
         return STATUS_UNSUPPORTED;
     }
@@ -353,7 +353,8 @@ static enum status await_kill(const json_t *record, int64_t deadline_ns, struct 
             if (burden_look(burden, board, NULL) != STATUS_OK)
                 board[OOM_HOG_HELD_BYTES] = 0;
             return error_set(err, STATUS_TIMEOUT,
-                             "the group still has memory after %" PRId64 " MiB more were taken",
+                             "the cgroup did not run out of memory after %" PRId64
+                             " MiB were allocated",
                              board[OOM_HOG_HELD_BYTES] / MIB);
         }
         poll(NULL, 0, PACE_MS);
@@ -426,9 +427,9 @@ static enum status inject(const struct fault_context *context, const json_t *rec
 
 static const char *reaction_text(const struct reaction *reaction)
 {
-    return reaction->postmaster_gone ? "the postmaster is gone"
-           : reaction->recovering    ? "PostgreSQL ended all sessions and recovers"
-                                     : "PostgreSQL runs on";
+    return reaction->postmaster_gone ? "the postmaster has exited"
+           : reaction->recovering    ? "PostgreSQL ended all sessions and is recovering"
+                                     : "PostgreSQL is still running";
 }
 
 /* The first was the chosen one, and any other the hog. */
@@ -454,20 +455,20 @@ static void describe(const json_t *record, const struct oom_kill *kills, size_t 
                                 reaction->postmaster_gone || reaction->recovering);
 
     if (count == 0)
-        observation_set(observation, EFFECT_ABSENT, numbers, "the kernel killed nobody for memory");
+        observation_set(observation, EFFECT_ABSENT, numbers, "the OOM killer killed no process");
     else if (is_as_chosen(kills, count, &wrong) && !process_alive(chosen_of(record)))
-        observation_set(observation, EFFECT_ACTIVE, numbers,
-                        "the kernel killed %s for memory%s; %s", chosen,
-                        count > 1 ? ", then the hog" : "", reaction_text(reaction));
+        observation_set(observation, EFFECT_ACTIVE, numbers, "the OOM killer killed %s%s; %s",
+                        chosen, count > 1 ? ", then the fault's helper process" : "",
+                        reaction_text(reaction));
     else if (wrong != NULL)
         observation_set(observation, EFFECT_PARTIAL, numbers,
-                        "the kernel killed %s (process %d of the host, score %d) for memory, and "
-                        "not only %s; %s",
+                        "the OOM killer killed %s (host pid %d, score %d), but the only intended "
+                        "victim was %s; %s",
                         wrong->task, (int) wrong->host_pid, wrong->score, chosen,
                         reaction_text(reaction));
     else
         observation_set(observation, EFFECT_PARTIAL, numbers,
-                        "the kernel killed %s for memory, and it still runs", chosen);
+                        "the OOM killer chose %s, but the process is still running", chosen);
 }
 
 static enum status observe(const struct fault_context *context, const json_t *record,
@@ -484,7 +485,7 @@ static enum status observe(const struct fault_context *context, const json_t *re
 
     (void) context;
     if (status == STATUS_OK && query.group == NULL)
-        return error_set(err, STATUS_INVALID, "record: no group");
+        return error_set(err, STATUS_INVALID, "record: no cgroup");
     if (status == STATUS_OK)
         status = oom_log_read(arena, &query, &kills, &count, err);
     if (status == STATUS_OK)
@@ -509,12 +510,13 @@ static enum fault_failure failure(const json_t *values)
 const struct fault fault_memory_oom = {
     .abi = FAULT_ABI,
     .name = "memory.oom",
-    .summary = "PostgreSQL's control group runs out of memory, and the kernel kills the process "
-               "that was chosen",
+    .summary =
+        "exhaust the memory of PostgreSQL's cgroup so that the OOM killer kills a chosen process",
     .executor = EXECUTE_NODE,
     .holds = false,
     .reversible = false,
-    .restores = "restart, by PostgreSQL itself after the death of a child, else by the HA manager",
+    .restores =
+        "restart: by PostgreSQL itself if a child process died, otherwise by the HA manager",
     .loses = "sessions and transactions in flight; with synchronous_commit = off also the last "
              "acknowledged commits",
     .excludes = "memory",

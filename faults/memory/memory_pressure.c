@@ -36,35 +36,34 @@ enum {
 static const struct param params[] = {
     {.name = "swap-in",
      .type = PARAM_THROUGHPUT,
-     .help = "memory of PostgreSQL's group that comes back from swap"},
+     .help = "set point: swap-in rate of PostgreSQL's cgroup"},
     {.name = "usage",
      .type = PARAM_STRING,
-     .help = "memory in use in PostgreSQL's group, without page cache: a percentage of its limit, "
-             "or a size"},
+     .help = "set point: memory use of PostgreSQL's cgroup without page cache, as a percentage of "
+             "its limit or a size"},
     {.name = "psi-some",
      .type = PARAM_PERCENTAGE,
      .minimum = 1,
      .maximum = 90,
-     .help = "of the time some task in PostgreSQL's group waits for memory"},
+     .help = "set point: share of time in which some task in PostgreSQL's cgroup waits for memory"},
     {.name = "psi-full",
      .type = PARAM_PERCENTAGE,
      .minimum = 1,
      .maximum = 90,
-     .help = "of the time all tasks in PostgreSQL's group wait for memory"},
-    {.name = "available",
-     .type = PARAM_SIZE,
-     .help = "of the whole host: MemAvailable falls to this"},
+     .help = "set point: share of time in which all tasks in PostgreSQL's cgroup wait for memory"},
+    {.name = "available", .type = PARAM_SIZE, .help = "set point: MemAvailable of the whole host"},
     {.name = "host-swap-in",
      .type = PARAM_THROUGHPUT,
-     .help = "of the whole host: memory that comes back from swap"},
+     .help = "set point: swap-in rate of the whole host"},
     {.name = "until",
      .type = PARAM_CHOICE,
      .choices = "oom",
-     .help = "no set point: memory is taken until the OOM killer strikes in PostgreSQL's group"},
+     .help = "instead of a set point: allocate memory until the OOM killer acts in PostgreSQL's "
+             "cgroup"},
     {.name = "ramp",
      .type = PARAM_DURATION,
      .fallback = "10s",
-     .help = "from what the load does itself to the set point"},
+     .help = "time to move from the initial value to the set point"},
     {0},
 };
 
@@ -139,8 +138,8 @@ static enum status validate(const json_t *values, struct error *err)
     if (count == 1)
         return usage == NULL ? STATUS_OK : read_usage(usage, INT64_MAX, &ignored, err);
     return error_set(err, STATUS_INVALID,
-                     "%zu set points are given: exactly one of swap-in, usage, psi-some, psi-full, "
-                     "available, host-swap-in and until is needed",
+                     "%zu set points are given, but exactly one of swap-in, usage, psi-some, "
+                     "psi-full, available, host-swap-in and until is required",
                      count);
 }
 
@@ -175,10 +174,10 @@ static enum status needs_limit(const struct fault_context *context,
 {
     if (limits->memory_bytes != INT64_MAX)
         return STATUS_OK;
-    error_set(err, STATUS_UNSUPPORTED,
-              "PostgreSQL's control group on %s has no memory limit: only the whole host could be "
-              "pressed",
-              context->node);
+    error_set(
+        err, STATUS_UNSUPPORTED,
+        "PostgreSQL's cgroup on %s has no memory limit, so pressure would affect the whole host",
+        context->node);
     error_hint(err, "Set a limit (systemd: MemoryMax=, lab: memory:), or use available.");
     return STATUS_UNSUPPORTED;
 }
@@ -190,10 +189,10 @@ static enum status needs_own_limit(const struct fault_context *context,
     if (limits->own_bytes <= limits->memory_bytes)
         return STATUS_OK;
     error_set(err, STATUS_UNSUPPORTED,
-              "the memory limit of PostgreSQL on %s is that of a group above its own: the OOM "
-              "killer could take others in it",
+              "the memory limit of PostgreSQL on %s belongs to a parent cgroup, so the OOM killer "
+              "could kill other processes in it",
               context->node);
-    error_hint(err, "Set a tighter one for PostgreSQL alone (systemd: MemoryMax= of its unit).");
+    error_hint(err, "Set a lower limit for PostgreSQL alone (systemd: MemoryMax= of its unit).");
     return STATUS_UNSUPPORTED;
 }
 
@@ -202,10 +201,10 @@ static enum status needs_swap(const struct fault_context *context, const struct 
 {
     if (point->law != PRESSURE_FLOW || limits->swap_bytes > 0)
         return STATUS_OK;
-    error_set(err, STATUS_UNSUPPORTED, "there is no free swap for PostgreSQL's control group on %s",
-              context->node);
-    error_hint(err, "Turn swap on (swapon), and let the group use it (systemd: MemorySwapMax=, "
-                    "lab: swap:).");
+    error_set(err, STATUS_UNSUPPORTED, "PostgreSQL's cgroup on %s has no free swap", context->node);
+    error_hint(
+        err,
+        "Enable swap (swapon), and let the cgroup use it (systemd: MemorySwapMax=, lab: swap:).");
     return STATUS_UNSUPPORTED;
 }
 
@@ -338,9 +337,10 @@ static enum status check_base(const struct fault_context *context, const struct 
 
     if (point->measure == MEASURE_OOM_KILLS || base < target)
         return STATUS_OK;
-    error_set(err, STATUS_REFUSED, "%s is at %s on %s without any fault, and the set point is %s",
-              point->name, words(point, base, own), context->node, words(point, target, wanted));
-    error_hint(err, "Choose a set point beyond it, or less load.");
+    error_set(err, STATUS_REFUSED,
+              "%s is already %s on %s without the fault, and the set point is %s", point->name,
+              words(point, base, own), context->node, words(point, target, wanted));
+    error_hint(err, "Choose a set point beyond the current value, or reduce the load.");
     return STATUS_REFUSED;
 }
 
@@ -382,11 +382,11 @@ static enum status check_neighbours(const struct fault_context *context,
     if (status != STATUS_OK || goal->room_bytes < above_bytes)
         return status;
     error_set(err, STATUS_REFUSED,
-              "PostgreSQL may use %s more, and %s or a group above its own has only %s left: the "
-              "OOM killer could take others",
+              "PostgreSQL may use %s more, but %s or a parent cgroup has only %s left, so the OOM "
+              "killer could kill other processes",
               words(point, (double) goal->room_bytes, room), context->node,
               words(point, (double) above_bytes, above));
-    error_hint(err, "Set a tighter limit for PostgreSQL alone (systemd: MemoryMax= of its unit).");
+    error_hint(err, "Set a lower limit for PostgreSQL alone (systemd: MemoryMax= of its unit).");
     return STATUS_REFUSED;
 }
 
@@ -516,8 +516,8 @@ static enum status observe_set_point(const struct pressure *pressure, const int6
                     json_pack("{s:f, s:f, s:f, s:I}", "value", fabs(value), "set_point",
                               fabs(goal->target), "base", fabs(goal->base), "held_bytes",
                               (json_int_t) held_bytes),
-                    "%s %s%s, set point %s; the fault holds %.0f MiB", pressure->point->name,
-                    words(pressure->point, value, seen), over,
+                    "%s %s%s, set point %s; the fault has allocated %.0f MiB",
+                    pressure->point->name, words(pressure->point, value, seen), over,
                     words(pressure->point, goal->target, wanted), (double) held_bytes / 0x1p20);
     return STATUS_OK;
 }
@@ -538,8 +538,8 @@ static enum status name_killed(const struct pressure *pressure, struct buffer *n
     for (size_t i = 0; i < count; i++) {
         struct buffer *list = kills[i].outside ? others : names;
         *ret_own += !kills[i].outside;
-        buffer_printf(list, "%s%s (pid %d of the host)", list->length > 0 ? ", " : "",
-                      kills[i].task, (int) kills[i].host_pid);
+        buffer_printf(list, "%s%s (host pid %d)", list->length > 0 ? ", " : "", kills[i].task,
+                      (int) kills[i].host_pid);
     }
     return status;
 }
@@ -549,7 +549,7 @@ static const char *server_after(const struct fault_context *context)
 {
     if (context->data_directory == NULL)
         return "";
-    return pg_postmaster(context->data_directory) != 0 ? "; the postmaster lives"
+    return pg_postmaster(context->data_directory) != 0 ? "; the postmaster is running"
                                                        : "; PostgreSQL is down";
 }
 
@@ -571,17 +571,18 @@ static enum status observe_kills(const struct fault_context *context,
     json_t *numbers =
         json_pack("{s:i, s:I}", "kills", struck, "held_bytes", (json_int_t) held_bytes);
     if (struck > 0)
-        observation_set(ret_observation, EFFECT_ACTIVE, numbers, "the OOM killer took %s%s%s%s",
-                        names.length > 0 ? buffer_text(&names) : "a process that no log names",
-                        server_after(context), others.length > 0 ? "; of other services " : "",
+        observation_set(ret_observation, EFFECT_ACTIVE, numbers, "the OOM killer killed %s%s%s%s",
+                        names.length > 0 ? buffer_text(&names)
+                                         : "a process that the kernel log does not name",
+                        server_after(context), others.length > 0 ? "; in other services: " : "",
                         buffer_text(&others));
     else if (others.length > 0)
         observation_set(ret_observation, EFFECT_PARTIAL, numbers,
-                        "the OOM killer took nobody of PostgreSQL, and of other services %s",
+                        "the OOM killer killed no PostgreSQL process; in other services: %s",
                         buffer_text(&others));
     else
         observation_set(ret_observation, EFFECT_PARTIAL, numbers,
-                        "nobody was killed yet; the fault holds %.0f MiB",
+                        "no process has been killed yet; the fault has allocated %.0f MiB",
                         (double) held_bytes / 0x1p20);
     return STATUS_OK;
 }
@@ -602,7 +603,8 @@ static enum status observe_end(const struct fault_context *context, const struct
         json_decref(ret_observation->numbers);
     }
     observation_set(ret_observation, EFFECT_ABSENT, json_pack("{s:b}", "over", over),
-                    "%sno process of the fault lives", over ? "PostgreSQL has ended, and " : "");
+                    "%sno helper process of the fault is running",
+                    over ? "PostgreSQL has exited, and " : "");
     return STATUS_OK;
 }
 
@@ -629,13 +631,12 @@ static enum status observe(const struct fault_context *context, const json_t *re
 const struct fault fault_memory_pressure = {
     .abi = FAULT_ABI,
     .name = "memory.pressure",
-    .summary = "memory is short for PostgreSQL, by a measure of the kernel that is held at a set "
-               "point",
+    .summary = "put PostgreSQL under memory pressure, keeping a kernel metric at a set point",
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
-    .loses = "nothing by itself; beyond the limit the OOM killer ends a process, and PostgreSQL "
-             "restarts",
+    .loses =
+        "nothing directly; above the limit the OOM killer kills a process and PostgreSQL restarts",
     .excludes = "memory",
     .params = params,
     .example = {.target = "n3", .with = "usage=80%", .hold_ms = 12000},

@@ -20,10 +20,10 @@ static enum status open_log(int *ret_fd, struct error *err)
         *ret_fd = take_fd(&fd);
         return STATUS_OK;
     }
-    error_set(err, STATUS_UNSUPPORTED, "the kernel's log /dev/kmsg cannot be read: %s",
+    error_set(err, STATUS_UNSUPPORTED, "could not read the kernel log /dev/kmsg: %s",
               strerror(errno));
-    error_hint(err, "It tells whom the OOM killer took. Run the agent as root with CAP_SYSLOG, and "
-                    "give a container /dev/kmsg.");
+    error_hint(err, "The log names the OOM killer's victim. Run the agent as root with CAP_SYSLOG; "
+                    "in a container, provide /dev/kmsg.");
     return STATUS_UNSUPPORTED;
 }
 

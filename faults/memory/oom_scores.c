@@ -25,9 +25,9 @@ static enum status open_score(struct process_id id, int flags, int *ret_fd, stru
     snprintf(path, sizeof path, "/proc/%d/oom_score_adj", (int) id.pid);
     OWNED_FD int fd = open(path, flags | O_CLOEXEC);
     if (!process_alive(id))
-        return error_set(err, STATUS_NOT_FOUND, "process %d is gone", (int) id.pid);
+        return error_set(err, STATUS_NOT_FOUND, "process %d has exited", (int) id.pid);
     if (fd < 0)
-        return error_system(err, "cannot open %s", path);
+        return error_system(err, "could not open %s", path);
     *ret_fd = take_fd(&fd);
     return STATUS_OK;
 }
@@ -41,7 +41,7 @@ static enum status read_score(struct process_id id, int *ret_score, struct error
     if (status != STATUS_OK)
         return status;
     if (read(fd, text, sizeof text - 1) <= 0)
-        return error_set(err, STATUS_NOT_FOUND, "process %d is gone", (int) id.pid);
+        return error_set(err, STATUS_NOT_FOUND, "process %d has exited", (int) id.pid);
     *ret_score = (int) strtol(text, NULL, 10);
     return STATUS_OK;
 }
@@ -58,10 +58,10 @@ static enum status write_score(struct process_id id, int score, struct error *er
     if (write(fd, text, (size_t) length) == length)
         return STATUS_OK;
     if (errno == ESRCH)
-        return error_set(err, STATUS_NOT_FOUND, "process %d is gone", (int) id.pid);
-    error_system(err, "setting the OOM score of process %d to %d", (int) id.pid, score);
+        return error_set(err, STATUS_NOT_FOUND, "process %d has exited", (int) id.pid);
+    error_system(err, "could not set the OOM score of process %d to %d", (int) id.pid, score);
     if (errno == EACCES)
-        error_hint(err, "Lowering it needs CAP_SYS_RESOURCE: give it to the agent.");
+        error_hint(err, "Give the agent CAP_SYS_RESOURCE, which is required to lower the score.");
     return STATUS_SYSTEM;
 }
 
@@ -124,7 +124,7 @@ static enum status write_listed(const json_t *scores, const char *which, struct 
     size_t i;
 
     if (json_array_size(listed) == 0)
-        return error_set(err, STATUS_INVALID, "record: no scores");
+        return error_set(err, STATUS_INVALID, "record: no OOM scores");
     json_array_foreach(listed, i, one)
     {
         status = write_score(process_id_from_json(one), (int) json_number(one, which, 0), err);

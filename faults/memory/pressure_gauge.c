@@ -21,7 +21,7 @@ static enum status read_text(int file, char text[TEXT_SIZE], struct error *err)
     ssize_t length = pread(file, text, TEXT_SIZE - 1, 0);
 
     if (length < 0)
-        return error_system(err, "reading a counter of the kernel");
+        return error_system(err, "could not read a kernel counter");
     text[length] = '\0';
     return STATUS_OK;
 }
@@ -92,13 +92,13 @@ static enum status not_counted(enum pressure_measure measure, const struct press
 {
     bool stall = is_stall(measure);
 
-    error_set(err, STATUS_UNSUPPORTED, "the kernel does not tell the %s of control group %s",
+    error_set(err, STATUS_UNSUPPORTED, "the kernel does not report the %s of cgroup %s",
               stall ? "memory pressure" : "swap and usage",
               stall ? group->pressure : group->memory);
     error_hint(err, "%s",
-               stall ? "Boot with psi=1, and mount cgroup2 on /sys/fs/cgroup/unified beside "
-                       "version 1, with PostgreSQL in a group there."
-                     : "It needs Linux 5.9 or later and the memory controller.");
+               stall ? "Boot with psi=1. With cgroup v1, also mount cgroup2 on "
+                       "/sys/fs/cgroup/unified and put PostgreSQL in a cgroup there."
+                     : "Use Linux 5.9 or later with the memory controller.");
     return STATUS_UNSUPPORTED;
 }
 
@@ -158,7 +158,7 @@ static enum status subtract_cache(const struct pressure_gauge *gauge, const char
 
     if (status == STATUS_OK && !find_number(stat, "total_shmem", &shared) &&
         !find_number(stat, "shmem", &shared))
-        status = error_set(err, STATUS_UNSUPPORTED, "shared memory is not counted");
+        status = error_set(err, STATUS_UNSUPPORTED, "the kernel does not report shared memory");
     if (status == STATUS_OK)
         *ret_value = strtod(text, NULL) - cache + shared;
     return status;
@@ -173,7 +173,9 @@ static enum status subtract_own(const struct pressure_gauge *gauge, double all, 
     enum status status = read_text(gauge->files[1], text, err);
 
     if (status == STATUS_OK && !find_stall(text, "some", &own))
-        status = error_set(err, STATUS_UNSUPPORTED, "the fault's own waiting is not counted");
+        status = error_set(
+            err, STATUS_UNSUPPORTED,
+            "the kernel does not report the memory stall time of the fault's helper process");
     if (status == STATUS_OK)
         *ret_value = all - own;
     return status;
@@ -190,7 +192,7 @@ enum status pressure_gauge_read(const struct pressure_gauge *gauge, double *ret_
         return status;
     bool stall = is_stall(gauge->measure);
     if (!(stall ? find_stall(text, gauge->word, &value) : find_number(text, gauge->word, &value)))
-        return error_set(err, STATUS_UNSUPPORTED, "this kernel does not count %s", gauge->word);
+        return error_set(err, STATUS_UNSUPPORTED, "this kernel does not report %s", gauge->word);
     if (gauge->measure == MEASURE_USAGE)
         return subtract_cache(gauge, text, value, ret_value, err);
     if (stall && gauge->files[1] >= 0)
@@ -245,8 +247,7 @@ static enum status limits_first(struct arena *arena, const char *group,
     enum status status = cgroup_get(arena, "memory", group, "memory.stat", &text, err);
 
     if (status == STATUS_OK && !find_number(text, "hierarchical_memory_limit", &memory))
-        status =
-            error_set(err, STATUS_UNSUPPORTED, "control group %s does not tell its limit", group);
+        status = error_set(err, STATUS_UNSUPPORTED, "cgroup %s does not report its limit", group);
     if (status != STATUS_OK)
         return status;
     limits->memory_bytes = as_limit(memory);

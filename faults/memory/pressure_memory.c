@@ -19,15 +19,17 @@ enum status pressure_memory_open(struct pressure_memory *memory, enum pressure_k
         .kind = kind, .file = -1, .most = most_bytes / LOCK_STEP * LOCK_STEP};
     if (kind == PRESSURE_NOBODYS) {
         memory->file = (int) syscall(SYS_memfd_create, "ordeal-pressure", 1U /* MFD_CLOEXEC */);
-        return memory->file >= 0 ? STATUS_OK : error_system(err, "making a file in memory");
+        return memory->file >= 0 ? STATUS_OK
+                                 : error_system(err, "could not create an in-memory file");
     }
     void *start = mmap(NULL, (size_t) memory->most, PROT_READ | PROT_WRITE,
                        MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     if (start == MAP_FAILED)
-        return error_system(err, "reserving %lld bytes of addresses", (long long) most_bytes);
+        return error_system(err, "could not reserve %lld bytes of address space",
+                            (long long) most_bytes);
     /* a huge page would come and go as a whole */
     if (madvise(start, (size_t) memory->most, MADV_NOHUGEPAGE) != 0 && errno != EINVAL)
-        return error_system(err, "asking for small pages");
+        return error_system(err, "could not disable huge pages");
     memory->start = start;
     return STATUS_OK;
 }

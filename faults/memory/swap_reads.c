@@ -64,9 +64,9 @@ static enum status find_disks(const char *sysfs, json_t *disks, struct error *er
     if (status != STATUS_OK || json_object_size(disks) > 0)
         return status;
     error_set(err, STATUS_UNSUPPORTED,
-              count > 1 ? "swap lies on no disk whose reads can be limited" : "there is no swap");
-    error_hint(err, "Give the node a swap partition, or a file on ext4 or XFS, or leave swap-reads "
-                    "out.");
+              count > 1 ? "swap is not on a disk whose reads can be limited"
+                        : "this node has no swap");
+    error_hint(err, "Add a swap partition or a swap file on ext4 or XFS, or omit swap-reads.");
     return STATUS_UNSUPPORTED;
 }
 

@@ -65,10 +65,10 @@ static enum status list_objects(const char *const *argv, int64_t deadline_ns, js
     if (status == STATUS_OK)
         status = json_parse_text(buffer_text(&result.output), result.output.length, &whole, err);
     if (status != STATUS_OK)
-        return error_context(err, "listing nftables");
+        return error_context(err, "could not list the nftables ruleset");
     json_t *objects = json_object_get(whole, "nftables");
     if (!json_is_array(objects))
-        return error_set(err, STATUS_PROTOCOL, "nft -j gives no array \"nftables\"");
+        return error_set(err, STATUS_PROTOCOL, "the output of nft -j has no array \"nftables\"");
     *ret_objects = json_incref(objects);
     return STATUS_OK;
 }

@@ -43,12 +43,12 @@ static enum status prepare(const struct fault_context *context, const json_t *va
 const struct fault fault_node_isolate = {
     .abi = FAULT_ABI,
     .name = "node.isolate",
-    .summary = "a node lives, sees nobody, and is seen by nobody",
+    .summary = "cut a running node off from the whole network",
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
-    .loses = "nothing by itself; a primary that is isolated may go on acknowledging to sessions on "
-             "the node itself what its synchronous setting does not wait for",
+    .loses = "nothing directly; an isolated primary may keep acknowledging commits of local "
+             "sessions that do not wait for a synchronous standby",
     .excludes = "network",
     .params = params,
     .example = {.target = "n3", .hold_ms = 3000},

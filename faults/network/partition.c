@@ -65,7 +65,7 @@ static enum status read_peers(struct arena *arena, const json_t *list, struct pa
                                     : json_flag(item, "dcs_host", false) ? PEER_DCS_HOST
                                                                          : PEER_NODE};
         if (tcp_address_family(peer.address) == 0)
-            return error_set(err, STATUS_INVALID, "node %s: not an address in numbers: \"%s\"",
+            return error_set(err, STATUS_INVALID, "node %s: not a numeric IP address: \"%s\"",
                              peer.name, peer.address);
         partition->peers[partition->count++] = peer;
         partition->dcs_hosts += peer.kind == PEER_DCS_HOST;
@@ -100,10 +100,10 @@ static enum status read_record(struct arena *arena, const json_t *record,
         .dcs_link = json_object_get(record, "dcs_link"),
     };
     if (!is_table_name(partition->table))
-        return error_set(err, STATUS_INVALID, "record: \"%s\" is no table of Ordeal's",
+        return error_set(err, STATUS_INVALID, "record: \"%s\" is not one of Ordeal's tables",
                          partition->table);
     if (tcp_address_family(partition->control_address) == 0 || partition->control_port <= 0)
-        return error_set(err, STATUS_INVALID, "record: no control connection to be exempted");
+        return error_set(err, STATUS_INVALID, "record: no control connection to exempt");
     return read_peers(arena, json_object_get(record, "peers"), partition, err);
 }
 
@@ -294,7 +294,7 @@ static enum status add_peers(const struct fault_context *context,
                                                "127.0.0.1", "local", true));
     if (status != STATUS_OK || json_array_size(peers) > 0)
         return status;
-    return error_set(err, STATUS_INVALID, "peers: no node but %s itself", context->node);
+    return error_set(err, STATUS_INVALID, "peers: the only peer is %s itself", context->node);
 }
 
 enum status partition_record(const struct fault_context *context,
@@ -304,8 +304,9 @@ enum status partition_record(const struct fault_context *context,
     char table[NFT_TABLE_SIZE];
 
     if (context->control_address == NULL) {
-        error_set(err, STATUS_UNSUPPORTED, "the control connection's address is not known");
-        error_hint(err, "Without it the connection cannot be exempted. Connect over TCP.");
+        error_set(err, STATUS_UNSUPPORTED, "the address of the control connection is unknown");
+        error_hint(
+            err, "Connect to the agent over TCP, so that the control connection can be exempted.");
         return STATUS_UNSUPPORTED;
     }
     if (order->dcs_only && context->ha.dcs_port <= 0) {
@@ -349,8 +350,8 @@ enum status partition_check(const struct fault_context *context, const json_t *r
         return status;
     if (nft_check(buffer_text(&script), context->deadline_ns, err) == STATUS_OK)
         return STATUS_OK;
-    error_context(err, "this kernel does not take the ruleset");
-    error_hint(err, "It needs nf_tables with the family inet, counters and reject.");
+    error_context(err, "this kernel rejects the ruleset");
+    error_hint(err, "The kernel needs nf_tables with the inet family, counters and reject.");
     if (err != NULL)
         err->code = STATUS_UNSUPPORTED;
     return STATUS_UNSUPPORTED;
@@ -423,7 +424,8 @@ enum status partition_undo(const struct fault_context *context, const json_t *re
     const char *table = json_text(record, "table", "");
 
     if (!is_table_name(table))
-        return error_set(err, STATUS_INVALID, "record: \"%s\" is no table of Ordeal's", table);
+        return error_set(err, STATUS_INVALID, "record: \"%s\" is not one of Ordeal's tables",
+                         table);
     nft_write_removal(table, &script);
     enum status status = nft_apply(buffer_text(&script), context->deadline_ns, err);
     KILL_POINT("inside-undo");
@@ -493,7 +495,7 @@ static bool cuts_nothing(const struct partition *partition, struct observation *
     if (partition->port == 0 || partition->served_here || partition->served_there)
         return false;
     observation_set(observation, EFFECT_ABSENT, NULL,
-                    "the rule matches nothing: port %d is served neither by %s nor by a peer",
+                    "the rule would match nothing: port %d is served neither by %s nor by a peer",
                     partition->port, partition->node);
     return true;
 }
@@ -503,7 +505,7 @@ static const char *scope_of(const struct partition *partition)
     if (partition->everybody || partition->dcs_link != NULL)
         return "";
     if (partition->any_dcs)
-        return "; of hosts outside the topology only the DCS port is cut";
+        return "; for hosts outside the topology only the DCS port is cut";
     return partition->dcs_hosts > 0
                ? "; hosts outside the topology are not cut, except its DCS hosts"
                : "; hosts outside the topology are not cut";
@@ -544,7 +546,7 @@ enum status partition_observe(const struct fault_context *context, const json_t 
     if (status == STATUS_OK)
         status = nft_list(partition.table, context->deadline_ns, &before, err);
     if (status == STATUS_NOT_FOUND) {
-        observation_set(ret_observation, EFFECT_ABSENT, NULL, "there is no table inet %s",
+        observation_set(ret_observation, EFFECT_ABSENT, NULL, "table inet %s does not exist",
                         partition.table);
         return STATUS_OK;
     }
@@ -625,7 +627,8 @@ enum status partition_witness(const struct fault_context *context, const json_t 
     if (is_peer(&partition, context->node) && port > 0)
         return call_target(&partition, port, context->node, ret_observation, err);
     observation_set(ret_observation, EFFECT_UNKNOWN, NULL,
-                    "%s cannot tell: it is no peer of %s, or has no port to call", context->node,
-                    partition.node);
+                    "%s cannot observe the partition: it is not a peer of %s, or there is no port "
+                    "to connect to",
+                    context->node, partition.node);
     return STATUS_OK;
 }

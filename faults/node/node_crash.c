@@ -15,11 +15,11 @@ static enum status prepare(const struct fault_context *context, const json_t *va
 const struct fault fault_node_crash = {
     .abi = FAULT_ABI,
     .name = "node.crash",
-    .summary = "everything on a node ends at once, through the topology's power driver",
+    .summary = "power off a node abruptly through the topology's power driver",
     .executor = EXECUTE_POWER,
     .holds = true,
     .reversible = false,
-    .restores = "power on, then rejoin through the HA layer",
+    .restores = "power on, then rejoin through the HA manager",
     .loses = "all sessions of the node and their transactions in flight",
     .excludes = "power",
     .params = power_off_params,

@@ -59,7 +59,7 @@ static const struct maker *maker_of(const json_t *record)
 static enum status refuse_boot(const json_t *record, const char *what, const char *remedy,
                                struct error *err)
 {
-    error_set(err, STATUS_UNSUPPORTED, "/etc/fstab names volume %s, %s, %s",
+    error_set(err, STATUS_UNSUPPORTED, "/etc/fstab lists volume %s (%s) %s",
               json_text(record, "volume", ""), json_text(record, "path", ""), what);
     error_hint(err, "%s", remedy);
     return STATUS_UNSUPPORTED;
@@ -83,11 +83,11 @@ static enum status check_boot(const json_t *record, const char *uuid, struct err
     if (table != NULL)
         endmntent(table);
     if (by_uuid)
-        return refuse_boot(record, "by its UUID, which a new file system has not",
-                           "Name it there by its device (/dev/disk/by-id/...) or by LABEL=.", err);
+        return refuse_boot(record, "by its UUID, which changes with a new file system",
+                           "List it by its device (/dev/disk/by-id/...) or by LABEL=.", err);
     return !waits ? STATUS_OK
-                  : refuse_boot(record, "without the option nofail: a boot would wait for it",
-                                "Add nofail, as for every disk that may be gone.", err);
+                  : refuse_boot(record, "without the option nofail, so a boot would wait for it",
+                                "Add nofail, as for any disk that may be missing.", err);
 }
 
 /* Whose the folder at its top is: whoever set the node up saw to that. */
@@ -97,7 +97,7 @@ static enum status record_owner(json_t *record, struct error *err)
     struct stat info;
 
     if (stat(path, &info) != 0)
-        return error_system(err, "looking at %s", path);
+        return error_system(err, "could not stat %s", path);
     json_object_set_new(record, "uid", json_integer(info.st_uid));
     json_object_set_new(record, "gid", json_integer(info.st_gid));
     json_object_set_new(record, "mode", json_integer(info.st_mode & MODE_BITS));
@@ -119,8 +119,8 @@ static enum status prepare(const struct fault_context *context, const json_t *va
         status = disk_identify(json_text(record, "source", ""), json_text(record, "type", ""),
                                &identity, err);
     if (status == STATUS_OK && identity.uuid[0] == '\0')
-        status = error_set(err, STATUS_FAILED, "no %s is found on %s", maker_of(record)->type,
-                           json_text(record, "source", ""));
+        status = error_set(err, STATUS_FAILED, "no %s file system was found on %s",
+                           maker_of(record)->type, json_text(record, "source", ""));
     if (status == STATUS_OK)
         status = check_boot(record, identity.uuid, err);
     if (status == STATUS_OK)
@@ -154,7 +154,7 @@ static enum status forget_old(const char *device, struct error *err)
     OWNED_FD int fd = open(device, O_WRONLY | O_EXCL | O_CLOEXEC); /* refused when it is mounted */
 
     if (fd < 0 || pwrite(fd, nothing, sizeof nothing, 0) != sizeof nothing || fsync(fd) != 0)
-        return error_system(err, "taking the file system off %s", device);
+        return error_system(err, "could not erase the file system on %s", device);
     return STATUS_OK;
 }
 
@@ -190,7 +190,7 @@ static enum status give_back(const json_t *record, struct error *err)
     if (fchown(fd, (uid_t) json_number(record, "uid", 0), (gid_t) json_number(record, "gid", 0)) !=
             0 ||
         fchmod(fd, (mode_t) json_number(record, "mode", 0755)) != 0 || fsync(fd) != 0)
-        return error_system(err, "giving %s to its owner", path);
+        return error_system(err, "could not restore the owner of %s", path);
     return STATUS_OK;
 }
 
@@ -251,8 +251,8 @@ static void describe(const json_t *record, bool erased, struct observation *obse
 
     observation_set(observation, erased ? EFFECT_ACTIVE : EFFECT_ABSENT,
                     json_pack("{s:I}", "inodes_used", (json_int_t) files),
-                    erased ? "volume %s, %s, is a new %s, %lld inodes in use"
-                           : "volume %s, %s, is the %s from before, %lld inodes in use",
+                    erased ? "volume %s (%s) is a new %s file system, %lld inodes in use"
+                           : "volume %s (%s) is the original %s file system, %lld inodes in use",
                     json_text(record, "volume", ""), path, json_text(record, "type", ""), files);
 }
 
@@ -264,9 +264,8 @@ static enum status observe(const struct fault_context *context, const json_t *re
     const char *before = json_text(record, "uuid", "");
     struct disk_identity identity;
     struct disk_mount mount;
-    enum status status = *before != '\0'
-                             ? disk_remount_observe(record, ret_observation, err)
-                             : error_set(err, STATUS_INVALID, "record: no UUID of a volume");
+    enum status status = *before != '\0' ? disk_remount_observe(record, ret_observation, err)
+                                         : error_set(err, STATUS_INVALID, "record: no volume UUID");
 
     (void) context;
     if (status != STATUS_OK)
@@ -293,11 +292,11 @@ static enum fault_failure failure(const json_t *values)
 const struct fault fault_node_erase = {
     .abi = FAULT_ABI,
     .name = "node.erase",
-    .summary = "a volume of the node is gone, and an empty one is in its place",
+    .summary = "replace a volume of the node with an empty one",
     .executor = EXECUTE_NODE,
     .reversible = false,
-    .restores = "a rebuild of the member through the HA layer",
-    .loses = "everything on that volume, and all sessions of a server that lives on it",
+    .restores = "rebuild of the node through the HA manager",
+    .loses = "all data on the volume, and all sessions of a server that uses it",
     .excludes = "disk",
     .params = params,
     .example = {.target = "n3"},

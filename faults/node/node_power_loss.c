@@ -16,13 +16,13 @@ static enum status prepare(const struct fault_context *context, const json_t *va
 const struct fault fault_node_power_loss = {
     .abi = FAULT_ABI,
     .name = "node.power-loss",
-    .summary = "a node loses its power, and with it everything that was not flushed to its disks",
+    .summary = "cut a node's power, discarding all writes that were not flushed to disk",
     .executor = EXECUTE_POWER,
     .holds = true,
     .reversible = false,
-    .restores = "power on, then rejoin through the HA layer",
-    .loses = "all sessions of the node, their transactions in flight, and every write that was not "
-             "flushed to a disk",
+    .restores = "power on, then rejoin through the HA manager",
+    .loses = "all sessions of the node, their transactions in flight, and all writes that were not "
+             "flushed to disk",
     .excludes = "power",
     .params = power_off_params,
     .limitation = "data that the kernel had written back survives the power loss; volatile device "

@@ -30,7 +30,8 @@ static const struct param params[] = {
      .type = PARAM_CHOICE,
      .choices = "reboot|sysrq",
      .fallback = "reboot",
-     .help = "reboot: drivers shut their devices down; sysrq: nothing at all is done any more"},
+     .help =
+         "reboot: drivers shut down their devices; sysrq: immediate reset without any shutdown"},
     {0},
 };
 
@@ -96,7 +97,7 @@ static enum status restart_by_call(const struct fault_context *context, struct e
     if (status != STATUS_OK)
         return status;
     errno = WIFEXITED(wait_status) ? WEXITSTATUS(wait_status) : 0;
-    return errno == 0 ? STATUS_OK : error_system(err, "restarting the node");
+    return errno == 0 ? STATUS_OK : error_system(err, "could not reboot the node");
 }
 
 static enum status restart_by_sysrq(const struct fault_context *context, struct error *err)
@@ -120,7 +121,8 @@ static enum status inject(const struct fault_context *context, const json_t *rec
     if (status != STATUS_OK)
         return status;
     poll(NULL, 0, deadline_left_ms(context->deadline_ns)); /* for our own end */
-    return error_set(err, STATUS_TIMEOUT, "the kernel took the restart and did nothing");
+    return error_set(err, STATUS_TIMEOUT,
+                     "the kernel accepted the reboot request but did not reboot");
 }
 
 static enum status observe(const struct fault_context *context, const json_t *record,
@@ -137,8 +139,8 @@ static enum status observe(const struct fault_context *context, const json_t *re
     bool same = strcmp(before, now) == 0;
     observation_set(ret_observation, same ? EFFECT_ABSENT : EFFECT_ACTIVE,
                     json_pack("{s:s, s:s}", "boot_before", before, "boot_now", now),
-                    same ? "node %s still runs boot %.*s"
-                         : "node %s has booted again: %.*s is over",
+                    same ? "node %s has not rebooted (boot ID %.*s)"
+                         : "node %s has rebooted (previous boot ID %.*s)",
                     context->node, ID_SHOWN, before);
     return STATUS_OK;
 }
@@ -157,13 +159,13 @@ static enum status undo(const struct fault_context *context, const json_t *recor
 const struct fault fault_node_reboot = {
     .abi = FAULT_ABI,
     .name = "node.reboot",
-    .summary = "a node restarts at once, without a word to what runs on it",
+    .summary = "reboot a node immediately, without stopping its services",
     .executor = EXECUTE_NODE,
     .reboots = true,
     .reversible = false,
-    .restores = "the boot, then start and rejoin through the HA layer",
+    .restores = "boot, then start and rejoin through the HA manager",
     .loses = "all sessions of the node, their transactions in flight, and writes that were not "
-             "flushed to a disk",
+             "flushed to disk",
     .excludes = "node",
     .params = params,
     .example = {.target = "n3"},

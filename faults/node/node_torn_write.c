@@ -30,7 +30,7 @@ static const struct param params[] = {
     {.name = "irreparable",
      .type = PARAM_BOOLEAN,
      .fallback = "no",
-     .help = "a page that the WAL cannot repair: the node's data are damaged then"},
+     .help = "tear a page that WAL replay cannot repair, which corrupts the node's data"},
     {0},
 };
 
@@ -58,8 +58,8 @@ static enum status read_record(const json_t *record, struct torn_page *ret_page,
                   "half_bytes", &page.half_bytes, "repairable", &repairable);
 
     if (status == STATUS_OK && (page.half_bytes <= 0 || page.half_bytes > HALF_MAX))
-        status =
-            error_set(err, STATUS_INVALID, "record: half a page of %lld bytes", page.half_bytes);
+        status = error_set(err, STATUS_INVALID, "record: invalid half-page size of %lld bytes",
+                           page.half_bytes);
     if (status != STATUS_OK)
         return status;
     page.repairable = repairable != 0;
@@ -75,9 +75,9 @@ static enum status open_file(const struct torn_page *page, int flags, int *ret_f
     int fd = open(path, flags | O_CLOEXEC | O_NOFOLLOW);
 
     if (fd < 0 && errno == ENOENT)
-        return error_set(err, STATUS_NOT_FOUND, "%s is not there any more", path);
+        return error_set(err, STATUS_NOT_FOUND, "%s no longer exists", path);
     if (fd < 0)
-        return error_system(err, "opening %s", path);
+        return error_system(err, "could not open %s", path);
     *ret_fd = fd;
     return STATUS_OK;
 }
@@ -97,7 +97,7 @@ static enum status is_empty(const struct torn_page *page, bool *ret_empty, struc
         return status;
     ssize_t length = pread(fd, half, (size_t) page->half_bytes, page->offset);
     if (length < 0)
-        return error_system(err, "reading %s", page->file);
+        return error_system(err, "could not read %s", page->file);
     if (length < page->half_bytes)
         return error_set(err, STATUS_NOT_FOUND, "%s ends before block %lld", page->file,
                          page->block);
@@ -157,25 +157,24 @@ static bool choose_among(struct arena *arena, struct choice *choice, bool of_use
 static enum status complain(const struct choice *choice, struct error *err)
 {
     if (choice->passed_over && choice->irreparable) {
-        error_set(err, STATUS_REFUSED, "the WAL repairs every page that was changed since %s",
+        error_set(err, STATUS_REFUSED, "WAL replay would repair every page modified since %s",
                   choice->control->redo);
-        error_hint(err,
-                   "Leave irreparable out, or set full_page_writes = off before a checkpoint.");
+        error_hint(err, "Omit irreparable, or set full_page_writes = off before a checkpoint.");
         return STATUS_REFUSED;
     }
     if (choice->passed_over) {
         error_set(err, STATUS_REFUSED,
-                  "the WAL has no full image of any page that was changed since %s",
+                  "the WAL has no full-page image of any page modified since %s",
                   choice->control->redo);
-        error_hint(err, "Set full_page_writes = on, or give the fault irreparable: yes, which "
-                        "damages the data of this node.");
+        error_hint(err, "Set full_page_writes = on, or set irreparable: yes, which corrupts the "
+                        "data of this node.");
         return STATUS_REFUSED;
     }
     error_set(err, STATUS_NOT_FOUND,
-              "no page of a table that is on the disk was changed since the checkpoint at %s",
+              "no table page on disk has been modified since the checkpoint at %s",
               choice->control->redo);
-    error_hint(err, "Only a page that is being written can be torn: let the cluster have load, and "
-                    "a checkpoint in the middle of it.");
+    error_hint(err, "Only a page that is being written can be torn. Run a write workload, with a "
+                    "checkpoint during it.");
     return STATUS_NOT_FOUND;
 }
 
@@ -249,9 +248,10 @@ static enum status check_images(const struct fault_context *context, struct erro
     if (status != STATUS_OK || control.full_page_writes)
         return status;
     error_set(err, STATUS_UNSUPPORTED,
-              "full_page_writes is off on %s: nothing would repair the page", context->node);
-    error_hint(err, "Turn it on, or give the fault irreparable: yes, which damages the data of "
-                    "this node.");
+              "full_page_writes is off on %s, so recovery could not repair the page",
+              context->node);
+    error_hint(
+        err, "Set full_page_writes = on, or set irreparable: yes, which corrupts the node's data.");
     return STATUS_UNSUPPORTED;
 }
 
@@ -266,8 +266,8 @@ static enum status supported(const struct fault_context *context, const json_t *
     if (status == STATUS_OK &&
         wal_programs(arena, context->data_directory, &programs, NULL) == STATUS_OK &&
         access(arena_printf(arena, "%s/pg_waldump", programs), X_OK) != 0) {
-        error_set(err, STATUS_UNSUPPORTED, "there is no pg_waldump in %s", programs);
-        error_hint(err, "Install all programs of the PostgreSQL server's package.");
+        error_set(err, STATUS_UNSUPPORTED, "pg_waldump was not found in %s", programs);
+        error_hint(err, "Install all programs of the PostgreSQL server package.");
         return STATUS_UNSUPPORTED;
     }
     if (status == STATUS_OK && !json_flag(values, "irreparable", false))
@@ -325,8 +325,8 @@ static enum status check_still(const struct fault_context *context, const struct
         return status;
     if (strcmp(control.redo, page->redo) != 0)
         return error_set(err, STATUS_CONFLICT,
-                         "a checkpoint ended just before the server did: its recovery begins at %s "
-                         "and not at %s, and would not come to the page",
+                         "a checkpoint completed just before the server stopped: recovery starts "
+                         "at %s instead of %s and would skip the page",
                          control.redo, page->redo);
     /* not only a postmaster: Patroni runs crash recovery in single-user mode before a rewind */
     struct pg_processes running = {0};
@@ -335,7 +335,7 @@ static enum status check_still(const struct fault_context *context, const struct
         return status;
     if (running.count > 0)
         return error_set(err, STATUS_CONFLICT,
-                         "somebody started the server again before its page could be torn");
+                         "the server was restarted before the page could be torn");
     return STATUS_OK;
 }
 
@@ -350,7 +350,7 @@ static enum status tear(const struct torn_page *page, struct error *err)
     errno = 0;
     if (pwrite(fd, zeros, (size_t) page->half_bytes, page->offset) != page->half_bytes ||
         fdatasync(fd) != 0)
-        return error_system(err, "writing half a page of %s", page->file);
+        return error_system(err, "could not write half a page of %s", page->file);
     return STATUS_OK;
 }
 
@@ -395,10 +395,10 @@ static enum status observe(const struct fault_context *context, const json_t *re
     json_object_set_new(killed.numbers, "repairable", json_boolean(page.repairable));
     observation_set(ret_observation, effect_of(&killed, torn), killed.numbers,
                     "%s; block %lld of %s is %s%s", killed.text, page.block, page.file,
-                    torn ? "half written" : "whole",
+                    torn ? "half written" : "intact",
                     !torn             ? ""
-                    : page.repairable ? ", the WAL repairs it"
-                                      : ", and nothing repairs it");
+                    : page.repairable ? ", WAL replay repairs it"
+                                      : ", and WAL replay cannot repair it");
     return STATUS_OK;
 }
 
@@ -424,12 +424,13 @@ static enum fault_failure failure(const json_t *values)
 const struct fault fault_node_torn_write = {
     .abi = FAULT_ABI,
     .name = "node.torn-write",
-    .summary = "PostgreSQL ends at once, and of a page that it was changing half is on the disk",
+    .summary = "kill PostgreSQL and leave one modified page half written on disk",
     .executor = EXECUTE_NODE,
     .holds = false,
     .reversible = false,
-    .restores = "restart: recovery takes the page from the WAL; an irreparable one needs a rebuild",
-    .loses = "sessions and transactions in flight; with irreparable: yes also rows of one page",
+    .restores =
+        "restart: recovery restores the page from the WAL; an irreparable page requires a rebuild",
+    .loses = "sessions and transactions in flight; with irreparable: yes also the rows of one page",
     .params = params,
     .limitation = "only one page is torn, and its lost half reads as zeros instead of its previous "
                   "contents; all other writes survive",

@@ -15,7 +15,7 @@ enum { PROBE_MS = 300 };
 const struct param power_off_params[] = {
     {.name = "node",
      .type = PARAM_STRING,
-     .help = "the node that loses its power; filled in from the step's target"},
+     .help = "node to power off; filled in from the step's target"},
     {0},
 };
 
@@ -37,11 +37,11 @@ static enum status read_record(const json_t *record, struct loss *loss, struct e
     if (loss->node[0] == '\0')
         return error_set(err, STATUS_INVALID, "record: no node");
     if (tcp_address_family(loss->address) == 0)
-        return error_set(err, STATUS_INVALID, "node %s: not an address in numbers: \"%s\"",
+        return error_set(err, STATUS_INVALID, "node %s: not a numeric IP address: \"%s\"",
                          loss->node, loss->address);
     if (strcmp(loss->word, "off") != 0 && strcmp(loss->word, "cut") != 0)
-        return error_set(err, STATUS_INVALID, "record: word is neither off nor cut: \"%s\"",
-                         loss->word);
+        return error_set(err, STATUS_INVALID,
+                         "record: the power action is neither off nor cut: \"%s\"", loss->word);
     return STATUS_OK;
 }
 
@@ -65,7 +65,7 @@ enum status power_off_supported(const struct fault_context *context, const json_
         return status;
     if (strcmp(node, context->node) == 0)
         return error_set(err, STATUS_REFUSED,
-                         "%s is the power agent itself: nobody would switch it on again", node);
+                         "%s runs the power agent, so nothing could power it on again", node);
     return STATUS_OK;
 }
 
@@ -76,9 +76,9 @@ enum status power_cut_supported(const struct fault_context *context, const json_
 
     if (status != STATUS_OK || context->power_cuts)
         return status;
-    error_set(err, STATUS_UNSUPPORTED, "the power driver cannot cut, only switch off");
-    error_hint(err, "Name a program under power.cut in the topology that ends the node without any "
-                    "write to its disks.");
+    error_set(err, STATUS_UNSUPPORTED, "the power driver supports off, but not cut");
+    error_hint(err, "Set power.cut in the topology to a command that stops the node without any "
+                    "further disk write.");
     return STATUS_UNSUPPORTED;
 }
 
@@ -109,7 +109,7 @@ static enum status must_be_alive(const struct loss *loss, struct error *err)
 
     if (status == STATUS_OK && !is_alive(outcome))
         status =
-            error_set(err, STATUS_REFUSED, "node %s does not answer at %s (%s): it is down already",
+            error_set(err, STATUS_REFUSED, "node %s does not answer at %s (%s): it is already down",
                       loss->node, loss->address, tcp_outcome_name(outcome));
     return status;
 }
@@ -124,7 +124,7 @@ enum status power_off_prepare(const struct fault_context *context, const json_t 
     if (status != STATUS_OK)
         return status;
     if (node == NULL)
-        return error_set(err, STATUS_INVALID, "node: not given");
+        return error_set(err, STATUS_INVALID, "parameter node is required");
     const char *address = context_address(context, node);
     if (address == NULL)
         return error_set(err, STATUS_INVALID, "node: the topology has no node \"%s\"", node);
@@ -174,8 +174,9 @@ enum status power_off_undo(const struct fault_context *context, const json_t *re
         status = call_node(&loss, &outcome, err);
     while (status == STATUS_OK && !is_alive(outcome)) {
         if (deadline_passed(context->deadline_ns))
-            return error_set(err, STATUS_TIMEOUT, "node %s is on and does not answer at %s (%s)",
-                             loss.node, loss.address, tcp_outcome_name(outcome));
+            return error_set(err, STATUS_TIMEOUT,
+                             "node %s is powered on but does not answer at %s (%s)", loss.node,
+                             loss.address, tcp_outcome_name(outcome));
         status = call_node(&loss, &outcome, err);
     }
     return status;
@@ -195,8 +196,8 @@ enum status power_off_observe(const struct fault_context *context, const json_t 
         return status;
     observation_set(ret_observation, is_alive(outcome) ? EFFECT_ABSENT : EFFECT_ACTIVE,
                     json_pack("{s:s}", "connect", tcp_outcome_name(outcome)),
-                    "node %s, called from %s at %s: %s", loss.node, context->node, loss.address,
-                    tcp_outcome_name(outcome));
+                    "connection to node %s from %s at %s: %s", loss.node, context->node,
+                    loss.address, tcp_outcome_name(outcome));
     return STATUS_OK;
 }
 
@@ -205,7 +206,7 @@ enum status power_off_witness(const struct fault_context *context, const json_t 
 {
     if (strcmp(json_text(record, "node", ""), context->node) != 0)
         return power_off_observe(context, record, ret_observation, err);
-    observation_set(ret_observation, EFFECT_ABSENT, NULL, "node %s itself was asked and answers",
-                    context->node);
+    observation_set(ret_observation, EFFECT_ABSENT, NULL,
+                    "node %s is running: its own agent answered", context->node);
     return STATUS_OK;
 }

@@ -25,14 +25,14 @@ static enum status must_be_machine(struct error *err)
         struct stat seen;
 
         if (stat(namespaces[i].path, &seen) != 0)
-            return error_system(err, "looking at %s", namespaces[i].path);
+            return error_system(err, "could not stat %s", namespaces[i].path);
         if (seen.st_ino == namespaces[i].first)
             continue;
         error_set(err, STATUS_UNSUPPORTED,
-                  "sysrq would restart the whole machine, and this node is a part of it: it has a "
-                  "namespace of its own for its %s",
+                  "sysrq would reboot the whole host, and this node is a container on it (it has "
+                  "its own namespace for %s)",
                   namespaces[i].what);
-        error_hint(err, "Use method: reboot, which restarts this node alone.");
+        error_hint(err, "Use method: reboot, which reboots only this node.");
         return STATUS_UNSUPPORTED;
     }
     return STATUS_OK;
@@ -49,8 +49,8 @@ enum status sysrq_open(const char *trigger, int *ret_fd, struct error *err)
     *ret_fd = open(trigger, O_WRONLY | O_CLOEXEC);
     if (*ret_fd >= 0)
         return STATUS_OK;
-    error_set(err, STATUS_UNSUPPORTED, "%s cannot be written: %s", trigger,
-              errno == ENOENT ? "this kernel has none" : "this agent may not");
+    error_set(err, STATUS_UNSUPPORTED, "could not write to %s: %s", trigger,
+              errno == ENOENT ? "this kernel does not provide it" : "the agent lacks permission");
     error_hint(err, "%s",
                errno == ENOENT ? "Boot a kernel with CONFIG_MAGIC_SYSRQ, or use method: reboot."
                                : "Run the agent as root, with /proc writable.");
@@ -59,5 +59,6 @@ enum status sysrq_open(const char *trigger, int *ret_fd, struct error *err)
 
 enum status sysrq_restart(int fd, struct error *err)
 {
-    return write(fd, "b", 1) == 1 ? STATUS_OK : error_system(err, "asking for a restart by sysrq");
+    return write(fd, "b", 1) == 1 ? STATUS_OK
+                                  : error_system(err, "could not request a reboot through sysrq");
 }

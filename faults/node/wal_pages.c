@@ -22,11 +22,11 @@ enum status wal_programs(struct arena *arena, const char *data_directory, const 
     pid_t pid = pg_postmaster(data_directory);
 
     if (pid == 0)
-        return error_set(err, STATUS_NOT_FOUND, "no server runs in %s", data_directory);
+        return error_set(err, STATUS_NOT_FOUND, "no server is running in %s", data_directory);
     snprintf(link, sizeof link, "/proc/%d/exe", (int) pid);
     ssize_t length = readlink(link, path, sizeof path - 1);
     if (length < 0)
-        return error_system(err, "reading %s", link);
+        return error_system(err, "could not read %s", link);
     path[length] = '\0';
     *ret_folder = arena_strndup(arena, path, (size_t) (strrchr(path, '/') - path));
     return STATUS_OK;
@@ -78,7 +78,7 @@ enum status wal_control_read(struct arena *arena, const char *programs, const ch
     };
     if (control.redo[0] == '\0' || control.timeline[0] == '\0' || control.page_bytes <= 0 ||
         control.segment_blocks <= 0)
-        return error_set(err, STATUS_PROTOCOL, "pg_controldata of %s names no checkpoint",
+        return error_set(err, STATUS_PROTOCOL, "pg_controldata reports no checkpoint for %s",
                          data_directory);
     *ret_control = control;
     return STATUS_OK;

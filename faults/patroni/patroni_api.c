@@ -77,7 +77,8 @@ static void read_output(struct buffer *output, struct attempt *attempt)
         attempt->no_listener = strcmp(failure, "connect") == 0;
         attempt->wrong_certificate = strcmp(failure, "certificate") == 0;
     } else if (attempt->status == STATUS_OK && head == NULL)
-        attempt->status = error_set(&attempt->error, STATUS_PROTOCOL, "ordeal-http gave no result");
+        attempt->status =
+            error_set(&attempt->error, STATUS_PROTOCOL, "ordeal-http returned no result");
     else if (attempt->status == STATUS_OK)
         attempt->answer =
             (struct patroni_answer){.status = (int) json_number(head, "status", 0),

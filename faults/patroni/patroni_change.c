@@ -170,7 +170,8 @@ static enum status converge(struct request *request, patroni_edit *edit, const c
         if (status != STATUS_OK)
             return status;
     }
-    return error_set(err, STATUS_FAILED, "%d writes of Patroni's configuration on %s did not last",
+    return error_set(err, STATUS_FAILED,
+                     "Patroni's configuration was overwritten after each of %d writes on %s",
                      WRITES_MAX, request->target->member->name);
 }
 

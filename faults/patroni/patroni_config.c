@@ -200,7 +200,7 @@ static enum status observe(const struct fault_context *context, const json_t *re
         return local_server_observed(status, &why, ret_observation, err);
     if (!claimed)
         observation_set(ret_observation, EFFECT_ABSENT, NULL,
-                        "Patroni's configuration has no change of this fault");
+                        "Patroni's configuration contains no change made by this fault");
     else if (json_array_size(overridden) > 0)
         observation_set(ret_observation, EFFECT_PARTIAL, NULL,
                         "%s is not in effect on %s: patroni.yml or ALTER SYSTEM overrides it, or "
@@ -214,11 +214,12 @@ static enum status observe(const struct fault_context *context, const json_t *re
 const struct fault fault_patroni_config = {
     .abi = FAULT_ABI,
     .name = "patroni.config",
-    .summary = "Patroni's dynamic configuration is changed for the whole cluster, and restored",
+    .summary = "change Patroni's dynamic configuration for the whole cluster, then restore it",
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
-    .loses = "what the setting protects: commits in a failover with synchronous_mode = false",
+    .loses = "whatever the setting protects, such as commits in a failover with synchronous_mode = "
+             "false",
     .excludes = "patroni-config",
     .params = params,
     .example = {.target = "n1", .with = "settings=failsafe_mode=true", .hold_ms = 3000},

@@ -50,17 +50,18 @@ static const struct key controlled[] = {
 static const struct {
     const char *pattern, *why;
 } refused[] = {
-    {"pause", "a paused Patroni does not bring the cluster back"},
-    {"*pg_hba*", "Ordeal has to reach the servers, and Patroni does not restore the earlier file"},
+    {"pause", "a paused Patroni does not recover the cluster"},
+    {"*pg_hba*",
+     "Ordeal must be able to reach the servers, and Patroni does not restore the previous file"},
     {"*pg_ident*",
-     "Ordeal has to reach the servers, and Patroni does not restore the earlier file"},
+     "Ordeal must be able to reach the servers, and Patroni does not restore the previous file"},
     {"standby_cluster*", "it would demote the whole cluster"},
-    {"*slots", "an undo cannot bring back a slot that Patroni has dropped"},
-    {"slots.*", "an undo cannot bring back a slot that Patroni has dropped"},
-    {"member_slots_ttl", "an undo cannot bring back a slot that Patroni has dropped"},
-    {"max_timelines_history", "an undo cannot bring back the history that Patroni has removed"},
+    {"*slots", "an undo cannot restore a slot that Patroni has dropped"},
+    {"slots.*", "an undo cannot restore a slot that Patroni has dropped"},
+    {"member_slots_ttl", "an undo cannot restore a slot that Patroni has dropped"},
+    {"max_timelines_history", "an undo cannot restore history entries that Patroni has removed"},
     {"postgresql.*",
-     "patroni.yml can override it unseen; of postgresql only parameters can be set"},
+     "patroni.yml can override it undetected; under postgresql only parameters can be set"},
 };
 
 static const struct key *find(const struct key *table, size_t count, const char *name)

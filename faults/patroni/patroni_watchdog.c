@@ -53,7 +53,7 @@ static enum status examine(struct arena *arena, pid_t pid, long fd, const char *
 
     /* without DONT_SYNC a file on a hung network file system would block */
     if (statx(AT_FDCWD, link, AT_STATX_DONT_SYNC, STATX_TYPE, &info) != 0)
-        return errno == EACCES || errno == EPERM ? error_system(err, "reading %s", link)
+        return errno == EACCES || errno == EPERM ? error_system(err, "could not read %s", link)
                                                  : STATUS_OK;
     dev_t device = makedev(info.stx_rdev_major, info.stx_rdev_minor);
     if ((S_ISCHR(info.stx_mode) && is_watchdog_device(arena, device, path)) ||
@@ -70,7 +70,7 @@ enum status patroni_watchdog_of(struct arena *arena, pid_t pid, const char **ret
     const char *device = NULL;
 
     if (descriptors == NULL)
-        return error_system(err, "reading the descriptors of process %d", pid);
+        return error_system(err, "could not read the file descriptors of process %d", pid);
     for (const struct dirent *entry;
          status == STATUS_OK && device == NULL && (entry = readdir(descriptors)) != NULL;) {
         long fd = strtol(entry->d_name, NULL, 10);

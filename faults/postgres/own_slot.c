@@ -27,7 +27,7 @@ static enum status check_logical(const struct fault_context *context, PGconn *co
         return status;
     if (strcmp(level, "logical") != 0) {
         error_set(err, STATUS_UNSUPPORTED, "wal_level is %s", level);
-        error_hint(err, "Logical replication needs wal_level = logical, and a restart.");
+        error_hint(err, "Set wal_level = logical and restart PostgreSQL.");
         return STATUS_UNSUPPORTED;
     }
     status = pg_query_text(connection,
@@ -37,11 +37,12 @@ static enum status check_logical(const struct fault_context *context, PGconn *co
     if (status != STATUS_OK)
         return status;
     if (strcmp(level, "t") == 0)
-        return error_set(err, STATUS_UNSUPPORTED, "before PostgreSQL 16 a standby decodes nothing");
+        return error_set(err, STATUS_UNSUPPORTED,
+                         "logical decoding on a standby requires PostgreSQL 16 or later");
     if (pg_query(connection, "LOAD 'test_decoding'", context->deadline_ns, NULL, NULL) == STATUS_OK)
         return STATUS_OK;
-    error_set(err, STATUS_UNSUPPORTED, "PostgreSQL has no plugin test_decoding");
-    error_hint(err, "Install its contrib package on node %s.", context->node);
+    error_set(err, STATUS_UNSUPPORTED, "the output plugin test_decoding is not installed");
+    error_hint(err, "Install PostgreSQL's contrib package on node %s.", context->node);
     return STATUS_UNSUPPORTED;
 }
 
@@ -139,7 +140,9 @@ static enum status drop_by_server(const void *slot, int64_t deadline_ns, struct 
 
 static enum status sync_slots(int above, struct error *err)
 {
-    return fsync(above) == 0 ? STATUS_OK : error_system(err, "syncing the folder of slots");
+    return fsync(above) == 0
+               ? STATUS_OK
+               : error_system(err, "could not sync the directory of replication slots");
 }
 
 /* The folder of a slot has no folders. */
@@ -149,16 +152,16 @@ static enum status empty_folder(int above, const char *name, struct error *err)
     DIR *folder = fd >= 0 ? fdopendir(fd) : NULL;
 
     if (folder == NULL)
-        return errno == ENOENT ? STATUS_OK : error_system(err, "opening slot %s", name);
+        return errno == ENOENT ? STATUS_OK : error_system(err, "could not open slot %s", name);
     for (const struct dirent *entry; (entry = readdir(folder)) != NULL;)
         if (entry->d_name[0] != '.' && unlinkat(fd, entry->d_name, 0) != 0 && errno != ENOENT) {
-            error_system(err, "removing %s of slot %s", entry->d_name, name);
+            error_system(err, "could not remove %s of slot %s", entry->d_name, name);
             closedir(folder);
             return STATUS_SYSTEM;
         }
     closedir(folder);
     if (unlinkat(above, name, AT_REMOVEDIR) != 0 && errno != ENOENT)
-        return error_system(err, "removing slot %s", name);
+        return error_system(err, "could not remove slot %s", name);
     return sync_slots(above, err);
 }
 
@@ -172,7 +175,7 @@ static enum status remove_folder(int above, const char *name, struct error *err)
     const char *going = arena_printf(arena, "%s.tmp", name);
 
     if (renameat(above, name, above, going) != 0 && errno != ENOENT)
-        return error_system(err, "renaming slot %s", name);
+        return error_system(err, "could not rename slot %s", name);
     enum status status = sync_slots(above, err);
     return status == STATUS_OK ? empty_folder(above, going, err) : status;
 }

@@ -16,13 +16,13 @@ static const struct param params[] = {
      .type = PARAM_CHOICE,
      .choices = "cancel|terminate",
      .fallback = "cancel",
-     .help = "cancel: the client gets its commit with a warning; terminate: it loses its session"},
+     .help = "cancel: the commit returns with a warning; terminate: the client loses its session"},
     {.name = "every",
      .type = PARAM_DURATION,
      .fallback = "2ms",
      .minimum = 1,
      .maximum = PAUSE_MAX_MS,
-     .help = "how often it looks for them"},
+     .help = "interval between checks for waiting sessions"},
     STORM_TARGET_PARAMS,
     {0},
 };
@@ -84,9 +84,8 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
                                            stress_mean(numbers, WAITING)));
     observation_set(ret_observation, struck > 0 ? EFFECT_ACTIVE : EFFECT_PARTIAL, json,
                     "%" PRId64
-                    " sessions were %s while they waited for a standby; %.1f waited at a "
-                    "time",
-                    struck, cancels ? "cancelled" : "ended", stress_mean(numbers, WAITING));
+                    " sessions were %s while waiting for a standby; %.1f were waiting on average",
+                    struck, cancels ? "canceled" : "ended", stress_mean(numbers, WAITING));
 }
 
 STRESS_FUNCTIONS(plan_of, tell)
@@ -94,9 +93,9 @@ STRESS_FUNCTIONS(plan_of, tell)
 const struct fault fault_postgres_cancel_commit = {
     STRESS_FAULT,
     .name = "postgres.cancel-commit",
-    .summary = "sessions that wait for a standby to confirm their commit are cancelled or ended",
-    .loses = "the promise for these commits: they are on the primary alone, and a failover at that "
-             "moment loses them",
+    .summary = "cancel or terminate sessions that wait for a standby to confirm their commit",
+    .loses = "the durability promise for these commits: they exist only on the primary, and a "
+             "failover at that time loses them",
     .excludes = "postgres-cancel-commit",
     .settles_ms = settles_ms,
     .example = {.target = "c1", .with = "action=terminate", .hold_ms = 2000},

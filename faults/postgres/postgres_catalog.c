@@ -16,13 +16,13 @@ static const struct param params[] = {
      .fallback = "10000",
      .minimum = BATCH,
      .maximum = RELATIONS_MAX,
-     .help = "tables; some 2000 are made in a second, and as many dropped"},
+     .help = "number of tables; about 2000 are created or dropped per second"},
     {.name = "clients",
      .type = PARAM_INTEGER,
      .fallback = "4",
      .minimum = 1,
      .maximum = STORM_CLIENTS_MAX / 2,
-     .help = "sessions that use them all, again and again"},
+     .help = "sessions that access all tables repeatedly"},
     STORM_TARGET_PARAMS,
     {0},
 };
@@ -101,8 +101,8 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
                         ? EFFECT_ACTIVE
                         : EFFECT_PARTIAL,
                     json,
-                    "after %" PRId64 " tables a session has %.1f MiB; in contexts %.1f, of them "
-                    "used %.1f, for what it knows of tables %.1f",
+                    "after %" PRId64 " tables a session uses %.1f MiB; memory contexts: %.1f MiB "
+                                     "allocated, %.1f used, %.1f for the catalog cache",
                     relations, (double) own / 0x1p20, (double) total / 0x1p20,
                     (double) used / 0x1p20, (double) cache / 0x1p20);
 }
@@ -125,8 +125,8 @@ static const struct fault_metrics metrics = {.params = shown_params, .totals = t
 const struct fault fault_postgres_catalog = {
     STRESS_FAULT,
     .name = "postgres.catalog",
-    .summary = "many tables, and sessions that remember each of them until they end",
-    .loses = "nothing; the catalog keeps some of its size",
+    .summary = "create many tables and fill the catalog caches of sessions with them",
+    .loses = "nothing; the system catalogs remain somewhat larger",
     .excludes = "postgres-catalog",
     .settle_ms = SETTLE_MS,
     .metrics = &metrics,

@@ -16,19 +16,19 @@ static const struct param params[] = {
      .fallback = "2s",
      .minimum = 100,
      .maximum = EVERY_MAX_MS,
-     .help = "pause between two of them"},
+     .help = "pause between checkpoints"},
     {.name = "size",
      .type = PARAM_SIZE,
      .fallback = "32MiB",
      .minimum = 1 << 20,
      .maximum = INT64_C(1) << 40,
-     .help = "of the table whose pages are changed"},
+     .help = "size of the table that is updated"},
     {.name = "clients",
      .type = PARAM_INTEGER,
      .fallback = "4",
      .minimum = 1,
      .maximum = STORM_CLIENTS_MAX / 2,
-     .help = "sessions that change them without a pause"},
+     .help = "sessions that update the table continuously"},
     STORM_TARGET_PARAMS,
     {0},
 };
@@ -113,13 +113,13 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
                                            write_ms, "full_pages_per_second", full,
                                            "changes_per_second", stress_worked(numbers, 0),
                                            "p99_us", (json_int_t) numbers[STRESS_P99_US]));
-    observation_set(ret_observation,
-                    done > 0 && pages > 0 && numbers[STRESS_WORKED + 1] > 0 ? EFFECT_ACTIVE
-                                                                            : EFFECT_PARTIAL,
-                    json,
-                    "%" PRId64 " checkpoints, each of %.0f pages in %.0f ms; %.0f changes/s, "
-                    "%.0f whole pages/s in the WAL",
-                    done, pages, write_ms, stress_worked(numbers, 0), full);
+    observation_set(
+        ret_observation,
+        done > 0 && pages > 0 && numbers[STRESS_WORKED + 1] > 0 ? EFFECT_ACTIVE : EFFECT_PARTIAL,
+        json,
+        "%" PRId64
+        " checkpoints, each of %.0f pages in %.0f ms; %.0f updates/s, %.0f full-page images/s",
+        done, pages, write_ms, stress_worked(numbers, 0), full);
 }
 
 STRESS_FUNCTIONS(plan_of, tell)
@@ -141,8 +141,8 @@ static const struct fault_metrics metrics = {.params = shown_params, .totals = t
 const struct fault fault_postgres_checkpoint = {
     STRESS_FAULT,
     .name = "postgres.checkpoint",
-    .summary = "checkpoints much more often than configured, while many pages are changed",
-    .loses = "nothing: it writes into a schema of its own, which is dropped",
+    .summary = "run frequent checkpoints while many pages are modified",
+    .loses = "nothing; it writes to its own schema, which is dropped afterwards",
     .excludes = "postgres-checkpoint",
     .settles_ms = settles_ms,
     .metrics = &metrics,

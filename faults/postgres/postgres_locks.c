@@ -15,30 +15,30 @@ enum { SETTLE_MS = 1000, TIME_MAX_MS = 3600000 };
 static const struct param params[] = {
     {.name = "table",
      .type = PARAM_STRING,
-     .help = "of the application, with its schema, in the workload's database; when not given, one "
-             "of the fault's own, which nobody else wants"},
+     .help = "schema-qualified table in the workload's database; by default a table that only the "
+             "fault uses"},
     {.name = "mode",
      .type = PARAM_CHOICE,
      .choices = "access-exclusive|exclusive|share",
      .fallback = "access-exclusive",
-     .help = "who has to wait: everybody, whoever writes or locks rows, or whoever writes"},
+     .help = "lock mode, which blocks all access, writes and row locks, or only writes"},
     {.name = "hold",
      .type = PARAM_DURATION,
      .fallback = "2s",
      .minimum = 1,
      .maximum = TIME_MAX_MS,
-     .help = "how long it is locked each time"},
+     .help = "how long the lock is held each time"},
     {.name = "pause",
      .type = PARAM_DURATION,
      .fallback = "1s",
      .maximum = TIME_MAX_MS,
-     .help = "how long it is free in between"},
+     .help = "pause between locks"},
     {.name = "clients",
      .type = PARAM_INTEGER,
      .fallback = "10",
      .minimum = 0,
      .maximum = STORM_CLIENTS_MAX / 2,
-     .help = "sessions of the fault's that want it, too"},
+     .help = "sessions of the fault that queue for the table"},
     STORM_TARGET_PARAMS,
     {0},
 };
@@ -61,8 +61,9 @@ static enum status validate(const json_t *values, struct error *err)
 
     if (table[0] != '\0' && table[plain] == '\0')
         return STATUS_OK;
-    return error_set(err, STATUS_INVALID,
-                     "table \"%s\": letters, digits, '_' and a '.' before its schema's end", table);
+    return error_set(
+        err, STATUS_INVALID,
+        "table \"%s\" may contain only letters, digits, '_' and a '.' after the schema", table);
 }
 
 static const char *mode_of(const json_t *values)
@@ -128,8 +129,8 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
                         stress_mean(numbers, QUEUE), "others_most", (json_int_t) others.most,
                         "longest_ms", (json_int_t) longest_ms));
     observation_set(ret_observation, queue.sum > 0 ? EFFECT_ACTIVE : EFFECT_PARTIAL, json,
-                    "up to %" PRId64 " sessions waited for a table, %" PRId64
-                    " of them the application's, for up to %.1f s",
+                    "up to %" PRId64 " sessions waited for a table lock, %" PRId64
+                    " of them from the application, for up to %.1f s",
                     queue.most, others.most, (double) longest_ms / 1000);
 }
 
@@ -148,8 +149,8 @@ static const struct fault_metrics metrics = {.params = shown_params, .totals = t
 const struct fault fault_postgres_locks = {
     STRESS_FAULT,
     .name = "postgres.locks",
-    .summary = "a table is locked again and again, and whoever wants it queues",
-    .loses = "nothing: statements wait, and fail where a timeout of theirs is shorter",
+    .summary = "lock a table repeatedly so that other sessions queue",
+    .loses = "nothing; statements wait, and fail if their timeout expires",
     .excludes = "postgres-locks",
     .validate = validate,
     .settles_ms = settles_ms,

@@ -23,7 +23,7 @@ static const struct param params[] = {
      .fallback = "64MiB",
      .minimum = 0,
      .maximum = INT64_C(1) << 50,
-     .help = "WAL that it has not confirmed; it reads what is older"},
+     .help = "amount of WAL that the subscriber leaves unconfirmed; it consumes older WAL"},
     {0},
 };
 
@@ -145,7 +145,7 @@ static void describe(const json_t *record, const struct own_slot *slot,
 
     observation_set(observation, slot->behind_bytes > 0 && reached ? EFFECT_ACTIVE : EFFECT_PARTIAL,
                     numbers,
-                    "the subscriber is %.1f MiB behind, of %.1f asked for; the server keeps %.1f "
+                    "the subscriber is %.1f MiB behind (target %.1f MiB); the server retains %.1f "
                     "MiB of WAL for it",
                     (double) slot->behind_bytes / 0x1p20, (double) behind / 0x1p20,
                     (double) slot->held_bytes / 0x1p20);
@@ -161,7 +161,7 @@ static enum status observe(const struct fault_context *context, const json_t *re
 
     if (status == STATUS_OK && !slot.there)
         observation_set(ret_observation, EFFECT_ABSENT, json_pack("{s:b}", "over", slot.down),
-                        slot.down ? "PostgreSQL is down" : "there is no such subscriber");
+                        slot.down ? "PostgreSQL is down" : "the subscriber does not exist");
     else if (status == STATUS_OK)
         describe(record, &slot, ret_observation);
     return local_server_observed(status, &why, ret_observation, err);
@@ -170,11 +170,11 @@ static enum status observe(const struct fault_context *context, const json_t *re
 const struct fault fault_postgres_logical_lag = {
     .abi = FAULT_ABI,
     .name = "postgres.logical-lag",
-    .summary = "a subscriber of logical replication stays so far behind",
+    .summary = "keep a logical replication subscriber a fixed amount of WAL behind",
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
-    .loses = "nothing, as long as the volume has room for the WAL",
+    .loses = "nothing, as long as the volume has space for the WAL",
     .excludes = "postgres-slot",
     .params = params,
     .example = {.target = "n1", .with = "behind=1KiB", .hold_ms = 5000},

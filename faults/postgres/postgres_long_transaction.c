@@ -16,14 +16,14 @@ static const struct param params[] = {
      .type = PARAM_CHOICE,
      .choices = "session|prepared|none",
      .fallback = "session",
-     .help = "what stays open: a transaction whose session waits, a prepared one, which survives a "
-             "restart, or none, for comparison"},
+     .help = "session: an idle transaction; prepared: a prepared transaction, which survives a "
+             "restart; none: no transaction, for comparison"},
     {.name = "clients",
      .type = PARAM_INTEGER,
      .fallback = "8",
      .minimum = 1,
      .maximum = STORM_CLIENTS_MAX / 2,
-     .help = "sessions that change a hundred rows without a pause"},
+     .help = "sessions that continuously update 100 rows"},
     STORM_TARGET_PARAMS,
     {0},
 };
@@ -89,8 +89,8 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
                                      (json_int_t) numbers[STRESS_P50_US], "read_p99_us",
                                      (json_int_t) numbers[STRESS_P99_US]));
     observation_set(ret_observation, held != none ? EFFECT_ACTIVE : EFFECT_PARTIAL, json,
-                    "the horizon is %" PRId64 " transactions old, %" PRId64 " changes were made; "
-                    "%d rows take %.1f MiB, and p99 %.1f ms to read",
+                    "the xmin horizon is %" PRId64 " transactions old after %" PRId64
+                    " updates; %d rows take %.1f MiB, p99 read latency %.1f ms",
                     horizon, changes, ROWS, (double) size / 0x1p20,
                     (double) numbers[STRESS_P99_US] / 1000);
 }
@@ -113,8 +113,8 @@ static const struct fault_metrics metrics = {.params = shown_params, .totals = t
 const struct fault fault_postgres_long_transaction = {
     STRESS_FAULT,
     .name = "postgres.long-transaction",
-    .summary = "a transaction stays open, and what was deleted since cannot be removed",
-    .loses = "nothing; tables of the application grow meanwhile, too, and stay as large",
+    .summary = "keep a transaction open so that vacuum cannot remove dead rows",
+    .loses = "nothing; the application's tables also bloat, and do not shrink afterwards",
     .excludes = "postgres-long-transaction",
     .settle_ms = SETTLE_MS,
     .metrics = &metrics,

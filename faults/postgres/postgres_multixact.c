@@ -24,53 +24,51 @@ static const struct param params[] = {
      .type = PARAM_CHOICE,
      .choices = "foreign-key|key-share|share|savepoint|exception",
      .fallback = "foreign-key",
-     .help = "what locks the rows: inserts that refer to them, SELECT FOR KEY SHARE or FOR SHARE, "
-             "or an update after a lock of the same transaction, in savepoints or exception "
-             "blocks"},
+     .help = "how rows are locked: by inserts that reference them, by SELECT FOR KEY SHARE or FOR "
+             "SHARE, or by a lock and an update in savepoints or exception blocks"},
     {.name = "clients",
      .type = PARAM_INTEGER,
      .fallback = "32",
      .minimum = 1,
      .maximum = STORM_CLIENTS_MAX / 2,
-     .help = "sessions that do so without a pause"},
+     .help = "sessions that run the statement continuously"},
     {.name = "updaters",
      .type = PARAM_INTEGER,
      .fallback = "100",
      .minimum = 0,
      .maximum = STORM_CLIENTS_MAX / 2,
-     .help = "sessions that update the rows in turn; those who wait keep old versions"},
+     .help = "sessions that update the rows in turn; waiting updaters keep old row versions alive"},
     {.name = "parents",
      .type = PARAM_INTEGER,
      .fallback = "2",
      .minimum = 1,
      .maximum = PARENTS_MAX,
-     .help = "rows that all of them lock"},
+     .help = "number of rows that all sessions lock"},
     {.name = "children",
      .type = PARAM_INTEGER,
      .fallback = "1",
      .minimum = 1,
      .maximum = CHILDREN_MAX,
-     .help = "with foreign-key: rows that each insert has"},
+     .help = "with foreign-key: rows per insert"},
     {.name = "pause",
      .type = PARAM_DURATION,
      .fallback = "1s",
      .maximum = PAUSE_MAX_MS,
-     .help = "how long an updater stays in its transaction"},
+     .help = "how long an updater keeps its transaction open"},
     {.name = "oldest",
      .type = PARAM_CHOICE,
      .choices = "session|prepared",
-     .help = "who locks a row once and stays, so that vacuum cannot remove a multixact since"},
+     .help = "what locks a row once and stays open, so that vacuum cannot remove newer multixacts"},
     {.name = "freeze",
      .type = PARAM_BOOLEAN,
      .fallback = "no",
-     .help =
-         "the relief: one more session says VACUUM (FREEZE) to the rows' table without a pause"},
+     .help = "run VACUUM (FREEZE) on the table continuously in one more session, as a remedy"},
     {.name = "reach",
      .type = PARAM_CHOICE,
      .choices = "multixacts|waits|reads",
      .fallback = "reads",
-     .help = "what has to come of it, so that it is more than partial: that there are any, that "
-             "sessions wait for their buffers, or that these are read from the disk again"},
+     .help = "outcome required for the effect to count as active: multixacts are created, sessions "
+             "wait for their SLRU buffers, or SLRU pages are read from disk"},
     STORM_TARGET_PARAMS,
     {0},
 };
@@ -299,11 +297,12 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
 
     add_numbers(json, numbers);
     observation_set(ret_observation, effect_of(reach, numbers), json,
-                    "%.0f multixacts/s of up to %" PRId64 " members; %.0f buffers of them read/s, "
-                    "%.1f sessions waited for these%s%s, and %.1f for a row",
+                    "%.0f multixacts/s of up to %" PRId64
+                    " members; %.0f SLRU page reads/s, %.1f sessions waited for SLRU buffers%s%s "
+                    "and %.1f for a row",
                     stress_rate(numbers, MULTIXACTS), stress_figure(numbers, MOST_MEMBERS).most,
                     reads_per_second(numbers), stress_mean(numbers, BUFFER_WAITS),
-                    worst[0] != '\0' ? ", most in " : "", worst, stress_mean(numbers, ROW_WAITS));
+                    worst[0] != '\0' ? ", mostly in " : "", worst, stress_mean(numbers, ROW_WAITS));
 }
 
 STRESS_FUNCTIONS(plan_of, tell)
@@ -343,9 +342,9 @@ static const struct fault_metrics metrics = {.params = shown_params, .totals = t
 const struct fault fault_postgres_multixact = {
     STRESS_FAULT,
     .name = "postgres.multixact",
-    .summary = "many sessions lock the same rows, until the server reads multixacts from the disk "
-               "again",
-    .loses = "nothing: it writes into a schema of its own, which is dropped",
+    .summary =
+        "lock the same rows from many sessions until the server rereads multixacts from disk",
+    .loses = "nothing; it writes to its own schema, which is dropped afterwards",
     .excludes = "postgres-multixact",
     .settles_ms = settles_ms,
     .metrics = &metrics,

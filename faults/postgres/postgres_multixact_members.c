@@ -24,20 +24,20 @@ static const struct param params[] = {
      .type = PARAM_RATE,
      .minimum = 1,
      .maximum = 1000000000,
-     .help = "members in a second; when not given, as many as one session makes"},
+     .help = "members created per second; by default as many as one session can create"},
     {.name = "until",
      .type = PARAM_PERCENTAGE,
      .fallback = "10%",
      .minimum = 0,
      .maximum = 90,
-     .help = "which part of the space may be in use: there it stops"},
+     .help = "share of the member space in use at which the fault stops"},
     {.name = "holders",
      .type = PARAM_INTEGER,
      .fallback = "100",
      .minimum = 1,
      .maximum = HOLDERS_MAX,
-     .help = "prepared transactions that hold the row; the server's max_prepared_transactions has "
-             "to allow them"},
+     .help =
+         "prepared transactions that lock the row; max_prepared_transactions must allow as many"},
     STORM_TARGET_PARAMS,
     {0},
 };
@@ -150,15 +150,15 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
                                            "replay_lag_bytes",
                                            (json_int_t) stress_figure(numbers, REPLAY_LAG).most));
     if (made <= 0) {
-        observation_set(
-            ret_observation, EFFECT_PARTIAL, json,
-            "no member was made: %.2f %% of the space is in use, and it stops at %.2f %%", used,
-            json_number_value(json_object_get(values, "until")));
+        observation_set(ret_observation, EFFECT_PARTIAL, json,
+                        "no member was created: %.2f %% of the member space is in use, and the "
+                        "fault stops at %.2f %%",
+                        used, json_number_value(json_object_get(values, "until")));
         return;
     }
     observation_set(ret_observation, enough ? EFFECT_ACTIVE : EFFECT_PARTIAL, json,
-                    "%.0f members/s, %.2f %% of the space is in use; at this rate the server "
-                    "refuses in %.1f h; %" PRId64 " vacuums against wraparound at once",
+                    "%.0f members/s, %.2f %% of the member space is in use; at this rate it is "
+                    "exhausted in %.1f h; %" PRId64 " concurrent anti-wraparound vacuums",
                     made, used, left_s / 3600, vacuums);
 }
 
@@ -179,8 +179,8 @@ static const struct fault_metrics metrics = {.params = shown_params, .totals = t
 const struct fault fault_postgres_multixact_members = {
     STRESS_FAULT,
     .name = "postgres.multixact-members",
-    .summary = "the space for members of multixacts is used up, until a share of it",
-    .loses = "nothing; what was used comes back only when vacuum has gone through all tables",
+    .summary = "consume the multixact member space up to a given share",
+    .loses = "nothing; the space is reclaimed only after vacuum has processed all tables",
     .excludes = "postgres-multixact",
     .settle_ms = SETTLE_MS,
     .metrics = &metrics,

@@ -20,18 +20,19 @@ static const struct param params[] = {
      .fallback = "1000000",
      .minimum = KNOWN_PART,
      .maximum = ROWS_MAX,
-     .help = "that the planner knows nothing of; some 50 bytes of each session's memory for each"},
+     .help =
+         "rows missing from the planner's statistics; each takes about 50 bytes in each session"},
     {.name = "clients",
      .type = PARAM_INTEGER,
      .fallback = "4",
      .minimum = 1,
      .maximum = STORM_CLIENTS_MAX / 2,
-     .help = "sessions that ask without a pause"},
+     .help = "sessions that run the query continuously"},
     {.name = "statistics",
      .type = PARAM_CHOICE,
      .choices = "stale|fresh",
      .fallback = "stale",
-     .help = "fresh: the table is analyzed after the load, as it should be"},
+     .help = "stale: the table is not analyzed after loading; fresh: it is"},
     STORM_TARGET_PARAMS,
     {0},
 };
@@ -122,12 +123,11 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
                         "temporary_bytes_per_second", stress_rate(numbers, TEMPORARY),
                         "answers_per_second", stress_worked(numbers, 0), "p50_us",
                         (json_int_t) numbers[STRESS_P50_US]));
-    observation_set(
-        ret_observation, bites ? EFFECT_ACTIVE : EFFECT_PARTIAL, json,
-        "a session had up to %.0f MiB where work_mem allows %.0f, a look saw %.0f in all; "
-        "%.2f answers/s, %.1f MiB/s of temporary files",
-        (double) largest / 0x1p20, (double) allowed / 0x1p20, (double) all / 0x1p20,
-        stress_worked(numbers, 0), stress_rate(numbers, TEMPORARY) / 0x1p20);
+    observation_set(ret_observation, bites ? EFFECT_ACTIVE : EFFECT_PARTIAL, json,
+                    "a session used up to %.0f MiB where work_mem allows %.0f MiB, all sessions "
+                    "%.0f MiB; %.2f queries/s, %.1f MiB/s of temporary files",
+                    (double) largest / 0x1p20, (double) allowed / 0x1p20, (double) all / 0x1p20,
+                    stress_worked(numbers, 0), stress_rate(numbers, TEMPORARY) / 0x1p20);
 }
 
 STRESS_FUNCTIONS(plan_of, tell)
@@ -149,8 +149,8 @@ static const struct fault_metrics metrics = {.params = shown_params, .totals = t
 const struct fault fault_postgres_query_memory = {
     STRESS_FAULT,
     .name = "postgres.query-memory",
-    .summary = "queries take many times the memory that they may, by statistics that are stale",
-    .loses = "nothing; when there is no memory left the kernel kills a session, and all others end",
+    .summary = "run queries that far exceed work_mem because of stale statistics",
+    .loses = "nothing; if memory runs out, the OOM killer kills a backend and all sessions end",
     .excludes = "postgres-query-memory",
     .settle_ms = SETTLE_MS,
     .metrics = &metrics,

@@ -18,7 +18,7 @@ static const struct param params[] = {
      .type = PARAM_CHOICE,
      .choices = "physical|logical",
      .fallback = "physical",
-     .help = "logical: it also keeps vacuum from removing rows of the catalog"},
+     .help = "a logical slot also prevents vacuum from removing catalog rows"},
     {0},
 };
 
@@ -62,13 +62,13 @@ static enum status observe(const struct fault_context *context, const json_t *re
 
     if (status == STATUS_OK && !slot.there)
         observation_set(ret_observation, EFFECT_ABSENT, json_pack("{s:b}", "over", slot.down),
-                        slot.down ? "PostgreSQL is down" : "there is no such slot");
+                        slot.down ? "PostgreSQL is down" : "the slot does not exist");
     else if (status == STATUS_OK)
         observation_set(
             ret_observation, slot.lost || slot.held_bytes > 0 ? EFFECT_ACTIVE : EFFECT_PARTIAL,
             json_pack("{s:I, s:b}", "held_bytes", (json_int_t) slot.held_bytes, "lost", slot.lost),
-            slot.lost ? "the server has given up the WAL that the slot should keep"
-                      : "the slot keeps %.1f MiB of WAL",
+            slot.lost ? "the server has removed WAL that the slot needed"
+                      : "the slot retains %.1f MiB of WAL",
             (double) slot.held_bytes / 0x1p20);
     return local_server_observed(status, &why, ret_observation, err);
 }
@@ -76,11 +76,11 @@ static enum status observe(const struct fault_context *context, const json_t *re
 const struct fault fault_postgres_slot = {
     .abi = FAULT_ABI,
     .name = "postgres.slot",
-    .summary = "a replication slot that nobody reads, for which the server keeps all WAL",
+    .summary = "create an inactive replication slot, for which the server retains all WAL",
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
-    .loses = "nothing, as long as the volume has room for the WAL",
+    .loses = "nothing, as long as the volume has space for the WAL",
     .excludes = "postgres-slot",
     .params = params,
     .example = {.target = "n1", .hold_ms = 5000},

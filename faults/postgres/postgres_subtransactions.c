@@ -21,24 +21,24 @@ static const struct param params[] = {
      .fallback = "8",
      .minimum = 1,
      .maximum = STORM_CLIENTS_MAX / 2,
-     .help = "sessions that write, each time in a subtransaction of its own"},
+     .help = "sessions that make each write in a separate subtransaction"},
     {.name = "subtransactions",
      .type = PARAM_INTEGER,
      .fallback = "100",
      .minimum = 1,
      .maximum = SUBTRANSACTIONS_MAX,
-     .help = "of each transaction; up to 64 the server remembers"},
+     .help = "subtransactions per transaction; the server caches up to 64"},
     {.name = "pause",
      .type = PARAM_DURATION,
      .fallback = "1s",
      .maximum = PAUSE_MAX_MS,
-     .help = "how long a transaction stays open after them"},
+     .help = "how long a transaction stays open after its subtransactions"},
     {.name = "readers",
      .type = PARAM_INTEGER,
      .fallback = "8",
      .minimum = 1,
      .maximum = STORM_CLIENTS_MAX / 2,
-     .help = "sessions that read the rows without a pause"},
+     .help = "sessions that read the rows continuously"},
     STORM_TARGET_PARAMS,
     {0},
 };
@@ -132,12 +132,12 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
                         stress_rate(numbers, READS), "waiting", stress_mean(numbers, WAITS),
                         "replay_lag_bytes", (json_int_t) stress_figure(numbers, REPLAY_LAG).most,
                         "standby_lookups_per_second", standby, "standby_read_ms", standby_ms));
-    observation_set(ret_observation, asked > 2 * begun ? EFFECT_ACTIVE : EFFECT_PARTIAL, json,
-                    "%.0f subtransactions/s, looked up %.0f times/s, %.0f of them on the disk; "
-                    "%.1f sessions waited for that; on a standby %.0f times/s, and a read there "
-                    "took %.2f ms",
-                    begun, asked, stress_rate(numbers, READS), stress_mean(numbers, WAITS), standby,
-                    standby_ms);
+    observation_set(
+        ret_observation, asked > 2 * begun ? EFFECT_ACTIVE : EFFECT_PARTIAL, json,
+        "%.0f subtransactions/s, %.0f pg_subtrans lookups/s, %.0f of them from disk; %.1f sessions "
+        "waited for them; on a standby %.0f lookups/s and %.2f ms per read",
+        begun, asked, stress_rate(numbers, READS), stress_mean(numbers, WAITS), standby,
+        standby_ms);
 }
 
 STRESS_FUNCTIONS(plan_of, tell)
@@ -161,9 +161,8 @@ static const struct fault_metrics metrics = {.params = shown_params, .totals = t
 const struct fault fault_postgres_subtransactions = {
     STRESS_FAULT,
     .name = "postgres.subtransactions",
-    .summary = "transactions with more subtransactions than the server remembers, and readers of "
-               "their rows",
-    .loses = "nothing: it writes into a schema of its own, which is dropped",
+    .summary = "overflow the subtransaction cache while other sessions read the affected rows",
+    .loses = "nothing; it writes to its own schema, which is dropped afterwards",
     .excludes = "postgres-subtransactions",
     .settle_ms = SETTLE_MS,
     .metrics = &metrics,

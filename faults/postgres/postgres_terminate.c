@@ -25,45 +25,47 @@ static const struct param params[] = {
      .type = PARAM_CHOICE,
      .choices = "client|walsender|autovacuum|parallel|logical",
      .fallback = "client",
-     .help = "what kind of backend"},
-    {.name = "user", .type = PARAM_STRING, .help = "only those of this user"},
-    {.name = "database", .type = PARAM_STRING, .help = "only those in this database"},
+     .help = "backend type"},
+    {.name = "user", .type = PARAM_STRING, .help = "only sessions of this user"},
+    {.name = "database", .type = PARAM_STRING, .help = "only sessions in this database"},
     {.name = "application",
      .type = PARAM_STRING,
-     .help = "only those with this application_name; a standby's walsender has the standby's name"},
+     .help =
+         "only sessions with this application_name; a standby's walsender has the standby's name"},
     {.name = "state",
      .type = PARAM_CHOICE,
      .choices = "active|idle|idle-in-transaction|lock-wait|sync-wait",
-     .help = "only those in this state; sync-wait: their commit waits for a standby"},
+     .help = "only sessions in this state; sync-wait: the commit is waiting for a standby"},
     {.name = "running",
      .type = PARAM_DURATION,
      .minimum = 1,
      .maximum = INT64_MAX,
-     .help = "only those in a transaction that has lasted as long"},
+     .help = "only sessions whose transaction has run at least this long"},
     {.name = "count",
      .type = PARAM_INTEGER,
      .minimum = 1,
      .maximum = 10000,
-     .help = "how many of them; all when neither this nor share is given"},
+     .help = "number of matching sessions; default all, unless share is given"},
     {.name = "share",
      .type = PARAM_PERCENTAGE,
      .minimum = 1,
      .maximum = ALL_PERCENT,
-     .help = "which part of them, rounded up"},
+     .help = "share of the matching sessions, rounded up"},
     {.name = "first",
      .type = PARAM_CHOICE,
      .choices = "oldest|newest|longest",
      .fallback = "oldest",
-     .help = "who is taken when it is not all: by the age of the session, or of its transaction"},
+     .help = "which sessions are chosen first, by the age of the session or of its transaction"},
     {.name = "action",
      .type = PARAM_CHOICE,
      .choices = "terminate|cancel",
      .fallback = "terminate",
-     .help = "end the session, or only the statement that it runs"},
+     .help = "terminate the session, or cancel only its current statement"},
     {.name = "workload",
      .type = PARAM_BOOLEAN,
      .fallback = "no",
-     .help = "also sessions of Ordeal's own load; those that control and sample are always spared"},
+     .help = "include the sessions of Ordeal's workload; its control and sampling sessions are "
+             "always excluded"},
     {0},
 };
 
@@ -142,9 +144,9 @@ static enum status validate(const json_t *values, struct error *err)
     const char *state = json_text(values, "state", "active");
 
     if (json_object_get(values, "count") != NULL && json_object_get(values, "share") != NULL)
-        return error_set(err, STATUS_INVALID, "count and share exclude each other");
+        return error_set(err, STATUS_INVALID, "count and share cannot be combined");
     if (strcmp(json_text(values, "action", ""), "cancel") == 0 && strncmp(state, "idle", 4) == 0) {
-        error_set(err, STATUS_INVALID, "state %s has no statement to cancel", state);
+        error_set(err, STATUS_INVALID, "a session in state %s has no statement to cancel", state);
         error_hint(err, "Use terminate to end such a session.");
         return STATUS_INVALID;
     }
@@ -160,9 +162,9 @@ static enum status supported(const struct fault_context *context, const json_t *
 
 static enum status nobody_matches(const json_t *values, struct error *err)
 {
-    error_set(err, STATUS_NOT_FOUND, "no session of PostgreSQL matches the rule");
+    error_set(err, STATUS_NOT_FOUND, "no PostgreSQL session matches the parameters");
     if (!json_flag(values, "workload", false))
-        error_hint(err, "Ordeal's own load is spared; workload=yes includes it.");
+        error_hint(err, "Ordeal's own workload is excluded. Set workload=yes to include it.");
     return STATUS_NOT_FOUND;
 }
 
@@ -292,7 +294,7 @@ static enum status inject(const struct fault_context *context, const json_t *rec
             ask(&chosen, connection, end_them[chosen.cancel], context->deadline_ns, &told, err);
     KILL_POINT("inside-inject");
     if (status == STATUS_OK && told == 0)
-        return error_set(err, STATUS_NOT_FOUND, "all %lld %s had ended by themselves",
+        return error_set(err, STATUS_NOT_FOUND, "all %lld %s had already ended",
                          (long long) chosen.count, chosen.cancel ? "statements" : "sessions");
     return status == STATUS_OK ? wait_gone(&chosen, connection, context->deadline_ns, err) : status;
 }
@@ -331,12 +333,13 @@ static enum status observe(const struct fault_context *context, const json_t *re
     json_t *numbers =
         json_pack("{s:I, s:I, s:I, s:I, s:I}", "matching", chosen.matching, "chosen", chosen.count,
                   "ended", chosen.count - left, "bytes_before", chosen.held, "bytes_after", held);
-    observation_set(
-        ret_observation, effect, numbers,
-        "%lld of %lld %s ended, %lld matched the rule; %.1f MiB of memory before, %.1f after",
-        (long long) (chosen.count - left), (long long) chosen.count,
-        chosen.cancel ? "statements have" : "sessions have", (long long) chosen.matching,
-        (double) chosen.held / 0x1p20, (double) held / 0x1p20);
+    observation_set(ret_observation, effect, numbers,
+                    "%lld of %lld %s ended, %lld matched the parameters; %.1f MiB of memory "
+                    "before, %.1f MiB after",
+                    (long long) (chosen.count - left), (long long) chosen.count,
+                    chosen.cancel ? "statements have" : "sessions have",
+                    (long long) chosen.matching, (double) chosen.held / 0x1p20,
+                    (double) held / 0x1p20);
     return STATUS_OK;
 }
 
@@ -354,13 +357,13 @@ static enum status undo(const struct fault_context *context, const json_t *recor
 const struct fault fault_postgres_terminate = {
     .abi = FAULT_ABI,
     .name = "postgres.terminate",
-    .summary = "sessions of PostgreSQL are ended by a rule, or their statements cancelled",
+    .summary = "terminate matching PostgreSQL sessions, or cancel their statements",
     .executor = EXECUTE_NODE,
     .holds = false,
     .reversible = false,
-    .restores = "clients, which connect again or repeat their statement",
-    .loses = "transactions in flight; a commit that waited for a standby is there, and may be on "
-             "no standby",
+    .restores = "clients reconnect or repeat their statement",
+    .loses = "transactions in flight; a commit that was waiting for a standby persists, possibly "
+             "only on the primary",
     .params = params,
     .example = {.target = "n1", .with = "type=walsender application=n2"},
     .needs = NEEDS_SESSION,

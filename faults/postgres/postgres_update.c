@@ -28,24 +28,26 @@ static const struct param params[] = {
      .fallback = "256MiB",
      .minimum = 1 << 20,
      .maximum = INT64_C(1) << 50,
-     .help = "of the table; more than the server's memory, or nobody waits for a page"},
+     .help =
+         "size of the table; it must exceed the server's memory for sessions to wait for pages"},
     {.name = "clients",
      .type = PARAM_INTEGER,
      .fallback = "16",
      .minimum = 1,
      .maximum = STORM_CLIENTS_MAX / 2,
-     .help = "sessions that do so without a pause"},
+     .help = "sessions that run the statement continuously"},
     {.name = "rows-a-page",
      .type = PARAM_INTEGER,
      .fallback = "6",
      .minimum = 1,
      .maximum = 6,
-     .help = "with fewer the table is filled sooner, and a whole page is shorter in the WAL"},
+     .help = "rows per page; fewer rows fill the table faster and make full-page images smaller"},
     {.name = "delay",
      .type = PARAM_DURATION,
      .fallback = "0s",
      .maximum = DELAY_MAX_MS,
-     .help = "from the filled table to the first change: for a disk.limit to begin in between"},
+     .help =
+         "pause between filling the table and the first statement, so that a disk.limit can start"},
     STORM_TARGET_PARAMS,
     {0},
 };
@@ -146,8 +148,8 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
                         (json_int_t) numbers[STRESS_P99_US], "pages_ms", pages_ms, "wal_ms", wal_ms,
                         "standby_ms", standby_ms, "pages_read_each", reads));
     observation_set(ret_observation, reads > 0.5 ? EFFECT_ACTIVE : EFFECT_PARTIAL, json,
-                    "%.0f/s, %.1f ms each: %.1f for pages, %.1f to sync WAL, %.1f for a standby; "
-                    "p99 %.1f ms; %.1f pages read for each",
+                    "%.0f statements/s, %.1f ms each: %.1f for pages, %.1f to sync WAL, %.1f for a "
+                    "standby; p99 %.1f ms; %.1f pages read per statement",
                     rate, mean_ms, pages_ms, wal_ms, standby_ms,
                     (double) numbers[STRESS_P99_US] / 1000, reads);
 }
@@ -175,8 +177,9 @@ static const struct fault_metrics metrics = {.params = shown_params, .totals = t
 const struct fault fault_postgres_update = {
     STRESS_FAULT,
     .name = "postgres.update",
-    .summary = "random rows of a table larger than memory are changed, so that the disk decides",
-    .loses = "nothing: it writes into a schema of its own, which is dropped",
+    .summary =
+        "update random rows of a table larger than memory, so that the disk is the bottleneck",
+    .loses = "nothing; it writes to its own schema, which is dropped afterwards",
     .excludes = "postgres-update",
     .settles_ms = settles_ms,
     .metrics = &metrics,

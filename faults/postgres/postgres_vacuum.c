@@ -26,25 +26,24 @@ static const struct param params[] = {
      .type = PARAM_INTEGER,
      .minimum = 1,
      .maximum = SHAPES,
-     .help =
-         "in place of update and index: 5, 50 and 95 % without an index (1 to 3) and with one (4 "
-         "to 6), and 95 % with one of five times the rows (7)"},
+     .help = "preset for update and index: 5, 50 and 95 % without an index (1 to 3) and with one "
+             "(4 to 6); 7: 95 % with an index and five times the rows"},
     {.name = "rows",
      .type = PARAM_INTEGER,
      .fallback = "1000000",
      .minimum = 1000,
      .maximum = ROWS_MAX,
-     .help = "of the table; some 40 bytes each, and 20 in an index"},
+     .help = "rows in the table; each takes about 40 bytes, plus 20 in an index"},
     {.name = "update",
      .type = PARAM_PERCENTAGE,
      .fallback = "50%",
      .minimum = 1,
      .maximum = 100,
-     .help = "of them, before each VACUUM"},
+     .help = "share of the rows updated before each VACUUM"},
     {.name = "index",
      .type = PARAM_BOOLEAN,
      .fallback = "yes",
-     .help = "with one, VACUUM has to remember what it removes"},
+     .help = "create an index, so that VACUUM must track the dead rows in memory"},
     {.name = "memory",
      .type = PARAM_SIZE,
      .fallback = "256MiB",
@@ -147,8 +146,8 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
                                      "vacuums", (json_int_t) done, "seconds_each", seconds,
                                      "wal_bytes_each", wal, "session_bytes", (json_int_t) own));
     observation_set(ret_observation, done > 0 ? EFFECT_ACTIVE : EFFECT_PARTIAL, json,
-                    "%" PRId64 " times vacuumed, each %.3f s and %.2f MiB of WAL; its session had "
-                    "up to %.1f MiB",
+                    "%" PRId64
+                    " vacuums, each %.3f s and %.2f MiB of WAL; the session used up to %.1f MiB",
                     done, seconds, wal / 0x1p20, (double) own / 0x1p20);
 }
 
@@ -174,8 +173,8 @@ static const struct fault_metrics metrics = {.params = shown_params, .totals = t
 const struct fault fault_postgres_vacuum = {
     STRESS_FAULT,
     .name = "postgres.vacuum",
-    .summary = "a table is updated and vacuumed over and over; what a VACUUM takes is measured",
-    .loses = "nothing: it writes into a schema of its own, which is dropped",
+    .summary = "update and vacuum a table repeatedly, and measure the cost of VACUUM",
+    .loses = "nothing; it writes to its own schema, which is dropped afterwards",
     .excludes = "postgres-vacuum",
     .settle_ms = SETTLE_MS,
     .metrics = &metrics,

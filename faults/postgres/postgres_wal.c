@@ -19,7 +19,7 @@ static const struct param params[] = {
      .fallback = "16MiB/s",
      .minimum = PIECE_BYTES,
      .maximum = INT64_C(1) << 40,
-     .help = "WAL of the fault's own"},
+     .help = "rate at which the fault writes WAL"},
     STORM_TARGET_PARAMS,
     {0},
 };
@@ -83,7 +83,7 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
                                            (json_int_t) lag));
     observation_set(ret_observation,
                     100 * least >= REACHED_PERCENT * wanted ? EFFECT_ACTIVE : EFFECT_PARTIAL, json,
-                    "%.1f MiB/s of WAL, %.1f of them asked for; standbys up to %.1f MiB behind",
+                    "%.1f MiB/s of WAL (%.1f MiB/s requested); standbys up to %.1f MiB behind",
                     written / 0x1p20, wanted / 0x1p20, (double) lag / 0x1p20);
 }
 
@@ -101,8 +101,8 @@ static const struct fault_metrics metrics = {.params = shown_params, .totals = t
 const struct fault fault_postgres_wal = {
     STRESS_FAULT,
     .name = "postgres.wal",
-    .summary = "the server writes so much more WAL in a second",
-    .loses = "nothing; a volume for WAL without room ends the server",
+    .summary = "write additional WAL at a fixed rate",
+    .loses = "nothing; the server stops if the WAL volume fills up",
     .excludes = "postgres-wal",
     .settle_ms = SETTLE_MS,
     .metrics = &metrics,

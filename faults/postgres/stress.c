@@ -91,9 +91,11 @@ enum status stress_supported(const struct fault_context *context, const json_t *
     storm.clients = count_clients(&stress);
     status = aim(arena, context, values, &target, &storm, err);
     if (status == STATUS_OK && target.pooled) {
-        error_set(err, STATUS_UNSUPPORTED, "port %d is a pooler's, which gives sessions to others",
+        error_set(err, STATUS_UNSUPPORTED,
+                  "port %d belongs to a pooler, which shares sessions between clients",
                   target.port);
-        error_hint(err, "A stress changes the settings of its sessions. Let it have the server.");
+        error_hint(err, "A stress workload changes the settings of its sessions. Connect it "
+                        "directly to the server.");
         return STATUS_UNSUPPORTED;
     }
     return status == STATUS_OK ? storm_can_hold(&storm, err) : status;
@@ -148,7 +150,7 @@ static enum status fill_schema(struct arena *arena, PGconn *connection, const ch
     for (size_t i = 0; stress->setup[i] != NULL && status == STATUS_OK; i++)
         status = stress_say(connection, stress->setup[i], deadline_ns, err);
     if (status != STATUS_OK)
-        return error_context(err, "preparing schema %s", schema);
+        return error_context(err, "could not prepare schema %s", schema);
     stress_replicate(connection);
     return STATUS_OK;
 }
@@ -162,7 +164,8 @@ static enum status make_schema(struct arena *arena, const struct fault_context *
     OWNED_PG PGconn *connection = server_enter(&watch, context->deadline_ns, &look);
 
     if (connection == NULL)
-        return error_set(err, STATUS_UNREACHABLE, "no primary let the superuser in%s%s",
+        return error_set(err, STATUS_UNREACHABLE,
+                         "could not log in to a primary as the superuser%s%s",
                          look.sqlstate[0] != '\0' ? ": " : "", look.sqlstate);
     /* by this name the undo finds it, too */
     enum status status = stress_say(
@@ -394,7 +397,7 @@ static enum status wait_filled(const json_t *burden, int64_t until_ns, struct er
         status = burden_look(burden, numbers, err);
     }
     if (status == STATUS_OK && numbers[STRESS_FILLED] < 0)
-        return error_set(err, STATUS_FAILED, "its tables could not be filled");
+        return error_set(err, STATUS_FAILED, "could not fill the workload's tables");
     return status;
 }
 
@@ -454,22 +457,22 @@ static const char *shortfall(struct arena *arena, const int64_t *numbers)
 {
     if (numbers[STRESS_FILLED] != 1)
         return numbers[STRESS_FILLED] == 0
-                   ? "its tables are still being filled: it needs a longer `for`"
-                   : "it could not be prepared";
+                   ? "the workload's tables are still being filled; increase `for`"
+                   : "could not prepare the workload";
     if (numbers[STRESS_LATE_MS] > numbers[STRESS_ELAPSED_MS])
         return arena_printf(arena,
-                            "its tables were being filled for %.0f s of its time, which is most of "
-                            "it: it needs a longer `for`",
+                            "filling the workload's tables took %.0f s, which is most of the "
+                            "duration; increase `for`",
                             (double) numbers[STRESS_LATE_MS] / 1000);
     if (numbers[STRESS_FAILED] > 0 && 10 * numbers[STRESS_MOST_OPEN] < 9 * numbers[STRESS_WANTED])
-        return arena_printf(arena, "the server let no more than %lld of its %lld sessions in",
+        return arena_printf(arena, "the server accepted only %lld of the workload's %lld sessions",
                             (long long) numbers[STRESS_MOST_OPEN],
                             (long long) numbers[STRESS_WANTED]);
     const char *refusal = numbers[STRESS_WORKED] == 0 ? refusal_of(arena, numbers) : NULL;
     if (refusal != NULL)
-        return arena_printf(arena, "the server refuses its statements with %s", refusal);
+        return arena_printf(arena, "the server rejects the workload's statements with %s", refusal);
     if (numbers[STRESS_DESERTED_MS] >= DESERTED_MS)
-        return arena_printf(arena, "the primary has had none of its sessions for %.0f s",
+        return arena_printf(arena, "the workload has had no session on the primary for %.0f s",
                             (double) numbers[STRESS_DESERTED_MS] / 1000);
     return NULL;
 }

@@ -184,7 +184,7 @@ enum status stress_undo(const struct fault_context *context, const json_t *recor
         if (drop_everywhere(arena, context, record, &failed))
             return STATUS_OK;
         if (deadline_passed(context->deadline_ns))
-            return error_set(err, STATUS_UNREACHABLE, "schema %s is still there: %s",
+            return error_set(err, STATUS_UNREACHABLE, "schema %s still exists: %s",
                              stress_schema(arena, context),
                              failed.message[0] != '\0' ? failed.message : "there is no primary");
         poll(NULL, 0, PAUSE_MS); /* the pace of asking */

@@ -36,7 +36,9 @@ enum status freeze_read(struct arena *arena, const json_t *record, struct freeze
     if (freeze->data_directory == NULL && !process_word_is_daemon(freeze->process))
         return error_set(err, STATUS_INVALID, "record: no data_directory");
     if ((freeze->group == NULL) != (freeze->home == NULL))
-        return error_set(err, STATUS_INVALID, "record: a group without its home, or the reverse");
+        return error_set(
+            err, STATUS_INVALID,
+            "record: the freezer cgroup and the original cgroup must be given together");
     return process_set_from_json(arena, json_object_get(record, "processes"), &freeze->recorded,
                                  err);
 }
@@ -154,7 +156,7 @@ static enum status apply_once(struct arena *arena, const struct freeze *freeze,
 
     *ret_pending = 0;
     if (status == STATUS_OK && targets.count == 0)
-        return error_set(err, STATUS_NOT_FOUND, "the processes that were to be frozen are gone");
+        return error_set(err, STATUS_NOT_FOUND, "the processes to freeze have exited");
     for (size_t i = 0; i < targets.count && status == STATUS_OK; i++) {
         struct process_id id = targets.items[i].id;
         bool done = false;
@@ -257,7 +259,7 @@ static enum status wake(const struct freeze *freeze, int64_t deadline_ns, struct
         if (status != STATUS_OK || stopped == 0)
             return status;
         if (deadline_passed(deadline_ns))
-            return error_set(err, STATUS_TIMEOUT, "process %d stays stopped after SIGCONT",
+            return error_set(err, STATUS_TIMEOUT, "process %d is still stopped after SIGCONT",
                              (int) last.pid);
         poll(NULL, 0, SETTLE_MS);
     }
@@ -282,7 +284,7 @@ static enum status move_home(const struct freeze *freeze, int64_t deadline_ns, s
         if (status != STATUS_OK)
             return status;
         if (deadline_passed(deadline_ns))
-            return error_set(err, STATUS_TIMEOUT, "%zu processes stay in the group %s", count,
+            return error_set(err, STATUS_TIMEOUT, "%zu processes remain in cgroup %s", count,
                              freeze->group);
     }
 }

@@ -27,14 +27,13 @@ static const struct param params[] = {
      .required = true,
      .choices = "postmaster|backend|checkpointer|walwriter|walsender|walreceiver|startup|children|"
                 "everything|" PROCESS_DAEMONS,
-     .help = "which processes of the server, all of that kind, or which daemon; children: all but "
-             "the postmaster, "
-             "everything: both; manager: the HA manager's daemon"},
+     .help = "all server processes of this kind, or a daemon; children: all but the postmaster; "
+             "everything: postmaster and children; manager: the HA manager's daemon"},
     {.name = "method",
      .type = PARAM_CHOICE,
      .choices = "signal|cgroup",
      .fallback = "signal",
-     .help = "signal: SIGSTOP and SIGCONT; cgroup: a freezer group of their own"},
+     .help = "signal: SIGSTOP and SIGCONT; cgroup: a separate freezer cgroup"},
     {0},
 };
 
@@ -51,8 +50,7 @@ static enum status supported(const struct fault_context *context, const json_t *
     enum status status = process_can_signal(context, values, err);
 
     if (status == STATUS_OK && uses_cgroup(values) && !cgroup_has("freezer")) {
-        error_set(err, STATUS_UNSUPPORTED, "node %s has no freezer for control groups",
-                  context->node);
+        error_set(err, STATUS_UNSUPPORTED, "node %s has no cgroup freezer", context->node);
         error_hint(err, "Mount cgroup2 or the freezer hierarchy, or use method: signal.");
         status = STATUS_UNSUPPORTED;
     }
@@ -87,15 +85,15 @@ static enum status find_home(struct arena *arena, const struct pg_processes *set
         if (status != STATUS_OK)
             return status;
         if (home != NULL && strcmp(home, other) != 0) {
-            error_set(err, STATUS_UNSUPPORTED, "the processes are in different groups: /%s and /%s",
-                      home, other);
+            error_set(err, STATUS_UNSUPPORTED,
+                      "the processes are in different cgroups: /%s and /%s", home, other);
             error_hint(err, "Use method: signal.");
             return STATUS_UNSUPPORTED;
         }
         home = other;
     }
     if (home == NULL)
-        return error_set(err, STATUS_NOT_FOUND, "the processes that were to be frozen are gone");
+        return error_set(err, STATUS_NOT_FOUND, "the processes to freeze have exited");
     *ret_home = home;
     return STATUS_OK;
 }
@@ -215,8 +213,8 @@ static void describe(struct observation *observation, const struct freeze *freez
         json_pack("{s:I, s:I, s:I, s:b}", "alive", (json_int_t) alive, "frozen",
                   (json_int_t) frozen, "gone", (json_int_t) gone, "over", alive == 0 && gone > 0);
     observation_set(observation, effect, numbers,
-                    "%zu of %zu processes stand still (state %s), %zu ended since the look", frozen,
-                    alive, freeze->group == NULL ? "T" : "frozen", gone);
+                    "%zu of %zu processes are frozen (state %s), %zu have exited", frozen, alive,
+                    freeze->group == NULL ? "T" : "frozen", gone);
 }
 
 static enum status observe(const struct fault_context *context, const json_t *record,
@@ -257,8 +255,9 @@ static enum status witness(const struct fault_context *context, const json_t *re
     bool answered = false;
 
     if (!process_word_has_postmaster(json_text(record, "process", "")) || address == NULL) {
-        observation_set(ret_observation, EFFECT_UNKNOWN, NULL, "%s cannot see that %s stands still",
-                        context->node, json_text(record, "daemon", "a child of the postmaster"));
+        observation_set(ret_observation, EFFECT_UNKNOWN, NULL,
+                        "%s cannot observe whether %s is frozen", context->node,
+                        json_text(record, "daemon", "a child of the postmaster"));
         return STATUS_OK;
     }
     enum status status = tcp_probe_postgres(address, port, WITNESS_MS, &outcome, &answered, err);
@@ -288,12 +287,13 @@ static enum fault_failure failure(const json_t *values)
 const struct fault fault_process_freeze = {
     .abi = FAULT_ABI,
     .name = "process.freeze",
-    .summary = "processes of PostgreSQL, Patroni, etcd or a proxy hang with their connections open",
+    .summary =
+        "freeze processes of PostgreSQL, Patroni, etcd or a proxy, leaving their connections open",
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
-    .loses = "nothing by itself; sessions may time out, and a manager may promote another node "
-             "while this one believes that it leads",
+    .loses = "nothing directly; sessions may time out, and an HA manager may promote another node "
+             "while this one still acts as the primary",
     .excludes = "process",
     .params = params,
     .limitation =

@@ -30,25 +30,25 @@ static const struct param params[] = {
      .required = true,
      .choices = "postmaster|backend|checkpointer|walwriter|walsender|walreceiver|archiver|startup|"
                 "archive-command|children|everything|" PROCESS_DAEMONS,
-     .help =
-         "which process of the server, or which daemon; archive-command: what the archiver has "
-         "called just now; "
-         "children: all but the postmaster, everything: both; manager: the HA manager's daemon"},
+     .help = "server process or daemon; archive-command: the command that the archiver is running; "
+             "children: all but the postmaster; everything: postmaster and children; manager: the "
+             "HA manager's daemon"},
     {.name = "signal",
      .type = PARAM_CHOICE,
      .choices = "kill|term|quit|int|abort|segv",
      .fallback = "kill",
-     .help = "the signal that is sent"},
+     .help = "signal to send"},
     {.name = "count",
      .type = PARAM_INTEGER,
      .minimum = 1,
      .maximum = 10000,
-     .help = "backends or walsenders: how many of them, 1 when not given"},
+     .help = "with backend or walsender: number of processes; default 1"},
     {.name = "choose",
      .type = PARAM_INTEGER,
      .minimum = 0,
      .maximum = INT64_MAX,
-     .help = "backends or walsenders: seed that draws them; the oldest when not given"},
+     .help =
+         "with backend or walsender: seed for a random choice; by default the oldest are chosen"},
     {0},
 };
 
@@ -69,7 +69,7 @@ static enum status find_signal(const char *name, size_t *ret_index, struct error
             return STATUS_OK;
         }
     }
-    return error_set(err, STATUS_INVALID, "no signal is called \"%s\"", name);
+    return error_set(err, STATUS_INVALID, "unknown signal \"%s\"", name);
 }
 
 static enum status validate(const json_t *values, struct error *err)
@@ -78,11 +78,11 @@ static enum status validate(const json_t *values, struct error *err)
     bool many = process_word_is_many(process);
 
     if (!many && json_object_get(values, "count") != NULL)
-        return error_set(err, STATUS_INVALID, "count goes with backend or walsender, not with %s",
+        return error_set(err, STATUS_INVALID, "count requires process backend or walsender, not %s",
                          process);
     if (!many && json_object_get(values, "choose") != NULL)
-        return error_set(err, STATUS_INVALID, "choose goes with backend or walsender, not with %s",
-                         process);
+        return error_set(err, STATUS_INVALID,
+                         "choose requires process backend or walsender, not %s", process);
     if (strcmp(process, "backend") == 0 && strcmp(json_text(values, "signal", ""), "int") == 0) {
         error_set(err, STATUS_INVALID, "signal int does not end a backend");
         error_hint(err, "It only cancels the backend's statement. Use term to end its session.");
@@ -156,8 +156,8 @@ static enum status open_victims(struct arena *arena, const struct pg_processes *
         open += *pidfd >= 0;
     }
     if (open == 0)
-        return error_set(err, STATUS_NOT_FOUND,
-                         "all %zu processes that were to be signalled are gone", set->count);
+        return error_set(err, STATUS_NOT_FOUND, "all %zu processes to signal have already exited",
+                         set->count);
     return STATUS_OK;
 }
 
@@ -170,7 +170,7 @@ static enum status signal_all(const struct victims *victims, int number, struct 
         if (victims->pidfds[i] >= 0 &&
             syscall(SYS_pidfd_send_signal, victims->pidfds[i], number, NULL, 0U) != 0 &&
             errno != ESRCH)
-            status = error_system(err, "sending signal %d", number);
+            status = error_system(err, "could not send signal %d", number);
         KILL_POINT("inside-inject");
     }
     return status;
@@ -310,8 +310,8 @@ static enum status observe(const struct fault_context *context, const json_t *re
         observation_set(ret_observation, effect, numbers, "%zu of %zu %s processes exited%s", gone,
                         set.count, daemon, restarted ? ", a new one is running" : "");
     else
-        observation_set(ret_observation, effect, numbers, "%zu of %zu processes are gone%s", gone,
-                        set.count, restarted ? ", a new postmaster runs" : "");
+        observation_set(ret_observation, effect, numbers, "%zu of %zu processes exited%s", gone,
+                        set.count, restarted ? ", a new postmaster is running" : "");
     return STATUS_OK;
 }
 
@@ -350,12 +350,12 @@ static enum fault_failure failure(const json_t *values)
 const struct fault fault_process_kill = {
     .abi = FAULT_ABI,
     .name = "process.kill",
-    .summary = "processes of PostgreSQL, Patroni, etcd or a proxy get a signal",
+    .summary = "send a signal to processes of PostgreSQL, Patroni, etcd or a proxy",
     .executor = EXECUTE_NODE,
     .holds = false,
     .reversible = false,
-    .restores = "restart, by PostgreSQL itself after the death of a child, else by the HA manager; "
-                "a daemon by its service manager",
+    .restores = "restart: by PostgreSQL itself if a child process died, otherwise by the HA "
+                "manager; a daemon is restarted by its service manager",
     .loses = "sessions and transactions in flight; with synchronous_commit = off also the last "
              "acknowledged commits",
     .params = params,

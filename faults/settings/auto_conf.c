@@ -104,7 +104,7 @@ static enum status open_folder(const char *data_directory, int *ret_fd, struct e
         return STATUS_OK;
     }
     return error_set(err, errno == ENOENT ? STATUS_NOT_FOUND : STATUS_SYSTEM,
-                     "no data of PostgreSQL in %s: %s", data_directory, strerror(errno));
+                     "no PostgreSQL data directory in %s: %s", data_directory, strerror(errno));
 }
 
 enum status auto_conf_read(const char *data_directory, struct buffer *text, struct error *err)
@@ -122,7 +122,7 @@ enum status auto_conf_read(const char *data_directory, struct buffer *text, stru
     while ((count = read(fd, chunk, sizeof chunk)) > 0)
         buffer_append(text, chunk, (size_t) count);
     if (fd < 0 || count < 0)
-        return error_system(err, "reading %s/" FILE_NAME, data_directory);
+        return error_system(err, "could not read %s/" FILE_NAME, data_directory);
     return text->overflow ? error_set(err, STATUS_INVALID, "%s/" FILE_NAME " is longer than %zu",
                                       data_directory, text->maximum)
                           : STATUS_OK;
@@ -152,7 +152,7 @@ enum status auto_conf_write(const char *data_directory, const struct buffer *tex
         return status;
     if (fstatat(folder, FILE_NAME, &before, AT_SYMLINK_NOFOLLOW) != 0 &&
         fstatat(folder, "PG_VERSION", &before, AT_SYMLINK_NOFOLLOW) != 0)
-        return error_system(err, "looking at %s/" FILE_NAME, data_directory);
+        return error_system(err, "could not stat %s/" FILE_NAME, data_directory);
     /* the folder belongs to another user: never follow what that user may have put there */
     unlinkat(folder, temporary, 0);
     OWNED_FD int fd =
@@ -160,7 +160,7 @@ enum status auto_conf_write(const char *data_directory, const struct buffer *tex
     if (fd < 0 || fchown(fd, before.st_uid, before.st_gid) != 0 ||
         fchmod(fd, before.st_mode & 0777) != 0 || !write_whole(fd, text) ||
         renameat(folder, temporary, folder, FILE_NAME) != 0 || fsync(folder) != 0)
-        return error_system(err, "writing %s/" FILE_NAME, data_directory);
+        return error_system(err, "could not write %s/" FILE_NAME, data_directory);
     return STATUS_OK;
 }
 
@@ -175,14 +175,14 @@ enum status auto_conf_lock(const char *data_directory, int64_t deadline_ns, int 
         parent[length - 1] = '\0';
     char *slash = strrchr(parent, '/');
     if (slash == NULL)
-        return error_set(err, STATUS_INVALID, "%s is no absolute path", data_directory);
+        return error_set(err, STATUS_INVALID, "%s is not an absolute path", data_directory);
     slash[slash == parent] = '\0';
     OWNED_FD int fd = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
-        return error_system(err, "opening %s", parent);
+        return error_system(err, "could not open %s", parent);
     while (flock(fd, LOCK_EX | LOCK_NB) != 0) {
         if (errno != EWOULDBLOCK && errno != EINTR)
-            return error_system(err, "locking %s", parent);
+            return error_system(err, "could not lock %s", parent);
         if (deadline_passed(deadline_ns))
             return error_set(err, STATUS_CONFLICT, "the server in %s is being copied or started",
                              data_directory);

@@ -32,11 +32,11 @@ static const struct param params[] = {
     {.name = "settings",
      .type = PARAM_STRING,
      .required = true,
-     .help = "what is set: NAME=VALUE, and more of them after a semicolon"},
+     .help = "NAME=VALUE pairs, separated by semicolons"},
     {.name = "restart",
      .type = PARAM_BOOLEAN,
      .fallback = "no",
-     .help = "restart PostgreSQL, now and at the end, when a setting is read at its start only"},
+     .help = "restart PostgreSQL at the start and the end of the fault if a setting requires it"},
     {0},
 };
 
@@ -58,12 +58,13 @@ static enum status check_restart(const struct fault_context *context, const json
     if (context->restart == NULL) {
         error_set(err, STATUS_UNSUPPORTED, "Ordeal does not restart PostgreSQL on %s",
                   context->node);
-        error_hint(err, "It does so under the HA managers patroni and manual.");
+        error_hint(err, "Ordeal restarts PostgreSQL only with ha.manager patroni or manual.");
         return STATUS_UNSUPPORTED;
     }
     if (waiting != NULL && !patroni_settings_shared(patroni, waiting)) {
-        error_set(err, STATUS_UNSUPPORTED, "%s waits for a restart already", waiting);
-        error_hint(err, "Restart PostgreSQL, or take that change back.");
+        error_set(err, STATUS_UNSUPPORTED, "%s already has a change that is pending a restart",
+                  waiting);
+        error_hint(err, "Restart PostgreSQL, or revert that change.");
         return STATUS_UNSUPPORTED;
     }
     return STATUS_OK;
@@ -269,7 +270,7 @@ static enum status restart_for_them(const struct fault_context *context,
     if (status != STATUS_OK || !waits)
         return status;
     if (context->restart == NULL)
-        return error_set(err, STATUS_UNSUPPORTED, "PostgreSQL has to be restarted for it");
+        return error_set(err, STATUS_UNSUPPORTED, "the change requires a restart of PostgreSQL");
     /* what is on the disk already is not waited for while the server is down */
     status = pg_query(connection, "CHECKPOINT", context->deadline_ns, NULL, err);
     return status == STATUS_OK
@@ -495,7 +496,7 @@ static void describe(const struct changes *changes, const struct seen *seen,
                         seen->text.overflow ? "; and more" : "");
     else
         observation_set(observation, EFFECT_PARTIAL, numbers,
-                        "%zu of %zu settings are in force, the others have the value of before",
+                        "%zu of %zu settings are in effect, the others have their previous values",
                         seen->active, changes->count);
 }
 
@@ -511,7 +512,7 @@ enum status settings_observe(const struct fault_context *context, const json_t *
         return status;
     if (!runs(&changes)) {
         observation_set(ret_observation, EFFECT_ABSENT, json_pack("{s:b}", "over", 1),
-                        "PostgreSQL is down, and nobody feels its settings");
+                        "PostgreSQL is down, so the settings have no effect");
         return STATUS_OK;
     }
     status = look_at_changes(&changes, context->deadline_ns, &seen, &why);
@@ -524,12 +525,12 @@ enum status settings_observe(const struct fault_context *context, const json_t *
 const struct fault fault_postgres_settings = {
     .abi = FAULT_ABI,
     .name = "postgres.settings",
-    .summary = "settings of PostgreSQL are changed, and put back",
+    .summary = "change PostgreSQL settings, then restore them",
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
-    .loses = "what the setting protects: commits with synchronous_commit = off, all data with "
-             "fsync = off when the node dies",
+    .loses = "whatever the setting protects: commits with synchronous_commit = off, all data with "
+             "fsync = off if the node fails",
     .excludes = "postgres-settings",
     .params = params,
     .example = {.target = "n1", .with = "settings=work_mem=64kB", .hold_ms = 3000},

@@ -316,7 +316,8 @@ START_TEST(a_second_one_on_the_same_target_is_refused)
                   fault->name);
     ck_assert_str_eq(open_one(&first, fault, "f-1"), "");
     const char *said = open_one(&second, fault, "f-2");
-    ck_assert_msg((fault->excludes != NULL) == (strstr(said, "excludes") != NULL), "\"%s\"", said);
+    ck_assert_msg((fault->excludes != NULL) == (strstr(said, "conflicts with") != NULL), "\"%s\"",
+                  said);
     /* an injector whose connection ends before that is killed: this process */
     ASK(&first, "", "injected f-1");
     if (fault->excludes == NULL)

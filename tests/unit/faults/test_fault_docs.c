@@ -128,7 +128,7 @@ START_TEST(no_page_is_of_a_fault_that_is_not_there)
         if (end == NULL || strcmp(entry->d_name, "README.md") == 0)
             continue;
         *end = '\0';
-        ck_assert_msg(fault_find(entry->d_name) != NULL, "no fault is called %s", entry->d_name);
+        ck_assert_msg(fault_find(entry->d_name) != NULL, "unknown fault %s", entry->d_name);
     }
 }
 END_TEST

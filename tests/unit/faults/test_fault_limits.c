@@ -58,7 +58,7 @@ START_TEST(a_limit_that_is_not_reached_is_partial)
 
     drive_inject(fault, &context, record);
     drive_expect(fault, &context, record, EFFECT_PARTIAL);
-    expect_refused("memory.limit", "{'memory': 4294967296}", "no tighter");
+    expect_refused("memory.limit", "{'memory': 4294967296}", "not below the current limit");
     drive_undo(fault, &context, record);
     drive_expect(fault, &context, record, EFFECT_ABSENT);
 }
@@ -181,7 +181,7 @@ static void expect_felt(const char *given, enum effect effect)
 
     drive_inject(fault, &context, record);
     drive_expect(fault, &context, record, effect);
-    ck_assert_msg(strstr(drive_text(), "the disk of its swap did") != NULL, "%s", drive_text());
+    ck_assert_msg(strstr(drive_text(), "its swap disk did") != NULL, "%s", drive_text());
     drive_undo(fault, &context, record);
     drive_expect(fault, &context, record, EFFECT_ABSENT);
 }
@@ -197,7 +197,7 @@ START_TEST(swap_of_a_slow_disk)
     show_swap();
     OWNED_JSON json_t *params = drive_params(fault, given);
     if (fault->supported(&context, params, &err) == STATUS_UNSUPPORTED) { /* "/" of a container */
-        ck_assert_msg(strstr(err.message, "swap lies on no disk") != NULL, "%s", err.message);
+        ck_assert_msg(strstr(err.message, "swap is not on a disk") != NULL, "%s", err.message);
         return;
     }
     const char *before = limited_reads(arena);
@@ -231,7 +231,7 @@ START_TEST(a_disk_with_a_rate)
     context.volumes = &root;
     context.volume_count = 1;
     if (fault->supported(&context, params, &err) == STATUS_UNSUPPORTED) { /* "/" of a container */
-        ck_assert_msg(strstr(err.message, "lies on no disk") != NULL, "%s", err.message);
+        ck_assert_msg(strstr(err.message, "is not on a disk") != NULL, "%s", err.message);
         return;
     }
     const char *before = limited_reads(arena);
@@ -280,7 +280,7 @@ START_TEST(a_quota_that_nobody_needs_is_partial)
 
     drive_inject(fault, &context, record);
     drive_expect(fault, &context, record, EFFECT_PARTIAL);
-    expect_refused("cpu.limit", "{'cpu': 400}", "no more than 400%");
+    expect_refused("cpu.limit", "{'cpu': 400}", "already limited to 400%");
     drive_undo(fault, &context, record);
 }
 END_TEST

@@ -108,7 +108,7 @@ static void setup(void)
     find_programs();
     start_store();
     throwaway_start(&server);
-    must_shell("install -m 755 %s/../../ordeal-s3 /tmp/put", programs);
+    must_shell("install -m 755 %s/ordeal-s3 /tmp/put", programs);
     context.data_directory = server.data;
     context.deadline_ns = deadline_in_ms(50000);
     ask("ALTER SYSTEM SET archive_command = 'c=" CONFIG "; [ -z \"$HTTP_PROXY\" ] || c=" CLEAR
@@ -457,7 +457,7 @@ START_TEST(a_backup_that_ends_by_itself_was_not_killed)
     do
         drive_expect(fault, &context, record, EFFECT_PARTIAL);
     while (strstr(drive_text(), "so far") != NULL);
-    ck_assert_str_eq(drive_text(), "the archiver ended by itself, with 1, before it was killed");
+    ck_assert_str_eq(drive_text(), "the archiver exited with status 1 before it could be killed");
     undo(fault);
     context.archive = &archive;
 }

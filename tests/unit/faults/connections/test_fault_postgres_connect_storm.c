@@ -248,7 +248,7 @@ START_TEST(a_server_that_keeps_up_is_not_saturated)
     expect_soon(fast, EFFECT_ACTIVE);
     await_number(fast, "behind", 50);
     drive_undo(fault, &context, fast);
-    drive_expect_invalid(fault, "{'saturate': true}", "only with a rate");
+    drive_expect_invalid(fault, "{'saturate': true}", "requires rate");
 }
 END_TEST
 
@@ -262,7 +262,8 @@ START_TEST(the_replication_user_is_tried_where_there_is_one)
 
     drive_inject(fault, &context, record);
     await_number(record, "admin_logins", 2);
-    ck_assert_msg(strstr(drive_text(), "replication was not tried") != NULL, "%s", drive_text());
+    ck_assert_msg(strstr(drive_text(), "replication logins were not tried") != NULL, "%s",
+                  drive_text());
     drive_undo(fault, &context, record);
     with.replication = (struct fault_login){.user = "postgres"};
     context.database = &with;
@@ -285,9 +286,9 @@ START_TEST(a_storm_that_limits_itself_is_partial)
     int64_t deadline_ns = deadline_in_ms(WAIT_MS);
     do
         drive_expect(fault, &context, record, EFFECT_PARTIAL);
-    while (strstr(drive_text(), "limited by its own client") == NULL &&
+    while (strstr(drive_text(), "limited by the load generator") == NULL &&
            !deadline_passed(deadline_ns));
-    ck_assert_ptr_nonnull(strstr(drive_text(), "limited by its own client"));
+    ck_assert_ptr_nonnull(strstr(drive_text(), "limited by the load generator"));
     ck_assert_int_ge(drive_number("client_busy_percent"), 90);
     drive_undo(fault, &context, record);
 }
@@ -361,11 +362,11 @@ START_TEST(what_cannot_begin_says_why)
     struct fault_database other = database;
 
     context.database = NULL;
-    drive_expect_unsupported(fault, &context, "{}", "knows no PostgreSQL");
+    drive_expect_unsupported(fault, &context, "{}", "has no PostgreSQL server");
     context.database = &database;
     drive_expect_unsupported(fault, &context, "{'clients': 200000}", "200000 connections");
     set_ports("40000 40019");
-    drive_expect_unsupported(fault, &context, "{'clients': 21}", "as many ports");
+    drive_expect_unsupported(fault, &context, "{'clients': 21}", "as many local ports");
     set_ports("32768 60999");
     context.database = &other;
     other.ssl_root = "/nowhere/ca.crt";

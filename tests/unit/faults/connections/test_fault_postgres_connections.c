@@ -188,9 +188,9 @@ START_TEST(a_server_that_is_shut_down_did_not_crash)
     ck_assert_int_eq(kill(postmaster(), SIGINT), 0);
     do
         drive_expect(fault, &context, record, EFFECT_PARTIAL);
-    while (strstr(drive_text(), "nothing shows that the server crashed") == NULL &&
+    while (strstr(drive_text(), "without evidence of a server crash") == NULL &&
            !deadline_passed(deadline_ns));
-    ck_assert_msg(strstr(drive_text(), "nothing shows") != NULL, "%s", drive_text());
+    ck_assert_msg(strstr(drive_text(), "without evidence") != NULL, "%s", drive_text());
     ck_assert_int_eq(drive_number("crashed"), 0);
     ck_assert_int_ge(drive_number("lost"), 1);
     drive_undo(fault, &context, record);
@@ -261,7 +261,7 @@ START_TEST(a_trickle_that_is_too_thin_is_partial)
     do
         drive_expect(fault, &context, record, EFFECT_PARTIAL);
     while (strstr(drive_text(), "all steps") == NULL && !deadline_passed(deadline_ns));
-    ck_assert_msg(strstr(drive_text(), "of 200 questions/s") != NULL, "%s", drive_text());
+    ck_assert_msg(strstr(drive_text(), "of 200 queries/s") != NULL, "%s", drive_text());
     drive_undo(fault, &context, record);
 }
 END_TEST
@@ -312,8 +312,8 @@ START_TEST(no_slot_left_is_partial)
     drive_inject(fault, &context, record);
     do
         drive_expect(fault, &context, record, EFFECT_PARTIAL);
-    while (strstr(drive_text(), "nobody else") == NULL && !deadline_passed(deadline_ns));
-    ck_assert_msg(strstr(drive_text(), "nobody else") != NULL, "%s", drive_text());
+    while (strstr(drive_text(), "no more connections") == NULL && !deadline_passed(deadline_ns));
+    ck_assert_msg(strstr(drive_text(), "no more connections") != NULL, "%s", drive_text());
     ck_assert_int_ge(drive_number("reached"), 10);
     drive_undo(fault, &context, record);
 }

@@ -236,7 +236,8 @@ START_TEST(more_files_than_there_is_time_for)
 
     context.deadline_ns = deadline_in_ms(600);
     ck_assert_int_eq(fault->inject(&context, record, &err), STATUS_REFUSED);
-    ck_assert_msg(strstr(err.message, " a second, and there are 0 s") != NULL, "%s", err.message);
+    ck_assert_msg(strstr(err.message, " files/s, but only 0 s are left") != NULL, "%s",
+                  err.message);
     ck_assert_msg(strstr(err.hint, "leave-inodes: ") != NULL, "%s", err.hint);
     context.deadline_ns = deadline_ns;
     drive_undo(fault, &context, record);
@@ -260,7 +261,7 @@ START_TEST(only_volumes_of_the_topology_and_never_the_root)
 {
     expect_refused("{'volume': 'home'}", STATUS_UNSUPPORTED, "data, wal, system");
     expect_refused("{'volume': 'system'}", STATUS_UNSUPPORTED, "root file system");
-    expect_refused("{'leave': 1099511627776}", STATUS_REFUSED, "no more than");
+    expect_refused("{'leave': 1099511627776}", STATUS_REFUSED, "must leave");
     context.volume_count = 0;
     expect_refused("{}", STATUS_UNSUPPORTED, "in the topology");
     context.volume_count = 3;

@@ -139,7 +139,7 @@ START_TEST(what_somebody_else_froze_is_left_alone)
 
     ck_assert_int_eq(ioctl(fd, FIFREEZE, 0), 0);
     ck_assert_int_eq(fault->prepare(&context, params, &record, &err), STATUS_REFUSED);
-    ck_assert_ptr_nonnull(strstr(err.message, "takes no writes already"));
+    ck_assert_ptr_nonnull(strstr(err.message, "takes no writes even before the fault"));
     ck_assert_int_eq(ioctl(fd, FITHAW, 0), 0);
 }
 END_TEST

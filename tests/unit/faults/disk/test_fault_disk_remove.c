@@ -199,7 +199,7 @@ START_TEST(a_disk_that_does_not_come_back_is_told)
     take_away();
     context.deadline_ns = deadline_in_ms(1000);
     ck_assert_int_eq(fault->undo(&context, record, &err), STATUS_TIMEOUT);
-    ck_assert_ptr_nonnull(strstr(err.message, "eui.1234 did not come back"));
+    ck_assert_ptr_nonnull(strstr(err.message, "eui.1234 did not reappear"));
     context.deadline_ns = deadline_in_ms(20000);
     OWNED_FD int held = -1;
     bring_back(&xfs, &held);
@@ -211,12 +211,12 @@ END_TEST
 START_TEST(what_others_need_stays)
 {
     sh("mkdir " CONTROLLER "/nvme/nvme0/nvme0n1/holders/dm-3");
-    drive_expect_unsupported(fault, &context, "{}", "also holds dm-3");
+    drive_expect_unsupported(fault, &context, "{}", "also serves dm-3");
     sh("rmdir " CONTROLLER "/nvme/nvme0/nvme0n1/holders/dm-3;"
        "link=" SYSFS "/dev/block/$(mountpoint -d /tmp); ln -s " CONTROLLER "/nvme/nvme0 $link");
-    drive_expect_unsupported(fault, &context, "{}", "also holds /tmp");
+    drive_expect_unsupported(fault, &context, "{}", "also serves /tmp");
     context.sysfs = NULL;
-    drive_expect_unsupported(fault, &context, "{}", "lies on no NVMe directly");
+    drive_expect_unsupported(fault, &context, "{}", "not directly on an NVMe");
     context.sysfs = SYSFS;
 }
 END_TEST

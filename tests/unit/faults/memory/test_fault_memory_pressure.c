@@ -264,7 +264,7 @@ START_TEST(the_killer_takes_the_server_and_not_the_fault)
     while (drive_number("held_bytes") > 0 && !deadline_passed(deadline_ns))
         drive_expect(fault, &context, record, EFFECT_ACTIVE);
     ck_assert_int_eq(drive_number("held_bytes"), 0);
-    ck_assert_msg(strncmp(drive_text(), "the OOM killer took postgres (pid ", 34) == 0, "%s",
+    ck_assert_msg(strncmp(drive_text(), "the OOM killer killed postgres (host pid ", 34) == 0, "%s",
                   drive_text());
     PQclear(PQexec(large, "SELECT 1"));
     ck_assert_int_eq(PQstatus(large), CONNECTION_BAD);
@@ -323,7 +323,7 @@ START_TEST(a_neighbour_that_dies_for_it_is_the_last_and_named)
         drive_expect(fault, &context, record, EFFECT_PARTIAL);
     while (drive_number("held_bytes") > 0 && !deadline_passed(deadline_ns));
     ck_assert_int_eq(drive_number("held_bytes"), 0);
-    ck_assert_msg(strstr(drive_text(), "of other services ") != NULL, "%s", drive_text());
+    ck_assert_msg(strstr(drive_text(), "in other services: ") != NULL, "%s", drive_text());
     PQfinish(throwaway_connect(&server));
     drive_undo(fault, &context, record);
 }
@@ -351,7 +351,7 @@ START_TEST(what_cannot_be_held_is_refused_with_the_reason)
 
     drive_inject(fault, &context, record);
     drive_expect(fault, &context, record, EFFECT_ACTIVE);
-    expect_refused("{'usage': '60MiB'}", STATUS_REFUSED, "without any fault");
+    expect_refused("{'usage': '60MiB'}", STATUS_REFUSED, "without the fault");
     drive_undo(fault, &context, record);
     ck_assert_int_eq(cgroup_limit(group,
                                   &(struct cgroup_limits){.memory_bytes = LIMIT_MIB * MIB,
@@ -371,9 +371,9 @@ START_TEST(nobody_else_may_die_for_it)
     struct process neighbour = start_neighbour(arena);
 
     throwaway_limit(group_above(arena), (LIMIT_MIB + 4) * MIB);
-    expect_refused("{'until': 'oom'}", STATUS_REFUSED, "a group above its own has only");
+    expect_refused("{'until': 'oom'}", STATUS_REFUSED, "a parent cgroup has only");
     throwaway_limit(group, (LIMIT_MIB + 8) * MIB);
-    expect_refused("{'until': 'oom'}", STATUS_UNSUPPORTED, "that of a group above its own");
+    expect_refused("{'until': 'oom'}", STATUS_UNSUPPORTED, "belongs to a parent cgroup");
     process_kill(&neighbour);
 }
 END_TEST

@@ -217,7 +217,7 @@ START_TEST(a_volume_that_cannot_be_mounted_is_not_erased)
     OWNED_FD int device = open(xfs.device, O_RDONLY | O_EXCL | O_CLOEXEC);
     ck_assert_int_ge(device, 0);
     ck_assert_int_eq(fault->undo(&context, record, &err), STATUS_SYSTEM);
-    ck_assert_msg(strstr(err.message, "mounting") != NULL, "%s", err.message);
+    ck_assert_msg(strstr(err.message, "could not mount") != NULL, "%s", err.message);
     close(take_fd(&device));
     drive_undo(fault, &context, record);
     drive_expect(fault, &context, record, EFFECT_ABSENT);

@@ -30,7 +30,7 @@ START_TEST(the_next_boot_tells)
     drive_expect(fault, &context, record, EFFECT_ABSENT);
     fake_boot_inject(fault, &context, record);
     drive_expect(fault, &context, record, EFFECT_ACTIVE);
-    ck_assert_ptr_nonnull(strstr(drive_text(), "n1 has booted again"));
+    ck_assert_ptr_nonnull(strstr(drive_text(), "n1 has rebooted"));
     drive_undo(fault, &context, record);
     drive_expect(fault, &context, record, EFFECT_ACTIVE);
 }
@@ -59,7 +59,7 @@ END_TEST
 
 START_TEST(the_machine_is_not_ours)
 {
-    drive_expect_unsupported(fault, &context, "{'method': 'sysrq'}", "whole machine");
+    drive_expect_unsupported(fault, &context, "{'method': 'sysrq'}", "whole host");
 }
 END_TEST
 
@@ -70,7 +70,8 @@ START_TEST(sysrq_is_given_its_letter)
     char letters[8] = "";
 
     machine.sysrq = "/tmp/sysrq-trigger";
-    drive_expect_unsupported(fault, &machine, "{'method': 'sysrq'}", "this kernel has none");
+    drive_expect_unsupported(fault, &machine, "{'method': 'sysrq'}",
+                             "this kernel does not provide it");
     OWNED_FD int trigger = open(machine.sysrq, O_RDONLY | O_CREAT | O_CLOEXEC, 0200);
     OWNED_JSON json_t *record = drive_prepare(fault, &machine, "{'method': 'sysrq'}");
     ck_assert_int_eq(read(trigger, letters, sizeof letters), 0);

@@ -123,7 +123,7 @@ START_TEST(recovery_repairs_the_page_from_its_image)
 
     drive_inject(fault, &context, record);
     drive_expect(fault, &context, record, EFFECT_ACTIVE);
-    ck_assert_msg(strstr(drive_text(), "half written, the WAL repairs it") != NULL, "%s",
+    ck_assert_msg(strstr(drive_text(), "half written, WAL replay repairs it") != NULL, "%s",
                   drive_text());
     throwaway_restart(&server);
     ck_assert(holds("SELECT count(*) = 100 FROM written"));
@@ -141,7 +141,7 @@ START_TEST(without_images_it_must_be_asked_for_and_rows_are_lost)
 
     drive_inject(fault, &context, record);
     drive_expect(fault, &context, record, EFFECT_ACTIVE);
-    ck_assert_msg(strstr(drive_text(), "nothing repairs it") != NULL, "%s", drive_text());
+    ck_assert_msg(strstr(drive_text(), "cannot repair it") != NULL, "%s", drive_text());
     throwaway_restart(&server);
     ck_assert(holds("SELECT count(*) BETWEEN 1 AND 99 FROM written"));
 }
@@ -169,7 +169,7 @@ START_TEST(with_images_no_page_is_irreparable)
 
     throwaway_write(&server);
     ck_assert_int_eq(fault->prepare(&context, params, &record, &err), STATUS_REFUSED);
-    ck_assert_msg(strstr(err.message, "repairs every page") != NULL, "%s", err.message);
+    ck_assert_msg(strstr(err.message, "would repair every page") != NULL, "%s", err.message);
 }
 END_TEST
 

@@ -420,7 +420,7 @@ static const struct residue_case leftovers[] = {
     {.name = "a changed and a new key",
      .plant = "patronictl edit-config --force --set ttl=61 --set failsafe_mode=true",
      .class = "patroni_config",
-     .text = "ttl in Patroni's dynamic configuration: was 60, is 61",
+     .text = "ttl in Patroni's dynamic configuration: changed from 60 to 61",
      .remedy = "patronictl edit-config --force --set ttl=60 pair",
      .count = 2},
     {.name = "a line in Patroni's file",

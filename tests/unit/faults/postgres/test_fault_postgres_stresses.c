@@ -159,8 +159,8 @@ START_TEST(a_stress_whose_statements_fail_is_partial)
     OWNED_JSON json_t *record = begin("{'table': 'public.misspelt', 'clients': 1}");
 
     expect_settled(record, EFFECT_PARTIAL);
-    ck_assert_msg(strstr(drive_text(), "refuses its statements with 42P01") != NULL, "%s",
-                  drive_text());
+    ck_assert_msg(strstr(drive_text(), "rejects the workload's statements with 42P01") != NULL,
+                  "%s", drive_text());
     expect_nothing_left(record);
 }
 END_TEST
@@ -173,7 +173,8 @@ START_TEST(a_stress_that_was_thrown_out_is_partial)
     say("ALTER ROLE load NOLOGIN");
     say("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'load'");
     expect_settled(record, EFFECT_PARTIAL);
-    ck_assert_msg(strstr(drive_text(), "has had none of its sessions") != NULL, "%s", drive_text());
+    ck_assert_msg(strstr(drive_text(), "has had no session on the primary") != NULL, "%s",
+                  drive_text());
     expect_nothing_left(record);
 }
 END_TEST
@@ -186,7 +187,8 @@ START_TEST(a_stress_whose_sessions_are_turned_away_is_partial)
     OWNED_JSON json_t *record = begin("{'clients': 9, 'hold': 200, 'pause': 50}");
 
     expect_settled(record, EFFECT_PARTIAL);
-    ck_assert_msg(strstr(drive_text(), "of its 10 sessions in") != NULL, "%s", drive_text());
+    ck_assert_msg(strstr(drive_text(), "of the workload's 10 sessions") != NULL, "%s",
+                  drive_text());
     /* and none of them could have left anything there for the superuser to run */
     ck_assert_int_eq(ask("SELECT count(*) FROM pg_class WHERE relname = 'wanted' AND NOT"
                          " has_schema_privilege('load', relnamespace, 'CREATE') AND NOT"
