@@ -99,6 +99,8 @@ static void count_outcome(struct client *client, enum ledger_class class, int64_
         return;
     if (class != LEDGER_ACKED) {
         atomic_fetch_add_explicit(&counters->errors, 1, memory_order_relaxed);
+        if (class == LEDGER_WEAK)
+            atomic_fetch_add_explicit(&counters->weak, 1, memory_order_relaxed);
         return;
     }
     atomic_fetch_add_explicit(&counters->acked, 1, memory_order_relaxed);

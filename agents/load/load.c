@@ -98,7 +98,7 @@ static const struct load_state *take_state(struct load *load)
 }
 
 struct load_sums {
-    uint64_t errors;
+    uint64_t errors, weak;
     uint64_t writer;
     int64_t last_ack_ns, blind_ns;
     uint32_t in_flight;
@@ -119,6 +119,7 @@ static struct load_sums sum_up(const struct load *load)
         sums.blind_ns = blind_ns > sums.blind_ns ? blind_ns : sums.blind_ns;
         if (!counts(load, i))
             continue;
+        sums.weak += atomic_load(&counters->weak);
         sums.errors += atomic_load(&counters->errors);
         sums.in_flight += atomic_load(&counters->in_flight);
     }
@@ -146,14 +147,14 @@ static json_t *status_params(struct load *load)
     const char *writer = writer_name(&load->plan, sums.writer);
 
     histogram_subtract(&window, &before->latency);
-    return json_pack("{s:I, s:I, s:f, s:I, s:I, s:I, s:s?, s:I, s:I, s:I, s:I, s:I}", "now_ns",
+    return json_pack("{s:I, s:I, s:f, s:I, s:I, s:I, s:s?, s:I, s:I, s:I, s:I, s:I, s:I}", "now_ns",
                      (json_int_t) now->at_ns, "acked", (json_int_t) now->acked, "rate", rate,
                      "p50_us", (json_int_t) histogram_percentile(&window, 50), "p99_us",
                      (json_int_t) histogram_percentile(&window, 99), "last_ack_ns",
                      (json_int_t) sums.last_ack_ns, "writer", writer, "timeline",
                      (json_int_t) (sums.writer & UINT32_MAX), "in_flight",
-                     (json_int_t) sums.in_flight, "errors", (json_int_t) sums.errors,
-                     "workers_alive", (json_int_t) load->alive, "blind_ms",
+                     (json_int_t) sums.in_flight, "errors", (json_int_t) sums.errors, "weak",
+                     (json_int_t) sums.weak, "workers_alive", (json_int_t) load->alive, "blind_ms",
                      (json_int_t) (sums.blind_ns / NS_PER_MS));
 }
 

@@ -16,6 +16,7 @@
 
 struct load_counters { /* written by one worker */
     _Atomic uint64_t acked, errors;
+    _Atomic uint64_t weak; /* the part of `errors` that committed without proof of durability */
     _Atomic int64_t last_ack_ns;
     _Atomic uint64_t writer; /* of that acknowledgement: (node + 1) << 32 | timeline; 0: none */
     _Atomic uint32_t in_flight;

@@ -64,6 +64,7 @@ static void take_status(struct engine *engine, struct load_node *load, const jso
     load->now_ns = json_number(params, "now_ns", 0);
     load->acked = json_number(params, "acked", 0);
     load->errors = json_number(params, "errors", 0);
+    load->weak = json_number(params, "weak", -1);
     load->rate = json_number_value(json_object_get(params, "rate"));
     load->p50_us = json_number(params, "p50_us", 0);
     load->p99_us = json_number(params, "p99_us", 0);
@@ -384,24 +385,37 @@ static void journal_baseline(struct engine *engine, int64_t from_ns, int64_t ack
                             (json_int_t) worst_p99_us(engine)));
 }
 
-/* The agent counts failed transactions and weak commits together; only the ledgers tell which. */
-static void explain_unacknowledged(const struct engine *engine, struct error *err)
+static void explain_weak_commits(int64_t weak, struct error *err)
+{
+    error_set(err, STATUS_TIMEOUT,
+              "no write was acknowledged within %d s: %" PRId64
+              " commits returned, but without proof of durability",
+              FIRST_ACK_MS / 1000, weak);
+    error_hint(err, "Either the wait for synchronous standbys was canceled, or client_min_messages "
+                    "hides the warning that would report it. Check that nothing cancels commits, "
+                    "and that no trigger or pooler sets client_min_messages above warning.");
+}
+
+/* An older agent does not count weak commits apart, so its errors may be of either kind. */
+static void add_errors(const struct engine *engine, struct error *err)
 {
     const struct error silence = *err;
-    int64_t ended = 0;
+    int64_t errors = 0;
+    bool may_be_weak = false;
 
-    for (size_t i = 0; i < engine->load_count; i++)
-        ended += engine->loads[i].errors;
-    if (ended == 0)
+    for (size_t i = 0; i < engine->load_count; i++) {
+        errors += engine->loads[i].errors;
+        may_be_weak = may_be_weak || (engine->loads[i].errors > 0 && engine->loads[i].weak < 0);
+    }
+    if (errors == 0)
         return;
-    error_set(err, STATUS_TIMEOUT,
-              "%s; %" PRId64 " transactions failed, or committed without proof of durability",
-              silence.message, ended);
-    error_hint(err,
-               "%s If commits succeed, check that no trigger or pooler sets client_min_messages "
-               "above warning, and that nothing cancels the wait for standbys: such commits do not "
-               "count as acknowledged.",
-               silence.hint);
+    error_set(err, STATUS_TIMEOUT, "%s; %" PRId64 " transactions failed%s", silence.message, errors,
+              may_be_weak ? ", or committed without proof of durability" : "");
+    error_hint(err, "%s%s", silence.hint,
+               may_be_weak ? " If commits succeed, check that no trigger or pooler sets "
+                             "client_min_messages above warning, and that nothing cancels the wait "
+                             "for standbys: such commits do not count as acknowledged."
+                           : "");
 }
 
 static void explain_silence(const struct engine *engine, struct error *err)
@@ -426,8 +440,17 @@ static void explain_silence(const struct engine *engine, struct error *err)
 
 void load_explain_timeout(const struct engine *engine, struct error *err)
 {
+    int64_t weak = 0;
+
+    for (size_t i = 0; i < engine->load_count; i++)
+        if (engine->loads[i].weak > 0)
+            weak += engine->loads[i].weak;
+    if (weak > 0) {
+        explain_weak_commits(weak, err);
+        return;
+    }
     explain_silence(engine, err);
-    explain_unacknowledged(engine, err);
+    add_errors(engine, err);
 }
 
 enum status load_baseline(struct engine *engine, struct error *err)

@@ -314,6 +314,7 @@ START_TEST(managed_route)
     do_call("load.start", json_pack("{s:s, s:{s:i}}", "run", "test-run", "workload", "clients", 4));
     turn_until(status_number("errors") >= 4, 10000);
     ck_assert_int_eq(status_number("acked"), 0);
+    ck_assert_int_eq(status_number("weak"), 0);
     check_route_refused("n9");
     check_route_refused(NULL);
     /* a standby is not taken for the endpoint, even when the manager opens it there */

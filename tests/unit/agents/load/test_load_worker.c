@@ -150,6 +150,8 @@ START_TEST(cancelled_wait_is_weak)
 
     struct ledger ledger = load_rig_open_ledger(0);
     ck_assert_uint_ge(load_rig_count_class(&ledger, LEDGER_WEAK), 4);
+    ck_assert_uint_eq(atomic_load(&load_rig_shared->workers[0].weak),
+                      load_rig_count_class(&ledger, LEDGER_WEAK));
     load_rig_check_against_table(&ledger);
     for (size_t i = 0; i < ledger.count; i++)
         if (ledger.records[i].kind == LEDGER_OUTCOME && ledger.records[i].class == LEDGER_WEAK)

@@ -651,7 +651,35 @@ START_TEST(a_baseline_without_writes_says_whether_transactions_ended)
 }
 END_TEST
 
-TEST_MAIN("engine-steps", 30, setup, teardown, a_fault_is_held_until_another_node_takes_writes,
+static struct error explain_counts(int errors, int weak)
+{
+    OWNED_JSON json_t *status = json_pack("{s:i, s:i}", "errors", errors, "weak", weak);
+    struct error err = {0};
+
+    load_notified(engine, &nodes[CLIENT], "load.status", status);
+    load_explain_timeout(engine, &err);
+    return err;
+}
+
+START_TEST(a_baseline_without_writes_tells_weak_commits_from_failures)
+{
+    begin("  - { pause: 1s }\n");
+    struct error err = explain_counts(4000, 3990);
+    ck_assert_ptr_nonnull(strstr(err.message, "3990 commits returned, but without proof"));
+    ck_assert_ptr_nonnull(strstr(err.hint, "wait for synchronous standbys was canceled"));
+    ck_assert_ptr_nonnull(strstr(err.hint, "client_min_messages"));
+    ck_assert_ptr_null(strstr(err.hint, "can connect"));
+    err = explain_counts(4000, 0);
+    ck_assert_str_eq(err.message, "no write through the endpoint was acknowledged within 20 s; "
+                                  "4000 transactions failed");
+    ck_assert_ptr_nonnull(strstr(err.hint, "can connect"));
+    ck_assert_ptr_null(strstr(err.hint, "client_min_messages"));
+}
+END_TEST
+
+TEST_MAIN("engine-steps", 30, setup, teardown,
+          a_baseline_without_writes_tells_weak_commits_from_failures,
+          a_fault_is_held_until_another_node_takes_writes,
           a_fault_is_held_until_it_has_taken_effect, the_method_goes_on_until_writes_return,
           a_new_timeline_is_no_failover_and_the_limit_is_waited_once,
           a_replay_waits_for_its_own_failover, a_reset_ends_a_fault_that_was_effective,
