@@ -25,7 +25,7 @@ static const struct command *const commands[] = {
     NULL,
 };
 
-enum { VALUES_MAX = 64, COMMAND_WORDS = 2 };
+enum { NAMES_MAX = 64, COMMAND_WORDS = 2 };
 
 struct given_option {
     const char *name, *value;
@@ -34,8 +34,8 @@ struct given_option {
 struct invocation {
     const struct command *command;
     size_t argument_count, option_count;
-    const char *arguments[VALUES_MAX];
-    struct given_option options[VALUES_MAX];
+    const char **arguments; /* both arrays have room for every word of the command line */
+    struct given_option *options;
     const char *const *rest;
 };
 
@@ -121,10 +121,10 @@ static const struct command_option *find_option(const struct command *command, c
 static enum status unknown_option(const struct command *command, const char *text,
                                   struct error *err)
 {
-    const char *names[VALUES_MAX + 1] = {0};
+    const char *names[NAMES_MAX + 1] = {0};
 
     for (size_t i = 0;
-         i < VALUES_MAX && command->options != NULL && command->options[i].name != NULL; i++)
+         i < NAMES_MAX && command->options != NULL && command->options[i].name != NULL; i++)
         names[i] = command->options[i].name;
     error_set(err, STATUS_USAGE, "%s: unknown option %s", command->name, text);
     const char *nearest = nearest_word(text + strspn(text, "-"), names);
@@ -153,8 +153,6 @@ static enum status parse_option(struct invocation *invocation, int argc, char **
                              option->value);
         value = argv[++*index];
     }
-    if (invocation->option_count == VALUES_MAX)
-        return error_set(err, STATUS_USAGE, "more than %d options", VALUES_MAX);
     invocation->options[invocation->option_count++] =
         (struct given_option){.name = option->name, .value = value != NULL ? value : ""};
     return STATUS_OK;
@@ -186,8 +184,6 @@ static enum status parse(struct invocation *invocation, int argc, char **argv, s
                 return status;
             continue;
         }
-        if (invocation->argument_count == VALUES_MAX)
-            return error_set(err, STATUS_USAGE, "more than %d arguments", VALUES_MAX);
         invocation->arguments[invocation->argument_count++] = argv[i];
     }
     return check_count(invocation, err);
@@ -203,11 +199,11 @@ static bool asks_for_help(int argc, char **argv)
 
 static int unknown_command(char **argv)
 {
-    const char *names[VALUES_MAX + 1] = {0};
+    const char *names[NAMES_MAX + 1] = {0};
 
     size_t count = 0;
 
-    for (const struct command *const *command = commands; *command != NULL && count < VALUES_MAX;
+    for (const struct command *const *command = commands; *command != NULL && count < NAMES_MAX;
          command++)
         names[count++] = (*command)->name;
     struct error err;
@@ -243,7 +239,11 @@ static int print(void (*write)(const struct command *const *, struct buffer *))
 
 static int run_command(const struct command *command, int argc, char **argv)
 {
-    struct invocation invocation = {.command = command};
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct invocation invocation = {
+        .command = command,
+        .arguments = arena_array(arena, (size_t) argc, sizeof *invocation.arguments),
+        .options = arena_array(arena, (size_t) argc, sizeof *invocation.options)};
     struct error err = {0};
 
     if (asks_for_help(argc, argv)) {

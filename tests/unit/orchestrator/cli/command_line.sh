@@ -27,6 +27,11 @@ expect 64 'Did you mean --name' lab up --nmae x
 expect 64 'needs a value' lab up --name
 expect 64 'an argument is missing' run
 expect 64 'too many arguments' lab down x y
+mapfile -t many < <(yes scenarios/baseline.yaml | head -n 200)
+expect 0 'scenarios/primary-kill.yaml: valid' validate "${many[@]}" scenarios/primary-kill.yaml
+expect 4 'no-such-file.yaml' validate "${many[@]}" no-such-file.yaml
+mapfile -t many < <(yes -- -v | head -n 200)
+expect 64 'an argument is missing' run "${many[@]}"
 expect 0 'usage: ordeal lab power' lab power --help
 expect 0 '.TH ORDEAL 1' --manual
 expect 0 'complete -F _ordeal ordeal' --completion
