@@ -4,12 +4,6 @@
 
 #include <string.h>
 
-#include "lib/base/buffer.h"
-#include "lib/base/owned.h"
-#include "lib/data/param.h"
-
-enum { LIST_MAX = 1024 };
-
 const struct topology_node *topology_node(const struct topology *topology, const char *name)
 {
     for (size_t i = 0; i < topology->node_count; i++)
@@ -69,23 +63,8 @@ unsigned topology_read_role(struct yaml_errors *errors, const struct yaml_node *
             return roles[i].role;
         names[i] = roles[i].name;
     }
-    topology_complain_unknown(errors, at, "role", name, names);
+    yaml_complain_unknown(errors, at, "role", name, names);
     return 0;
-}
-
-void topology_complain_unknown(struct yaml_errors *errors, const struct yaml_node *at,
-                               const char *what, const char *name, const char *const *known)
-{
-    OWNED_BUFFER struct buffer list = BUFFER(LIST_MAX);
-    const char *nearest = nearest_word(name, known);
-
-    for (size_t i = 0; known[i] != NULL; i++)
-        buffer_printf(&list, "%s%s", i > 0 ? ", " : "", known[i]);
-    if (nearest != NULL)
-        yaml_complain(errors, at, "unknown %s %s, did you mean %s?", what, name, nearest);
-    else
-        yaml_complain(errors, at, "unknown %s %s, expected one of: %s", what, name,
-                      buffer_text(&list));
 }
 
 bool topology_name_is_valid(const char *name, size_t longest)

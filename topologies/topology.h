@@ -126,9 +126,6 @@ json_t *topology_role_names(unsigned mask);
 /* The role with this name; 0, with a complaint, when there is none. */
 unsigned topology_read_role(struct yaml_errors *errors, const struct yaml_node *at,
                             const char *name);
-/* Suggests the nearest of `known` (NULL at its end), or lists them all. */
-void topology_complain_unknown(struct yaml_errors *errors, const struct yaml_node *at,
-                               const char *what, const char *name, const char *const *known);
 /* 1 to `longest` of the characters a-z, 0-9 and -, and no - at the start. */
 bool topology_name_is_valid(const char *name, size_t longest);
 /* Can it take nodes away and bring them back? */

@@ -357,18 +357,18 @@ static void split_words(struct arena *arena, const char *choices, const char *wo
     words[count] = NULL;
 }
 
-static void complain_unknown(struct yaml_errors *errors, const struct yaml_node *at,
-                             const char *what, const char *const *words)
+void yaml_complain_unknown(struct yaml_errors *errors, const struct yaml_node *at, const char *what,
+                           const char *name, const char *const *words)
 {
-    const char *near = nearest_word(at->text, words);
+    const char *near = nearest_word(name, words);
     OWNED_BUFFER struct buffer list = BUFFER(TEXT_MAX);
 
     for (size_t i = 0; words[i] != NULL; i++)
         buffer_printf(&list, "%s%s", i == 0 ? "" : ", ", words[i]);
     if (near != NULL)
-        yaml_complain(errors, at, "unknown %s %s, did you mean %s?", what, at->text, near);
+        yaml_complain(errors, at, "unknown %s %s, did you mean %s?", what, name, near);
     else
-        yaml_complain(errors, at, "unknown %s %s, expected one of: %s", what, at->text,
+        yaml_complain(errors, at, "unknown %s %s, expected one of: %s", what, name,
                       buffer_text(&list));
 }
 
@@ -385,7 +385,7 @@ static void read_choice(const struct value *value)
             return;
         }
     }
-    complain_unknown(value->errors, value->node, value->key, words);
+    yaml_complain_unknown(value->errors, value->node, value->key, value->node->text, words);
 }
 
 static void read_boolean(const struct value *value)
@@ -528,7 +528,7 @@ static void complain_key(struct yaml_errors *errors, const struct yaml_node *key
     for (; fields->type != YAML_END && count < WORDS_MAX; fields++)
         words[count++] = fields->name;
     words[count] = NULL;
-    complain_unknown(errors, key, "key", words);
+    yaml_complain_unknown(errors, key, "key", key->text, words);
 }
 
 void yaml_read(const struct yaml_node *mapping, const struct yaml_field *fields, void *base,
@@ -571,7 +571,7 @@ static void complain_param(struct yaml_errors *errors, const struct yaml_node *k
         yaml_complain(errors, key, "unknown parameter %s: no parameters are accepted here",
                       key->text);
     else
-        complain_unknown(errors, key, "parameter", words);
+        yaml_complain_unknown(errors, key, "parameter", key->text, words);
 }
 
 static void read_param(const struct yaml_node *node, const struct param *param, json_t *object,

@@ -42,6 +42,9 @@ MUST_CHECK enum status yaml_load(struct arena *arena, const char *path, struct y
                                  struct yaml_errors *errors, struct error *err);
 void yaml_complain(struct yaml_errors *errors, const struct yaml_node *at, const char *format, ...)
     PRINTF_LIKE(3, 4);
+/* Suggests the nearest of the NULL-terminated `words` for `name`, or lists them all. */
+void yaml_complain_unknown(struct yaml_errors *errors, const struct yaml_node *at, const char *what,
+                           const char *name, const char *const *words);
 /* Value of a key, NULL when absent. */
 const struct yaml_node *yaml_get(const struct yaml_node *mapping, const char *key);
 

@@ -430,15 +430,6 @@ uint64_t random_next(uint64_t *state)
     return value ^ (value >> 31);
 }
 
-static const struct ha_member *member_of(const struct ha_state *state,
-                                         const struct topology_node *node)
-{
-    for (size_t i = 0; state != NULL && i < state->count; i++)
-        if (state->members[i].node == node)
-            return &state->members[i];
-    return NULL;
-}
-
 static bool named(const char *const *names, const char *name)
 {
     for (; *names != NULL; names++)
@@ -466,8 +457,10 @@ static bool in_zone(const char *zone, const struct ha_state *state,
 static bool fits(const struct target *target, const struct target_scope *scope,
                  const struct topology_node *node)
 {
-    struct candidate candidate = {
-        .node = node, .member = member_of(scope->state, node), .scope = scope};
+    struct candidate candidate = {.node = node,
+                                  .member = scope->state != NULL ? ha_member_of(scope->state, node)
+                                                                 : NULL,
+                                  .scope = scope};
 
     if (excluded(scope, node))
         return false;

@@ -33,7 +33,7 @@ static void complain_node(struct loading *loading, const struct yaml_node *at, c
 
     for (size_t i = 0; i < loading->topology->node_count; i++)
         words[i] = loading->topology->nodes[i].name;
-    topology_complain_unknown(loading->errors, at, "node", name, words);
+    yaml_complain_unknown(loading->errors, at, "node", name, words);
 }
 
 static const struct topology_node *read_host(struct loading *loading, const struct yaml_node *at,

@@ -124,8 +124,8 @@ static void check_manager(struct loading *loading, const struct yaml_node *at)
     const char *name = loading->topology->ha.manager;
 
     if (name != NULL && ha_find(name) == NULL)
-        topology_complain_unknown(loading->errors, yaml_get(at, "manager"), "HA manager", name,
-                                  ha_names());
+        yaml_complain_unknown(loading->errors, yaml_get(at, "manager"), "HA manager", name,
+                              ha_names());
 }
 
 /* What a manager that acts, or one that does not, needs of the rest of the file. */
