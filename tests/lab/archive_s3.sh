@@ -13,7 +13,7 @@ for tool in pgbackrest wal-g; do
     program=$(command -v $tool) || { echo "not run: $tool: it is not installed" && continue; }
     rate=8MiB/s failover $tool "$program" $tool "$kill"
     says 'MiB from a slow store'
-    says 'n2: the archive is in its zone b, too'
+    says 'n2: the archive is in the same zone \(b\) as this node'
     secret=$(on a1 sed -n 's/^ROOT_SECRET_KEY=//p' /var/lib/ordeal/store/environment)
     [ ${#secret} -ge 20 ] || fail "the store has no key"
     ! grep -rlF "$secret" "$work/$tool" "$labs/$lab"/*.log || fail "the store's key is in a log"

@@ -58,4 +58,4 @@ for node in n1 n2 n3; do
 done
 grep -q "\"schema\": \"ordeal/$schema\"" "$work/both/comparison.json" || fail "no comparison.json"
 # on a busy host a run may be inconclusive: then the round does not count, and that is said
-says '^calm.commits +measured on both in 1 round only|^round 1: inconclusive on [AB]'
+says '^calm.commits +measured on both in only 1 round|^round 1: inconclusive on [AB]'

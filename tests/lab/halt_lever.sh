@@ -49,7 +49,7 @@ expect 0 "$ordeal" status -t "$topology"
 says '^n2 +halted by root since .*: disk alarm'
 says 'the cluster is healthy'
 expect 4 "$ordeal" run baseline -t "$topology" -o "$work/refused"
-says 'n2: the node is halted by root since .*: disk alarm'
+says 'n2: the emergency stop is active on this node, set by root at .*: disk alarm'
 expect 0 "$ordeal" resume -t "$topology"
 says 'n2 +released; it was halted by root'
 says 'n1 +was not halted'
@@ -80,7 +80,7 @@ aborted run '.*@.*: drill'
 tail -n 1 "$work/run/journal.ndjson" | grep -q '"outcome":"aborted","clean":true' || fail "its end"
 freeze=("$ordeal" inject process.freeze -t "$topology" --target "node=n3,process=postmaster" --for 1s)
 expect 4 "${freeze[@]}"
-says 'n3: the node is halted by .*: drill'
+says 'n3: the emergency stop is active on this node, set by .*: drill'
 expect 0 "$ordeal" resume -t "$topology"
 
 # ---- the owner's file ----

@@ -82,9 +82,9 @@ on n2 kill -9 "$pid"
 until_ok 10 sh -c "test -n \"\$($ordeal lab exec --name $lab n2 -- sh -c '$agent_of')\""
 until_ok 10 answers n2 'answers'
 expect 4 "$ordeal" lab power off p1 --name "$lab"
-says 'no node "p1" with power of its own'
+says 'no node "p1" that can be powered on or off'
 expect 64 "$ordeal" lab power maybe n1 --name "$lab"
-says 'off, cut and on'
+says 'expected off, cut or on'
 
 # ---- several nodes at one instant ----
 at=$(awk '{ printf "%.0f", ($1 + 0.5) * 1e9 }' /proc/uptime)

@@ -94,7 +94,7 @@ done
 [ "$(grep -o '"agent":true' <<<"$status" | wc -l)" -eq 5 ] || fail "status --json: $status"
 boot=$(on n1 cat /proc/sys/kernel/random/boot_id)
 expect 4 "$ordeal" lab up --name "$lab"
-says 'is up already, nothing was changed'
+says 'is already up, nothing was changed'
 [ "$(on n1 cat /proc/sys/kernel/random/boot_id)" = "$boot" ] || fail "a second up changed something"
 
 # ---- another lab beside it; its supervisor dies ----
@@ -133,8 +133,8 @@ says 'is not up'
 
 # ---- killed at any moment ----
 # right after each step that it tells of, and before the first; it may be through by then: then it is up
-for step in '' 'certificates issued' 'volumes made' 'swap prepared' 'switch up' 'nodes booted' 'agents started' \
-    'PostgreSQL initialised' 'servers started'; do
+for step in '' 'certificates issued' 'volumes created' 'swap prepared' 'network switch up' 'nodes booted' 'agents started' \
+    'PostgreSQL initialized' 'servers started'; do
     : >"$work/steps"
     "$ordeal" lab up --name "$lab" >/dev/null 2>"$work/steps" &
     up=$!
@@ -143,7 +143,7 @@ for step in '' 'certificates issued' 'volumes made' 'swap prepared' 'switch up' 
     wait $up 2>/dev/null || true
     if [ -e "$labs/$lab" ]; then
         expect 4 "$ordeal" lab up --name "$lab"
-        says 'half up|is up already'
+        says 'is incomplete|is already up'
     fi
     expect 0 "$ordeal" lab down --name "$lab"
     nothing_left "$lab"
@@ -160,11 +160,11 @@ nothing_left "$lab"
 # ---- refused before anything is changed ----
 sed 's/data: 2GiB/data: 900000GiB/' topologies/lab-quorum.yaml >"$work/huge.yaml"
 expect 4 "$ordeal" lab up -t "$work/huge.yaml" --name "$lab"
-says 'too little disk'
+says 'not enough disk'
 says 'hint: .*smaller volumes'
 sed 's/memory: 768MiB/memory: 90000GiB/' topologies/lab-quorum.yaml >"$work/fat.yaml"
 expect 4 "$ordeal" lab up -t "$work/fat.yaml" --name "$lab"
-says 'too little memory'
+says 'not enough memory'
 sed 's/version: 15/version: 13/' topologies/lab-quorum.yaml >"$work/old.yaml"
 if [ ! -e /usr/lib/postgresql/13/bin ]; then
     expect 4 "$ordeal" lab up -t "$work/old.yaml" --name "$lab"

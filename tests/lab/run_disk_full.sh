@@ -56,7 +56,7 @@ filled_at before '"event":"step.start"'
 ended before 3 'writing (journal.ndjson|schedule.txt): No space left on device'
 grep -q '"event":"fault.injected"' "$run/journal.ndjson" && fail "injected without a durable event"
 if grep -q '"event":"fault.inject",' "$run/journal.ndjson"; then # or the run ended before it came to that
-    grep -qE '"event":"fault.failed".*(No space left|the run ended before it was sent)' "$run/journal.ndjson" ||
+    grep -qE '"event":"fault.failed".*(No space left|the run ended before the request was sent)' "$run/journal.ndjson" ||
         fail "the step does not say why: $(grep '"event":"fault.failed"' "$run/journal.ndjson")"
 fi
 tail -n 1 "$run/journal.ndjson" | grep -q '"outcome":"aborted","clean":true' || fail "the reserve did not hold the end"

@@ -198,7 +198,7 @@ write_scenarios
 expect 0 "$ordeal" validate "$root/observe.yaml" "$root/manual.yaml" "$root/power.yaml" "$root/short.yaml"
 expect 0 here plan "$root/kill.yaml" -t "$root/observe.yaml"
 says 'cluster plain \(external\): n1 10.91.0.1 .*primary'
-says 'HA manager observe: .*work of what manages this cluster'
+says 'HA manager observe: failover and recovery are handled by'
 
 # ---- observe: somebody else promotes and rejoins; Ordeal starts, stops and promotes nothing ----
 first=$(on_cluster primary)
@@ -211,7 +211,7 @@ has "\"event\":\"ha.promote\".*\"node\":\"$second\".*\"timeline\":2"
 has '"event":"ha.route"'
 has "\"event\":\"ha.rejoin\".*\"node\":\"$first\""
 lacks '"event":"ha.(fence|elect|refuse)"'
-summary 'checksums on n[123]: the server would have to be stopped'
+summary 'checksums on n[123]: the server must be stopped'
 left_behind ''
 
 # ---- observe: promoted, but the old primary never comes back ----
@@ -221,9 +221,9 @@ if in_full; then
     outside_ends
     [ "$status" -eq 5 ] || failed "exit $status of a cluster that is not whole"
     summary '^NOT RECOVERED'
-    summary "because: .*$second: PostgreSQL is down; to repair that was the work of what manages this cluster"
+    summary "because: .*$second: PostgreSQL is down; to repair that was the work of the cluster's HA manager"
     summary "recovery +fail"
-    summary "$second \(PostgreSQL is down.*work of what manages this cluster, or its operator"
+    summary "$second \(PostgreSQL is down.*work of the cluster's HA manager or its administrator"
     third=$(on_cluster primary)
     "$failover" "$root" "$second" rejoin "$third" >"$root/outside.log" 2>&1 || failed "no rejoin"
     until_ok 20 on_cluster streams "$third"
@@ -235,7 +235,7 @@ last=$(on_cluster primary)
 run_it nobody observe "$root/kill-alone.yaml"
 [ "$status" -eq 5 ] || failed "exit $status of a cluster without a primary"
 summary '^NOT RECOVERED'
-summary 'no node is primary.*work of what manages this cluster, or its operator'
+summary "no node is primary.*work of the cluster's HA manager or its administrator"
 lacks '"event":"ha.promote"'
 on_cluster start "$last"
 until_ok 20 on_cluster streams "$last"

@@ -50,13 +50,13 @@ switched_off() {
     end_run elect KILL
     until_ok 20 no_fault
     expect 5 "$ordeal" recover -t "$topology"
-    says 'follows nobody, and there is no single primary'
-    says 'replication switched off \(primary_conninfo is empty\): left by Ordeal'
+    says 'has no upstream server, and there is no single primary'
+    says 'replication disabled \(primary_conninfo is empty\): left by Ordeal'
     start_postgres "$old"
     expect 5 "$ordeal" recover -t "$topology" # the workload's table is the evidence of that run
-    says "follows $old: its replication was switched off"
-    says 'what that run wrote is lost then; `ordeal recover RUN`'
-    ! grep -q 'replication switched off (' "$work/out" || fail "$(cat "$work/out")"
+    says "follows $old again; its replication had been disabled"
+    says 'this deletes the data that the run wrote; to collect it first, run `ordeal recover RUN`'
+    ! grep -q 'replication disabled (' "$work/out" || fail "$(cat "$work/out")"
     until_ok 20 healthy
     expect 3 "$ordeal" recover "$run"
     back

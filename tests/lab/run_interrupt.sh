@@ -47,7 +47,7 @@ topology=$labs/$lab/topology.yaml
 scenario signal "role: standby" ""
 begin signal
 kill -INT "$pid"
-until_ok 10 grep -q 'undoing what is active' "$work/signal.err"
+until_ok 10 grep -q 'undoing active faults' "$work/signal.err"
 kill -INT "$pid"
 kill -TERM "$pid"
 ended 3
@@ -70,7 +70,7 @@ scenario beside "role: standby" ""
 begin beside
 expect 0 "$ordeal" status -t "$topology"
 says 'active: process.freeze'
-says 'is under way'
+says 'is in progress'
 expect 0 "$ordeal" recover -t "$topology"
 says '1 undone, 0 failed'
 expect 0 "$ordeal" status -t "$topology"

@@ -15,7 +15,7 @@ killed() { # PHASE: others end it
     if [ "$1" = report ]; then
         report_says 0 PASS
         expect 4 "$ordeal" recover "$run"
-        says 'has its end already'
+        says 'has already finished'
         until_ok 20 nothing_left
         add_row "$1" KILL 137 "$(seconds_since "$ended")"
         return

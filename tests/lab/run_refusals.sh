@@ -28,7 +28,7 @@ printf 'schema: ordeal/scenario-1\ntitle: x\nmethod: [{ fault: process.kill, tar
 refused 4 'unknown node or role n9, did you mean n1' -t "$topology" "$work/s.yaml"
 printf 'schema: ordeal/scenario-1\ntitle: x\nmethod: [{ fault: process.kill, target: archive, with: { process: backend } }]\n' \
     >"$work/s.yaml"
-refused 4 'empty target: no node fits role archive' -t "$topology" "$work/s.yaml"
+refused 4 'empty target: no node matches role archive' -t "$topology" "$work/s.yaml"
 refused 4 'no-such-scenario' -t "$topology" no-such-scenario
 expect 4 "$ordeal" validate "$work/s.yaml" "$work/none.yaml"
 
@@ -38,18 +38,18 @@ expect 4 "$ordeal" validate "$work/s.yaml" "$work/none.yaml"
 with "s#pki/orchestrator#../../../../..$work/pki/orchestrator#; s#$labs/$lab/\.\./\.\./\.\./\.\./\.\.#/#"
 sed -i "s#certificate: .*#certificate: $work/pki/orchestrator.crt#; s#key: .*/.*orchestrator.key#key: $work/pki/orchestrator.key#" \
     "$work/topology.yaml"
-refused 4 'foreign CA' -t "$work/topology.yaml" baseline
+refused 4 'different CA' -t "$work/topology.yaml" baseline
 with 's/10.77.0.2,/10.77.0.99,/'
 refused 4 'no session with n2 at 10.77.0.99' -t "$work/topology.yaml" baseline
 
 # ---- the cluster ----
 with 's#secrets/load.pass#secrets/admin.pass#'
-refused 4 'user ordeal_load does not get in' -t "$work/topology.yaml" baseline
+refused 4 'user ordeal_load could not connect' -t "$work/topology.yaml" baseline
 sql n1 "ALTER ROLE ordeal_load SET synchronous_commit = local"
-refused 4 'role ordeal_load sets synchronous_commit = local, weaker than the promise quorum' "${ordinary[@]}"
+refused 4 'role ordeal_load sets synchronous_commit = local, which is weaker than the promised durability \(quorum\)' "${ordinary[@]}"
 sql n1 "ALTER ROLE ordeal_load RESET synchronous_commit"
 on n1 psql -XAtq -U ordeal_admin -d ordeal -c "CREATE SCHEMA ordeal" -c "COMMENT ON SCHEMA ordeal IS 'mine'"
-refused 4 'n1: database ordeal has a schema ordeal of somebody else \(comment: "mine"\)' "${ordinary[@]}"
+refused 4 'n1: database ordeal has a schema ordeal that Ordeal did not create \(comment: "mine"\)' "${ordinary[@]}"
 says 'Rename that schema'
 on n1 psql -XAtq -U ordeal_admin -d ordeal -c "DROP SCHEMA ordeal"
 sql n3 "ALTER SYSTEM SET recovery_min_apply_delay = '250ms'"
@@ -57,14 +57,14 @@ sql n3 "SELECT pg_reload_conf()" >/dev/null
 sql n1 "ALTER SYSTEM SET synchronous_standby_names = '*'"
 sql n1 "SELECT pg_reload_conf()" >/dev/null
 until_ok 5 sh -c "'$ordeal' lab exec --name $lab n1 -- psql -XAtq -U ordeal_admin -d postgres -c 'SHOW synchronous_standby_names' | grep -qF '*'"
-refused 4 'has a wildcard' "${ordinary[@]}"
+refused 4 'contains a wildcard' "${ordinary[@]}"
 says 'n3: recovery_min_apply_delay = 250 ms'
 sql n3 "ALTER SYSTEM RESET recovery_min_apply_delay"
 sql n3 "SELECT pg_reload_conf()" >/dev/null
 sql n1 "ALTER SYSTEM RESET synchronous_standby_names"
 sql n1 "SELECT pg_reload_conf()" >/dev/null
 sql n2 "SELECT pg_wal_replay_pause()"
-refused 4 'n2: its replay is paused' "${ordinary[@]}"
+refused 4 'n2: WAL replay is paused' "${ordinary[@]}"
 sql n2 "SELECT pg_wal_replay_resume()"
 on n3 sh -c 'kill -INT "$(head -n 1 /var/lib/postgresql/15/main/postmaster.pid)"'
 until_ok 10 sh -c "! '$ordeal' lab exec --name $lab n3 -- test -e /var/lib/postgresql/15/main/postmaster.pid"
@@ -77,7 +77,7 @@ sed -i "s#test, -e, paused#test, -e, $work/paused#" "$work/topology.yaml"
 touch "$work/paused"
 refused 4 'the HA manager is paused' -t "$work/topology.yaml" baseline
 sed -i "s#test, -e, $work/paused#test, -e, a, b, c#" "$work/topology.yaml"
-refused 4 'whether the HA manager is paused is not known' -t "$work/topology.yaml" baseline
+refused 4 'could not determine whether the HA manager is paused' -t "$work/topology.yaml" baseline
 
 # ---- a disk that is full ----
 mkdir "$work/small"

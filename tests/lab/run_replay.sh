@@ -43,7 +43,7 @@ topology=$labs/$lab/topology.yaml
 # ---- the same once more, and the replay of a replay ----
 expect 0 "$ordeal" run "$work/drawn.yaml" -t "$topology" -o "$work/first"
 expect 0 "$ordeal" replay "$work/first" -o "$work/second"
-says 'schedule: the same as in the run'
+says 'schedule: identical to the recorded run'
 says 'replays .*-drawn-'
 same_schedule first second
 grep -q '"replays":{"run":"[^"]*-drawn-' "$work/second/journal.ndjson" || fail "the manifest does not name the run"
@@ -63,10 +63,10 @@ says "step lot acted on $victim, which topology .* does not have"
 # ---- roles that moved ----
 expect 0 "$ordeal" run "$work/kill.yaml" -t "$topology" -o "$work/kill"
 expect 4 "$ordeal" replay "$work/kill" -o "$work/never"
-says 'roles moved: n1 was primary in run .*, n1 is standby'
+says 'roles have changed: n1 was primary in run .*, and n1 is now standby'
 expect 0 "$ordeal" replay "$work/kill" -o "$work/kill-again" --follow-roles
-says 'not the same: n[23] stands for n1, which was the primary'
-says 'schedule: the same as in the run'
+says 'differs from the recorded run: n[23] and the recorded run.s primary n1 swap places'
+says 'schedule: identical to the recorded run'
 awk '$3 == "inject" && $5 != "n1"' "$work/kill-again/schedule.txt" | grep -q 'kill inject process.kill' ||
     fail "the wrong one was killed: $(cat "$work/kill-again/schedule.txt")"
 
@@ -74,4 +74,4 @@ awk '$3 == "inject" && $5 != "n1"' "$work/kill-again/schedule.txt" | grep -q 'ki
 sed '/"event":"step.start"/,$d' "$work/first/journal.ndjson" >"$work/cut"
 mkdir "$work/short" && mv "$work/cut" "$work/short/journal.ndjson"
 expect 4 "$ordeal" replay "$work/short" -o "$work/never"
-says 'step lot did not begin'
+says 'step lot did not start'

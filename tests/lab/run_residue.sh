@@ -69,13 +69,13 @@ expect 5 "$ordeal" report "$work/whole"
 says 'NOT RECOVERED'
 told n2 "stopped process sleep, pid $stopped" "kill -CONT $stopped"
 told n1 'nft table inet ordeal_left: left by Ordeal' 'nft delete table inet ordeal_left'
-told n3 'iptables-nft filter rule INPUT .*by whom is not known' 'iptables-nft -t filter -D INPUT -s 192.0.2.1/32 '
+told n3 'iptables-nft filter rule INPUT .*origin unknown' 'iptables-nft -t filter -D INPUT -s 192.0.2.1/32 '
 told n3 'queueing discipline pfifo at root of lo' 'tc qdisc del dev lo root'
-told c1 'mount /mnt .*by whom is not known' 'umount /mnt'
-told n2 'sysctl net/ipv4/tcp_retries2: was 15, is 3' 'sysctl -w net/ipv4/tcp_retries2=15'
+told c1 'mount /mnt .*origin unknown' 'umount /mnt'
+told n2 'sysctl net/ipv4/tcp_retries2: changed from 15 to 3' 'sysctl -w net/ipv4/tcp_retries2=15'
 told n1 'file .*ordeal-left.fill: left by Ordeal' 'rm -r -- /var/lib/postgresql/15/ordeal-left.fill'
 psql='PGPASSWORD="\$\(head -n 1 [^ ]+/admin.pass\)" psql' # the password's file, never the password
-told n1 'replication slot ordeal_left \(physical, inactive, keeps WAL from ' "$psql .*pg_drop_replication_slot"
+told n1 'replication slot ordeal_left \(physical, inactive, retains WAL from ' "$psql .*pg_drop_replication_slot"
 told n1 'lock_timeout of ROLE ordeal_load' "$psql .*ALTER ROLE ordeal_load RESET lock_timeout"
 told n3 'setting work_mem in .*postgresql.auto.conf' "$psql .*ALTER SYSTEM RESET work_mem"
 [ "$(grep -cE '^ +on ' "$work/out")" -eq 10 ] || { cat "$work/out"; fail "something else is told, or not everything"; }
@@ -83,10 +83,10 @@ cp "$work/out" "$work/summary"
 
 # nobody has removed it: recover says so, too, and compares with what was before the run
 expect 5 "$ordeal" recover -t "$topology"
-says 'n1 +compared with what it was before run'
+says 'n1 +compared with its state before run'
 says 'on n1: nft delete table inet ordeal_left'
-says 'p1 +not compared: no state from before'
-says '1 of 5 nodes not compared: no state from before'
+says 'p1 +not compared: no earlier state was saved'
+says '1 of 5 nodes not compared: no earlier state was saved'
 
 # ---- the commands, as they were printed ----
 cp "$work/summary" "$work/out"
@@ -123,5 +123,5 @@ expect 0 "$ordeal" recover --accept -t "$topology"
 says 'n2 +clean'
 says 'c1 +accepted as it is'
 expect 0 "$ordeal" recover -t "$topology"
-says 'c1 +not compared: no state from before'
-says '5 of 5 nodes not compared: no state from before'
+says 'c1 +not compared: no earlier state was saved'
+says '5 of 5 nodes not compared: no earlier state was saved'

@@ -52,7 +52,7 @@ command_that_stores_a_part() {
 backup_without_its_wal() {
     begin "pause: 1s"
     object 00000001000 | xargs rm
-    found restore 'ended during its recovery: .*'
+    found restore 'exited during recovery: .*'
 }
 
 # Ordeal's reader is root, and finds nothing wrong. pgBackRest says that it failed, WAL-G ends as if there were no more.
@@ -62,7 +62,7 @@ restore_command_that_fails() {
     name=$(current_segment)
     until_ok 10 object "$name"
     chmod 0 "$(object "$name")"
-    found restore 'opened short.*|ended during its recovery: .*'
+    found restore 'opened short.*|exited during recovery: .*'
 }
 
 # Without the history of the new timeline a restore stays on the old one.

@@ -44,7 +44,7 @@ refused_settings() {
     for kind in role database function; do
         behind "$node" "${restore[$kind]}"
         grep '"event":"preflight"' "$run/journal.ndjson" |
-            grep -qF "${named[$kind]} sets synchronous_commit = local, weaker than the promise quorum" ||
+            grep -qF "${named[$kind]} sets synchronous_commit = local, which is weaker than the promised durability (quorum)" ||
             wrong "the preflight does not name the $kind"
         table "synchronous_commit = local in a $kind, before the run" \
             "the preflight names the ${named[$kind]}, refused, exit 4" "refused, exit 4"
