@@ -12,7 +12,7 @@ enum { SETTINGS_MAX = 16, NAME_MAX_LENGTH = 63 };
 
 #define UNREACHABLE "Ordeal must be able to reach the server to restore the setting"
 #define LOADS_CODE "it names code that PostgreSQL runs"
-#define TAKES_LIST "ALTER SYSTEM takes a list for one name"
+#define TAKES_LIST "ALTER SYSTEM would treat the list as a single name"
 #define OF_MANAGER "the HA manager controls it"
 
 /* Which are refused, and why: patterns of fnmatch(3). */

@@ -39,6 +39,7 @@ run_example() { # FAULT TARGET DURATION_MS NEEDS ARGUMENT...
     fi
 }
 
+# shellcheck disable=SC2119
 lab_up
 topology=$labs/$lab/topology.yaml
 on n1 pgbench -U ordeal_admin -i -q postgres >"$work/load" 2>&1
