@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "faults/common/process_set.h"
 
+#include <linux/capability.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -45,7 +46,9 @@ enum status process_word_needs(const struct fault_context *context, const char *
     if (daemon_name(context, word) != NULL)
         return STATUS_OK;
     error_set(err, STATUS_UNSUPPORTED, "the topology's HA manager has no daemon that Ordeal knows");
-    error_hint(err, "process: manager needs a manager such as patroni under ha in the topology.");
+    error_hint(
+        err,
+        "To use process: manager, set ha.manager in the topology to a manager such as patroni.");
     return STATUS_UNSUPPORTED;
 }
 
@@ -129,9 +132,9 @@ static void choose_archiving(const struct pg_processes *all, struct pg_processes
 
 static enum status complain_of_none(const char *data_directory, const char *word, struct error *err)
 {
-    error_set(err, STATUS_NOT_FOUND, "no process \"%s\" of the server in %s runs", word,
+    error_set(err, STATUS_NOT_FOUND, "no process \"%s\" of the server in %s is running", word,
               data_directory);
-    error_hint(err, "Choose a node and a moment at which it runs: a walreceiver runs on a standby, "
+    error_hint(err, "Choose a node and a time at which it runs: a walreceiver runs on a standby, "
                     "an archiver with archive_mode on, a startup process during recovery, an "
                     "archive command while a segment is being archived.");
     return STATUS_NOT_FOUND;
@@ -273,7 +276,7 @@ enum status process_witness_death(const struct fault_context *context, const jso
     enum tcp_outcome outcome = TCP_SILENT;
 
     if (!process_word_has_postmaster(json_text(record, "process", "")) || address == NULL) {
-        observation_set(ret_observation, EFFECT_UNKNOWN, NULL, "%s cannot see the death of %s",
+        observation_set(ret_observation, EFFECT_UNKNOWN, NULL, "%s cannot observe the exit of %s",
                         context->node, victim);
         return STATUS_OK;
     }
@@ -286,4 +289,25 @@ enum status process_witness_death(const struct fault_context *context, const jso
                     "connect from %s to %s port %d: %s", context->node, address, port,
                     tcp_outcome_name(outcome));
     return STATUS_OK;
+}
+
+enum status process_can_signal(const struct fault_context *context, const json_t *values,
+                               struct error *err)
+{
+    enum status status = process_word_needs(context, json_text(values, "process", ""), err);
+
+    if (status == STATUS_OK)
+        status = needs_pidfd(err);
+    return status == STATUS_OK ? needs_capability(CAP_KILL, "CAP_KILL", err) : status;
+}
+
+json_t *process_id_to_json(struct process_id id)
+{
+    return json_pack("{s:i, s:I}", "pid", (int) id.pid, "start_ticks", (json_int_t) id.start_ticks);
+}
+
+struct process_id process_id_from_json(const json_t *json)
+{
+    return (struct process_id){.pid = (pid_t) json_number(json, "pid", 0),
+                               .start_ticks = (uint64_t) json_number(json, "start_ticks", 0)};
 }

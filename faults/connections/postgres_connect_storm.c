@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "faults/common/needs.h"
 #include "faults/connections/storm_fault.h"
 #include "faults/connections/storm_process.h"
 #include "lib/base/owned.h"
@@ -31,40 +30,39 @@ static const struct param params[] = {
      .type = PARAM_CHOICE,
      .choices = "reconnect|hold|half-done|in-transaction",
      .fallback = "reconnect",
-     .help = "what a client does once it is connected"},
+     .help = "what a client does after connecting"},
     {.name = "clients",
      .type = PARAM_INTEGER,
      .minimum = 1,
      .maximum = STORM_CLIENTS_MAX,
-     .help = "how many at once, at most; when not given, 20, and 1000 with a rate"},
+     .help = "maximum number of concurrent clients; default 20, or 1000 with rate"},
     {.name = "rate",
      .type = PARAM_RATE,
      .minimum = 0,
      .maximum = RATE_MAX,
-     .help = "so many begin in a second, whether the server keeps up or not; when not given, each "
-             "begins anew when it is done"},
+     .help = "connections started per second, even if the server falls behind; by default each "
+             "client reconnects when it is done"},
     {.name = "saturate",
      .type = PARAM_BOOLEAN,
      .fallback = "no",
-     .help =
-         "the rate has to be more than the server can take: while it keeps up, the storm is only "
-         "partial"},
+     .help = "require rate to exceed the server's capacity; the effect is partial while the server "
+             "keeps up"},
     {.name = "query",
      .type = PARAM_STRING,
      .fallback = "SELECT 1",
-     .help = "what each connection asks first"},
+     .help = "first query of each connection"},
     STORM_TARGET_PARAMS,
     {.name = "timeout",
      .type = PARAM_DURATION,
      .fallback = "10s",
      .minimum = 1,
      .maximum = DURATION_MAX_MS,
-     .help = "a client gives up when its first answer takes longer"},
+     .help = "how long a client waits for its first result"},
     {.name = "retry",
      .type = PARAM_DURATION,
      .fallback = "100ms",
      .maximum = DURATION_MAX_MS,
-     .help = "pause of a client that did not get in"},
+     .help = "pause after a failed connection attempt"},
     {0},
 };
 
@@ -103,70 +101,27 @@ static enum status validate(const json_t *values, struct error *err)
 
     if (!json_flag(values, "saturate", false) || (open_loop && kind_of(values) == STORM_RECONNECT))
         return STATUS_OK;
-    error_set(err, STATUS_INVALID, "saturate: only with a rate at which clients reconnect");
-    error_hint(err, "Without one each client waits for the server, and nobody is ever late.");
+    error_set(err, STATUS_INVALID, "saturate requires rate and kind: reconnect");
+    error_hint(err,
+               "Without a rate each client waits for the server, so no connection is ever late.");
     return STATUS_INVALID;
 }
 
-/* All of a storm, as the parameters in the record have it. */
-struct storming {
-    struct storm_target target;
-    struct storm_plan plan;
-};
-
-static enum status make_plan(struct arena *arena, const struct fault_context *context,
-                             const json_t *values, struct storming *ret_storming, struct error *err)
+static struct storm_plan plan_of(const json_t *values)
 {
-    struct storming storming = {.target = storm_target_read(arena, context, values),
-                                .plan = {.kind = kind_of(values),
-                                         .clients = clients_of(values),
-                                         .rate = json_number_value(json_object_get(values, "rate")),
-                                         .timeout_ms = json_number(values, "timeout", 0),
-                                         .retry_ms = json_number(values, "retry", 0),
-                                         .sql = json_text(values, "query", "")}};
-    enum status status = storm_aim(arena, &storming.target, &storming.plan, err);
-
-    if (status == STATUS_OK)
-        *ret_storming = storming;
-    return status;
+    return (struct storm_plan){.kind = kind_of(values),
+                               .clients = clients_of(values),
+                               .rate = json_number_value(json_object_get(values, "rate")),
+                               .timeout_ms = json_number(values, "timeout", 0),
+                               .retry_ms = json_number(values, "retry", 0),
+                               .sql = json_text(values, "query", "")};
 }
 
-/* --- before ---------------------------------------------------------------------------------- */
-
-static enum status supported(const struct fault_context *context, const json_t *values,
-                             struct error *err)
+static int run_clients(void *argument, struct burden_board *board)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    struct storming storming;
-    enum status status = needs_endpoint(context, err);
+    const struct storm_clients *clients = argument;
 
-    if (status == STATUS_OK)
-        status = make_plan(arena, context, values, &storming, err);
-    return status == STATUS_OK ? storm_can_hold(&storming.plan, err) : status;
-}
-
-/* --- inject ---------------------------------------------------------------------------------- */
-
-static int rage(void *argument, struct burden_board *board)
-{
-    const struct storming *storming = argument;
-
-    return storm_rage(&storming->plan, &storming->target, board->numbers);
-}
-
-static enum status inject(const struct fault_context *context, const json_t *record,
-                          struct error *err)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-    const json_t *burden = NULL, *values = NULL;
-    struct storming storming = {0};
-    enum status status = storm_parts(context, record, &burden, &values, err);
-
-    if (status == STATUS_OK)
-        status = make_plan(arena, context, values, &storming, err);
-    return status == STATUS_OK ? burden_start(burden, "postgres.connect-storm", rage, &storming,
-                                              context->deadline_ns, err)
-                               : status;
+    return storm_rage(&clients->plan, &clients->target, board->numbers);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
@@ -218,8 +173,9 @@ static json_t *logins_json(const int64_t *numbers)
     return json;
 }
 
-static json_t *numbers_json(enum storm_kind kind, const int64_t *numbers)
+static json_t *numbers_json(const json_t *values, const int64_t *numbers)
 {
+    enum storm_kind kind = kind_of(values);
     double seconds = (double) numbers[STORM_ELAPSED_US] / 1e6;
     int64_t ended = numbers[STORM_DONE] + numbers[STORM_FAILED];
     json_t *json = json_pack(
@@ -297,13 +253,13 @@ static void describe_clients(const json_t *values, const int64_t *numbers, struc
                       seconds > 0 ? (double) numbers[STORM_DONE] / seconds : 0.0,
                       (double) numbers[STORM_P50_US] / 1000, (double) numbers[STORM_P99_US] / 1000);
     else if (kind == STORM_HALF_DONE)
-        buffer_printf(text, "%" PRId64 " of %zu clients keep the server waiting",
+        buffer_printf(text, "%" PRId64 " of %zu clients are stalled before login",
                       numbers[STORM_STALLED], clients_of(values));
     else
         buffer_printf(text, "%" PRId64 " of %zu clients have a session", numbers[STORM_OPEN],
                       clients_of(values));
     if (numbers[STORM_BACK_US] > 0)
-        buffer_printf(text, ", as many as before were back after %.1f s",
+        buffer_printf(text, ", the previous number reconnected after %.1f s",
                       (double) numbers[STORM_BACK_US] / 1e6);
 }
 
@@ -313,30 +269,30 @@ static void describe_server(const json_t *values, const int64_t *numbers, struct
     enum storm_kind kind = kind_of(values);
 
     if (kind == STORM_RECONNECT && numbers[STORM_SERVER_CONNECTIONS] > 0)
-        buffer_printf(text, ", %.1f ms of the server's processors each%s",
+        buffer_printf(text, ", %.1f ms of server CPU time each%s",
                       (double) server_us(numbers) / 1000,
-                      numbers[STORM_SERVER_SHARED] != 0 ? " with others' logins" : "");
+                      numbers[STORM_SERVER_SHARED] != 0 ? " including other logins" : "");
     else if (kind != STORM_RECONNECT && numbers[STORM_SESSIONS] >= 0)
-        buffer_printf(text, ", the server counts %" PRId64, numbers[STORM_SESSIONS]);
+        buffer_printf(text, ", sessions on the server: %" PRId64, numbers[STORM_SESSIONS]);
 }
 
 static void describe_logins(const int64_t *numbers, struct buffer *text)
 {
     int64_t tried = numbers[STORM_REPLICATION_LOGINS] + numbers[STORM_REPLICATION_REFUSALS];
 
-    buffer_printf(text, "; the superuser got in %" PRId64 " times of %" PRId64,
+    buffer_printf(text, "; superuser logins succeeded: %" PRId64 " of %" PRId64,
                   numbers[STORM_LOGINS], numbers[STORM_LOGINS] + numbers[STORM_REFUSALS]);
     if (tried > 0)
-        buffer_printf(text, ", replication %" PRId64 " of %" PRId64,
+        buffer_printf(text, ", replication logins: %" PRId64 " of %" PRId64,
                       numbers[STORM_REPLICATION_LOGINS], tried);
     else
-        buffer_puts(text, ", replication was not tried");
+        buffer_puts(text, ", replication logins were not tried");
 }
 
 static void describe(const json_t *values, const int64_t *numbers, struct buffer *text)
 {
     if (numbers[STORM_DONE] + numbers[STORM_FAILED] + numbers[STORM_STALLED] == 0) {
-        buffer_printf(text, "%zu clients are on their way", clients_of(values));
+        buffer_printf(text, "%zu clients are connecting", clients_of(values));
         return;
     }
     describe_clients(values, numbers, text);
@@ -344,26 +300,37 @@ static void describe(const json_t *values, const int64_t *numbers, struct buffer
     buffer_printf(text, ", %" PRId64 " failed", numbers[STORM_FAILED]);
     describe_logins(numbers, text);
     if (is_own_limit(numbers))
-        buffer_puts(text, "; it is limited by its own client");
+        buffer_puts(text, "; limited by the load generator");
     else if (json_flag(values, "saturate", false) && !is_beyond(values, numbers))
         buffer_puts(text, "; the server keeps up");
+}
+
+static const struct storm_fault storm_fault = {
+    .name = "postgres.connect-storm",
+    .plan = plan_of,
+    .run = run_clients,
+    .describe = describe,
+    .effect = effect_of,
+    .numbers = numbers_json,
+};
+
+static enum status supported(const struct fault_context *context, const json_t *values,
+                             struct error *err)
+{
+    return storm_fault_supported(&storm_fault, context, values, err);
+}
+
+static enum status inject(const struct fault_context *context, const json_t *record,
+                          struct error *err)
+{
+    return storm_fault_inject(&storm_fault, context, record, err);
 }
 
 static enum status observe(const struct fault_context *context, const json_t *record,
                            struct observation *ret_observation, struct error *err)
 {
-    const json_t *values = json_object_get(record, "params");
-    int64_t numbers[BURDEN_NUMBERS] = {0};
-    OWNED_BUFFER struct buffer text = BUFFER(sizeof ret_observation->text);
-    enum status status = storm_look(record, numbers, ret_observation, err);
-
     (void) context;
-    if (status != STATUS_OK || ret_observation->effect == EFFECT_ABSENT)
-        return status;
-    describe(values, numbers, &text);
-    observation_set(ret_observation, effect_of(values, numbers),
-                    numbers_json(kind_of(values), numbers), "%s", buffer_text(&text));
-    return STATUS_OK;
+    return storm_fault_observe(&storm_fault, record, ret_observation, err);
 }
 
 static const struct fault_metric totals[] = {
@@ -391,13 +358,13 @@ static const struct fault_metrics metrics = {.params = shown_params, .totals = t
 const struct fault fault_postgres_connect_storm = {
     .abi = FAULT_ABI,
     .name = "postgres.connect-storm",
-    .summary = "many clients connect at once: in a loop, to stay, without ever logging in, or into "
-               "transactions that do not end",
+    .summary = "connect many clients at once: in a loop, to stay idle, to stall before login, or "
+               "to idle in a transaction",
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
-    .loses = "nothing by itself; others may find no connection left, and a manager that gets none "
-             "may promote another node",
+    .loses = "nothing directly; other clients may find no free connection, and an HA manager that "
+             "cannot connect may promote another node",
     .excludes = "postgres-connect-storm",
     .params = params,
     .metrics = &metrics,
@@ -408,6 +375,6 @@ const struct fault fault_postgres_connect_storm = {
     .prepare = storm_prepare,
     .inject = inject,
     .observe = observe,
-    .undo = storm_undo,
+    .undo = burden_undo,
     .settles_ms = settles_ms,
 };

@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "faults/common/needs.h"
 #include "faults/connections/ramp.h"
 #include "faults/connections/storm_fault.h"
 #include "lib/base/owned.h"
@@ -38,63 +37,60 @@ static const struct param params[] = {
      .fallback = "100",
      .minimum = 1,
      .maximum = STORM_CLIENTS_MAX,
-     .help = "how many in the end, unless the server or the memory ends before"},
+     .help =
+         "final number of connections, unless the server runs out of connections or memory first"},
     {.name = "step",
      .type = PARAM_INTEGER,
      .minimum = 1,
      .maximum = STORM_CLIENTS_MAX,
-     .help = "how many more at a time; when not given, a fifth of all"},
+     .help = "connections added in each step; default one fifth of the total"},
     {.name = "hold",
      .type = PARAM_DURATION,
      .fallback = "5s",
      .minimum = 1,
      .maximum = DURATION_MAX_MS,
-     .help = "how long memory is measured before the first step and after each"},
+     .help = "how long memory is measured before the first step and after each step"},
     {.name = "query",
      .type = PARAM_STRING,
      .fallback = "SELECT 1",
-     .help = "what each connection asks after each step; catalog: a join of the catalog"},
+     .help = "query that each connection runs after each step; catalog: a join of catalog tables"},
     {.name = "trickle",
      .type = PARAM_RATE,
      .minimum = 0,
      .maximum = RATE_MAX,
-     .help = "questions a second meanwhile, in all; when not given, they are idle"},
+     .help =
+         "total queries per second during the measurement; by default the connections are idle"},
     {.name = "fill",
      .type = PARAM_PERCENTAGE,
      .minimum = 1,
      .maximum = 10000,
-     .help = "of the memory that the server may have: so much all of them keep in the end, each "
-             "its share, beside what it needs by itself"},
+     .help = "share of the server's memory limit that all connections allocate in equal parts, in "
+             "addition to their normal use"},
     {.name = "phases",
      .type = PARAM_BOOLEAN,
      .fallback = "no",
-     .help = "once all are there, memory is measured three times more: they are idle, each asks "
-             "SELECT 1, each joins the catalog"},
+     .help = "after the last step, measure three more times: idle, after SELECT 1, and after a "
+             "catalog join"},
     {.name = "reach",
      .type = PARAM_CHOICE,
      .choices = "swap|crash",
-     .help = "what has to come of it, so that it is more than partial"},
+     .help = "outcome required for the effect to count as active"},
     {.name = "available",
      .type = PARAM_SIZE,
      .minimum = 1,
      .maximum = INT64_MAX,
-     .help = "no further step once MemAvailable of the server's host is down to this"},
+     .help = "stop adding steps when MemAvailable on the server's host falls to this value"},
     {.name = "close",
      .type = PARAM_PERCENTAGE,
      .minimum = 1,
      .maximum = 100,
-     .help = "this part of them leaves after the last step, and memory is measured again"},
+     .help =
+         "share of the connections closed after the last step, before memory is measured again"},
     STORM_TARGET_PARAMS,
     {0},
 };
 
 /* --- the plan -------------------------------------------------------------------------------- */
-
-struct ramping {
-    struct ramp_plan ramp;
-    struct storm_plan plan;
-    struct storm_target target;
-};
 
 static struct ramp_plan ramp_of(const json_t *values)
 {
@@ -126,7 +122,7 @@ static enum status validate(const json_t *values, struct error *err)
     if (steps_of(&ramp) <= RAMP_STEPS_MAX)
         return STATUS_OK;
     error_set(err, STATUS_INVALID,
-              "step: %zu connections in steps of %zu are %zu steps, at most %d", ramp.most,
+              "step: %zu connections in steps of %zu need %zu steps, the limit is %d", ramp.most,
               ramp.step, steps_of(&ramp), RAMP_STEPS_MAX);
     return STATUS_INVALID;
 }
@@ -141,60 +137,24 @@ static int64_t settles_ms(const json_t *values)
     return holds * ramp.hold_ms;
 }
 
-static enum status make_plan(struct arena *arena, const struct fault_context *context,
-                             const json_t *values, struct ramping *ret_ramping, struct error *err)
+static struct storm_plan plan_of(const json_t *values)
 {
-    struct ramping ramping = {.ramp = ramp_of(values),
-                              .target = storm_target_read(arena, context, values)};
+    struct ramp_plan ramp = ramp_of(values);
 
-    ramping.plan = (struct storm_plan){.kind = STORM_HOLD,
-                                       .clients = ramping.ramp.most,
-                                       .empty = true,
-                                       .timeout_ms = ramping.ramp.fill > 0 ? FILL_MS : TIMEOUT_MS,
-                                       .retry_ms = RETRY_MS,
-                                       .sql = "SELECT 1"};
-    enum status status = storm_aim(arena, &ramping.target, &ramping.plan, err);
-    if (status == STATUS_OK)
-        *ret_ramping = ramping;
-    return status;
+    return (struct storm_plan){.kind = STORM_HOLD,
+                               .clients = ramp.most,
+                               .empty = true,
+                               .timeout_ms = ramp.fill > 0 ? FILL_MS : TIMEOUT_MS,
+                               .retry_ms = RETRY_MS,
+                               .sql = "SELECT 1"};
 }
 
-/* --- before ---------------------------------------------------------------------------------- */
-
-static enum status supported(const struct fault_context *context, const json_t *values,
-                             struct error *err)
+static int run_clients(void *argument, struct burden_board *board)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    struct ramping ramping;
-    enum status status = needs_endpoint(context, err);
+    const struct storm_clients *clients = argument;
+    struct ramp_plan ramp = ramp_of(clients->values);
 
-    if (status == STATUS_OK)
-        status = make_plan(arena, context, values, &ramping, err);
-    return status == STATUS_OK ? storm_can_hold(&ramping.plan, err) : status;
-}
-
-/* --- inject ---------------------------------------------------------------------------------- */
-
-static int climb(void *argument, struct burden_board *board)
-{
-    const struct ramping *ramping = argument;
-
-    return ramp_climb(&ramping->ramp, &ramping->plan, &ramping->target, board->numbers);
-}
-
-static enum status inject(const struct fault_context *context, const json_t *record,
-                          struct error *err)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-    const json_t *burden = NULL, *values = NULL;
-    struct ramping ramping = {0};
-    enum status status = storm_parts(context, record, &burden, &values, err);
-
-    if (status == STATUS_OK)
-        status = make_plan(arena, context, values, &ramping, err);
-    return status == STATUS_OK ? burden_start(burden, "postgres.connections", climb, &ramping,
-                                              context->deadline_ns, err)
-                               : status;
+    return ramp_climb(&ramp, &clients->plan, &clients->target, board->numbers);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
@@ -272,9 +232,9 @@ static double each_mib(const int64_t *more, const int64_t *less, enum ramp_colum
 static const struct {
     const char *name, *words;
     enum ramp_column column;
-} measures[] = {{"available", "by the host", RAMP_AVAILABLE},
-                {"group", "by its control group", RAMP_GROUP},
-                {"own", "by its own memory", RAMP_OWN},
+} measures[] = {{"available", "of host memory", RAMP_AVAILABLE},
+                {"group", "of cgroup memory", RAMP_GROUP},
+                {"own", "of private memory", RAMP_OWN},
                 {"page_tables", NULL, RAMP_PAGE_TABLES}};
 
 enum { MEASURES = sizeof measures / sizeof measures[0] };
@@ -289,8 +249,9 @@ static json_t *each_json(const int64_t *more, const int64_t *less)
     return each;
 }
 
-static json_t *numbers_json(const int64_t *numbers)
+static json_t *numbers_json(const json_t *values, const int64_t *numbers)
 {
+    (void) values;
     const int64_t *top = find_row(numbers, RAMP_STEP), *closed = find_row(numbers, RAMP_CLOSED);
 
     return json_pack("{s:I, s:I, s:I, s:I, s:b, s:o, s:o, s:o, s:o}", "open",
@@ -308,12 +269,12 @@ static const struct {
     enum effect effect;
     const char *text;
 } states[] = {
-    [RAMP_BEGINS] = {EFFECT_PARTIAL, "memory is measured before the first"},
-    [RAMP_GROWS] = {EFFECT_PARTIAL, "it still grows"},
+    [RAMP_BEGINS] = {EFFECT_PARTIAL, "measuring memory before the first step"},
+    [RAMP_GROWS] = {EFFECT_PARTIAL, "still adding connections"},
     [RAMP_COMPLETE] = {EFFECT_ACTIVE, "all steps are done"},
-    [RAMP_SHORT] = {EFFECT_ACTIVE, "memory is down to the set point"},
-    [RAMP_FULL] = {EFFECT_PARTIAL, "the server lets nobody else in"},
-    [RAMP_LOST] = {EFFECT_PARTIAL, "sessions were lost, and nothing shows that the server crashed"},
+    [RAMP_SHORT] = {EFFECT_ACTIVE, "available memory has reached the set point"},
+    [RAMP_FULL] = {EFFECT_PARTIAL, "the server accepts no more connections"},
+    [RAMP_LOST] = {EFFECT_PARTIAL, "sessions were lost without evidence of a server crash"},
     [RAMP_CRASHED] = {EFFECT_ACTIVE, "the server crashed"},
 };
 
@@ -360,35 +321,46 @@ static void describe(const json_t *values, const int64_t *numbers, struct buffer
     const int64_t *top = find_row(numbers, RAMP_STEP), *before = find_row(numbers, RAMP_BEFORE);
     const char *gap = ";";
 
-    buffer_printf(text, "%" PRId64 " connections at most, %s", numbers[RAMP_REACHED],
+    buffer_printf(text, "up to %" PRId64 " connections, %s", numbers[RAMP_REACHED],
                   states[numbers[RAMP_STATE]].text);
     if (asks_too_little(values, numbers))
-        buffer_printf(text, ", %.0f of %.0f questions/s were answered", asked_rate(numbers),
+        buffer_printf(text, ", %.0f of %.0f queries/s were answered", asked_rate(numbers),
                       ramp_of(values).trickle);
     for (size_t i = 0; i < MEASURES; i++) {
         double mib = each_mib(top, before, measures[i].column);
         if (mib < 0 || measures[i].words == NULL)
             continue;
-        buffer_printf(text, "%s %.1f MiB each %s", gap, mib, measures[i].words);
+        buffer_printf(text, "%s each uses %.1f MiB %s", gap, mib, measures[i].words);
         gap = ",";
     }
+}
+
+static const struct storm_fault storm_fault = {
+    .name = "postgres.connections",
+    .plan = plan_of,
+    .run = run_clients,
+    .describe = describe,
+    .effect = effect_of,
+    .numbers = numbers_json,
+};
+
+static enum status supported(const struct fault_context *context, const json_t *values,
+                             struct error *err)
+{
+    return storm_fault_supported(&storm_fault, context, values, err);
+}
+
+static enum status inject(const struct fault_context *context, const json_t *record,
+                          struct error *err)
+{
+    return storm_fault_inject(&storm_fault, context, record, err);
 }
 
 static enum status observe(const struct fault_context *context, const json_t *record,
                            struct observation *ret_observation, struct error *err)
 {
-    int64_t numbers[BURDEN_NUMBERS] = {0};
-    const json_t *values = json_object_get(record, "params");
-    OWNED_BUFFER struct buffer text = BUFFER(sizeof ret_observation->text);
-    enum status status = storm_look(record, numbers, ret_observation, err);
-
     (void) context;
-    if (status != STATUS_OK || ret_observation->effect == EFFECT_ABSENT)
-        return status;
-    describe(values, numbers, &text);
-    observation_set(ret_observation, effect_of(values, numbers), numbers_json(numbers), "%s",
-                    buffer_text(&text));
-    return STATUS_OK;
+    return storm_fault_observe(&storm_fault, record, ret_observation, err);
 }
 
 static const struct fault_metric totals[] = {
@@ -431,12 +403,12 @@ static const struct fault_metrics metrics = {
 const struct fault fault_postgres_connections = {
     .abi = FAULT_ABI,
     .name = "postgres.connections",
-    .summary = "idle connections in steps, to a count, a level of memory or the crash: what each "
-               "costs the server",
+    .summary = "add idle connections in steps, up to a count, a memory level or a crash, and "
+               "measure the memory of each",
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
-    .loses = "what a crash of the server loses, when its memory ends before the connections do",
+    .loses = "whatever a server crash loses, if memory runs out before the last step",
     .excludes = "postgres-connections",
     .params = params,
     .metrics = &metrics,
@@ -449,6 +421,6 @@ const struct fault fault_postgres_connections = {
     .prepare = storm_prepare,
     .inject = inject,
     .observe = observe,
-    .undo = storm_undo,
+    .undo = burden_undo,
     .settles_ms = settles_ms,
 };

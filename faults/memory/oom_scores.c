@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "faults/common/process_set.h"
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
@@ -24,9 +25,9 @@ static enum status open_score(struct process_id id, int flags, int *ret_fd, stru
     snprintf(path, sizeof path, "/proc/%d/oom_score_adj", (int) id.pid);
     OWNED_FD int fd = open(path, flags | O_CLOEXEC);
     if (!process_alive(id))
-        return error_set(err, STATUS_NOT_FOUND, "process %d is gone", (int) id.pid);
+        return error_set(err, STATUS_NOT_FOUND, "process %d has exited", (int) id.pid);
     if (fd < 0)
-        return error_system(err, "cannot open %s", path);
+        return error_system(err, "could not open %s", path);
     *ret_fd = take_fd(&fd);
     return STATUS_OK;
 }
@@ -40,7 +41,7 @@ static enum status read_score(struct process_id id, int *ret_score, struct error
     if (status != STATUS_OK)
         return status;
     if (read(fd, text, sizeof text - 1) <= 0)
-        return error_set(err, STATUS_NOT_FOUND, "process %d is gone", (int) id.pid);
+        return error_set(err, STATUS_NOT_FOUND, "process %d has exited", (int) id.pid);
     *ret_score = (int) strtol(text, NULL, 10);
     return STATUS_OK;
 }
@@ -57,10 +58,10 @@ static enum status write_score(struct process_id id, int score, struct error *er
     if (write(fd, text, (size_t) length) == length)
         return STATUS_OK;
     if (errno == ESRCH)
-        return error_set(err, STATUS_NOT_FOUND, "process %d is gone", (int) id.pid);
-    error_system(err, "setting the OOM score of process %d to %d", (int) id.pid, score);
+        return error_set(err, STATUS_NOT_FOUND, "process %d has exited", (int) id.pid);
+    error_system(err, "could not set the OOM score of process %d to %d", (int) id.pid, score);
     if (errno == EACCES)
-        error_hint(err, "Lowering it needs CAP_SYS_RESOURCE: give it to the agent.");
+        error_hint(err, "Give the agent CAP_SYS_RESOURCE, which is required to lower the score.");
     return STATUS_SYSTEM;
 }
 
@@ -116,12 +117,6 @@ enum status oom_scores_record(const char *group, struct process_id chosen, json_
     return STATUS_OK;
 }
 
-static struct process_id id_of(const json_t *one)
-{
-    return (struct process_id){.pid = (pid_t) json_number(one, "pid", 0),
-                               .start_ticks = (uint64_t) json_number(one, "start_ticks", 0)};
-}
-
 static enum status write_listed(const json_t *scores, const char *which, struct error *err)
 {
     const json_t *listed = json_object_get(scores, "processes"), *one;
@@ -129,10 +124,10 @@ static enum status write_listed(const json_t *scores, const char *which, struct 
     size_t i;
 
     if (json_array_size(listed) == 0)
-        return error_set(err, STATUS_INVALID, "record: no scores");
+        return error_set(err, STATUS_INVALID, "record: no OOM scores");
     json_array_foreach(listed, i, one)
     {
-        status = write_score(id_of(one), (int) json_number(one, which, 0), err);
+        status = write_score(process_id_from_json(one), (int) json_number(one, which, 0), err);
         if (status == STATUS_NOT_FOUND)
             status = STATUS_OK;
         if (status != STATUS_OK)
@@ -151,7 +146,8 @@ static bool had(const json_t *scores, struct process_id id, int score)
 
     json_array_foreach(json_object_get(scores, "processes"), i, one)
     {
-        if (id_of(one).pid == id.pid && id_of(one).start_ticks == id.start_ticks)
+        if (process_id_from_json(one).pid == id.pid &&
+            process_id_from_json(one).start_ticks == id.start_ticks)
             return json_number(one, "prior", 0) == score;
     }
     return false;

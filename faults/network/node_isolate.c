@@ -5,6 +5,7 @@
  * peers, and one more for who is no node of the topology: its archive, its name server, its
  * operators.
  */
+#include "faults/common/needs.h"
 #include "faults/network/partition.h"
 
 #include "lib/base/owned.h"
@@ -39,21 +40,15 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     return make_record(context, ret_record, err);
 }
 
-static enum fault_failure failure(const json_t *values)
-{
-    (void) values;
-    return FAILURE_NODE;
-}
-
 const struct fault fault_node_isolate = {
     .abi = FAULT_ABI,
     .name = "node.isolate",
-    .summary = "a node lives, sees nobody, and is seen by nobody",
+    .summary = "cut a running node off from the whole network",
     .executor = EXECUTE_NODE,
     .holds = true,
     .reversible = true,
-    .loses = "nothing by itself; a primary that is isolated may go on acknowledging to sessions on "
-             "the node itself what its synchronous setting does not wait for",
+    .loses = "nothing directly; an isolated primary may keep acknowledging commits of local "
+             "sessions that do not wait for a synchronous standby",
     .excludes = "network",
     .params = params,
     .example = {.target = "n3", .hold_ms = 3000},
@@ -63,5 +58,5 @@ const struct fault fault_node_isolate = {
     .observe = partition_observe,
     .undo = partition_undo,
     .witness = partition_witness,
-    .failure = failure,
+    .failure = failure_of_node,
 };

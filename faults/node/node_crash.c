@@ -3,6 +3,7 @@
  * node.crash: everything on a node ends at once, and nobody is told. The power driver's word "off":
  * what was written is on the disks afterwards, flushed or not.
  */
+#include "faults/common/needs.h"
 #include "faults/node/power_off.h"
 
 static enum status prepare(const struct fault_context *context, const json_t *values,
@@ -11,20 +12,14 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     return power_off_prepare(context, values, "off", ret_record, err);
 }
 
-static enum fault_failure failure(const json_t *values)
-{
-    (void) values;
-    return FAILURE_NODE;
-}
-
 const struct fault fault_node_crash = {
     .abi = FAULT_ABI,
     .name = "node.crash",
-    .summary = "everything on a node ends at once, through the topology's power driver",
+    .summary = "power off a node abruptly through the topology's power driver",
     .executor = EXECUTE_POWER,
     .holds = true,
     .reversible = false,
-    .restores = "power on, then rejoin through the HA layer",
+    .restores = "power on, then rejoin through the HA manager",
     .loses = "all sessions of the node and their transactions in flight",
     .excludes = "power",
     .params = power_off_params,
@@ -40,5 +35,5 @@ const struct fault fault_node_crash = {
     .observe = power_off_observe,
     .undo = power_off_undo,
     .witness = power_off_witness,
-    .failure = failure,
+    .failure = failure_of_node,
 };
