@@ -5,11 +5,9 @@
  * one: standbys and base backups come as he does. Each is judged apart.
  */
 #include "lib/base/clock.h"
-#include "lib/data/json.h"
-#include "orchestrator/analysis/evidence.h"
 #include "orchestrator/analysis/outage/outage.h"
+#include "orchestrator/analysis/samples/samples.h"
 #include "orchestrator/checks/check.h"
-#include "orchestrator/record/record_samples.h"
 
 enum { PAUSE_MS = 2000 /* without a login: nobody knows */ };
 
@@ -28,7 +26,7 @@ struct wait {
 /* One of those who log in. */
 struct door {
     const char *who, *stream;
-    size_t count, room, refused;
+    size_t count, refused;
     size_t barred; /* refused for who he is, and not for the state of the server */
     struct login *logins;
     struct series spacings, waits;
@@ -38,83 +36,85 @@ struct door {
 };
 
 struct access {
-    const struct record *record;
+    struct analysis *analysis;
     struct arena *arena;
-    int64_t max_ns, from_ns, to_ns;
-    struct injections faults;
-    const struct outage *outage;
+    int64_t max_ns, from_ns;
+    struct opt_int to_ns; /* unknown: the run was cut off */
+    bool outages_known;
+    struct {
+        size_t count;
+        struct outage_span *items;
+    } failovers; /* the times without a primary */
     struct door admin, replication;
     struct reasons bad, doubtful;
 };
 
-struct taking {
-    struct arena *arena;
-    struct door *door;
-};
-
 /* --- the logins ------------------------------------------------------------------------------- */
 
-static void take_login(void *argument, int64_t client_ns, const json_t *sample)
+static void take_login(struct arena *arena, struct door *door, int64_t client_ns,
+                       const struct login_sample *sample)
 {
-    const struct taking *taking = argument;
-    struct door *door = taking->door;
-    const char *sqlstate = json_text(sample, "out", NULL);
-
-    if (door->count == door->room) {
-        size_t room = door->room == 0 ? 256 : 2 * door->room;
-        door->logins =
-            arena_grow(taking->arena, door->logins, door->count, room, sizeof *door->logins);
-        door->room = room;
-    }
     door->logins[door->count++] =
         (struct login){.begun_ns = client_ns,
-                       .done_ns = client_ns + json_number(sample, "took_us", 0) * 1000,
-                       .sqlstate = sqlstate == NULL ? NULL : arena_strdup(taking->arena, sqlstate)};
-    door->refused += sqlstate != NULL;
-    door->barred += json_number(sample, "barred", 0) != 0;
+                       .done_ns = client_ns + sample->took_us * 1000,
+                       .sqlstate = sample->out == NULL ? NULL : arena_strdup(arena, sample->out)};
+    door->refused += sample->out != NULL;
+    door->barred += sample->barred.known && sample->barred.value != 0;
 }
 
-/* Of the one node from which somebody logs in; NULL: nobody did. */
-static const struct record_stream *find_stream(const struct record_samples *samples,
-                                               const char *name)
+/* From the one node that logs in. False when the logins are unknown. */
+static bool read_logins(struct access *access, struct door *door)
 {
-    for (size_t i = 0; i < samples->count; i++)
-        if (strcmp(samples->streams[i].name, name) == 0)
-            return &samples->streams[i];
-    return NULL;
-}
-
-/* False when nothing is known of him. */
-static bool read_logins(struct access *access, const struct record_samples *samples,
-                        struct door *door)
-{
-    const struct record_stream *stream = find_stream(samples, door->stream);
-    struct taking taking = {access->arena, door};
-    struct error error = {0};
+    struct record_stream *stream = samples_stream(access->analysis, NULL, door->stream);
+    struct sample_cursor at =
+        samples_in(stream, (struct sample_range){.from_ns = INT64_MIN, .to_ns = INT64_MAX});
 
     if (stream == NULL)
         return false;
-    if (stream->problem == NULL &&
-        record_samples_read(access->record, stream, take_login, &taking, &error) == STATUS_OK)
-        return true;
-    reasons_add(&access->doubtful, "%s", stream->problem != NULL ? stream->problem : error.message);
-    return false;
+    door->logins = arena_array(access->arena, stream->count, sizeof *door->logins);
+    while (samples_next(&at))
+        take_login(access->arena, door, at.ns, at.login);
+    if (at.problem != NULL)
+        reasons_add(&access->doubtful, "%s", at.problem);
+    return at.problem == NULL;
 }
 
 /* --- waits ------------------------------------------------------------------------------------ */
 
 /* A step took the primary away, and left it to the manager to restart it or to fail over. */
-static bool follows_step(const struct access *access, const struct gap *gap)
+static bool follows_step(const struct analysis *analysis, const struct gap *gap)
 {
-    for (size_t i = 0; i < access->faults.count; i++) {
-        const struct injected *fault = &access->faults.items[i];
-
+    EACH (fault, analysis->faults)
         if (fault->placed && fault->f0_ns >= gap->begin_ns - NS_PER_SECOND &&
             fault->f0_ns <= gap->end_ns &&
-            evidence_step_expects(access->record, fault->step, "writes", "return"))
+            step_expects(analysis->record, fault->step).writes == WRITES_RETURN)
             return true;
-    }
     return false;
+}
+
+static bool has_all_ledgers(const struct record *record)
+{
+    for (size_t i = 0; i < record->ledger_count; i++)
+        if (record->ledgers[i].problem != NULL)
+            return false;
+    return RECORD_FIRST(record, ledger_missing) == NULL;
+}
+
+static void find_failovers(struct access *access)
+{
+    struct analysis *analysis = access->analysis;
+    const struct outage *outage = outage_of(analysis);
+
+    access->outages_known = outage->count > 0 && has_all_ledgers(analysis->record);
+    access->failovers.items =
+        arena_array(access->arena, outage->gap_count, sizeof *access->failovers.items);
+    for (size_t i = 0; i < outage->gap_count; i++) {
+        const struct gap *gap = &outage->gaps[i];
+
+        if (gap->to > gap->from || follows_step(analysis, gap))
+            access->failovers.items[access->failovers.count++] =
+                (struct outage_span){gap->begin_ns, gap->end_ns};
+    }
 }
 
 /* While there is no primary there is nobody to log in to: that time is failover-time's. */
@@ -122,11 +122,10 @@ static int64_t without_primary(const struct access *access, int64_t from_ns, int
 {
     int64_t sum_ns = 0;
 
-    for (size_t i = 0; i < access->outage->gap_count; i++) {
-        const struct gap *gap = &access->outage->gaps[i];
-        int64_t begin_ns = gap->begin_ns > from_ns ? gap->begin_ns : from_ns;
-        int64_t end_ns = gap->end_ns < to_ns ? gap->end_ns : to_ns;
-        if ((gap->to > gap->from || follows_step(access, gap)) && end_ns > begin_ns)
+    EACH (span, access->failovers) {
+        int64_t begin_ns = span->begin_ns > from_ns ? span->begin_ns : from_ns;
+        int64_t end_ns = span->end_ns < to_ns ? span->end_ns : to_ns;
+        if (end_ns > begin_ns)
             sum_ns += end_ns - begin_ns;
     }
     return sum_ns;
@@ -156,8 +155,11 @@ static void find_waits(const struct access *access, struct door *door)
 
     for (size_t i = 0; i < door->count; i++) {
         const struct login *login = &door->logins[i];
-        if (login->done_ns < access->from_ns || login->begun_ns > access->to_ns)
+        if (login->done_ns < access->from_ns ||
+            (access->to_ns.known && login->begun_ns > access->to_ns.value))
             continue;
+        if (wait.from_ns != 0 && login->begun_ns - last_ns > PAUSE_MS * NS_PER_MS)
+            end_wait(access, door, &wait, last_ns); /* a login in the pause might have worked */
         note_pause(door, last_ns, login->begun_ns);
         last_ns = login->done_ns;
         if (i > 0)
@@ -169,7 +171,9 @@ static void find_waits(const struct access *access, struct door *door)
         else
             end_wait(access, door, &wait, login->done_ns);
     }
-    note_pause(door, last_ns, access->to_ns);
+    if (!access->to_ns.known) /* a failover may have been under way */
+        return;
+    note_pause(door, last_ns, access->to_ns.value);
     wait.open = door->shut_out = wait.from_ns != 0;
     if (wait.open)
         end_wait(access, door, &wait, last_ns);
@@ -180,14 +184,20 @@ static void find_waits(const struct access *access, struct door *door)
 /* From the baseline to the end of the load. */
 static bool find_time(struct access *access)
 {
-    const json_t *end = record_last(access->record, "load.end");
+    const struct record *record = access->analysis->record;
+    const struct event_baseline *baseline = RECORD_LAST(record, baseline);
+    const struct event_load_end *end = RECORD_LAST(record, load_end);
 
-    access->from_ns = json_number(record_last(access->record, "baseline"), "from", 0);
-    if (access->from_ns != 0 && end != NULL &&
-        evidence_instant(access->record, end, &access->to_ns))
-        return true;
-    reasons_add(&access->doubtful, "the run has no baseline or no end of its load");
-    return false;
+    if (baseline == NULL) {
+        reasons_add(&access->doubtful, "the run has no baseline");
+        return false;
+    }
+    access->from_ns = baseline->from;
+    if (end != NULL)
+        access->to_ns = record_time(record, &end->head);
+    if (!access->to_ns.known)
+        reasons_add(&access->doubtful, "the end of the load was not recorded");
+    return true;
 }
 
 static const char *why(const struct access *access, const struct door *door)
@@ -196,8 +206,9 @@ static const char *why(const struct access *access, const struct door *door)
 
     if (sqlstate == NULL)
         return "";
-    return sqlstate[0] == '\0' ? ", nobody answered"
-                               : arena_printf(access->arena, ", refused with %s", sqlstate);
+    return sqlstate[0] == '\0'
+               ? " (no answer)"
+               : arena_printf(access->arena, " (rejected with SQLSTATE %s)", sqlstate);
 }
 
 static void judge_waits(struct access *access, struct door *door)
@@ -206,29 +217,32 @@ static void judge_waits(struct access *access, struct door *door)
 
     find_waits(access, door);
     if (door->waits.count == 0)
-        reasons_add(&access->doubtful, "no %s logged in between baseline and end", door->who);
+        reasons_add(&access->doubtful, "no %s login between the baseline and the end of the load",
+                    door->who);
     else if (longest->ns > access->max_ns)
-        reasons_add(&access->bad, "a %s did not get in for %.3f s%s%s", door->who,
-                    in_ms(longest->ns) / 1000, longest->open ? ", nor until the end" : "",
-                    why(access, door));
+        reasons_add(access->outages_known ? &access->bad : &access->doubtful,
+                    "the %s could not log in for %s%.3f s%s%s", door->who,
+                    longest->open ? "the last " : "", in_ms(longest->ns) / 1000, why(access, door),
+                    access->outages_known
+                        ? ""
+                        : "; without complete ledgers a failover cannot be ruled out");
     else if (door->shut_out)
-        reasons_add(&access->doubtful,
-                    "the last login of a %s did not get in%s, and the load ended", door->who,
-                    longest->open ? why(access, door) : "");
+        reasons_add(&access->doubtful, "the last %s login before the end of the load failed%s",
+                    door->who, longest->open ? why(access, door) : "");
     if (door->pause_ns > PAUSE_MS * NS_PER_MS)
-        reasons_add(&access->doubtful, "for %.1f s no %s tried to log in",
-                    in_ms(door->pause_ns) / 1000, door->who);
+        reasons_add(&access->doubtful, "no %s login was attempted for %.1f s", door->who,
+                    in_ms(door->pause_ns) / 1000);
     series_sort(&door->waits);
     series_sort(&door->spacings);
 }
 
 static const char *door_text(const struct access *access, const struct door *door)
 {
-    return arena_printf(access->arena,
-                        "%zu logins of a %s, %zu refused; in within %.0f ms at the median, %.0f ms "
-                        "at most",
-                        door->count, door->who, door->refused,
-                        in_ms(series_quantile(&door->waits, 50)), in_ms(door->longest.ns));
+    return arena_printf(
+        access->arena, "%s: %zu logins%s, median wait %.0f ms, longest %.0f ms", door->who,
+        door->count,
+        door->refused == 0 ? "" : arena_printf(access->arena, ", %zu failed", door->refused),
+        in_ms(series_quantile(&door->waits, 50)), in_ms(door->longest.ns));
 }
 
 /* He need not exist, and the servers need not let him in from a client node. */
@@ -237,11 +251,12 @@ static const char *replication_text(const struct access *access)
     const struct door *door = &access->replication;
 
     if (door->count == 0)
-        return "a replication user was not tried";
+        return "replication user: not tested";
+    const char *sqlstate = door->logins[0].sqlstate;
     if (door->barred == door->count)
-        return arena_printf(access->arena, "no replication user may log in from there (%s)",
-                            door->logins[0].sqlstate[0] != '\0' ? door->logins[0].sqlstate
-                                                                : "no password");
+        return arena_printf(access->arena,
+                            "replication user: not allowed from the client node (%s)",
+                            sqlstate != NULL && sqlstate[0] != '\0' ? sqlstate : "no password");
     return door_text(access, door);
 }
 
@@ -280,29 +295,28 @@ static void put_numbers(const struct access *access, struct check_result *result
 
 static void judge_doors(struct access *access)
 {
-    const struct record_samples *samples = record_samples_load(access->arena, access->record);
     struct door *replication = &access->replication;
-    bool knows_admin = read_logins(access, samples, &access->admin);
+    bool knows_admin = read_logins(access, &access->admin);
 
     if (!knows_admin && access->doubtful.count == 0)
-        reasons_add(&access->doubtful, "no superuser logged in during this run");
+        reasons_add(&access->doubtful, "no superuser logins were recorded");
     if (!knows_admin || !find_time(access))
         return;
-    access->faults = injections_find(access->record, access->arena);
-    access->outage = outage_of(analysis_new(access->record, access->arena));
+    find_failovers(access);
     judge_waits(access, &access->admin);
-    if (read_logins(access, samples, replication) && replication->barred < replication->count)
+    if (read_logins(access, replication) && replication->barred < replication->count)
         judge_waits(access, replication);
 }
 
-static enum status judge(const struct record *record, const json_t *params, struct arena *arena,
-                         struct check_result *ret_result, struct error *err)
+static enum status evaluate(struct analysis *analysis, struct values params,
+                            struct check_result *result, struct error *err)
 {
+    struct arena *arena = analysis->arena;
     const struct series none = {.arena = arena};
     struct access access = {
-        .record = record,
+        .analysis = analysis,
         .arena = arena,
-        .max_ns = json_number(params, "max", 0) * NS_PER_MS,
+        .max_ns = values_int(params, "max").value * NS_PER_MS,
         .admin = {.who = "superuser", .stream = "logins", .spacings = none, .waits = none},
         .replication = {.who = "replication user",
                         .stream = "replication",
@@ -313,8 +327,8 @@ static enum status judge(const struct record *record, const json_t *params, stru
 
     (void) err;
     judge_doors(&access);
-    put_numbers(&access, ret_result);
-    conclude(&access, ret_result);
+    put_numbers(&access, result);
+    conclude(&access, result);
     return STATUS_OK;
 }
 
@@ -324,17 +338,17 @@ static const struct param params[] = {
      .fallback = "3s",
      .minimum = 1,
      .maximum = 3600000,
-     .help = "the longest time that a superuser, and a replication user, may take to get in, while "
-             "there is a primary"},
+     .help = "limit for the time that a superuser or replication login may take while there is a "
+             "primary"},
     {.name = NULL},
 };
 
 const struct check check_admin_access = {
     .name = "admin-access",
-    .summary = "a superuser and a replication user get into the primary in time, all the time",
+    .summary = "the superuser and the replication user can always log in to the primary in time",
     .negative_control =
         "tests/calibration/test_calibration_state.c: a superuser who is refused for too long",
     .params = params,
     .by_name = true,
-    .judge = judge,
+    .evaluate = evaluate,
 };

@@ -9,73 +9,25 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "lib/pg/pg.h"
 #include "lib/pg/wal_segment.h"
-#include "orchestrator/analysis/evidence.h"
-#include "orchestrator/record/record_samples.h"
+#include "orchestrator/analysis/samples/samples.h"
+#include "orchestrator/checks/check.h"
+#include "orchestrator/record/record_archive.h"
 
 enum { TIMELINE_DIGITS = 8 };
 
-struct object {
-    const json_t *line;
-    const char *name;
-    struct wal_segment segment; /* when it has no problem */
-};
-
 struct archive {
     struct arena *arena;
-    const json_t *event, *timeline; /* the look at it; where timelines ended */
-    uint64_t segment_bytes;
-    size_t count, room, judged, segments, compared;
-    uint64_t first_lsn;
-    struct object *objects;
-    struct reasons bad;
+    const struct event_archive *event;
+    const struct history *history;
+    uint64_t segment_bytes, first_lsn, last_lsn;
+    struct record_archive objects;
+    size_t judged, segments, compared;
+    struct reasons bad, doubtful;
 };
 
 /* --- what was found --------------------------------------------------------------------------- */
-
-static void add_object(struct archive *archive, json_t *line)
-{
-    const char *system = json_text(line, "system", "0");
-    struct object object = {.line = line, .name = json_text(line, "name", "")};
-
-    object.segment = (struct wal_segment){.timeline = (uint32_t) json_number(line, "timeline", 0),
-                                          .lsn = pg_lsn_parse(json_text(line, "lsn", "")),
-                                          .size = archive->segment_bytes,
-                                          .carried = (uint64_t) json_number(line, "carried", 0),
-                                          .owed = (uint64_t) json_number(line, "owed", 0),
-                                          .overwritten = json_flag(line, "overwritten", false)};
-    sscanf(system, "%" SCNu64, &object.segment.system);
-    arena_adopt(archive->arena, line, (void (*)(void *)) json_decref);
-    if (archive->count == archive->room) {
-        size_t room = archive->room == 0 ? 256 : 2 * archive->room;
-        archive->objects = arena_grow(archive->arena, archive->objects, archive->room, room,
-                                      sizeof *archive->objects);
-        archive->room = room;
-    }
-    archive->objects[archive->count++] = object;
-}
-
-static enum status load(struct archive *archive, const struct record *record, struct error *err)
-{
-    const char *path = arena_printf(archive->arena, "%s/ledger/archive.jsonl", record->folder);
-    OWNED_FILE FILE *file = fopen(path, "re");
-    OWNED_MEMORY char *text = NULL;
-    size_t size = 0;
-    enum status status = STATUS_OK;
-
-    if (file == NULL)
-        return error_system(err, "opening %s", path);
-    for (ssize_t length; status == STATUS_OK && (length = getline(&text, &size, file)) > 0;) {
-        json_t *line = NULL;
-        status = json_parse_text(text, (size_t) length, &line, err);
-        if (status == STATUS_OK)
-            add_object(archive, line);
-    }
-    return status;
-}
 
 static size_t top_folder(const char *path)
 {
@@ -84,44 +36,57 @@ static size_t top_folder(const char *path)
     return slash != NULL ? (size_t) (slash - path) + 1 : 0;
 }
 
-/* An archiver may keep what this cluster was before an upgrade, in a folder beside: not our matter.
- */
+/* An archiver may keep the WAL from before an upgrade in another directory. */
 static void drop_others(struct archive *archive)
 {
-    const char *first = json_text(archive->event, "first", ""), *home = NULL;
+    const char *home = NULL;
     size_t kept = 0;
 
-    for (size_t i = 0; i < archive->count && home == NULL; i++)
-        if (strcmp(archive->objects[i].name, first) == 0)
-            home = json_text(archive->objects[i].line, "object", "");
-    for (size_t i = 0; i < archive->count; i++) {
-        const char *path = json_text(archive->objects[i].line, "object", "");
+    EACH (object, archive->objects)
+        if (home == NULL && strcmp(object->entry.name, archive->event->first) == 0)
+            home = object->entry.path;
+    EACH (object, archive->objects) {
+        const char *path = object->entry.path;
         if (home == NULL ||
             (top_folder(path) == top_folder(home) && strncmp(path, home, top_folder(home)) == 0))
-            archive->objects[kept++] = archive->objects[i];
+            archive->objects.items[kept++] = *object;
     }
-    archive->count = kept;
+    archive->objects.count = kept;
 }
 
-/* The object of that name; another one beside it is a finding. */
-static const struct object *find(struct archive *archive, const char *name)
+static int by_name(const void *left, const void *right)
 {
-    const struct object *found = NULL;
+    const struct archive_object *a = left, *b = right;
+    int order = strcmp(a->entry.name, b->entry.name);
 
-    for (size_t i = 0; i < archive->count; i++) {
-        if (strcmp(archive->objects[i].name, name) != 0)
-            continue;
-        if (found != NULL)
-            reasons_add(&archive->bad, "%s is there twice", name);
-        found = &archive->objects[i];
-    }
-    return found;
+    return order != 0 ? order : (a->line > b->line) - (a->line < b->line);
 }
 
-static const struct object *want(struct archive *archive, const char *name)
+/* The last object with that name; a second one is a finding. The objects are sorted. */
+static const struct archive_object *find(struct archive *archive, const char *name)
 {
-    const struct object *object = find(archive, name);
-    const char *problem = object != NULL ? json_text(object->line, "problem", NULL) : NULL;
+    const struct archive_object *objects = archive->objects.items;
+    size_t low = 0, high = archive->objects.count;
+
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+
+        if (strcmp(objects[middle].entry.name, name) <= 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    if (low == 0 || strcmp(objects[low - 1].entry.name, name) != 0)
+        return NULL;
+    if (low > 1 && strcmp(objects[low - 2].entry.name, name) == 0)
+        reasons_add(&archive->bad, "%s was archived more than once", name);
+    return &objects[low - 1];
+}
+
+static const struct archive_object *want(struct archive *archive, const char *name)
+{
+    const struct archive_object *object = find(archive, name);
+    const char *problem = object != NULL ? object->entry.problem : NULL;
 
     archive->judged++;
     if (object == NULL)
@@ -133,254 +98,326 @@ static const struct object *want(struct archive *archive, const char *name)
 
 /* --- what must be there ----------------------------------------------------------------------- */
 
-/* Whole, at its place, and still not what the server wrote: somebody else archives there, too. */
-static void compare(struct archive *archive, const struct object *object)
+/* An intact segment may still be that of another server that archives to the same place. */
+static void compare(struct archive *archive, const struct archive_object *object)
 {
-    const json_t *sum = json_object_get(json_object_get(archive->event, "server"), object->name);
+    const char *name = object->entry.name;
+    struct opt_int sum = values_int(archive->event->server, name);
 
-    if (sum == NULL)
-        return;
-    archive->compared++;
-    if (json_integer_value(sum) != json_number(object->line, "crc", -1))
-        reasons_add(&archive->bad, "%s is not what the server has under that name", object->name);
+    archive->compared += sum.known;
+    if (sum.known && sum.value != object->segment.crc)
+        reasons_add(&archive->bad, "%s differs from the primary's copy", name);
+    if (!sum.known && values_has(archive->event->server, name))
+        reasons_add(&archive->doubtful, "the primary's checksum of %s is not a number", name);
+}
+
+static struct wal_segment segment_of(const struct archive *archive,
+                                     const struct archive_object *object)
+{
+    return (struct wal_segment){.timeline = (uint32_t) object->segment.timeline,
+                                .lsn = object->segment.lsn,
+                                .size = archive->segment_bytes,
+                                .system = object->system,
+                                .carried = (uint64_t) object->segment.carried,
+                                .owed = (uint64_t) object->segment.owed,
+                                .overwritten = object->segment.overwritten};
+}
+
+static void judge_continuation(struct archive *archive, const struct archive_object *before,
+                               const struct archive_object *object)
+{
+    struct wal_segment first = segment_of(archive, before), second = segment_of(archive, object);
+    struct error error = {0};
+
+    if (wal_segment_follows(&first, &second, &error) != STATUS_OK)
+        reasons_add(&archive->bad, "%s does not follow %s: %s", object->entry.name,
+                    before->entry.name, error.message);
+}
+
+/* The timeline whose copy of a segment counts: the newest that began before the segment's end. */
+static uint32_t timeline_at(const struct history *history, uint64_t end_lsn)
+{
+    EACH (ancestor, *history)
+        if (end_lsn <= ancestor->lsn)
+            return (uint32_t) ancestor->timeline;
+    return history->timeline;
 }
 
 static void judge_segments(struct archive *archive)
 {
-    const struct object *before = NULL;
-    uint64_t lsn = 0, last = 0;
-    const json_t *history = json_object_get(archive->timeline, "history");
-    uint32_t timeline, newest = (uint32_t) json_number(archive->timeline, "timeline", 0);
-    struct error error = {0};
+    const struct archive_object *before = NULL;
+    uint64_t bytes = archive->segment_bytes;
 
-    if (!wal_name_parse(json_text(archive->event, "first", ""), archive->segment_bytes, &timeline,
-                        &lsn) ||
-        !wal_name_parse(json_text(archive->event, "last", ""), archive->segment_bytes, &timeline,
-                        &last))
-        return;
-    archive->first_lsn = lsn;
-    for (; lsn <= last; lsn += archive->segment_bytes) {
+    for (uint64_t lsn = archive->first_lsn; lsn <= archive->last_lsn; lsn += bytes) {
         char name[WAL_NAME_SIZE];
-        wal_name(wal_timeline_at(history, newest, lsn + archive->segment_bytes), lsn,
-                 archive->segment_bytes, name);
-        const struct object *object = want(archive, name);
+        wal_name(timeline_at(archive->history, lsn + bytes), lsn, bytes, name);
+        const struct archive_object *object = want(archive, name);
         archive->segments++;
         if (object != NULL)
             compare(archive, object);
-        if (before != NULL && object != NULL &&
-            wal_segment_follows(&before->segment, &object->segment, &error) != STATUS_OK)
-            reasons_add(&archive->bad, "%s does not follow %s: %s", name, before->name,
-                        error.message);
+        if (before != NULL && object != NULL)
+            judge_continuation(archive, before, object);
         before = object;
     }
 }
 
+/* The lines of a history file are "TIMELINE<tab>LSN<tab>REASON". */
+static bool lists_end(const char *text, const struct run_timeline_end *end)
+{
+    for (const char *line = text; line != NULL; line = strchr(line + 1, '\n')) {
+        char *rest = NULL, lsn[PG_LSN_TEXT_SIZE];
+
+        if (strtoll(line, &rest, 10) == end->timeline && rest != line) {
+            rest += strspn(rest, " \t");
+            snprintf(lsn, sizeof lsn, "%.*s", (int) strcspn(rest, " \t\n"), rest);
+            return pg_lsn_parse(lsn) == end->lsn;
+        }
+        if (*line == '\0')
+            break;
+    }
+    return false;
+}
+
 /*
- * Who restores finds the way from one timeline to the next in these files alone. What lies before
- * the backup nobody needs: the archive may be younger than that.
+ * A restore gets from one timeline to the next by these files alone. It needs none from before the
+ * base backup, and the archive may be younger than those.
  */
 static void judge_histories(struct archive *archive)
 {
-    const json_t *history = json_object_get(archive->timeline, "history");
+    const struct history *history = archive->history;
 
-    for (size_t i = 0; i < json_array_size(history); i++) {
-        const json_t *entry = json_array_get(history, i);
-        const json_t *next = json_array_get(history, i + 1);
-        if (pg_lsn_parse(json_text(entry, "lsn", "")) < archive->first_lsn)
+    for (size_t i = 0; i < history->count; i++) {
+        const struct run_timeline_end *end = &history->items[i];
+        uint32_t next = i + 1 < history->count ? (uint32_t) end[1].timeline : history->timeline;
+        char lsn[PG_LSN_TEXT_SIZE];
+
+        if (end->lsn < archive->first_lsn)
             continue;
-        uint32_t of =
-            (uint32_t) json_number(next != NULL ? next : archive->timeline, "timeline", 0);
-        const char *name = arena_printf(archive->arena, "%08" PRIX32 ".history", of);
-        const struct object *object = want(archive, name);
-        if (object != NULL &&
-            strstr(json_text(object->line, "history", ""), json_text(entry, "lsn", "?")) == NULL)
-            reasons_add(&archive->bad, "%s does not say that timeline %lld ended at %s", name,
-                        (long long) json_number(entry, "timeline", 0),
-                        json_text(entry, "lsn", "?"));
+        const char *name = arena_printf(archive->arena, "%08" PRIX32 ".history", next);
+        const struct archive_object *object = want(archive, name);
+        pg_lsn_text(end->lsn, lsn);
+        if (object != NULL && !lists_end(object->history, end))
+            reasons_add(&archive->bad, "%s does not say that timeline %" PRId64 " ended at %s",
+                        name, end->timeline, lsn);
     }
 }
 
-/* Whoever restores follows the newest timeline that has a history there. */
+/* A restore follows the newest timeline that has a history file. */
 static void judge_strangers(struct archive *archive)
 {
-    int64_t newest = json_number(archive->timeline, "timeline", 0);
-
-    for (size_t i = 0; i < archive->count; i++) {
-        const struct object *object = &archive->objects[i];
-        if (json_object_get(object->line, "history") != NULL &&
-            strtoll(object->name, NULL, 16) > newest)
+    EACH (object, archive->objects)
+        if (object->history != NULL &&
+            strtoll(object->entry.name, NULL, 16) > archive->history->timeline)
             reasons_add(&archive->bad,
-                        "%s is of a timeline that this cluster never had, and a restore would "
+                        "%s belongs to a timeline that this cluster never had; a restore would "
                         "follow it",
-                        object->name);
-    }
+                        object->entry.name);
 }
 
-/* --- how it went meanwhile -------------------------------------------------------------------- */
+/* --- the backlog during the run --------------------------------------------------------------- */
 
-struct course {
-    int64_t waiting, failed; /* the most segments at once; attempts, of all servers */
-    int64_t counted;         /* failures by the sample before; -1: there was none */
+struct backlog {
+    struct opt_int waiting; /* the most segments at once */
+    struct opt_int failed;  /* attempts, of all servers */
 };
 
-/* A server that crashed counts from 0 again. */
-static void take_sample(void *argument, int64_t at_ns, const json_t *sample)
+/* The counter of a server that crashed starts at 0 again. */
+static void take_archiver(struct backlog *backlog, const struct sample_archiver *now,
+                          struct opt_int *previous)
 {
-    struct course *course = argument;
-    const json_t *archiver = json_object_get(json_object_get(sample, "views"), "archiver");
-    int64_t waiting = json_number(archiver, "waiting", 0);
-    int64_t counted = json_number(archiver, "failed_count", course->counted);
-
-    (void) at_ns;
-    if (waiting > course->waiting)
-        course->waiting = waiting;
-    if (course->counted >= 0)
-        course->failed += counted >= course->counted ? counted - course->counted : counted;
-    course->counted = counted;
+    if (now->waiting.known && now->waiting.value >= backlog->waiting.value)
+        backlog->waiting = now->waiting;
+    if (!now->failed_count.known)
+        return;
+    int64_t count = now->failed_count.value;
+    backlog->failed.known = true;
+    if (previous->known)
+        backlog->failed.value += count >= previous->value ? count - previous->value : count;
+    *previous = now->failed_count;
 }
 
-/* By the servers' own counters: it explains, and never decides. */
-static const char *tell_course(const struct record *record, struct arena *arena,
-                               struct check_result *result)
+static struct backlog find_backlog(struct analysis *analysis, struct check_result *result)
 {
-    struct record_samples *samples = record_samples_load(arena, record);
-    struct course course = {0};
+    const char *const *nodes = database_nodes(analysis->record, analysis->arena);
+    struct backlog backlog = {0};
 
-    for (const char *const *node = database_nodes(record, arena); *node != NULL; node++) {
-        const struct record_stream *stream = record_samples_find(samples, *node, "postgres");
-        course.counted = -1;
-        if (stream == NULL || stream->problem != NULL ||
-            record_samples_read(record, stream, take_sample, &course, NULL) != STATUS_OK)
-            check_unjudged(result, "the backlog of %s: there are no samples of it", *node);
+    for (; *nodes != NULL; nodes++) {
+        struct sample_cursor at =
+            samples_of_views(analysis, "archive", *nodes, INT64_MIN, INT64_MAX);
+        struct opt_int previous = {0};
+
+        while (samples_next(&at))
+            if (at.postgres->views.archiver != NULL)
+                take_archiver(&backlog, at.postgres->views.archiver, &previous);
+        if (at.problem != NULL)
+            check_unjudged(result, "archive backlog of %s: %s", *nodes, at.problem);
     }
-    check_detail(result, "most_waiting", json_integer(course.waiting));
-    check_detail(result, "failed_attempts", json_integer(course.failed));
-    if (course.waiting <= 1 && course.failed == 0)
-        return "";
-    return arena_printf(arena,
-                        "; meanwhile up to %" PRId64 " waited, and %" PRId64 " attempts failed",
-                        course.waiting, course.failed);
+    return backlog;
+}
+
+/* By the servers' own counters, which never decide the verdict. */
+static const char *report_backlog(struct analysis *analysis, struct check_result *result)
+{
+    struct backlog backlog = find_backlog(analysis, result);
+    const char *text = "";
+
+    check_detail(result, "most_waiting",
+                 backlog.waiting.known ? json_integer(backlog.waiting.value) : json_null());
+    check_detail(result, "failed_attempts",
+                 backlog.failed.known ? json_integer(backlog.failed.value) : json_null());
+    if (backlog.waiting.value > 1)
+        text = arena_printf(analysis->arena, "; peak backlog %" PRId64 " segments",
+                            backlog.waiting.value);
+    if (backlog.failed.value > 0)
+        text = arena_printf(analysis->arena, "%s; failed archive attempts: %" PRId64, text,
+                            backlog.failed.value);
+    return text;
 }
 
 /* --- the check -------------------------------------------------------------------------------- */
 
-static const char *find_unknown(const struct record *record, const struct archive *archive)
+/* This and the next two functions return why the archive cannot be evaluated, or NULL. */
+static const char *read_range(const struct record *record, struct archive *archive)
 {
-    const json_t *backup = record_last(record, "backup");
-    const json_t *error = json_object_get(backup, "error");
+    const struct event_backup *backup = RECORD_LAST(record, backup);
+    const struct event_archive *event = archive->event;
+    uint32_t timeline;
 
-    if (error == NULL)
-        error = json_object_get(archive->event, "error");
-    if (error != NULL)
-        return json_text(error, "message", "?");
+    if (backup != NULL && backup->error != NULL)
+        return backup->error->message;
+    if (event != NULL && event->error != NULL)
+        return event->error->message;
     if (backup == NULL)
-        return "the topology has no archive, or no base backup was made";
-    if (archive->event == NULL || archive->timeline == NULL)
-        return "nobody has looked into it";
+        return "the topology has no archive, or no base backup was taken";
+    if (event == NULL)
+        return "the archive was not read";
+    if (!archive->history->known)
+        return "the timeline history of the final primary was not recorded";
+    archive->segment_bytes = (uint64_t) event->segment_bytes;
+    if (event->segment_bytes < WAL_SEGMENT_LEAST ||
+        !wal_name_parse(event->first, archive->segment_bytes, &timeline, &archive->first_lsn) ||
+        !wal_name_parse(event->last, archive->segment_bytes, &timeline, &archive->last_lsn))
+        return "the journal has no valid range of WAL segments for the archive";
     return NULL;
 }
 
-/* One that is encrypted is not damaged, and nothing in it can be judged. */
-static bool is_foreign(const struct archive *archive)
+/* An encrypted archive is not damaged. */
+static const char *foreign_text(const struct archive *archive)
 {
-    size_t segments = 0, foreign = 0;
+    const char *problem = NULL;
 
-    for (size_t i = 0; i < archive->count; i++) {
-        segments += json_object_get(archive->objects[i].line, "history") == NULL;
-        foreign += json_flag(archive->objects[i].line, "foreign", false);
+    EACH (object, archive->objects) {
+        if (object->history == NULL && !object->entry.foreign)
+            return NULL;
+        if (problem == NULL)
+            problem = object->entry.problem;
     }
-    return foreign > 0 && foreign == segments;
+    return problem == NULL
+               ? NULL
+               : arena_printf(archive->arena, "no file in the archive is readable: %s", problem);
 }
 
-static const char *first_problem(const struct archive *archive)
+static const char *read_objects(const struct record *record, struct archive *archive)
 {
-    for (size_t i = 0; i < archive->count; i++)
-        if (json_flag(archive->objects[i].line, "foreign", false))
-            return json_text(archive->objects[i].line, "problem", "?");
-    return "?";
+    int64_t listed = archive->event->segments + archive->event->histories;
+
+    archive->objects = record_archive_load(archive->arena, record);
+    if (archive->objects.problem != NULL)
+        return archive->objects.problem;
+    if ((int64_t) archive->objects.count < listed)
+        return arena_printf(archive->arena,
+                            RECORD_ARCHIVE_FILE " is incomplete: it has %zu of %" PRId64 " lines",
+                            archive->objects.count, listed);
+    return foreign_text(archive);
 }
 
-/* Is a complaint about segments that were judged here? */
-static bool is_refuted(const struct archive *archive, const json_t *complaint)
+/* Is a complaint about segments that were found intact here? */
+static bool is_refuted(const struct archive *archive, const struct run_complaint *complaint)
 {
-    const char *first = json_text(archive->event, "first", ""), *from;
+    const char *first = archive->event->first;
 
-    from = json_text(complaint, "first", "");
-    return archive->bad.count == 0 && strlen(from) == strlen(first) &&
-           strcmp(from + TIMELINE_DIGITS, first + TIMELINE_DIGITS) >= 0;
+    return archive->bad.count == 0 && complaint->first != NULL &&
+           strlen(complaint->first) == strlen(first) &&
+           strcmp(complaint->first + TIMELINE_DIGITS, first + TIMELINE_DIGITS) >= 0;
 }
 
-/* What the archiver itself thinks of it: evidence, and never the verdict. */
-static const char *own_word(const struct record *record, const struct archive *archive)
+/* The archiver's own verification, which never decides the verdict. */
+static const char *verification_text(const struct record *record, const struct archive *archive)
 {
-    const json_t *event = record_last(record, "verify"), *complaint;
-    const json_t *complaints = json_object_get(event, "complaints");
-    const char *name = json_text(event, "archiver", "?"), *text = "";
-    size_t i;
+    const struct event_verify *event = RECORD_LAST(record, verify);
+    const char *text = "";
 
-    if (complaints == NULL)
-        return event == NULL ? "" : "; its archiver could not be asked";
-    if (json_array_size(complaints) == 0)
-        return arena_printf(archive->arena, "; %s itself %s", name,
-                            archive->bad.count == 0 ? "agrees" : "sees nothing wrong");
-    json_array_foreach(complaints, i, complaint)
-    {
-        text = arena_printf(archive->arena, "%s; %s itself says: %s%s", text, name,
-                            json_text(complaint, "text", "?"),
-                            is_refuted(archive, complaint) ? ", but they are there" : "");
-    }
+    if (event == NULL)
+        return "";
+    if (event->error != NULL)
+        return "; the archiver's own verification could not be run";
+    if (event->complaints.count == 0)
+        return arena_printf(archive->arena, "; %s %s", event->archiver,
+                            archive->bad.count == 0 ? "agrees" : "reports no problem");
+    EACH (complaint, event->complaints)
+        text = arena_printf(archive->arena, "%s; %s reports: %s%s", text, event->archiver,
+                            complaint->text,
+                            is_refuted(archive, complaint) ? " (Ordeal found them intact)" : "");
     return text;
 }
 
-static enum status judge(const struct record *record, const json_t *params, struct arena *arena,
-                         struct check_result *ret_result, struct error *err)
+static void conclude(const struct archive *archive, const char *notes, struct check_result *result)
 {
-    struct archive archive = {.arena = arena,
-                              .event = record_last(record, "archive"),
-                              .timeline = record_last(record, "timeline"),
-                              .bad.arena = arena};
-    const char *unknown = find_unknown(record, &archive);
+    const struct event_archive *event = archive->event;
+    const char *wait = event->waited_ms <= 0
+                           ? ""
+                           : arena_printf(archive->arena, "; waited %.1f s for the last segment",
+                                          (double) event->waited_ms / 1000);
+
+    if (archive->bad.count > 0)
+        check_conclude(result, VERDICT_FAIL, "%s%s", reasons_text(&archive->bad), notes);
+    else if (archive->doubtful.count > 0)
+        check_conclude(result, VERDICT_INCONCLUSIVE, "%s", reasons_text(&archive->doubtful));
+    else if (archive->segments == 0)
+        check_conclude(result, VERDICT_INCONCLUSIVE, "no WAL segment was completed during the run");
+    else
+        check_conclude(result, VERDICT_PASS, "all %zu files since %s are archived and intact%s%s%s",
+                       archive->judged, event->first,
+                       event->through != NULL ? " (read through the archiver)" : "", wait, notes);
+}
+
+static enum status evaluate(struct analysis *analysis, struct values params,
+                            struct check_result *result, struct error *err)
+{
+    const struct record *record = analysis->record;
+    struct archive archive = {.arena = analysis->arena,
+                              .event = RECORD_LAST(record, archive),
+                              .history = &analysis->history,
+                              .bad.arena = analysis->arena,
+                              .doubtful.arena = analysis->arena};
+    const char *problem = read_range(record, &archive);
 
     (void) params;
-    ret_result->unit = "objects";
-    ret_result->evidence = "ledger/archive.jsonl";
-    if (unknown != NULL) {
-        check_conclude(ret_result, VERDICT_INCONCLUSIVE, "%s", unknown);
-        return STATUS_OK;
-    }
-    archive.segment_bytes = (uint64_t) json_number(archive.event, "segment_bytes", 1 << 24);
-    enum status status = load(&archive, record, err);
-    if (status != STATUS_OK)
-        return status;
-    if (is_foreign(&archive)) {
-        check_conclude(ret_result, VERDICT_INCONCLUSIVE, "nothing in it can be read: %s",
-                       first_problem(&archive));
+    (void) err;
+    result->unit = "objects";
+    result->evidence = RECORD_ARCHIVE_FILE;
+    if (problem == NULL)
+        problem = read_objects(record, &archive);
+    if (problem != NULL) {
+        check_conclude(result, VERDICT_INCONCLUSIVE, "%s", problem);
         return STATUS_OK;
     }
     drop_others(&archive);
+    if (archive.objects.count > 1)
+        qsort(archive.objects.items, archive.objects.count, sizeof *archive.objects.items, by_name);
     judge_segments(&archive);
     judge_histories(&archive);
     judge_strangers(&archive);
-    if (json_object_get(archive.event, "server") == NULL)
-        check_unjudged(ret_result, "whether it is what the server wrote: that did not answer");
-    ret_result->value = json_integer((json_int_t) archive.judged);
-    check_detail(ret_result, "compared", json_integer((json_int_t) archive.compared));
-    check_detail(ret_result, "drained_ms",
-                 json_integer(json_number(archive.event, "waited_ms", -1)));
-    const char *word = arena_printf(arena, "%s%s", tell_course(record, arena, ret_result),
-                                    own_word(record, &archive));
-    if (archive.bad.count > 0)
-        check_conclude(ret_result, VERDICT_FAIL, "%s%s", reasons_text(&archive.bad), word);
-    else if (archive.segments == 0)
-        check_conclude(ret_result, VERDICT_INCONCLUSIVE, "no segment was finished during the run");
-    else
-        check_conclude(ret_result, VERDICT_PASS,
-                       "%zu objects from %s on are there and whole%s; the last one was waited for "
-                       "%.1f s%s",
-                       archive.judged, json_text(archive.event, "first", ""),
-                       json_object_get(archive.event, "through") != NULL ? ", as its archiver reads"
-                                                                         : "",
-                       (double) json_number(archive.event, "waited_ms", 0) / 1000, word);
+    if (archive.event->server.json == NULL)
+        check_unjudged(
+            result, "whether the segments match the primary's copies: the primary did not answer");
+    result->value = json_integer((json_int_t) archive.judged);
+    check_detail(result, "compared", json_integer((json_int_t) archive.compared));
+    check_detail(result, "drained_ms", json_integer(archive.event->waited_ms));
+    conclude(&archive,
+             arena_printf(archive.arena, "%s%s", report_backlog(analysis, result),
+                          verification_text(record, &archive)),
+             result);
     return STATUS_OK;
 }
 
@@ -389,15 +426,15 @@ static const struct param params[] = {
      .type = PARAM_INTEGER,
      .fallback = "0",
      .maximum = 100000,
-     .help = "so many base backups from before the run are wanted, too, with all WAL since"},
+     .help = "number of base backups from before the run whose WAL must also be complete"},
     {.name = NULL}};
 
 const struct check check_archive = {
     .name = "archive",
-    .summary = "every segment and history file since the base backup is in the archive, and whole",
+    .summary = "every WAL segment and history file since the base backup is archived and intact",
     .negative_control =
         "tests/unit/orchestrator/checks/test_check_archive.c: a_segment_that_is_missing",
     .params = params,
     .by_name = true,
-    .judge = judge,
+    .evaluate = evaluate,
 };

@@ -3,12 +3,10 @@
  * Each server holds no more memory at the end than in the baseline, and a connection costs no more
  * than is allowed. What counts as memory, and how it is sampled: memory_levels.h.
  */
-#include "lib/base/clock.h"
 #include "lib/base/units.h"
-#include "lib/data/json.h"
-#include "orchestrator/analysis/evidence.h"
 #include "orchestrator/analysis/samples/memory_levels.h"
 #include "orchestrator/analysis/samples/windows.h"
+#include "orchestrator/checks/check.h"
 
 enum {
     SETTLED_MS = 3000,    /* of the end of the load: what it is at the end */
@@ -20,13 +18,13 @@ enum {
 /* --- judging ---------------------------------------------------------------------------------- */
 
 struct memory_check {
-    const struct record *record;
+    struct analysis *analysis;
     struct arena *arena;
-    const struct record_samples *samples;
     int64_t excess_bytes, connection_bytes; /* bounds; connection_bytes 0: none */
     struct windows windows;
     size_t judged;
     struct reasons bad, doubtful;
+    bool damaged;      /* a file of samples is unreadable */
     const char *worst; /* node that grew most */
     int64_t growth_bytes, growth_error_bytes;
     const char *costly; /* node on which a connection costs most, and how it was measured */
@@ -51,8 +49,8 @@ static void judge_growth(struct memory_check *all, const char *node,
     if (growth + error <= all->excess_bytes)
         return;
     reasons_add(growth - error > all->excess_bytes ? &all->bad : &all->doubtful,
-                "%s holds %.1f MiB more than in the baseline ± %.1f, with %.0f connections "
-                "and %.0f then",
+                "%s uses %.1f ± %.1f MiB more than in the baseline (%.0f connections, %.0f in the "
+                "baseline)",
                 node, (double) growth / MIB, (double) error / MIB, after->connections,
                 before->connections);
 }
@@ -78,7 +76,7 @@ static void judge_connections(struct memory_check *all, const char *node,
     if (all->connection_bytes == 0 || cost + error <= (double) all->connection_bytes)
         return;
     reasons_add(cost - error > (double) all->connection_bytes ? &all->bad : &all->doubtful,
-                "a connection costs %.2f MiB on %s ± %.2f", cost / MIB, node, error / MIB);
+                "a connection uses %.2f ± %.2f MiB on %s", cost / MIB, error / MIB, node);
 }
 
 static json_t *level_json(const struct memory_level *level)
@@ -89,23 +87,17 @@ static json_t *level_json(const struct memory_level *level)
 
 static void judge_node(struct memory_check *all, const char *node, struct check_result *result)
 {
-    struct memory_levels *held = NULL;
-    struct error error = {0};
+    struct memory_levels levels =
+        memory_levels_find(all->analysis, node, &all->windows, all->connection_bytes != 0);
+    struct memory_level before = levels.before, after = levels.after, peak = levels.peak;
 
-    if (memory_levels_load(all->arena, all->record, all->samples, node, &held, &error) !=
-        STATUS_OK) {
-        reasons_add(&all->doubtful, "%s: %s", node, error.message);
+    if (levels.problem != NULL) {
+        reasons_add(&all->doubtful, "%s: %s", node, levels.problem);
+        all->damaged |= levels.damaged;
         return;
     }
-    struct memory_level before =
-        memory_level_of(held, all->windows.before_from_ns, all->windows.before_to_ns);
-    struct memory_level after =
-        memory_level_of(held, all->windows.after_from_ns, all->windows.after_to_ns);
-    struct memory_level peak =
-        memory_level_of_peak(held, all->windows.before_to_ns, before.connections);
-
     if (before.count == 0 || after.count == 0) {
-        reasons_add(&all->doubtful, "%s: no sample of its server's control group %s", node,
+        reasons_add(&all->doubtful, "%s: no samples of PostgreSQL's cgroup %s", node,
                     before.count == 0 ? "in the baseline" : "at the end");
         return;
     }
@@ -116,7 +108,7 @@ static void judge_node(struct memory_check *all, const char *node, struct check_
     if (before.standby == after.standby)
         judge_growth(all, node, &before, &after);
     else
-        check_unjudged(result, "growth on %s, which was a %s before and is a %s now", node,
+        check_unjudged(result, "memory growth on %s, which changed from %s to %s", node,
                        before.standby ? "standby" : "primary",
                        after.standby ? "standby" : "primary");
 }
@@ -125,37 +117,33 @@ static const char *connection_text(const struct memory_check *all)
 {
     if (all->costly == NULL)
         return "";
-    return arena_printf(all->arena, "; a connection costs %.2f MiB ± %.2f (%s, %.0f to %.0f)",
+    return arena_printf(all->arena,
+                        "; a connection uses %.2f ± %.2f MiB (%s, %.0f to %.0f connections)",
                         all->connection_cost / MIB, all->connection_error / MIB, all->costly,
                         all->costly_before.connections, all->costly_peak.connections);
 }
 
 /* A scenario that does not ask for it is not held up by what could not be measured. */
-static bool is_asked_for(const struct record *record)
-{
-    const json_t *scenario = json_object_get(record->start->head.source.json, "scenario");
-
-    return json_object_get(json_object_get(scenario, "checks"), "memory") != NULL;
-}
-
 static void conclude(struct memory_check *all, struct check_result *result)
 {
-    enum verdict unsure = is_asked_for(all->record) ? VERDICT_INCONCLUSIVE : VERDICT_SKIPPED;
+    bool named = values_has(all->analysis->record->scenario->checks, "memory");
+    enum verdict unsure = named || all->damaged ? VERDICT_INCONCLUSIVE : VERDICT_SKIPPED;
     char bound[32];
 
     if (all->connection_bytes != 0 && all->costly == NULL)
-        reasons_add(&all->doubtful, "never %d connections more than in the baseline",
+        reasons_add(&all->doubtful,
+                    "no server had at least %d more connections than in the baseline",
                     MANY_CONNECTIONS);
     if (all->bad.count > 0)
         check_conclude(result, VERDICT_FAIL, "%s", reasons_text(&all->bad));
     else if (all->doubtful.count > 0)
         check_conclude(result, unsure, "%s", reasons_text(&all->doubtful));
     else if (all->judged == 0)
-        check_conclude(result, unsure, "no server has the role that it had in the baseline%s",
+        check_conclude(result, unsure, "every server has changed its role since the baseline%s",
                        connection_text(all));
     else
         check_conclude(result, VERDICT_PASS,
-                       "at most %.1f MiB more than in the baseline ± %.1f (%s), bound %s%s",
+                       "largest growth since the baseline %.1f ± %.1f MiB (%s), limit %s%s",
                        (double) all->growth_bytes / MIB, (double) all->growth_error_bytes / MIB,
                        all->worst, units_size_text(all->excess_bytes, bound, sizeof bound),
                        connection_text(all));
@@ -178,27 +166,28 @@ static void put_numbers(const struct memory_check *all, struct check_result *res
     check_detail(result, "nodes", json_incref(all->nodes));
 }
 
-static enum status judge(const struct record *record, const json_t *params, struct arena *arena,
-                         struct check_result *ret_result, struct error *err)
+static enum status evaluate(struct analysis *analysis, struct values params,
+                            struct check_result *result, struct error *err)
 {
-    struct memory_check all = {.record = record,
+    struct arena *arena = analysis->arena;
+    struct opt_int per_connection = values_int(params, "per-connection");
+    struct memory_check all = {.analysis = analysis,
                                .arena = arena,
-                               .samples = record_samples_load(arena, record),
-                               .excess_bytes = json_number(params, "excess", 0),
-                               .connection_bytes = json_number(params, "per-connection", 0),
+                               .excess_bytes = values_int(params, "excess").value,
+                               .connection_bytes = per_connection.known ? per_connection.value : 0,
                                .bad.arena = arena,
                                .doubtful.arena = arena,
                                .nodes = json_object()};
-    const char *const *nodes = database_nodes(record, arena);
+    const char *const *nodes = database_nodes(analysis->record, arena);
+    const char *problem = windows_find(analysis->record, SETTLED_MS, &all.windows);
 
     (void) err;
-    bool placed = windows_find(record, SETTLED_MS, &all.windows);
-    if (!placed)
-        reasons_add(&all.doubtful, "the run has no baseline or no end of its load");
-    for (size_t i = 0; placed && nodes[i] != NULL; i++)
-        judge_node(&all, nodes[i], ret_result);
-    put_numbers(&all, ret_result);
-    conclude(&all, ret_result);
+    if (problem != NULL)
+        reasons_add(&all.doubtful, "%s", problem);
+    for (size_t i = 0; problem == NULL && nodes[i] != NULL; i++)
+        judge_node(&all, nodes[i], result);
+    put_numbers(&all, result);
+    conclude(&all, result);
     json_decref(all.nodes);
     return STATUS_OK;
 }
@@ -209,19 +198,19 @@ static const struct param params[] = {
      .fallback = "128MiB",
      .minimum = 1,
      .maximum = INT64_C(1) << 50,
-     .help = "how much more than in the baseline a server may hold at the end"},
+     .help = "limit for the growth of a server's memory from the baseline to the end"},
     {.name = "per-connection",
      .type = PARAM_SIZE,
      .minimum = 1,
      .maximum = INT64_C(1) << 40,
-     .help = "what a connection may cost; only measured when absent"},
+     .help = "limit for the memory of one connection; without it the figure is only reported"},
     {.name = NULL},
 };
 
 const struct check check_memory = {
     .name = "memory",
-    .summary = "memory is given back, and a connection costs no more than is allowed",
+    .summary = "servers release their memory, and a connection uses no more than the limit",
     .negative_control = "tests/calibration/test_calibration_state.c: memory that is not given back",
     .params = params,
-    .judge = judge,
+    .evaluate = evaluate,
 };

@@ -7,8 +7,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "lib/data/json.h"
-#include "orchestrator/analysis/evidence.h"
+#include "orchestrator/checks/check.h"
 
 struct integrity {
     const struct record *record;
@@ -17,62 +16,56 @@ struct integrity {
     size_t done;
 };
 
-static void take(struct integrity *all, const json_t *event, struct check_result *result)
+static void take(struct integrity *all, const struct event_integrity *event,
+                 struct check_result *result)
 {
-    const char *skipped = json_text(event, "skipped", NULL);
-    const char *node = json_text(event, "node", "?");
-    const char *method = json_text(event, "method", "?");
-    const json_t *problems = json_object_get(event, "problems");
-    const json_t *error = json_object_get(event, "error");
+    const char *method = integrity_method_words[event->method], *node = event->node;
+    size_t problems = event->problems.count;
 
-    if (skipped != NULL) {
-        check_unjudged(result, "%s on %s: %s", method, node, skipped);
+    if (event->skipped != NULL) {
+        check_unjudged(result, "%s on %s: %s", method, node, event->skipped);
         reasons_add(&all->skipped, "%s on %s", method, node);
-    } else if (json_is_object(error) || json_is_string(error)) {
+    } else if (event->error != NULL) {
         reasons_add(&all->doubtful, "%s on %s did not finish: %s", method, node,
-                    json_is_string(error) ? json_string_value(error)
-                                          : json_text(error, "message", "no message"));
-    } else if (!json_flag(event, "ok", false) || json_array_size(problems) > 0) {
-        const char *first = json_string_value(json_array_get(problems, 0));
-        all->problems += (int64_t) json_array_size(problems);
-        reasons_add(&all->bad, "%s on %s: %zu problems%s%s", method, node,
-                    json_array_size(problems),
-                    first == NULL ? "" : ", first: ", first == NULL ? "" : first);
-    } else if (json_number(event, "examined", 0) <= 0) {
+                    event->error->message);
+    } else if (problems > 0) {
+        all->problems += (int64_t) problems;
+        reasons_add(&all->bad, "%s on %s found %zu problem%s: %s", method, node, problems,
+                    problems == 1 ? "" : "s; the first", event->problems.items[0]);
+    } else if (!event->ok) {
+        reasons_add(&all->bad, "%s on %s failed without naming a problem", method, node);
+    } else if (event->examined <= 0) {
         reasons_add(&all->doubtful, "%s on %s examined nothing", method, node);
     } else {
-        all->examined += json_number(event, "examined", 0);
+        all->examined += event->examined;
         all->done++;
     }
 }
 
-static bool happened(const struct record *record, const char *method, const char *node)
+static bool happened(const struct record *record, enum integrity_method method, const char *node)
 {
-    size_t index = 0;
-
-    for (const json_t *event; (event = record_next(record, "integrity", &index)) != NULL;)
-        if (strcmp(json_text(event, "method", ""), method) == 0 &&
-            (node == NULL || strcmp(json_text(event, "node", ""), node) == 0))
+    RECORD_EACH (record, integrity, event)
+        if (event->method == method && (node == NULL || strcmp(event->node, node) == 0))
             return true;
     return false;
 }
 
-static void require(struct integrity *all, const json_t *params, const char *primary,
+static void require(struct integrity *all, struct values params, const char *primary,
                     const char *const *nodes)
 {
-    if (json_flag(params, "verify", true) && !happened(all->record, "verify", primary))
+    if (values_is_true(params, "verify") && !happened(all->record, INTEGRITY_VERIFY, primary))
         reasons_add(&all->doubtful, "no base backup of %s was verified", primary);
-    if (json_flag(params, "amcheck", true) && !happened(all->record, "amcheck", NULL))
+    if (values_is_true(params, "amcheck") && !happened(all->record, INTEGRITY_AMCHECK, NULL))
         reasons_add(&all->doubtful, "amcheck did not run");
-    for (size_t i = 0; json_flag(params, "checksums", true) && nodes[i] != NULL; i++)
-        if (strcmp(nodes[i], primary) != 0 && !happened(all->record, "checksums", nodes[i]))
-            reasons_add(&all->doubtful, "the pages of %s were not checked", nodes[i]);
+    for (; values_is_true(params, "checksums") && *nodes != NULL; nodes++)
+        if (strcmp(*nodes, primary) != 0 && !happened(all->record, INTEGRITY_CHECKSUMS, *nodes))
+            reasons_add(&all->doubtful, "the pages of %s were not checked", *nodes);
 }
 
-static bool nothing_required(const json_t *params)
+static bool nothing_required(struct values params)
 {
-    return !json_flag(params, "verify", true) && !json_flag(params, "amcheck", true) &&
-           !json_flag(params, "checksums", true);
+    return !values_is_true(params, "verify") && !values_is_true(params, "amcheck") &&
+           !values_is_true(params, "checksums");
 }
 
 static void conclude(struct integrity *all, struct check_result *result)
@@ -84,38 +77,40 @@ static void conclude(struct integrity *all, struct check_result *result)
     else if (all->done == 0)
         check_conclude(result, VERDICT_INCONCLUSIVE, "nothing was examined");
     else
-        check_conclude(result, VERDICT_PASS,
-                       "%zu examinations, %" PRId64 " blocks, files and relations, no problem%s%s",
-                       all->done, all->examined, all->skipped.count > 0 ? "; not checked: " : "",
-                       reasons_text(&all->skipped));
+        check_conclude(
+            result, VERDICT_PASS,
+            "no corruption found by %zu check%s of %" PRId64 " blocks, files and relations%s%s",
+            all->done, all->done == 1 ? "" : "s", all->examined,
+            all->skipped.count > 0 ? "; not checked: " : "", reasons_text(&all->skipped));
 }
 
-static enum status judge(const struct record *record, const json_t *params, struct arena *arena,
-                         struct check_result *ret_result, struct error *err)
+static enum status evaluate(struct analysis *analysis, struct values params,
+                            struct check_result *result, struct error *err)
 {
+    const struct record *record = analysis->record;
+    struct arena *arena = analysis->arena;
     struct integrity all = {
         .record = record, .bad.arena = arena, .doubtful.arena = arena, .skipped.arena = arena};
-    const char *primary = json_text(record_last(record, "timeline"), "node", NULL);
+    const struct event_timeline *timeline = RECORD_LAST(record, timeline);
     const char *const *nodes = database_nodes(record, arena);
-    size_t index = 0;
 
     (void) err;
-    ret_result->unit = "problems";
-    ret_result->bound = json_integer(0);
-    ret_result->evidence = "journal.ndjson";
+    result->unit = "problems";
+    result->bound = json_integer(0);
+    result->evidence = "journal.ndjson";
     if (nothing_required(params)) {
-        check_conclude(ret_result, VERDICT_SKIPPED, "the scenario asks for no examination");
+        check_conclude(result, VERDICT_SKIPPED, "the scenario disables all integrity checks");
         return STATUS_OK;
     }
-    for (const json_t *event; (event = record_next(record, "integrity", &index)) != NULL;)
-        take(&all, event, ret_result);
-    if (primary == NULL || nodes[0] == NULL)
+    RECORD_EACH (record, integrity, event)
+        take(&all, event, result);
+    if (timeline == NULL || nodes[0] == NULL)
         reasons_add(&all.doubtful, "the final primary was not recorded");
     else
-        require(&all, params, primary, nodes);
-    ret_result->value = json_integer(all.problems);
-    check_unjudged(ret_result, "pages that were lost whole or are stale: no checksum shows them");
-    conclude(&all, ret_result);
+        require(&all, params, timeline->node, nodes);
+    result->value = json_integer(all.problems);
+    check_unjudged(result, "lost or stale pages, which checksums cannot detect");
+    conclude(&all, result);
     return STATUS_OK;
 }
 
@@ -123,32 +118,32 @@ static const struct param params[] = {
     {.name = "checksums",
      .type = PARAM_BOOLEAN,
      .fallback = "yes",
-     .help = "pg_checksums on every standby, stopped one after the other"},
+     .help = "run pg_checksums on every standby, stopping one at a time"},
     {.name = "verify",
      .type = PARAM_BOOLEAN,
      .fallback = "yes",
-     .help = "base backup of the primary, verified against its manifest"},
+     .help = "take a base backup of the primary and verify it against its manifest"},
     {.name = "amcheck",
      .type = PARAM_BOOLEAN,
      .fallback = "yes",
-     .help = "pg_amcheck with heap against index on the primary"},
+     .help = "run pg_amcheck on the primary, comparing tables with their indexes"},
     {.name = "scope",
      .type = PARAM_STRING,
-     .help = "database for pg_amcheck; the workload's when absent"},
+     .help = "database for pg_amcheck; by default that of the workload"},
     {.name = "budget",
      .type = PARAM_DURATION,
      .fallback = "120s",
      .minimum = 1000,
      .maximum = INT64_C(604800000),
-     .help = "longest time for each examination; beyond it the check is inconclusive"},
+     .help = "time limit for each integrity check; exceeding it is inconclusive"},
     {.name = NULL},
 };
 
 const struct check check_integrity = {
     .name = "integrity",
-    .summary = "pages, backups and indexes are sound on every node",
+    .summary = "no node has corrupt pages, files or indexes",
     .negative_control = "tests/calibration/test_calibration_state.c: a block with a wrong checksum",
     .params = params,
     .guards_data = true,
-    .judge = judge,
+    .evaluate = evaluate,
 };

@@ -3,34 +3,27 @@
  * Every member is back: streaming on the final timeline, slots active, and not short of memory any
  * more, within the bound.
  */
-#include <inttypes.h>
-
 #include "lib/base/clock.h"
 #include "lib/base/units.h"
-#include "lib/data/json.h"
-#include "orchestrator/analysis/evidence.h"
 #include "orchestrator/analysis/samples/memory.h"
+#include "orchestrator/checks/check.h"
 
-/* "n2, n3": items are texts, or objects with a node and what is wrong with it. */
-static const char *names_of(const json_t *list, struct arena *arena)
+/* "n2 (down), n3 (not streaming)" */
+static const char *missing_text(const struct event_recovery_timeout *timeout, struct arena *arena)
 {
-    const char *names = "";
+    const char *text = "";
 
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const json_t *item = json_array_get(list, i);
-        const char *name =
-            json_is_string(item) ? json_string_value(item) : json_text(item, "node", "?");
-        const char *why = json_text(item, "text", "");
-        names = arena_printf(arena, "%s%s%s%s%s%s", names, i == 0 ? "" : ", ", name,
-                             why[0] == '\0' ? "" : " (", why, why[0] == '\0' ? "" : ")");
-    }
-    return names[0] == '\0' ? "members not named" : names;
+    EACH (missing, timeout->missing)
+        text = arena_printf(arena, "%s%s%s%s", text, text[0] == '\0' ? "" : ", ", missing->node,
+                            missing->text[0] == '\0' ? ""
+                                                     : arena_printf(arena, " (%s)", missing->text));
+    return text[0] == '\0' ? "the members were not recorded" : text;
 }
 
 /* --- memory ----------------------------------------------------------------------------------- */
 
 struct judging {
-    const struct record *record;
+    struct analysis *analysis;
     struct arena *arena;
     struct check_result *result;
     int64_t max_ms;
@@ -49,7 +42,9 @@ static void take_memory(struct judging *judging, const struct memory *memory)
     bool over = memory->watched_ns / NS_PER_MS > judging->max_ms;
 
     if (memory->unknown != NULL) {
-        check_unjudged(judging->result, "the memory of %s: %s", memory->node, memory->unknown);
+        check_unjudged(judging->result, "memory of %s: %s", memory->node, memory->unknown);
+        if (memory->damaged)
+            reasons_add(&judging->doubtful, "%s", memory->unknown);
         return;
     }
     if (!memory->back)
@@ -58,8 +53,8 @@ static void take_memory(struct judging *judging, const struct memory *memory)
                     in_ms(memory->watched_ns) / 1000, memory_text(memory, judging->arena));
     else if (back_ms > judging->max_ms && earliest_ms <= judging->max_ms)
         reasons_add(&judging->doubtful,
-                    "the memory of %s was back %.1f s after recovery began, and there are no "
-                    "samples of the %.1f s before",
+                    "memory of %s was normal %.1f s after recovery began, but the preceding "
+                    "%.1f s have no samples",
                     memory->node, in_ms(memory->back_ns) / 1000, in_ms(memory->unseen_ns) / 1000);
     else if (earliest_ms > judging->ms) {
         judging->ms = back_ms;
@@ -67,29 +62,25 @@ static void take_memory(struct judging *judging, const struct memory *memory)
     }
     if (memory->left_bytes >= TOLD_BYTES)
         judging->left =
-            arena_printf(judging->arena, "%s, %.1f MiB of %s are left in swap", judging->left,
-                         (double) memory->left_bytes / TOLD_BYTES, memory->node);
+            arena_printf(judging->arena, "%s; %s still has %.1f MiB in swap", judging->left,
+                         memory->node, (double) memory->left_bytes / TOLD_BYTES);
 }
 
-static void judge_memory(struct judging *judging, const json_t *recovered)
+static void judge_memory(struct judging *judging, const struct event_recovered *recovered)
 {
-    const struct injections faults = injections_find(judging->record, judging->arena);
-    const struct injected *first = injections_first(&faults);
-    const char *const *nodes = database_nodes(judging->record, judging->arena);
-    const struct record_samples *samples = record_samples_load(judging->arena, judging->record);
-    json_t *list = json_array();
-    int64_t began_ns;
+    const struct record *record = judging->analysis->record;
+    const struct injected *first = injections_first(&judging->analysis->faults);
+    struct opt_int ended = record_time(record, &recovered->head);
 
-    if (!evidence_instant(judging->record, recovered, &began_ns)) {
-        check_unjudged(judging->result, "memory: the recovery is not on the client's clock");
-        json_decref(list);
+    if (!ended.known) {
+        check_unjudged(judging->result, "memory: the clock offset of the client node is unknown");
         return;
     }
-    began_ns -= judging->ms * NS_PER_MS;
-    for (; *nodes != NULL; nodes++) {
-        struct memory memory =
-            memory_judge(judging->record, samples, *nodes, first == NULL ? began_ns : first->f0_ns,
-                         began_ns, judging->arena);
+    int64_t began_ns = ended.value - recovered->ms * NS_PER_MS;
+    json_t *list = json_array();
+    for (const char *const *node = database_nodes(record, judging->arena); *node != NULL; node++) {
+        struct memory memory = memory_find(judging->analysis, *node,
+                                           first == NULL ? began_ns : first->f0_ns, began_ns);
         take_memory(judging, &memory);
         json_array_append_new(list, memory_json(&memory));
     }
@@ -103,9 +94,9 @@ static const char *time_text(const struct judging *judging, int64_t members_ms)
     const char *memory = "";
 
     if (judging->slow != NULL)
-        memory = arena_printf(judging->arena, ", the memory of %s after %.3f s", judging->slow,
+        memory = arena_printf(judging->arena, ", memory of %s in %.3f s", judging->slow,
                               (double) judging->ms / 1000.0);
-    return arena_printf(judging->arena, "every member was back %.3f s after recovery began%s",
+    return arena_printf(judging->arena, "all members recovered in %.3f s%s",
                         (double) members_ms / 1000.0, memory);
 }
 
@@ -122,17 +113,17 @@ static void conclude(struct judging *judging, int64_t members_ms)
         check_conclude(result, VERDICT_INCONCLUSIVE, "%s; %s", reasons_text(&judging->doubtful),
                        text);
     else
-        check_conclude(result, late ? VERDICT_FAIL : VERDICT_PASS, "%s%s, bound %s%s", text,
-                       late ? ", too late" : "",
+        check_conclude(result, late ? VERDICT_FAIL : VERDICT_PASS, "%s, %s %s%s", text,
+                       late ? "over the limit of" : "limit",
                        units_duration_text(judging->max_ms, bound, sizeof bound), judging->left);
 }
 
-static void judge_time(const struct record *record, const json_t *recovered, int64_t max_ms,
-                       struct arena *arena, struct check_result *result)
+static void judge_time(struct analysis *analysis, const struct event_recovered *recovered,
+                       int64_t max_ms, struct check_result *result)
 {
-    int64_t members_ms = json_number(recovered, "ms", -1);
-    int64_t resolution_ms = json_number(recovered, "resolution_ms", -1);
-    struct judging judging = {.record = record,
+    struct arena *arena = analysis->arena;
+    int64_t members_ms = recovered->ms;
+    struct judging judging = {.analysis = analysis,
                               .arena = arena,
                               .result = result,
                               .max_ms = max_ms,
@@ -142,43 +133,41 @@ static void judge_time(const struct record *record, const json_t *recovered, int
                               .doubtful.arena = arena};
 
     if (members_ms < 0) {
-        check_conclude(result, VERDICT_INCONCLUSIVE, "the time of recovery was not recorded");
+        check_conclude(result, VERDICT_INCONCLUSIVE, "the recorded recovery time is negative");
         return;
     }
     judge_memory(&judging, recovered);
     bool short_of_memory = judging.wrong.count + judging.doubtful.count > 0;
     if (short_of_memory || judging.slow != NULL)
         result->evidence = "samples/";
-    if (judging.slow != NULL)
-        resolution_ms = MEMORY_WINDOW_MS;
     if (!short_of_memory)
         result->value = json_integer(judging.ms);
-    if (resolution_ms >= 0)
-        result->resolution = json_integer(resolution_ms);
+    result->resolution =
+        json_integer(judging.slow != NULL ? MEMORY_WINDOW_MS : recovered->resolution_ms);
     conclude(&judging, members_ms);
 }
 
-static enum status judge(const struct record *record, const json_t *params, struct arena *arena,
-                         struct check_result *ret_result, struct error *err)
+static enum status evaluate(struct analysis *analysis, struct values params,
+                            struct check_result *result, struct error *err)
 {
-    const json_t *recovered = record_last(record, "recovered");
-    const json_t *timeout = record_last(record, "recovery.timeout");
-    const char *whose = json_text(timeout, "whose", "");
-    int64_t max_ms = json_number(params, "max", 120000);
+    const struct event_recovered *recovered = RECORD_LAST(analysis->record, recovered);
+    const struct event_recovery_timeout *timeout = RECORD_LAST(analysis->record, recovery_timeout);
+    int64_t max_ms = values_int(params, "max").value;
 
     (void) err;
-    ret_result->bound = json_integer(max_ms);
-    ret_result->unit = "ms";
-    ret_result->evidence = "journal.ndjson";
+    result->bound = json_integer(max_ms);
+    result->unit = "ms";
+    result->evidence = "journal.ndjson";
     if (timeout != NULL)
-        check_conclude(ret_result, VERDICT_FAIL, "not back in time: %s%s%s",
-                       names_of(json_object_get(timeout, "missing"), arena),
-                       whose[0] == '\0' ? "" : "; to repair that was the work of ", whose);
+        check_conclude(
+            result, VERDICT_FAIL, "not recovered in time: %s%s%s",
+            missing_text(timeout, analysis->arena),
+            timeout->whose[0] == '\0' ? "" : "; responsible for the repair: ", timeout->whose);
     else if (recovered == NULL)
-        check_conclude(ret_result, VERDICT_INCONCLUSIVE,
-                       "neither recovery nor its failure was recorded");
+        check_conclude(result, VERDICT_INCONCLUSIVE,
+                       "the outcome of the recovery was not recorded");
     else
-        judge_time(record, recovered, max_ms, arena, ret_result);
+        judge_time(analysis, recovered, max_ms, result);
     return STATUS_OK;
 }
 
@@ -188,15 +177,15 @@ static const struct param params[] = {
      .fallback = "120s",
      .minimum = 1,
      .maximum = INT64_C(86400000),
-     .help = "longest time from the begin of recovery until every member is back"},
+     .help = "limit for the time from the start of the recovery until all members have recovered"},
     {.name = NULL},
 };
 
 const struct check check_recovery = {
     .name = "recovery",
-    .summary = "every member is back in its place, and its memory at its baseline, in time",
+    .summary = "all members recover in time, and their memory pressure returns to the baseline",
     .negative_control = "tests/calibration/test_calibration_state.c: a member does not come back",
     .params = params,
     .judges_faults = true,
-    .judge = judge,
+    .evaluate = evaluate,
 };

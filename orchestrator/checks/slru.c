@@ -3,14 +3,10 @@
  * The server has what it needs of multixacts and subtransactions in its buffers again: when it has
  * to read them from the disk for every row, all sessions queue for these few buffers.
  */
-#include <string.h>
-#include <strings.h>
-
 #include "lib/base/clock.h"
-#include "lib/data/json.h"
-#include "orchestrator/analysis/evidence.h"
+#include "orchestrator/analysis/samples/samples.h"
 #include "orchestrator/analysis/samples/windows.h"
-#include "orchestrator/record/record_samples.h"
+#include "orchestrator/checks/check.h"
 
 enum { SETTLED_MS = 5000 };
 
@@ -20,25 +16,24 @@ struct span {
     int64_t first, last;
 };
 
+/* Reads a second on a primary. */
 struct slru {
-    const struct record *record;
-    struct windows windows;
-    double before, after, most; /* reads a second; -1: not known */
-    struct span before_span, after_span, last_second;
+    struct analysis *analysis;
+    struct opt_real before, after;
+    double most;         /* between two samples */
+    const char *problem; /* why the rates are unknown, or NULL */
 };
 
-/* "MultiXactMember" until 16, "multixact_member" since; both have it. */
-static int64_t reads_of(const json_t *slru)
+static struct opt_int reads_of(const struct sample_slru *slru)
 {
-    int64_t reads = -1;
-    const char *name;
-    json_t *counters;
+    const struct sample_cache *caches[] = {slru->old_member,         slru->old_offset,
+                                           slru->old_subtransaction, slru->multixact_member,
+                                           slru->multixact_offset,   slru->subtransaction};
+    struct opt_int reads = {0};
 
-    json_object_foreach((json_t *) (uintptr_t) slru, name, counters)
-    {
-        if (strncasecmp(name, "multixact", 9) == 0 || strncasecmp(name, "subtrans", 8) == 0)
-            reads = (reads < 0 ? 0 : reads) + json_number(counters, "blks_read", 0);
-    }
+    for (size_t i = 0; i < sizeof caches / sizeof caches[0]; i++)
+        if (caches[i] != NULL)
+            reads = (struct opt_int){reads.value + caches[i]->blks_read, true};
     return reads;
 }
 
@@ -50,82 +45,90 @@ static void extend(struct span *span, int64_t at_ns, int64_t reads)
     span->last = reads;
 }
 
-/* -1 when there are not two samples. */
-static double rate_of(const struct span *span)
+/* Unknown when there are not two samples. */
+static struct opt_real rate_of(const struct span *span)
 {
     if (span->to_ns <= span->from_ns)
-        return -1;
-    return (double) (span->last - span->first) * NS_PER_SECOND /
-           (double) (span->to_ns - span->from_ns);
+        return (struct opt_real){0};
+    return (struct opt_real){(double) (span->last - span->first) * NS_PER_SECOND /
+                                 (double) (span->to_ns - span->from_ns),
+                             true};
 }
 
-static void take_sample(void *argument, int64_t at_ns, const json_t *sample)
+/* Unknown for a node that was not the primary in that period. */
+static struct opt_real read_rate(struct slru *slru, const char *node, int64_t from_ns,
+                                 int64_t to_ns)
 {
-    struct slru *slru = argument;
-    const json_t *views = json_object_get(sample, "views");
-    const struct windows *windows = &slru->windows;
-    int64_t reads = reads_of(json_object_get(views, "slru"));
+    struct sample_cursor at = samples_of_views(slru->analysis, "slru", node, from_ns, to_ns);
+    struct span all = {0}, last = {0};
 
-    if (reads < 0 || json_flag(json_object_get(views, "server"), "recovery", true))
-        return;
-    if (at_ns >= windows->before_from_ns && at_ns <= windows->before_to_ns)
-        extend(&slru->before_span, at_ns, reads);
-    if (at_ns >= windows->after_from_ns && at_ns <= windows->after_to_ns)
-        extend(&slru->after_span, at_ns, reads);
-    extend(&slru->last_second, at_ns, reads);
-    double rate = rate_of(&slru->last_second);
-    if (rate > slru->most)
-        slru->most = rate;
-    slru->last_second = (struct span){at_ns, at_ns, reads, reads};
+    while (samples_next(&at)) {
+        const struct sample_views *views = &at.postgres->views;
+        struct opt_int reads = views->slru == NULL ? (struct opt_int){0} : reads_of(views->slru);
+
+        if (!reads.known || views->server.recovery)
+            continue;
+        extend(&all, at.ns, reads.value);
+        extend(&last, at.ns, reads.value);
+        struct opt_real rate = rate_of(&last);
+        if (rate.known && rate.value > slru->most)
+            slru->most = rate.value;
+        last = (struct span){at.ns, at.ns, reads.value, reads.value};
+    }
+    if (at.damaged)
+        slru->problem = at.problem;
+    return rate_of(&all);
 }
 
-/* A node that was the primary in neither time adds nothing. */
-static void read_node(struct slru *slru, const struct record_samples *samples, const char *node)
+static void read_node(struct slru *slru, const struct windows *windows, const char *node)
 {
-    const struct record_stream *stream = record_samples_find(samples, node, "postgres");
+    struct opt_real before = read_rate(slru, node, windows->before_from_ns, windows->before_to_ns);
+    struct opt_real after = read_rate(slru, node, windows->after_from_ns, windows->after_to_ns);
 
-    slru->before_span = slru->after_span = slru->last_second = (struct span){0};
-    if (stream == NULL || stream->problem != NULL ||
-        record_samples_read(slru->record, stream, take_sample, slru, NULL) != STATUS_OK)
-        return;
-    double before = rate_of(&slru->before_span), after = rate_of(&slru->after_span);
-    if (before >= 0)
+    if (before.known)
         slru->before = before;
-    if (after >= 0)
+    if (after.known)
         slru->after = after;
+    read_rate(slru, node, INT64_MIN, INT64_MAX); /* for the highest rate */
 }
 
-static enum status judge(const struct record *record, const json_t *params, struct arena *arena,
-                         struct check_result *ret_result, struct error *err)
+static struct slru find_rates(struct analysis *analysis)
 {
-    struct record_samples *samples = record_samples_load(arena, record);
-    const char *const *nodes = database_nodes(record, arena);
-    double excess = json_number_value(json_object_get(params, "excess"));
-    struct slru slru = {.record = record, .before = -1, .after = -1, .most = 0};
+    const char *const *nodes = database_nodes(analysis->record, analysis->arena);
+    struct windows windows;
+    struct slru slru = {.analysis = analysis,
+                        .problem = windows_find(analysis->record, SETTLED_MS, &windows)};
+
+    for (; slru.problem == NULL && *nodes != NULL; nodes++)
+        read_node(&slru, &windows, *nodes);
+    if (slru.problem == NULL && (!slru.before.known || !slru.after.known))
+        slru.problem =
+            arena_printf(analysis->arena, "fewer than two samples of pg_stat_slru on a primary %s",
+                         slru.before.known ? "at the end" : "in the baseline");
+    return slru;
+}
+
+static enum status evaluate(struct analysis *analysis, struct values params,
+                            struct check_result *result, struct error *err)
+{
+    struct slru slru = find_rates(analysis);
+    double limit = slru.before.value + values_real(params, "excess").value;
 
     (void) err;
-    ret_result->unit = "reads/s";
-    ret_result->evidence = "samples/";
-    if (!windows_find(record, SETTLED_MS, &slru.windows)) {
-        check_conclude(ret_result, VERDICT_INCONCLUSIVE,
-                       "the run has no baseline or no end of its load");
+    result->unit = "reads/s";
+    result->evidence = "samples/";
+    if (slru.problem != NULL) {
+        check_conclude(result, VERDICT_INCONCLUSIVE, "%s", slru.problem);
         return STATUS_OK;
     }
-    for (size_t i = 0; nodes[i] != NULL; i++)
-        read_node(&slru, samples, nodes[i]);
-    if (slru.before < 0 || slru.after < 0) {
-        check_conclude(ret_result, VERDICT_INCONCLUSIVE,
-                       "no two samples of a primary's statistics %s",
-                       slru.before < 0 ? "in the baseline" : "at the end");
-        return STATUS_OK;
-    }
-    ret_result->value = json_real(slru.after);
-    ret_result->bound = json_real(slru.before + excess);
-    check_detail(ret_result, "most", json_real(slru.most));
-    check_conclude(ret_result, slru.after <= slru.before + excess ? VERDICT_PASS : VERDICT_FAIL,
-                   "%.0f buffers of multixacts and subtransactions read/s at the end, %.0f in the "
-                   "baseline, at most %.0f",
-                   slru.after, slru.before, slru.most);
+    result->value = json_real(slru.after.value);
+    result->bound = json_real(limit);
+    check_detail(result, "most", json_real(slru.most));
+    check_conclude(
+        result, slru.after.value <= limit ? VERDICT_PASS : VERDICT_FAIL,
+        "%.0f MultiXact and subtransaction blocks read per second at the end, limit %.0f "
+        "(baseline %.0f, peak %.0f)",
+        slru.after.value, limit, slru.before.value, slru.most);
     return STATUS_OK;
 }
 
@@ -135,16 +138,16 @@ static const struct param params[] = {
      .fallback = "10/s",
      .minimum = 0,
      .maximum = 1000000000,
-     .help = "how many more than in the baseline may be read at the end"},
+     .help = "limit for the increase of SLRU reads from the baseline to the end"},
     {.name = NULL},
 };
 
 const struct check check_slru = {
     .name = "slru",
-    .summary = "multixacts and subtransactions are not read from the disk again and again",
+    .summary = "MultiXact and subtransaction reads that miss the SLRU cache return to the baseline",
     .negative_control =
         "tests/calibration/test_calibration_state.c: buffers that are read until the end",
     .params = params,
     .by_name = true,
-    .judge = judge,
+    .evaluate = evaluate,
 };

@@ -4,136 +4,137 @@
  * room, and a volume of local disks cannot grow. Who crosses the margin is told how long the
  * operators had from there until it was as full as it got.
  */
+#include "orchestrator/analysis/samples/samples.h"
+#include "orchestrator/checks/check.h"
+#include <string.h>
+
 #include "lib/base/clock.h"
-#include "lib/data/json.h"
-#include "orchestrator/analysis/evidence.h"
-#include "orchestrator/record/record_samples.h"
 
-enum { WAITING_MANY = 4 }; /* a few always do */
-
-struct space {
-    struct arena *arena;
-    bool in_mib; /* the next two; else in percent */
-    double margin;
-    double least;              /* what was free at the worst moment; -1: nobody looked */
-    const char *node, *volume; /* where that was */
-    const char *reading;
-    const char *unseen;           /* a node of which no volume was sampled */
-    int64_t crossed_ns, least_ns; /* the volume of `node` went below the margin; 0: it did not */
-    json_t *volumes;              /* of all: the least */
-    int64_t waiting;              /* segments that `node` had not archived at that moment */
+enum {
+    WAITING_MANY = 4,   /* a few always do */
+    BACKLOG_MS = 300000 /* before the fullest moment; the server may have crashed since */
 };
 
-static void take_volume(struct space *space, int64_t at_ns, const char *name, const json_t *sample)
+/* A volume at its fullest. */
+struct volume {
+    const char *node, *name;
+    double free;
+    int64_t at_ns;
+    struct opt_int crossed_ns; /* when it first fell below the margin */
+    struct volume *next;
+};
+
+struct space {
+    struct analysis *analysis;
+    bool in_mib; /* the margin and the free space; else in percent */
+    double margin;
+    const struct volume *fullest; /* NULL: no volume was sampled */
+    struct reasons unknown;
+};
+
+static void take_volume(struct space *space, struct volume **volumes,
+                        const struct sample_cursor *at, const struct sample_volume *sample)
 {
-    double all = json_number_value(json_array_get(sample, 0));
-    double kib = json_number_value(json_array_get(sample, 1));
-    double left = space->in_mib ? kib / 1024 : all > 0 ? kib / all * 100 : 0;
-    const char *key = arena_printf(space->arena, "%s/%s", space->reading, name);
-    const json_t *known = json_object_get(space->volumes, key);
+    double left = space->in_mib ? (double) sample->free_kib / 1024
+                                : (double) sample->free_kib / (double) sample->size_kib * 100;
+    struct volume *volume = *volumes;
 
-    if (known != NULL && json_number_value(json_array_get(known, 0)) <= left)
+    while (volume != NULL && strcmp(volume->name, sample->name) != 0)
+        volume = volume->next;
+    if (volume == NULL) {
+        volume = arena_alloc(space->analysis->arena, sizeof *volume);
+        *volume = (struct volume){.node = at->stream->node,
+                                  .name = arena_strdup(space->analysis->arena, sample->name),
+                                  .next = *volumes};
+        *volumes = volume;
+    } else if (left >= volume->free) {
         return;
-    const json_t *crossed = json_array_get(known, 1);
-    json_int_t crossed_ns = left >= space->margin             ? 0
-                            : json_integer_value(crossed) > 0 ? json_integer_value(crossed)
-                                                              : (json_int_t) at_ns;
-    json_object_set_new(space->volumes, key, json_pack("[f, I]", left, crossed_ns));
-    if (space->least >= 0 && left >= space->least)
-        return;
-    space->least = left;
-    space->least_ns = at_ns;
-    space->crossed_ns = crossed_ns;
-    space->node = space->reading;
-    space->volume = arena_strdup(space->arena, name);
-}
-
-static void take_sample(void *argument, int64_t at_ns, const json_t *sample)
-{
-    const char *name;
-    json_t *volume;
-
-    json_object_foreach(json_object_get(sample, "volumes"), name, volume)
-    {
-        take_volume(argument, at_ns, name, volume);
     }
+    volume->free = left;
+    volume->at_ns = at->ns;
+    if (left < space->margin && !volume->crossed_ns.known)
+        volume->crossed_ns = (struct opt_int){at->ns, true};
+    if (space->fullest == NULL || left < space->fullest->free)
+        space->fullest = volume;
 }
 
-static void take_views(void *argument, int64_t at_ns, const json_t *sample)
+static void read_node(struct space *space, const char *node)
 {
-    struct space *space = argument;
-    const json_t *archiver = json_object_get(json_object_get(sample, "views"), "archiver");
+    struct sample_cursor at =
+        samples_in(samples_stream(space->analysis, node, "volumes"),
+                   (struct sample_range){.from_ns = INT64_MIN, .to_ns = INT64_MAX});
+    struct volume *volumes = NULL;
 
-    if (at_ns <= space->least_ns)
-        space->waiting = json_number(archiver, "waiting", space->waiting);
+    while (samples_next(&at))
+        EACH (sample, at.volumes->volumes)
+            if (sample->size_kib > 0) /* some file systems report no size */
+                take_volume(space, &volumes, &at, sample);
+    if (at.damaged)
+        reasons_add(&space->unknown, "%s", at.problem);
+    else if (volumes == NULL)
+        reasons_add(&space->unknown, "no samples of the volumes of %s", node);
 }
 
-/* WAL that nobody takes away is the usual reason. */
-static const char *reason_of(struct space *space, const struct record *record,
-                             const struct record_samples *samples)
+/* WAL that is not archived is the usual reason. */
+static const char *backlog_text(struct analysis *analysis, const struct volume *volume)
 {
-    const struct record_stream *stream = record_samples_find(samples, space->node, "postgres");
+    struct sample_cursor at = samples_of_views(
+        analysis, "space", volume->node, volume->at_ns - BACKLOG_MS * NS_PER_MS, volume->at_ns);
+    struct opt_int waiting = {0};
 
-    if (stream == NULL || stream->problem != NULL ||
-        record_samples_read(record, stream, take_views, space, NULL) != STATUS_OK ||
-        space->waiting < WAITING_MANY)
+    while (samples_next(&at))
+        if (at.postgres->views.archiver != NULL && at.postgres->views.archiver->waiting.known)
+            waiting = at.postgres->views.archiver->waiting;
+    if (at.problem != NULL || !waiting.known || waiting.value < WAITING_MANY)
         return "";
-    return arena_printf(space->arena, "; %lld segments of WAL waited for the archive then",
-                        (long long) space->waiting);
+    return arena_printf(analysis->arena, "; %lld WAL segments were waiting to be archived",
+                        (long long) waiting.value);
 }
 
-static void conclude(const struct space *space, const char *reason, struct check_result *result)
+static void conclude(const struct space *space, struct check_result *result)
 {
+    const struct volume *fullest = space->fullest;
     const char *unit = space->in_mib ? "MiB" : "%";
 
-    if (space->least < 0)
-        check_conclude(result, VERDICT_INCONCLUSIVE, "nobody looked at any volume");
-    else if (space->unseen != NULL && space->least >= space->margin)
-        check_conclude(result, VERDICT_INCONCLUSIVE, "nobody looked at the volumes of %s",
-                       space->unseen);
-    else if (space->least >= space->margin)
-        check_conclude(result, VERDICT_PASS,
-                       "%.0f %s of each volume was free at least (%s of %s), bound %.0f %s%s",
-                       space->least, unit, space->volume, space->node, space->margin, unit, reason);
-    else
+    if (fullest != NULL && fullest->free < space->margin)
         check_conclude(result, VERDICT_FAIL,
-                       "only %.1f %s of %s on %s were free, bound %.0f %s; an alarm there would "
-                       "have come %.1f s before%s",
-                       space->least, unit, space->volume, space->node, space->margin, unit,
-                       (double) (space->least_ns - space->crossed_ns) / NS_PER_SECOND, reason);
+                       "only %.1f %s free on volume %s of %s, minimum %.0f %s; an alert at the "
+                       "minimum would have given %.1f s of warning%s",
+                       fullest->free, unit, fullest->name, fullest->node, space->margin, unit,
+                       (double) (fullest->at_ns - fullest->crossed_ns.value) / NS_PER_SECOND,
+                       backlog_text(space->analysis, fullest));
+    else if (space->unknown.count > 0)
+        check_conclude(result, VERDICT_INCONCLUSIVE, "%s", reasons_text(&space->unknown));
+    else if (fullest == NULL)
+        check_conclude(result, VERDICT_INCONCLUSIVE, "the topology has no database node");
+    else
+        check_conclude(
+            result, VERDICT_PASS,
+            "at least %.0f %s free on every volume (lowest: %s of %s), minimum %.0f %s%s",
+            fullest->free, unit, fullest->name, fullest->node, space->margin, unit,
+            backlog_text(space->analysis, fullest));
 }
 
-static enum status judge(const struct record *record, const json_t *params, struct arena *arena,
-                         struct check_result *ret_result, struct error *err)
+static enum status evaluate(struct analysis *analysis, struct values params,
+                            struct check_result *result, struct error *err)
 {
-    struct record_samples *samples = record_samples_load(arena, record);
-    const char *const *nodes = database_nodes(record, arena);
-    const json_t *room = json_object_get(params, "room");
-    struct space space = {.arena = arena,
-                          .in_mib = room != NULL,
-                          .margin = room != NULL
-                                        ? json_number_value(room) / 0x1p20
-                                        : json_number_value(json_object_get(params, "margin")),
-                          .least = -1,
-                          .volumes = json_object()};
+    const char *const *nodes = database_nodes(analysis->record, analysis->arena);
+    struct opt_real room = values_real(params, "room");
+    struct space space = {.analysis = analysis,
+                          .in_mib = room.known,
+                          .margin = room.known ? room.value / 0x1p20
+                                               : values_real(params, "margin").value,
+                          .unknown.arena = analysis->arena};
 
     (void) err;
-    for (size_t i = 0; nodes[i] != NULL; i++) {
-        const struct record_stream *stream = record_samples_find(samples, nodes[i], "volumes");
-        size_t known = json_object_size(space.volumes);
-        space.reading = nodes[i];
-        if (stream == NULL || stream->problem != NULL ||
-            record_samples_read(record, stream, take_sample, &space, NULL) != STATUS_OK ||
-            json_object_size(space.volumes) == known)
-            space.unseen = nodes[i];
-    }
-    ret_result->unit = space.in_mib ? "MiB free" : "% free";
-    ret_result->bound = json_real(space.margin);
-    ret_result->evidence = "samples/";
-    if (space.least >= 0)
-        ret_result->value = json_real(space.least);
-    conclude(&space, space.least >= 0 ? reason_of(&space, record, samples) : "", ret_result);
-    json_decref(space.volumes);
+    for (; *nodes != NULL; nodes++)
+        read_node(&space, *nodes);
+    result->unit = space.in_mib ? "MiB free" : "% free";
+    result->bound = json_real(space.margin);
+    result->evidence = "samples/";
+    if (space.fullest != NULL)
+        result->value = json_real(space.fullest->free);
+    conclude(&space, result);
     return STATUS_OK;
 }
 
@@ -143,8 +144,10 @@ static const struct param params[] = {
      .fallback = "20%",
      .minimum = 0,
      .maximum = 100,
-     .help = "of each volume that has to stay free"},
-    {.name = "room", .type = PARAM_SIZE, .help = "in its place: so much, whatever a volume's size"},
+     .help = "share of each volume that must stay free"},
+    {.name = "room",
+     .type = PARAM_SIZE,
+     .help = "space that must stay free on each volume; replaces margin"},
     {.name = NULL},
 };
 
@@ -154,5 +157,5 @@ const struct check check_space = {
     .negative_control = "tests/calibration/test_calibration_state.c: a volume that fills",
     .params = params,
     .by_name = true,
-    .judge = judge,
+    .evaluate = evaluate,
 };

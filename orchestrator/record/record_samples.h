@@ -1,68 +1,82 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * What the samplers of a run wrote, by when they saw and when they did not (docs/formats.md,
- * "samples"). Gaps are those that the sampler marked, and those that the instants of its samples
- * give away.
+ * The samples of a run (docs/formats.md, "samples"). Loading indexes each file by the timestamps of
+ * its lines. A line is parsed when a cursor first reaches it.
  *
- *     struct record_samples *samples = record_samples_load(arena, record);
- *     record_samples_gap(record, samples, "n1", "kernel", from_ns, to_ns, &gap, &err)
+ *     struct sample_cursor at = samples_in(stream, range);
+ *     while (samples_next(&at))
+ *         use(at.ns, at.kernel);
+ *     if (at.problem != NULL) ...
  */
 #ifndef ORDEAL_ORCHESTRATOR_RECORD_SAMPLES_H
 #define ORDEAL_ORCHESTRATOR_RECORD_SAMPLES_H
 
 #include "orchestrator/record/record.h"
 
-struct record_gap {
-    int64_t from_ns, to_ns; /* node's clock; after a boot `from` may be the larger one */
-    const char *why;        /* "late", "restart", "down", "stopping", "full", "disk", "unmarked" */
+#define SCHEMA_FILE "orchestrator/record/samples.def"
+#include "orchestrator/record/schema_structs.def"
+
+struct sample_line {
+    int64_t ns; /* client node's clock */
+    int64_t offset;
+    uint32_t length, number;
+    const void *parsed; /* or NULL */
 };
 
 struct record_stream {
-    const char *node, *name; /* "kernel", "postgres" or "memory" */
+    const char *node, *name; /* "kernel", "postgres", "volumes" ... */
     const char *path;        /* within the run directory */
-    const char *problem;     /* why it cannot be read, or NULL */
-    size_t count;            /* samples */
+    const char *problem;     /* why it cannot be read, with file and line; or NULL */
+    bool damaged;            /* the problem is not just that the file is empty */
+    bool placed;             /* the clock of its node is known */
     int64_t period_ns;
-    int64_t page_bytes;        /* of the node: what its kernel counts in */
-    int64_t first_ns, last_ns; /* of its samples, node's clock */
-    bool ended;                /* in order: the sampler was stopped */
-    int64_t cost_us, cost_ns;  /* processor time that they took on the node, and within what time */
-    size_t gap_count, gap_room;
-    struct record_gap *gaps;
+    struct opt_int page_bytes;
+    int64_t cost_us, cost_ns; /* CPU time of samplers that exited cleanly, and their lifetime */
+    struct {
+        size_t count;
+        struct stream_gap *items;
+    } gaps;       /* those that the sampler marked, and "unmarked" ones that the timestamps show */
+    size_t count; /* of samples */
+
+    /* for cursors */
+    struct sample_line *lines;
+    int fd;
+    struct arena *arena, *scratch;
+    size_t kept;
 };
 
 struct record_samples {
     size_t count;
-    struct record_stream *streams; /* by file name; none when the run has no samples */
+    struct record_stream *items; /* by file name; none when the run has no samples */
 };
 
-struct record_samples *record_samples_load(struct arena *arena, const struct record *record);
-const struct record_stream *record_samples_find(const struct record_samples *samples,
-                                                const char *node, const char *name);
-/*
- * The longest part of [from, to] (client node's clock) without a sample of that stream, in whole
- * gaps: also before its first and after its last one. `why` of it is NULL when the stream has a
- * sample at every period. STATUS_NOT_FOUND: no such stream, or no estimate of its clock.
- */
-struct record_blind {
-    int64_t ns, error_ns; /* length within [from, to]; error of the clocks */
-    const char *why;
+struct record_samples record_samples_load(struct arena *arena, const struct record *record);
+
+struct sample_range {
+    int64_t from_ns, to_ns; /* client node's clock, inclusive */
+    size_t most;     /* not 0: about so many at most, evenly spaced, with the first and the last */
+    int64_t step_ns; /* not 0: only the last sample of each interval of this length */
 };
-MUST_CHECK enum status record_samples_gap(const struct record *record,
-                                          const struct record_samples *samples, const char *node,
-                                          const char *name, int64_t from_ns, int64_t to_ns,
-                                          struct record_blind *ret_blind, struct error *err);
 
-/*
- * Every sample of a stream in its order, with its instant on the client node's clock; `take`
- * borrows it. STATUS_NOT_FOUND: no estimate of the node's clock.
- */
-MUST_CHECK enum status
-record_samples_read(const struct record *record, const struct record_stream *stream,
-                    void (*take)(void *argument, int64_t client_ns, const json_t *sample),
-                    void *argument, struct error *err);
+struct sample_cursor {
+    int64_t ns; /* of the current sample, client node's clock */
+    union {     /* by the name of the stream; valid until the stream is read again */
+        const void *sample;
+        const struct kernel_sample *kernel;
+        const struct postgres_sample *postgres;
+        const struct volumes_sample *volumes;
+        const struct login_sample *login;
+    };
+    const char *problem; /* why the cursor ended early, or NULL */
+    bool damaged;        /* the problem is an unreadable file or line, not a lack of samples */
 
-/* Gaps and cost of all streams as one line for people; NULL when the run has no samples. */
-const char *record_samples_text(struct arena *arena, const struct record *record);
+    struct record_stream *stream;
+    struct sample_range range;
+    size_t first, next, end, stride;
+};
+
+/* `stream` may be NULL, which is a problem of the cursor. Samples come in the order of the file. */
+struct sample_cursor samples_in(struct record_stream *stream, struct sample_range range);
+bool samples_next(struct sample_cursor *cursor);
 
 #endif

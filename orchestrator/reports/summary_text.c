@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "lib/data/json.h"
-#include "orchestrator/record/record_samples.h"
+#include "orchestrator/analysis/samples/node_series.h"
 #include "orchestrator/reports/report.h"
 
 enum colour { PLAIN, GREEN, RED, YELLOW, DIM };
@@ -178,7 +178,7 @@ static void write_archiver(const struct writer *writer)
 static void write_samples(const struct writer *writer)
 {
     const struct report *report = writer->report;
-    const char *text = record_samples_text(report->arena, report->record);
+    const char *text = samples_summary(report->analysis);
 
     if (text != NULL)
         buffer_printf(writer->text, "  samples   %s\n", text);

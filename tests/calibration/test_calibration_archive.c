@@ -49,9 +49,9 @@ static const struct {
     {"the fork only on the old timeline", "mv 000000020000000000000004 000000010000000000000004",
      "000000020000000000000004 is missing"},
     {"a branch has left its history", "cp 00000002.history 00000003.history",
-     "00000003.history is of a timeline that this cluster never had"},
+     "00000003.history belongs to a timeline that this cluster never had"},
     {"another primary archived over it", "cp " OTHER "/" LAST " .",
-     LAST " is not what the server has"},
+     LAST " differs from the primary's copy"},
     {"an archive_command that is /bin/true", "rm 0000000200000000000000*",
      "000000020000000000000004 is missing"},
 };

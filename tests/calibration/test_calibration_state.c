@@ -19,7 +19,7 @@ static void before_end(struct run_builder *run, const char *event, json_t *membe
 static void member_missing(struct run_builder *run)
 {
     run_drop(run, "recovered");
-    before_end(run, "recovery.timeout", json_pack("{s:[s]}", "missing", "n3"));
+    before_end(run, "recovery.timeout", json_pack("{s:[{s:s}]}", "missing", "node", "n3"));
 }
 
 static void too_late(struct run_builder *run)
@@ -164,12 +164,12 @@ static void bad_block(struct run_builder *run)
 static void budget_exceeded(struct run_builder *run)
 {
     json_object_set_new(examination(run, "amcheck"), "error",
-                        json_string("did not end within 120 s"));
+                        json_pack("{s:s}", "message", "did not end within 120 s"));
 }
 
 static void standby_not_examined(struct run_builder *run)
 {
-    json_object_set_new(examination(run, "checksums"), "method", json_string("other"));
+    json_object_set_new(examination(run, "checksums"), "node", json_string("n9"));
 }
 
 static void nothing_examined(struct run_builder *run)
@@ -198,7 +198,7 @@ static void not_asked_after(struct run_builder *run)
 {
     json_t *event = run_find_where(run, "steady-state", "when", "after");
 
-    json_object_set_new(event, "event", json_string("note"));
+    json_object_set_new(event, "when", json_string("before"));
 }
 
 /* --- memory ----------------------------------------------------------------------------------- */
@@ -376,7 +376,9 @@ static void node_not_clean(struct run_builder *run)
     json_t *event = run_find_where(run, "residue", "node", "n3");
 
     json_object_set_new(event, "clean", json_false());
-    json_object_set_new(event, "differences", json_pack("[s]", "nft table ordeal_n3"));
+    json_object_set_new(event, "differences",
+                        json_pack("[{s:s, s:s, s:b}]", "key", "nft table ordeal_n3", "what",
+                                  "nft table ordeal_n3", "ours", 1));
 }
 
 /* A fault that holds is looked at after its injection, and just before its undo. */
@@ -492,29 +494,29 @@ static void archive_backlog_fills(struct run_builder *run)
 }
 
 static const struct calibration rows[] = {
-    {.planted = "nothing (recovery)", PASSES("recovery", "3.200 s after recovery began")},
+    {.planted = "nothing (recovery)", PASSES("recovery", "recovered in 3.200 s")},
     {.planted = "a member does not come back", .plant = member_missing, FAILS("recovery", "n3")},
-    {.planted = "back 200 ms too late", .plant = too_late, FAILS("recovery", "too late")},
-    {.planted = "back at the bound", .plant = just_in_time, PASSES("recovery", "bound")},
+    {.planted = "back 200 ms too late", .plant = too_late, FAILS("recovery", "over the limit")},
+    {.planted = "back at the bound", .plant = just_in_time, PASSES("recovery", ", limit")},
     {.planted = "recovery not recorded",
      .plant = recovery_not_recorded,
-     PROVES_NOTHING("recovery", "was recorded")},
+     PROVES_NOTHING("recovery", "was not recorded")},
 
     {.planted = "a standby swaps on, over the bound",
      .plant = swaps_on,
      FAILS("recovery", "n2 was still short of memory 4.2 s after")},
     {.planted = "a standby swaps when the run ends",
      .plant = swaps_when_the_run_ends,
-     PROVES_NOTHING("recovery", "swap-in 10.0 MiB/s (before the faults 0.0)")},
+     PROVES_NOTHING("recovery", "swap-in 10.0 MiB/s (0.0 before the faults)")},
     {.planted = "a standby swaps, and its sampler gap spans outage and recovery",
      .plant = no_samples_of_the_recovery,
-     PROVES_NOTHING("recovery", "there are no samples of the")},
+     PROVES_NOTHING("recovery", "s have no samples")},
     {.planted = "it swapped, and pages of another are left in swap",
      .plant = swapped,
-     PASSES("recovery", "30.0 MiB of n3 are left in swap")},
+     PASSES("recovery", "n3 still has 30.0 MiB in swap")},
     {.planted = "a standby waits for memory all the time",
      .plant = waits_for_memory,
-     FAILS("recovery", "waiting for memory 12 % of the time")},
+     FAILS("recovery", "memory pressure 12 %")},
 
     {.planted = "nothing (replication)", PASSES("replication", "2/2 standbys streaming")},
     {.planted = "a receiver that does not stream",
@@ -543,7 +545,7 @@ static const struct calibration rows[] = {
      .plant = standby_not_asked,
      PROVES_NOTHING("replication", "was not recorded")},
 
-    {.planted = "nothing (integrity)", PASSES("integrity", "no problem")},
+    {.planted = "nothing (integrity)", PASSES("integrity", "no corruption found")},
     {.planted = "a block with a wrong checksum",
      .plant = bad_block,
      FAILS("integrity", "block 7 of base/5/16384")},
@@ -570,32 +572,32 @@ static const struct calibration rows[] = {
 
     {.planted = "memory that is given back",
      .plant = memory_given_back,
-     PASSES("memory", "at most 30.0 MiB more")},
+     PASSES("memory", "since the baseline 30.0 ±")},
     {.planted = "memory that is not given back",
      .plant = memory_not_given_back,
-     FAILS("memory", "n3 holds 34.0 MiB more")},
+     FAILS("memory", "n3 uses 34.0 ± 0.0 MiB more")},
     {.planted = "memory that nobody sampled",
      .plant = judge_memory,
-     PROVES_NOTHING("memory", "it was not sampled")},
+     PROVES_NOTHING("memory", "no samples were recorded")},
 
     {.planted = "a server whose statistics are as before",
      .plant = views_calm,
-     PASSES("slru", "0 buffers")},
+     PASSES("slru", "0 MultiXact")},
     {.planted = "buffers that are read until the end",
      .plant = reads_go_on,
-     FAILS("slru", "5000 buffers")},
+     FAILS("slru", "5000 MultiXact")},
     {.planted = "a transaction that stays open",
      .plant = horizon_held,
-     FAILS("vacuum", "session forgotten, pid 12 on n2 holds vacuum back")},
+     FAILS("vacuum", "session forgotten, pid 12 on n2 has held back vacuum")},
     {.planted = "autovacuum that was switched off",
      .plant = autovacuum_off,
      FAILS("vacuum", "autovacuum is off on n2")},
     {.planted = "a volume that fills",
      .plant = volume_fills,
-     FAILS("space", "only 3.0 % of data on n3")},
+     FAILS("space", "only 3.0 % free on volume data of n3")},
     {.planted = "pg_wal full because the store is away",
      .plant = archive_backlog_fills,
-     FAILS("space", "52 segments of WAL waited for the archive")},
+     FAILS("space", "52 WAL segments were waiting to be archived")},
 
     {.planted = "writes as before the faults",
      .plant = serve_as_before,
@@ -608,13 +610,13 @@ static const struct calibration rows[] = {
      FAILS("throughput", "80 % of the baseline")},
     {.planted = "a superuser who is refused once",
      .plant = refused_shortly,
-     PASSES("admin-access", "1 refused")},
+     PASSES("admin-access", "1 failed")},
     {.planted = "a superuser who is refused for too long",
      .plant = refused_long,
-     FAILS("admin-access", "refused with 53300")},
+     FAILS("admin-access", "rejected with SQLSTATE 53300")},
     {.planted = "a run in which no superuser logged in",
      .plant = nobody_logs_in,
-     PROVES_NOTHING("admin-access", "no superuser logged in")},
+     PROVES_NOTHING("admin-access", "no superuser logins")},
 
     {.planted = "fault without effect",
      .plant = effect_absent,

@@ -119,10 +119,13 @@ static bool had_empty_sync_set(struct tokens *tokens)
 {
     const struct walk *walk = &tokens->walk;
 
+    if (walk->client->sync_set == LEDGER_SYNC_UNKNOWN ||
+        walk->client->sync_set == LEDGER_SYNC_EMPTY)
+        tokens->sync_set = sync_set_of(tokens->analysis);
     if (walk->client->sync_set != LEDGER_SYNC_UNKNOWN)
         return walk->client->sync_set == LEDGER_SYNC_EMPTY;
     tokens->writers[walk->node].needs_samples = true;
-    return sync_set_was_empty(&tokens->sync_set, walk->nodes[walk->node], walk->at->done_ns);
+    return sync_set_was_empty(tokens->sync_set, walk->nodes[walk->node], walk->at->done_ns);
 }
 
 /* Counts an acknowledged commit for its node. True when it is below the promise. */
@@ -247,8 +250,7 @@ struct tokens *tokens_of(struct analysis *analysis)
         return &analysis->ledger->tokens;
     analysis->ledger = arena_alloc(arena, sizeof *analysis->ledger);
     struct tokens *tokens = &analysis->ledger->tokens;
-    if (promised > LEDGER_LOCAL) /* else nobody counts on a standby */
-        tokens->sync_set = sync_set_read(record, arena);
+    tokens->analysis = analysis;
     walk_begin(&tokens->walk, record, arena);
     while (walk_next(&tokens->walk))
         merge_record(tokens, promised);

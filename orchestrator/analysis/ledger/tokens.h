@@ -71,9 +71,10 @@ struct tokens {
         struct token_timeline *items;
     } timelines;
     int64_t first_intent_ns, last_intent_ns; /* of the workload; 0: it has none */
-    struct sync_set sync_set;
-    uint64_t alone;       /* acknowledged by a server that asked for no standby */
-    uint64_t synchronous; /* acknowledged commits that may have waited for a standby */
+    struct analysis *analysis;
+    const struct sync_set *sync_set; /* NULL: every commit is known to have had a setting */
+    uint64_t alone;                  /* acknowledged by a server that asked for no standby */
+    uint64_t synchronous;            /* acknowledged commits that may have waited for a standby */
     struct token_writer writers[WALK_NODES_MAX]; /* by index in walk.nodes */
 };
 

@@ -111,10 +111,11 @@ static void report_node(struct findings *all, const struct tokens *tokens, size_
     const struct token_writer *writer = &tokens->writers[index];
     const char *node = tokens->walk.nodes[index];
 
-    report_empty(all, node, &writer->alone, sync_set_empty_ns(&tokens->sync_set, node));
+    report_empty(all, node, &writer->alone,
+                 tokens->sync_set == NULL ? 0 : sync_set_empty_ns(tokens->sync_set, node));
     for (int level = LEDGER_OFF; level < LEDGER_ON; level++)
         report_level(all, node, (enum ledger_level) level, &writer->below[level]);
-    if (writer->needs_samples && !sync_set_was_sampled(&tokens->sync_set, node))
+    if (writer->needs_samples && !sync_set_was_sampled(tokens->sync_set, node))
         add_text(all->arena, &all->found.unsampled, node);
 }
 

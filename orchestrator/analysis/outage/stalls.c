@@ -13,6 +13,7 @@ enum {
 };
 
 struct finder {
+    struct analysis *analysis;
     const struct record *record;
     struct arena *arena;
     int64_t recovery_ns;
@@ -48,7 +49,7 @@ static void end_one_shots(const struct finder *finder, struct stall *stall)
             shots[count++] = finder->group[i];
     if (count == 0)
         return;
-    struct standby_return seen = standby_return_find(finder->record, shots, count, finder->arena);
+    struct standby_return seen = standby_return_find(finder->analysis, shots, count);
     bool back = seen.back_ns != INT64_MAX;
     stall->until_ns = back ? seen.back_ns : finder->recovery_ns;
     stall->certain_ns = back || seen.absent_ns > stall->until_ns ? seen.absent_ns : stall->until_ns;
@@ -118,6 +119,7 @@ struct stalls stalls_find(struct analysis *analysis)
     struct arena *arena = analysis->arena;
     struct stalls stalls = {.items = arena_array(arena, faults->count + 1, sizeof *stalls.items)};
     struct finder finder = {
+        .analysis = analysis,
         .record = analysis->record,
         .arena = arena,
         .recovery_ns = recovery_begin_ns(analysis->record),

@@ -1,10 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/analysis/samples/memory.h"
 
-#include <stdio.h>
-
 #include "lib/base/clock.h"
-#include "lib/data/json.h"
+#include "orchestrator/analysis/samples/samples.h"
 
 enum { BASELINE_MS = 60000, BASELINE_LEAST_MS = 1000, WINDOW_MOST_MS = 2 * MEMORY_WINDOW_MS };
 #define MIB (1024.0 * 1024)
@@ -20,92 +18,66 @@ struct sample {
 
 struct samples {
     struct arena *arena;
+    struct sample_cursor cursor; /* they are read as far as they are needed */
     size_t count, room;
     struct sample *items;
 };
 
 struct reading {
-    const struct record *record;
-    const char *node;
-    int64_t fault_ns, began_ns;
-    int64_t page_bytes;
+    int64_t began_ns;
     struct samples before, after;
+    struct samples ends;     /* the first and the last of `after` */
     bool by_group[COUNTERS]; /* which of the two counts */
 };
 
 /* --- reading ---------------------------------------------------------------------------------- */
 
-static void add_sample(struct samples *samples, const struct sample *sample)
+static int64_t bytes_of(struct opt_int pages, struct opt_int page_bytes)
 {
-    if (samples->count == samples->room) {
-        size_t room = samples->room == 0 ? 128 : 2 * samples->room;
-        samples->items =
-            arena_grow(samples->arena, samples->items, samples->room, room, sizeof *samples->items);
-        samples->room = room;
-    }
-    samples->items[samples->count++] = *sample;
+    return pages.known && page_bytes.known ? pages.value * page_bytes.value : -1;
 }
 
-static int64_t times(int64_t value, int64_t factor)
+static int64_t some_of(const struct sample_pressure *pressure)
 {
-    return value < 0 ? -1 : value * factor;
+    return pressure == NULL ? -1 : pressure->some_us;
 }
 
-static int64_t some_of(const json_t *pressure)
+static int64_t left_of(struct opt_int swapped)
 {
-    const json_t *some = json_array_get(pressure, 0);
-
-    return json_is_integer(some) ? json_integer_value(some) : -1;
+    if (!swapped.known)
+        return -1;
+    return swapped.value > 0 ? swapped.value : 0;
 }
 
-static int64_t left_of_group(const json_t *group)
+static struct sample sample_of(const struct sample_cursor *at)
 {
-    int64_t both = json_number(group, "with_swap", -1);
-    int64_t memory = json_number(group, "current", -1);
-
-    if (both >= 0 && memory >= 0) /* read one after the other */
-        return both > memory ? both - memory : 0;
-    return json_number(group, "swap", -1);
-}
-
-static struct sample sample_of(const json_t *json, int64_t at_ns, int64_t page_bytes)
-{
-    const json_t *group = json_object_get(json, "cgroup");
-    const json_t *memory = json_object_get(json, "mem");
-    int64_t total = json_number(memory, "swap_total", -1);
-    int64_t free = json_number(memory, "swap_free", -1);
+    const struct kernel_sample *kernel = at->kernel;
+    const struct sample_cgroup *group = kernel->cgroup;
+    struct opt_int page_bytes = at->stream->page_bytes;
 
     return (struct sample){
-        .at_ns = at_ns,
-        .of_group = {times(json_number(group, "refault_anon", -1), page_bytes),
-                     some_of(json_object_get(group, "pressure")), left_of_group(group)},
-        .of_node = {times(json_number(json_object_get(json, "vm"), "pswpin", -1), page_bytes),
-                    some_of(json_object_get(json_object_get(json, "psi"), "memory")),
-                    total < 0 || free < 0 ? -1 : (total - free) * 1024}};
+        .at_ns = at->ns,
+        .of_group = {group == NULL ? -1 : bytes_of(group->refault_anon, page_bytes),
+                     group == NULL ? -1 : some_of(group->pressure),
+                     left_of(sample_cgroup_swap(kernel))},
+        .of_node = {kernel->vm == NULL ? -1 : bytes_of(kernel->vm->pswpin, page_bytes),
+                    kernel->psi == NULL ? -1 : some_of(kernel->psi->memory),
+                    left_of(sample_node_swap(kernel))}};
 }
 
-/* What lies between the faults and the recovery is not looked at. */
-static void take_sample(void *argument, int64_t at_ns, const json_t *json)
+/* Reads up to the sample with that index; false when there are fewer. */
+static bool read_up_to(struct samples *samples, size_t index)
 {
-    struct reading *reading = argument;
-    bool before = at_ns < reading->fault_ns && at_ns >= reading->fault_ns - BASELINE_MS * NS_PER_MS;
-
-    if (!before && at_ns < reading->began_ns)
-        return;
-    struct sample sample = sample_of(json, at_ns, reading->page_bytes);
-    add_sample(before ? &reading->before : &reading->after, &sample);
-}
-
-static enum status read_samples(struct reading *reading, const struct record_samples *samples,
-                                struct error *err)
-{
-    const struct record_stream *stream = record_samples_find(samples, reading->node, "kernel");
-
-    if (stream == NULL || stream->problem != NULL)
-        return error_set(err, STATUS_NOT_FOUND, "%s",
-                         stream == NULL ? "there are no samples of it" : stream->problem);
-    reading->page_bytes = stream->page_bytes;
-    return record_samples_read(reading->record, stream, take_sample, reading, err);
+    while (samples->count <= index && samples_next(&samples->cursor)) {
+        if (samples->count == samples->room) {
+            size_t room = samples->room == 0 ? 128 : 2 * samples->room;
+            samples->items = arena_grow(samples->arena, samples->items, samples->room, room,
+                                        sizeof *samples->items);
+            samples->room = room;
+        }
+        samples->items[samples->count++] = sample_of(&samples->cursor);
+    }
+    return index < samples->count;
 }
 
 /* --- rates ------------------------------------------------------------------------------------ */
@@ -120,7 +92,7 @@ static int64_t value_of(const struct reading *reading, const struct sample *samp
 static void choose_counters(struct reading *reading)
 {
     const struct sample *before = &reading->before.items[reading->before.count - 1];
-    const struct sample *after = &reading->after.items[reading->after.count - 1];
+    const struct sample *after = &reading->ends.items[reading->ends.count - 1];
 
     for (enum counter counter = SWAP_IN; counter < COUNTERS; counter++)
         reading->by_group[counter] =
@@ -180,20 +152,20 @@ static bool is_calm(const struct memory_rates *before, const struct memory_rates
  * Each window begins at a sample; false when there is none. One that spans a gap of the samples
  * would hide what happened before or behind it.
  */
-static bool find_back(const struct reading *reading, struct memory *memory)
+static bool find_back(struct reading *reading, struct memory *memory)
 {
-    const struct samples *after = &reading->after;
+    struct samples *after = &reading->after;
     const int64_t most_ns = WINDOW_MOST_MS * NS_PER_MS;
     int64_t seen_ns = reading->began_ns;
-    bool any = false, blind = after->items[0].at_ns - seen_ns > most_ns;
+    bool any = false, blind = reading->ends.items[0].at_ns - seen_ns > most_ns;
 
-    for (size_t i = 0, end = 0; i < after->count && !memory->back; i++) {
-        const struct sample *begin = &after->items[i];
-        while (end < after->count &&
-               after->items[end].at_ns - begin->at_ns < MEMORY_WINDOW_MS * NS_PER_MS)
+    for (size_t i = 0, end = 0; !memory->back && read_up_to(after, i); i++) {
+        while (read_up_to(after, end) &&
+               after->items[end].at_ns - after->items[i].at_ns < MEMORY_WINDOW_MS * NS_PER_MS)
             end++;
         if (end == after->count)
             break;
+        const struct sample *begin = &after->items[i];
         blind = blind || after->items[end].at_ns - begin->at_ns > most_ns;
         if (after->items[end].at_ns - begin->at_ns > most_ns)
             continue;
@@ -215,39 +187,49 @@ static bool find_back(const struct reading *reading, struct memory *memory)
 
 static const char *find_unknown(struct reading *reading, struct memory *memory)
 {
-    const struct samples *before = &reading->before, *after = &reading->after;
+    struct samples *before = &reading->before, *ends = &reading->ends;
 
+    read_up_to(before, SIZE_MAX);
+    read_up_to(ends, SIZE_MAX);
     if (before->count == 0 || before->items[before->count - 1].at_ns - before->items[0].at_ns <
                                   BASELINE_LEAST_MS * NS_PER_MS)
-        return "its samples do not show a second before the first fault";
-    if (after->count == 0)
-        return "there are no samples of it from the recovery";
+        return "the samples cover less than 1 s before the first fault";
+    if (ends->count == 0)
+        return "no samples were taken during the recovery";
     choose_counters(reading);
     memory->before = baseline_of(reading);
-    memory->watched_ns = after->items[after->count - 1].at_ns - reading->began_ns;
-    memory->left_bytes = value_of(reading, &after->items[after->count - 1], LEFT);
+    memory->watched_ns = ends->items[ends->count - 1].at_ns - reading->began_ns;
+    memory->left_bytes = value_of(reading, &ends->items[ends->count - 1], LEFT);
     if (memory->before.swap_in < 0 && memory->before.stalled < 0)
-        return "its kernel counts neither swap-in nor memory pressure";
-    return find_back(reading, memory) ? NULL : "its samples do not show 2 s of the recovery";
+        return "the kernel reports neither swap-in nor memory pressure";
+    return find_back(reading, memory) ? NULL : "the samples cover less than 2 s of the recovery";
 }
 
-struct memory memory_judge(const struct record *record, const struct record_samples *samples,
-                           const char *node, int64_t fault_ns, int64_t began_ns,
-                           struct arena *arena)
+/* The samples between the first fault and the recovery are not read. */
+struct memory memory_find(struct analysis *analysis, const char *node, int64_t fault_ns,
+                          int64_t began_ns)
 {
-    struct reading reading = {.record = record,
-                              .node = node,
-                              .fault_ns = fault_ns,
-                              .began_ns = began_ns,
-                              .before.arena = arena,
-                              .after.arena = arena};
+    struct record_stream *stream = samples_stream(analysis, node, "kernel");
+    const struct sample_range before = {.from_ns = fault_ns - BASELINE_MS * NS_PER_MS,
+                                        .to_ns = fault_ns - 1};
+    const struct sample_range after = {.from_ns = began_ns, .to_ns = INT64_MAX};
+    const struct sample_range ends = {.from_ns = began_ns, .to_ns = INT64_MAX, .most = 1};
+    struct reading reading = {
+        .began_ns = began_ns,
+        .before = {.arena = analysis->arena, .cursor = samples_in(stream, before)},
+        .after = {.arena = analysis->arena, .cursor = samples_in(stream, after)},
+        .ends = {.arena = analysis->arena, .cursor = samples_in(stream, ends)}};
+    const struct sample_cursor *cursors[] = {&reading.before.cursor, &reading.after.cursor,
+                                             &reading.ends.cursor};
     struct memory memory = {.node = node, .left_bytes = -1};
-    struct error error = {0};
 
-    if (read_samples(&reading, samples, &error) != STATUS_OK)
-        memory.unknown = arena_strdup(arena, error.message);
-    else
-        memory.unknown = find_unknown(&reading, &memory);
+    memory.unknown = find_unknown(&reading, &memory);
+    for (size_t i = 0; i < sizeof cursors / sizeof cursors[0]; i++)
+        if (cursors[i]->problem != NULL)
+            return (struct memory){.node = node,
+                                   .unknown = cursors[i]->problem,
+                                   .damaged = cursors[i]->damaged,
+                                   .left_bytes = -1};
     return memory;
 }
 
@@ -260,10 +242,10 @@ const char *memory_text(const struct memory *memory, struct arena *arena)
     const char *stalled = "";
 
     if (before->swap_in >= 0)
-        swap_in = arena_printf(arena, "swap-in %.1f MiB/s (before the faults %.1f)",
+        swap_in = arena_printf(arena, "swap-in %.1f MiB/s (%.1f before the faults)",
                                now->swap_in / MIB, before->swap_in / MIB);
     if (before->stalled >= 0)
-        stalled = arena_printf(arena, "%swaiting for memory %.0f %% of the time (%.0f %%)",
+        stalled = arena_printf(arena, "%smemory pressure %.0f %% (%.0f %% before the faults)",
                                before->swap_in >= 0 ? ", " : "", now->stalled * 100,
                                before->stalled * 100);
     return arena_printf(arena, "%s%s", swap_in, stalled);

@@ -4,7 +4,7 @@
  * kernel: how much came back from swap, and for how long some task waited for memory. Both of the
  * server's control group, or of the whole node where the kernel does not count them for a group.
  *
- *     struct memory memory = memory_judge(record, "n1", fault_ns, began_ns, arena);
+ *     struct memory memory = memory_find(analysis, "n1", fault_ns, began_ns);
  *
  * It is back with the first 2 s of the recovery that are calm: at most 1 MiB/s more comes back from
  * swap than before the first fault, and tasks wait for at most 5 % more of the time. What is left
@@ -13,8 +13,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_CHECKS_MEMORY_H
 #define ORDEAL_ORCHESTRATOR_CHECKS_MEMORY_H
 
-#include "orchestrator/record/record.h"
-#include "orchestrator/record/record_samples.h"
+#include "orchestrator/analysis/analysis.h"
 
 enum { MEMORY_WINDOW_MS = 2000 };
 
@@ -26,6 +25,7 @@ struct memory_rates { /* negative: the kernel does not count it */
 struct memory {
     const char *node;
     const char *unknown; /* why nothing can be said, or NULL */
+    bool damaged;        /* that reason is an unreadable file */
     bool back;
     int64_t back_ns;    /* since recovery began; 0: it was calm then already */
     int64_t unseen_ns;  /* it may have been back so much earlier: there were no samples */
@@ -35,10 +35,9 @@ struct memory {
 };
 
 /* Instants of the first fault (or the begin of recovery) and of recovery: client node's clock. */
-struct memory memory_judge(const struct record *record, const struct record_samples *samples,
-                           const char *node, int64_t fault_ns, int64_t began_ns,
-                           struct arena *arena);
-/* "swap-in 10.0 MiB/s (before 0.0), waiting for memory 12 % of the time (before 0 %)" */
+struct memory memory_find(struct analysis *analysis, const char *node, int64_t fault_ns,
+                          int64_t began_ns);
+/* "swap-in 10.0 MiB/s (0.0 before the faults), memory pressure 12 % (0 % before the faults)" */
 const char *memory_text(const struct memory *memory, struct arena *arena);
 json_t *memory_json(const struct memory *memory);
 

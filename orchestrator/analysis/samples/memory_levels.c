@@ -1,133 +1,125 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/analysis/samples/memory_levels.h"
 
-#include "lib/data/json.h"
+#include "lib/base/owned.h"
+#include "orchestrator/analysis/samples/samples.h"
 #include "orchestrator/analysis/series.h"
 
-enum { PEAK_SAMPLES = 10 };
+enum { PEAK_SAMPLES = 10, MOST_SAMPLES = 3000 };
 
 struct point {
-    int64_t at_ns, bytes, connections;
+    int64_t at_ns, bytes;
+    int64_t unknown_bytes; /* so much more may be in swap */
+    int32_t connections;
     bool standby;
 };
 
-struct memory_levels {
+struct points {
     struct arena *arena;
-    size_t count, room;
-    struct point *points;
+    size_t count;
+    struct point *items;
 };
 
 /* --- samples ---------------------------------------------------------------------------------- */
 
-static int64_t processes_of(const json_t *sample, const char *class)
+/* A server that is down says nothing about its memory when it is up. */
+static void take_sample(struct points *points, int64_t at_ns, const struct kernel_sample *sample)
 {
-    const json_t *classes = json_object_get(sample, "pg");
+    struct opt_int connections = sample_connections(sample);
+    struct opt_int swapped = sample_cgroup_swap(sample), of_node = sample_node_swap(sample);
 
-    return json_integer_value(json_array_get(json_object_get(classes, class), 0));
-}
-
-/* Version 1 of control groups counts swap together with memory. */
-static int64_t swapped_bytes(const json_t *group)
-{
-    int64_t with_swap = json_number(group, "with_swap", -1);
-
-    return with_swap < 0 ? json_number(group, "swap", 0)
-                         : with_swap - json_number(group, "current", with_swap);
-}
-
-/* A server that is down holds nothing, and says nothing about what it holds when it is up. */
-static void take_sample(void *argument, int64_t client_ns, const json_t *sample)
-{
-    struct memory_levels *held = argument;
-    const json_t *group = json_object_get(sample, "cgroup");
-    int64_t anonymous = json_number(group, "anon", -1);
-
-    if (anonymous < 0 || processes_of(sample, "postmaster") == 0)
+    if (sample->cgroup == NULL || !sample->cgroup->anon.known || !connections.known ||
+        (!swapped.known && !of_node.known))
         return;
-    if (held->count == held->room) {
-        size_t room = held->room == 0 ? 1024 : 2 * held->room;
-        held->points =
-            arena_grow(held->arena, held->points, held->count, room, sizeof *held->points);
-        held->room = room;
-    }
-    held->points[held->count++] = (struct point){.at_ns = client_ns,
-                                                 .bytes = anonymous + swapped_bytes(group),
-                                                 .connections = processes_of(sample, "backend"),
-                                                 .standby = processes_of(sample, "startup") > 0};
+    points->items[points->count++] = (struct point){
+        .at_ns = at_ns,
+        .bytes = sample->cgroup->anon.value + (swapped.known ? swapped.value : 0),
+        .unknown_bytes = swapped.known ? 0 : of_node.value,
+        .connections = (int32_t) connections.value,
+        .standby = sample->pg->startup != NULL && sample->pg->startup->processes > 0};
 }
 
-enum status memory_levels_load(struct arena *arena, const struct record *record,
-                               const struct record_samples *samples, const char *node,
-                               struct memory_levels **ret_held, struct error *err)
+static struct points read_points(struct arena *arena, struct record_stream *stream,
+                                 struct sample_range range, struct memory_levels *levels)
 {
-    const struct record_stream *stream = record_samples_find(samples, node, "kernel");
-    struct memory_levels *held = arena_alloc(arena, sizeof *held);
+    struct sample_cursor at = samples_in(stream, range);
+    struct points points = {.arena = arena,
+                            .items = arena_array(arena, at.end - at.first, sizeof(struct point))};
 
-    if (stream == NULL || stream->problem != NULL)
-        return error_set(err, STATUS_NOT_FOUND, "%s",
-                         stream == NULL ? "it was not sampled" : stream->problem);
-    held->arena = arena;
-    *ret_held = held;
-    return record_samples_read(record, stream, take_sample, held, err);
+    while (samples_next(&at))
+        take_sample(&points, at.ns, at.kernel);
+    if (levels->problem == NULL) {
+        levels->problem = at.problem;
+        levels->damaged = at.damaged;
+    }
+    return points;
 }
 
 /* --- levels ----------------------------------------------------------------------------------- */
 
-/* Of samples with at least so many connections. */
-static struct memory_level level_with(const struct memory_levels *held, int64_t from_ns,
-                                      int64_t to_ns, int64_t least_connections)
+/* Of the samples from a time on that have at least so many connections. */
+static struct memory_level level_of(struct points points, int64_t from_ns, int64_t least)
 {
-    struct series bytes = {.arena = held->arena};
+    struct series bytes = {.arena = points.arena};
     struct memory_level level = {0};
-    int64_t connections = 0;
+    int64_t connections = 0, unknown_bytes = 0;
 
-    for (size_t i = 0; i < held->count; i++) {
-        const struct point *point = &held->points[i];
-
-        if (point->at_ns < from_ns || point->at_ns > to_ns ||
-            point->connections < least_connections)
+    EACH (point, points) {
+        if (point->at_ns < from_ns || point->connections < least)
             continue;
         series_add(&bytes, point->bytes);
         connections += point->connections;
+        unknown_bytes = point->unknown_bytes > unknown_bytes ? point->unknown_bytes : unknown_bytes;
         level.standby = point->standby;
     }
     series_sort(&bytes);
     level.count = bytes.count;
     level.bytes = series_quantile(&bytes, 50);
-    level.spread_bytes = series_quantile(&bytes, 90) - series_quantile(&bytes, 10);
+    level.spread_bytes = series_quantile(&bytes, 90) - series_quantile(&bytes, 10) + unknown_bytes;
     level.connections = bytes.count == 0 ? 0 : (double) connections / (double) bytes.count;
     return level;
 }
 
-struct memory_level memory_level_of(const struct memory_levels *held, int64_t from_ns,
-                                    int64_t to_ns)
-{
-    return level_with(held, from_ns, to_ns, 0);
-}
-
 /* When half of the samples with at least so many connections are over. */
-static int64_t middle_of(const struct memory_levels *held, int64_t from_ns, int64_t least)
+static int64_t middle_of(struct points points, int64_t least)
 {
-    struct series instants = {.arena = held->arena};
+    struct series times = {.arena = points.arena};
 
-    for (size_t i = 0; i < held->count; i++)
-        if (held->points[i].at_ns > from_ns && held->points[i].connections >= least)
-            series_add(&instants, held->points[i].at_ns);
-    return series_quantile(&instants, 50);
+    EACH (point, points)
+        if (point->connections >= least)
+            series_add(&times, point->at_ns);
+    return series_quantile(&times, 50);
 }
 
-struct memory_level memory_level_of_peak(const struct memory_levels *held, int64_t from_ns,
-                                         double usual)
+static struct memory_level peak_of(struct points points, double usual)
 {
-    struct series connections = {.arena = held->arena};
+    struct series connections = {.arena = points.arena};
 
-    for (size_t i = 0; i < held->count; i++)
-        if (held->points[i].at_ns > from_ns)
-            series_add(&connections, held->points[i].connections);
+    EACH (point, points)
+        series_add(&connections, point->connections);
     if (connections.count < PEAK_SAMPLES)
         return (struct memory_level){0};
     series_sort(&connections);
     int64_t most = connections.values[connections.count - PEAK_SAMPLES];
     int64_t least = most - (int64_t) (((double) most - usual) / 10);
-    return level_with(held, middle_of(held, from_ns, least), INT64_MAX, least);
+    return level_of(points, middle_of(points, least), least);
+}
+
+struct memory_levels memory_levels_find(struct analysis *analysis, const char *node,
+                                        const struct windows *windows, bool exact_peak)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct record_stream *stream = samples_stream(analysis, node, "kernel");
+    const struct sample_range before = {windows->before_from_ns, windows->before_to_ns,
+                                        .most = MOST_SAMPLES};
+    const struct sample_range after = {windows->after_from_ns, windows->after_to_ns,
+                                       .most = MOST_SAMPLES};
+    const struct sample_range later = {windows->before_to_ns + 1, INT64_MAX,
+                                       .most = exact_peak ? 0 : MOST_SAMPLES};
+    struct memory_levels levels = {0};
+
+    levels.before = level_of(read_points(arena, stream, before, &levels), INT64_MIN, 0);
+    levels.after = level_of(read_points(arena, stream, after, &levels), INT64_MIN, 0);
+    levels.peak = peak_of(read_points(arena, stream, later, &levels), levels.before.connections);
+    return levels;
 }

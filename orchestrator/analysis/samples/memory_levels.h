@@ -1,37 +1,37 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * What a server held in memory as a run went, by the samples of its control group: anonymous pages
- * of all its processes, in memory or in swap, and not the caches of files or the shared buffers.
- * Beside it how many clients' sessions there were.
+ * How much memory PostgreSQL used during a run, by the samples of its cgroup: the anonymous pages
+ * of all its processes, in memory or in swap, without the page cache and the shared buffers.
  */
 #ifndef ORDEAL_ORCHESTRATOR_CHECKS_MEMORY_LEVELS_H
 #define ORDEAL_ORCHESTRATOR_CHECKS_MEMORY_LEVELS_H
 
-#include "orchestrator/record/record_samples.h"
+#include "orchestrator/analysis/analysis.h"
+#include "orchestrator/analysis/samples/windows.h"
 
-struct memory_levels;
-
-/* Of some time: the median, and how far apart its samples lie (10th to 90th of 100). */
 struct memory_level {
-    size_t count; /* of samples; 0: the rest says nothing */
-    int64_t bytes, spread_bytes;
-    double connections; /* mean: probes come and go all the time */
-    bool standby;       /* at its end */
+    size_t count;  /* of samples; 0: the rest is unknown */
+    int64_t bytes; /* median */
+    /* 10th to 90th percentile, plus the node's swap where the kernel does not count the cgroup's */
+    int64_t spread_bytes;
+    double connections; /* mean: probes connect and disconnect all the time */
+    bool standby;       /* in the last sample */
 };
 
-/* STATUS_NOT_FOUND: that node was not sampled, or its clock is not known. */
-MUST_CHECK enum status memory_levels_load(struct arena *arena, const struct record *record,
-                                          const struct record_samples *samples, const char *node,
-                                          struct memory_levels **ret_held, struct error *err);
-/* From and to instants on the client node's clock. */
-struct memory_level memory_level_of(const struct memory_levels *held, int64_t from_ns,
-                                    int64_t to_ns);
-/*
- * The time after an instant with the most connections: as many as ten samples saw, or less by a
- * tenth of what they are above `usual`, since what is open for a moment only says nothing of what
- * it costs. Of that time the second half: who has just connected holds little yet.
- */
-struct memory_level memory_level_of_peak(const struct memory_levels *held, int64_t from_ns,
-                                         double usual);
+struct memory_levels {
+    const char *problem; /* why the levels are unknown, or NULL */
+    bool damaged;        /* the problem is an unreadable file */
+    struct memory_level before, after;
+    /*
+     * The time after the baseline with the most connections: as many as ten samples show, less a
+     * tenth of the increase over the baseline, so that a brief spike does not count. Only the
+     * second half of that time is used, since a new backend has allocated little.
+     */
+    struct memory_level peak;
+};
+
+/* Periods of more than five minutes are thinned out, but with `exact_peak` not that of the peak. */
+struct memory_levels memory_levels_find(struct analysis *analysis, const char *node,
+                                        const struct windows *windows, bool exact_peak);
 
 #endif

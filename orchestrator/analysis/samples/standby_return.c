@@ -4,13 +4,13 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "lib/data/json.h"
+#include "orchestrator/analysis/samples/samples.h"
 #include "orchestrator/analysis/series.h"
-#include "orchestrator/record/record_samples.h"
 
 enum {
     EVENT_DELAY_MS = 500, /* a member event is written so long after its node answered, at most */
-    SAMPLE_DELAY_MS = 20  /* covers the error of the clocks */
+    SAMPLE_DELAY_MS = 20, /* covers the error of the clocks */
+    BEFORE_MS = 60000     /* how far back the standbys before the faults are looked for */
 };
 
 struct search {
@@ -20,6 +20,7 @@ struct search {
     int64_t first_ns, from_ns; /* the first fault began; all had taken effect */
     int64_t back_ns;
     struct series *absent; /* a fault each: when its node was seen missing */
+    const char *damage;
 };
 
 /* Index of the fault on that node; `count` when there is none. */
@@ -46,23 +47,30 @@ static void seen_absent(struct search *search, const char *node, int64_t at_ns)
             series_add(&search->absent[i], at_ns);
 }
 
+static bool is_about_a_target(const struct search *search, const struct event *event,
+                              int64_t *ret_at_ns)
+{
+    if (event->node == NULL || fault_on(search, event->node) == search->count)
+        return false;
+    struct opt_int at = record_time(search->record, event);
+    *ret_at_ns = at.value;
+    return at.known;
+}
+
 static void read_events(struct search *search)
 {
     int64_t at_ns;
 
-    for (size_t i = 0; i < json_array_size(search->record->events); i++) {
-        const json_t *event = json_array_get(search->record->events, i);
-        const char *name = json_text(event, "event", ""), *node = json_text(event, "node", "");
-        const char *role = json_text(event, "role", "unknown");
-        bool member = strcmp(name, "member") == 0;
-        if ((!member && strcmp(name, "ha.rejoin") != 0) ||
-            fault_on(search, node) == search->count ||
-            !evidence_instant(search->record, event, &at_ns))
-            continue;
-        if (!member || json_flag(event, "streaming", false) || strcmp(role, "primary") == 0)
+    RECORD_EACH (search->record, ha_rejoin, rejoin)
+        if (is_about_a_target(search, &rejoin->head, &at_ns))
             seen_back(search, at_ns);
-        else if (strcmp(role, "unknown") != 0)
-            seen_absent(search, node, at_ns - EVENT_DELAY_MS * NS_PER_MS);
+    RECORD_EACH (search->record, member, member) {
+        if (!is_about_a_target(search, &member->head, &at_ns))
+            continue;
+        if (member->streaming || member->role == MEMBER_PRIMARY)
+            seen_back(search, at_ns);
+        else if (member->role != MEMBER_UNKNOWN)
+            seen_absent(search, member->node, at_ns - EVENT_DELAY_MS * NS_PER_MS);
     }
 }
 
@@ -75,12 +83,17 @@ struct stream_reading {
     bool seen_absent; /* it has noticed their loss: a dead peer may be listed for a while */
 };
 
-static size_t streaming_standbys(const json_t *list)
+static bool is_streaming(const char *state)
+{
+    return state != NULL && strcmp(state, "streaming") == 0;
+}
+
+static size_t streaming_standbys(const struct sample_views *views)
 {
     size_t count = 0;
 
-    for (size_t i = 0; i < json_array_size(list); i++)
-        count += strcmp(json_text(json_array_get(list, i), "state", ""), "streaming") == 0;
+    EACH (standby, views->standbys)
+        count += is_streaming(standby->state);
     return count;
 }
 
@@ -101,38 +114,37 @@ static void take_primary(struct stream_reading *reading, int64_t at_ns, int64_t 
     }
 }
 
-static void take_sample(void *argument, int64_t at_ns, const json_t *sample)
+static void take_sample(struct stream_reading *reading, int64_t at_ns, int64_t took_ns,
+                        const struct sample_views *views)
 {
-    struct stream_reading *reading = argument;
     struct search *search = reading->search;
-    const json_t *views = json_object_get(sample, "views");
-    const json_t *recovery = json_object_get(json_object_get(views, "server"), "recovery");
-    const char *receiver = json_text(json_object_get(views, "receiver"), "status", "");
-    int64_t took_ns = json_number(sample, "took_us", 0) * 1000;
+    bool receives = views->receiver != NULL && is_streaming(views->receiver->status);
 
     if (fault_on(search, reading->node) < search->count) {
-        if (at_ns - took_ns > search->from_ns &&
-            (json_is_false(recovery) || strcmp(receiver, "streaming") == 0))
+        if (at_ns - took_ns > search->from_ns && (!views->server.recovery || receives))
             seen_back(search, at_ns);
-    } else if (json_is_false(recovery)) {
-        take_primary(reading, at_ns, took_ns,
-                     streaming_standbys(json_object_get(views, "standbys")));
+    } else if (!views->server.recovery) {
+        take_primary(reading, at_ns, took_ns, streaming_standbys(views));
     }
 }
 
-static void read_samples(struct search *search, struct arena *arena)
+/* Samples after the earliest known return cannot change the result. */
+static void read_stream(struct search *search, struct record_stream *stream)
 {
-    const struct record_samples *samples = record_samples_load(arena, search->record);
+    struct stream_reading reading = {.search = search, .node = stream->node};
+    struct sample_cursor at = samples_in(
+        stream, (struct sample_range){.from_ns = search->first_ns - BEFORE_MS * NS_PER_MS,
+                                      .to_ns = INT64_MAX});
 
-    for (size_t i = 0; i < samples->count; i++) {
-        const struct record_stream *stream = &samples->streams[i];
-        struct stream_reading reading = {.search = search, .node = stream->node};
-        struct error ignored; /* a stream without a clock shows neither absence nor return */
-        if (strcmp(stream->name, "postgres") == 0 && stream->problem == NULL &&
-            record_samples_read(search->record, stream, take_sample, &reading, &ignored) !=
-                STATUS_OK)
-            continue;
+    while (samples_next(&at)) {
+        int64_t took_ns = at.postgres->took_us * 1000;
+
+        if (at.ns - took_ns - SAMPLE_DELAY_MS * NS_PER_MS >= search->back_ns)
+            return;
+        take_sample(&reading, at.ns, took_ns, &at.postgres->views);
     }
+    if (at.damaged)
+        search->damage = at.problem;
 }
 
 /* --- the result ------------------------------------------------------------------------------- */
@@ -147,11 +159,12 @@ static int64_t last_before(const struct series *instants, int64_t until_ns)
     return last_ns;
 }
 
-struct standby_return standby_return_find(const struct record *record,
-                                          const struct injected *const *faults, size_t count,
-                                          struct arena *arena)
+struct standby_return standby_return_find(struct analysis *analysis,
+                                          const struct injected *const *faults, size_t count)
 {
-    struct search search = {.record = record,
+    struct record_samples streams = samples_cache_of(analysis)->streams;
+    struct arena *arena = analysis->arena;
+    struct search search = {.record = analysis->record,
                             .faults = faults,
                             .count = count,
                             .first_ns = INT64_MAX,
@@ -167,10 +180,13 @@ struct standby_return standby_return_find(const struct record *record,
             search.from_ns = faults[i]->f1_ns + faults[i]->error_ns;
     }
     read_events(&search);
-    read_samples(&search, arena);
+    EACH (stream, streams)
+        if (strcmp(stream->name, "postgres") == 0)
+            read_stream(&search, stream);
     for (size_t i = 0; i < count; i++) {
         int64_t last_ns = last_before(&search.absent[i], search.back_ns);
         absent_ns = last_ns < absent_ns ? last_ns : absent_ns;
     }
-    return (struct standby_return){.absent_ns = absent_ns, .back_ns = search.back_ns};
+    return (struct standby_return){
+        .absent_ns = absent_ns, .back_ns = search.back_ns, .damage = search.damage};
 }

@@ -6,16 +6,16 @@
 #ifndef ORDEAL_ORCHESTRATOR_CHECKS_STANDBY_RETURN_H
 #define ORDEAL_ORCHESTRATOR_CHECKS_STANDBY_RETURN_H
 
-#include "orchestrator/analysis/evidence.h"
+#include "orchestrator/analysis/analysis.h"
 
 struct standby_return {
-    int64_t absent_ns; /* all of them were last seen missing then; 0: never seen so */
-    int64_t back_ns;   /* one was first seen streaming, or as the primary; INT64_MAX: none was */
+    int64_t absent_ns;  /* all of them were last seen missing then; 0: never seen so */
+    int64_t back_ns;    /* one was first seen streaming, or as the primary; INT64_MAX: none was */
+    const char *damage; /* an unreadable line of samples that may hide an earlier return, or NULL */
 };
 
 /* Of `count` placed faults, by member events, `ha.rejoin` and the samples of PostgreSQL. */
-struct standby_return standby_return_find(const struct record *record,
-                                          const struct injected *const *faults, size_t count,
-                                          struct arena *arena);
+struct standby_return standby_return_find(struct analysis *analysis,
+                                          const struct injected *const *faults, size_t count);
 
 #endif

@@ -3,8 +3,7 @@
 
 #include <string.h>
 
-#include "lib/data/json.h"
-#include "orchestrator/record/record_samples.h"
+#include "orchestrator/analysis/samples/samples.h"
 
 struct reading {
     struct sync_set *set;
@@ -35,13 +34,11 @@ static void close_gap(struct reading *reading, int64_t next_ns)
     reading->open = NULL;
 }
 
-static void take(void *argument, int64_t client_ns, const json_t *sample)
+static void take(struct reading *reading, int64_t client_ns, const struct sample_server *server)
 {
-    struct reading *reading = argument;
     const struct record_stream *stream = reading->stream;
-    const json_t *server = json_object_get(json_object_get(sample, "views"), "server");
-    const char *names = json_text(server, "sync_set", NULL);
-    bool primary = !json_is_true(json_object_get(server, "recovery"));
+    const char *names = server->sync_set;
+    bool primary = !server->recovery;
 
     if (names == NULL)
         return;
@@ -56,21 +53,34 @@ static void take(void *argument, int64_t client_ns, const json_t *sample)
     reading->previous_ns = client_ns;
 }
 
-struct sync_set sync_set_read(const struct record *record, struct arena *arena)
+static void read_stream(struct sync_set *set, struct record_stream *stream)
 {
-    const struct record_samples *samples = record_samples_load(arena, record);
-    struct sync_set set = {.arena = arena,
-                           .sampled = arena_array(arena, samples->count + 1, sizeof *set.sampled)};
+    struct sample_cursor at =
+        samples_in(stream, (struct sample_range){.from_ns = INT64_MIN, .to_ns = INT64_MAX});
+    struct reading reading = {.set = set, .stream = stream};
+    size_t count = set->count;
 
-    for (size_t i = 0; i < samples->count; i++) {
-        const struct record_stream *stream = &samples->streams[i];
-        struct reading reading = {.set = &set, .stream = stream};
-        struct error ignored; /* a stream that cannot be placed in time counts as not sampled */
-        if (strcmp(stream->name, "postgres") == 0 && stream->problem == NULL &&
-            record_samples_read(record, stream, take, &reading, &ignored) == STATUS_OK &&
-            reading.seen_primary)
-            set.sampled[set.sampled_count++] = stream->node;
-    }
+    while (samples_next(&at))
+        take(&reading, at.ns, &at.postgres->views.server);
+    if (at.problem != NULL)
+        set->count = count; /* an open gap would seem to last forever */
+    else if (reading.seen_primary)
+        set->sampled[set->sampled_count++] = stream->node;
+}
+
+const struct sync_set *sync_set_of(struct analysis *analysis)
+{
+    struct samples_cache *cache = samples_cache_of(analysis);
+
+    if (cache->sync_set != NULL)
+        return cache->sync_set;
+    struct sync_set *set = arena_alloc(analysis->arena, sizeof *set);
+    set->arena = analysis->arena;
+    set->sampled = arena_array(set->arena, cache->streams.count + 1, sizeof *set->sampled);
+    EACH (stream, cache->streams)
+        if (strcmp(stream->name, "postgres") == 0)
+            read_stream(set, stream);
+    cache->sync_set = set;
     return set;
 }
 

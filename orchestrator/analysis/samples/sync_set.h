@@ -4,13 +4,12 @@
  * empty synchronous_standby_names is on its own disk only. The samplers read it once a second. The
  * setting of a server in recovery means nothing: Patroni keeps it empty until the promotion.
  *
- *     struct sync_set set = sync_set_read(record, arena);
- *     if (sync_set_was_empty(&set, "n1", done_ns)) ...
+ *     if (sync_set_was_empty(sync_set_of(analysis), "n1", done_ns)) ...
  */
 #ifndef ORDEAL_ORCHESTRATOR_CHECKS_SYNC_SET_H
 #define ORDEAL_ORCHESTRATOR_CHECKS_SYNC_SET_H
 
-#include "orchestrator/record/record.h"
+#include "orchestrator/analysis/analysis.h"
 
 /* Consecutive samples of a primary with an empty setting. */
 struct sync_set_gap {
@@ -31,7 +30,8 @@ struct sync_set {
     const char **sampled; /* nodes whose setting was read at least once as a primary */
 };
 
-struct sync_set sync_set_read(const struct record *record, struct arena *arena);
+/* The first call reads every sample of PostgreSQL. An unreadable stream counts as not sampled. */
+const struct sync_set *sync_set_of(struct analysis *analysis);
 bool sync_set_was_empty(const struct sync_set *set, const char *node, int64_t at_ns);
 /* For how long in all the node was sampled as a primary with an empty setting. */
 int64_t sync_set_empty_ns(const struct sync_set *set, const char *node);

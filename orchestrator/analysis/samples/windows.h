@@ -11,7 +11,9 @@ struct windows {
     int64_t after_from_ns, after_to_ns;   /* the end of the load, since every member was back */
 };
 
-/* `most_ms`: of the second one. False when the run has no baseline, or no end of its load. */
-bool windows_find(const struct record *record, int64_t most_ms, struct windows *ret_windows);
+/* `most_ms`: of the second one. Returns why the run does not have both, or NULL. */
+const char *windows_find(const struct record *record, int64_t most_ms, struct windows *ret_windows);
+/* The start of the last `most_ms` before `to_ns`, or the end of the recovery if that is later. */
+int64_t windows_settled_ns(const struct record *record, int64_t to_ns, int64_t most_ms);
 
 #endif

@@ -124,7 +124,9 @@ void run_empty_sync_set(struct run_builder *run, const char *node, int64_t from_
             "\"period_ms\":1000}\n",
             (long long) run_node_ns(node, 0), node);
     for (int64_t at_ms = 0; at_ms <= RUN_END_MS; at_ms += 1000)
-        fprintf(file, "{\"t\":%lld,\"views\":{\"server\":{\"sync_set\":\"%s\"}}}\n",
+        fprintf(file,
+                "{\"t\":%lld,\"took_us\":0,\"views\":{\"standbys\":null,"
+                "\"server\":{\"recovery\":false,\"sync_set\":\"%s\"}}}\n",
                 (long long) run_node_ns(node, at_ms),
                 at_ms >= from_ms && at_ms < until_ms ? "" : "ANY 1 (n2, n3)");
     ck_assert_int_eq(ferror(file), 0);
@@ -155,22 +157,22 @@ void run_views(struct run_builder *run, const struct run_views *views)
     for (int64_t at_ms = 0; at_ms <= RUN_END_MS; at_ms += 1000) {
         int64_t worked_ms = views->idle ? between(at_ms, 0, RUN_FAULT_MS) : at_ms;
         int64_t held_ms = views->holder == NULL ? 50 : between(at_ms, views->held_from_ms, at_ms);
-        fprintf(file,
-                "{\"t\":%lld,\"views\":{\"server\":{\"recovery\":%s},"
-                "\"slru\":{\"MultiXactMember\":{\"blks_read\":%lld},"
-                "\"subtransaction\":{\"blks_read\":7},\"Xact\":{\"blks_read\":%lld}},"
-                "\"horizon\":{\"next\":%lld,\"autovacuum\":\"%s\",\"multixacts\":9,"
-                "\"holders\":[%s[\"session\",\"%s\",%lld,%lld]]},"
-                "\"archiver\":{\"waiting\":%lld}}}\n",
-                (long long) run_node_ns(views->node, at_ms), views->standby ? "true" : "false",
-                (long long) (between(at_ms, RUN_FAULT_MS, views->reads_until_ms) *
-                             views->reads_per_second / 1000),
-                (long long) at_ms * 100, (long long) (1000 + worked_ms / 10),
-                views->autovacuum_off ? "off" : "on",
-                views->slot ? "[\"slot\",\"orders\",5000,null]," : "",
-                views->holder != NULL ? views->holder : "somebody, pid 7",
-                (long long) (held_ms / 10), (long long) held_ms,
-                (long long) (at_ms < RUN_FAULT_MS ? 1 : views->waiting));
+        fprintf(
+            file,
+            "{\"t\":%lld,\"took_us\":0,\"views\":{\"server\":{\"recovery\":%s},\"standbys\":null,"
+            "\"slru\":{\"MultiXactMember\":{\"blks_read\":%lld},"
+            "\"subtransaction\":{\"blks_read\":7},\"Xact\":{\"blks_read\":%lld}},"
+            "\"horizon\":{\"next\":%lld,\"autovacuum\":\"%s\",\"multixacts\":9,"
+            "\"holders\":[%s[\"session\",\"%s\",%lld,%lld]]},"
+            "\"archiver\":{\"waiting\":%lld}}}\n",
+            (long long) run_node_ns(views->node, at_ms), views->standby ? "true" : "false",
+            (long long) (between(at_ms, RUN_FAULT_MS, views->reads_until_ms) *
+                         views->reads_per_second / 1000),
+            (long long) at_ms * 100, (long long) (1000 + worked_ms / 10),
+            views->autovacuum_off ? "off" : "on",
+            views->slot ? "[\"slot\",\"orders\",5000,null]," : "",
+            views->holder != NULL ? views->holder : "somebody, pid 7", (long long) (held_ms / 10),
+            (long long) held_ms, (long long) (at_ms < RUN_FAULT_MS ? 1 : views->waiting));
     }
     ck_assert_int_eq(ferror(file), 0);
 }
@@ -205,5 +207,14 @@ void run_logins(struct run_builder *run, const struct run_logins *logins)
                 logins->sqlstate == NULL ? "in" : "out",
                 logins->sqlstate == NULL ? "n1" : logins->sqlstate,
                 logins->barred ? ",\"barred\":1" : "");
+    ck_assert_int_eq(ferror(file), 0);
+}
+
+void run_sample(struct run_builder *run, const char *node, const char *stream, int64_t at_ms,
+                const char *members)
+{
+    OWNED_FILE FILE *file = open_samples(run, node, stream, "ae");
+
+    fprintf(file, "{\"t\":%lld,%s}\n", (long long) run_node_ns(node, at_ms), members);
     ck_assert_int_eq(ferror(file), 0);
 }

@@ -70,4 +70,8 @@ struct run_logins {
 };
 void run_logins(struct run_builder *run, const struct run_logins *logins);
 
+/* Appends a line with these members after its timestamp to a stream that exists. */
+void run_sample(struct run_builder *run, const char *node, const char *stream, int64_t at_ms,
+                const char *members);
+
 #endif

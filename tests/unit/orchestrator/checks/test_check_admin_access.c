@@ -48,7 +48,7 @@ START_TEST(always_in)
 {
     begin(&(struct run_plan){.no_failover = true});
     log_in(0, 10500, 12, NULL);
-    expect(VERDICT_PASS, "21 logins of a superuser, 0 refused; in within 12 ms at the median, 12");
+    expect(VERDICT_PASS, "superuser: 21 logins, median wait 12 ms, longest 12");
 }
 END_TEST
 
@@ -56,7 +56,7 @@ END_TEST
 START_TEST(refused_for_a_moment)
 {
     refused(5500);
-    expect(VERDICT_PASS, "1 refused; in within 8 ms at the median, 508 ms at most");
+    expect(VERDICT_PASS, "1 failed, median wait 8 ms, longest 508 ms");
 }
 END_TEST
 
@@ -66,14 +66,14 @@ START_TEST(refused_before_the_baseline)
     begin(&(struct run_plan){.no_failover = true});
     log_in(0, 1000, 3, "53300");
     log_in(1000, 10500, 0, NULL);
-    expect(VERDICT_PASS, "in within 8 ms at the median, 8 ms at most");
+    expect(VERDICT_PASS, "median wait 8 ms, longest 8 ms");
 }
 END_TEST
 
 START_TEST(refused_for_too_long)
 {
     refused(6000);
-    expect(VERDICT_FAIL, "did not get in for 1.008 s, refused with 53300");
+    expect(VERDICT_FAIL, "could not log in for 1.008 s (rejected with SQLSTATE 53300)");
 }
 END_TEST
 
@@ -83,14 +83,14 @@ START_TEST(in_and_too_slow)
     log_in(0, 5000, 0, NULL);
     log_in(5000, 5500, 1400, NULL);
     log_in(6500, 10500, 0, NULL);
-    expect(VERDICT_FAIL, "did not get in for 1.400 s");
+    expect(VERDICT_FAIL, "could not log in for 1.400 s");
 }
 END_TEST
 
 START_TEST(refused_until_the_end)
 {
     refused(10500);
-    expect(VERDICT_FAIL, "nor until the end, refused with 53300");
+    expect(VERDICT_FAIL, "the last 5.003 s (rejected with SQLSTATE 53300)");
 }
 END_TEST
 
@@ -100,7 +100,8 @@ START_TEST(refused_at_the_very_end)
     begin(&(struct run_plan){.no_failover = true});
     log_in(0, 9500, 0, NULL);
     log_in(9500, 10500, 3, "");
-    expect(VERDICT_INCONCLUSIVE, "the last login of a superuser did not get in, nobody answered");
+    expect(VERDICT_INCONCLUSIVE,
+           "the last superuser login before the end of the load failed (no answer)");
 }
 END_TEST
 
@@ -112,7 +113,7 @@ START_TEST(refused_at_the_very_end_and_for_longer_before)
     log_in(5000, 5500, 900, NULL);
     log_in(6500, 10000, 0, NULL);
     log_in(10000, 10500, 3, "53300");
-    expect(VERDICT_INCONCLUSIVE, "the last login of a superuser did not get in");
+    expect(VERDICT_INCONCLUSIVE, "the last superuser login before the end of the load failed");
 }
 END_TEST
 
@@ -123,7 +124,7 @@ START_TEST(a_failover_is_no_closed_door)
     log_in(0, 5000, 0, NULL);
     log_in(5000, 7500, 3, "");
     log_in(7500, 10500, 0, NULL);
-    expect(VERDICT_PASS, "5 refused");
+    expect(VERDICT_PASS, "5 failed");
 }
 END_TEST
 
@@ -138,7 +139,7 @@ START_TEST(nor_is_a_restart_in_place_that_the_step_allows)
         log_in(0, 5000, 0, NULL);
         log_in(5000, 7500, 3, "57P03");
         log_in(7500, 10500, 0, NULL);
-        expect(allowed ? VERDICT_PASS : VERDICT_FAIL, "refused");
+        expect(allowed ? VERDICT_PASS : VERDICT_FAIL, allowed ? "5 failed" : "57P03");
     }
 }
 END_TEST
@@ -149,7 +150,7 @@ START_TEST(the_new_primary_lets_nobody_in)
     log_in(0, 5000, 0, NULL);
     log_in(5000, 8000, 3, "53300");
     log_in(8000, 10500, 0, NULL);
-    expect(VERDICT_FAIL, "did not get in for 1.2");
+    expect(VERDICT_FAIL, "could not log in for 1.2");
 }
 END_TEST
 
@@ -158,7 +159,7 @@ START_TEST(nobody_tried)
     begin(&(struct run_plan){.no_failover = true});
     log_in(0, 5000, 0, NULL);
     log_in(7500, 10500, 0, NULL);
-    expect(VERDICT_INCONCLUSIVE, "for 3.0 s no superuser tried to log in");
+    expect(VERDICT_INCONCLUSIVE, "no superuser login was attempted for 3.0 s");
 }
 END_TEST
 
@@ -166,14 +167,14 @@ START_TEST(nobody_tried_at_the_end)
 {
     begin(&(struct run_plan){.no_failover = true});
     log_in(0, 7000, 0, NULL);
-    expect(VERDICT_INCONCLUSIVE, "for 3.5 s no superuser tried to log in");
+    expect(VERDICT_INCONCLUSIVE, "no superuser login was attempted for 3.5 s");
 }
 END_TEST
 
 START_TEST(nobody_ever_tried)
 {
     begin(&(struct run_plan){.no_failover = true});
-    expect(VERDICT_INCONCLUSIVE, "no superuser logged in during this run");
+    expect(VERDICT_INCONCLUSIVE, "no superuser logins were recorded");
 }
 END_TEST
 
@@ -197,7 +198,7 @@ static void admin_gets_in(void)
 START_TEST(nobody_to_replicate)
 {
     admin_gets_in();
-    expect(VERDICT_PASS, "12 ms at most; a replication user was not tried");
+    expect(VERDICT_PASS, "longest 12 ms; replication user: not tested");
 }
 END_TEST
 
@@ -205,7 +206,7 @@ START_TEST(a_replication_user_gets_in)
 {
     admin_gets_in();
     replicate(0, 10500, NULL, false);
-    expect(VERDICT_PASS, "; 21 logins of a replication user, 0 refused; in within 8 ms");
+    expect(VERDICT_PASS, "; replication user: 21 logins, median wait 8 ms");
 }
 END_TEST
 
@@ -215,7 +216,8 @@ START_TEST(a_replication_user_is_shut_out)
     replicate(0, 5000, NULL, false);
     replicate(5000, 7000, "53300", false);
     replicate(7000, 10500, NULL, false);
-    expect(VERDICT_FAIL, "a replication user did not get in for 2.008 s, refused with 53300");
+    expect(VERDICT_FAIL,
+           "the replication user could not log in for 2.008 s (rejected with SQLSTATE 53300)");
 }
 END_TEST
 
@@ -224,7 +226,45 @@ START_TEST(a_replication_user_who_may_not_come_from_there)
 {
     admin_gets_in();
     replicate(0, 10500, "28000", true);
-    expect(VERDICT_PASS, "no replication user may log in from there (28000)");
+    expect(VERDICT_PASS, "replication user: not allowed from the client node (28000)");
+}
+END_TEST
+
+/* --- missing evidence ------------------------------------------------------------------------- */
+
+START_TEST(a_pause_after_a_rejection_is_no_wait)
+{
+    begin(&(struct run_plan){.no_failover = true});
+    log_in(0, 5000, 0, NULL);
+    log_in(5000, 5500, 3, "53300");
+    log_in(8000, 10500, 0, NULL);
+    expect(VERDICT_INCONCLUSIVE, "no superuser login was attempted for 3.0 s");
+}
+END_TEST
+
+START_TEST(a_login_without_an_outcome_did_not_succeed)
+{
+    admin_gets_in();
+    run_sample(run, "c1", "logins", 10500, "\"took_us\":1");
+    expect(VERDICT_INCONCLUSIVE, "samples/c1-logins.ndjson line 23: expected either");
+}
+END_TEST
+
+START_TEST(a_run_that_was_cut_off_can_only_fail)
+{
+    for (int too_long = 0; too_long < 2; too_long++) {
+        refused(too_long ? 6000 : 5500);
+        run_drop(run, "load.end");
+        expect(too_long ? VERDICT_FAIL : VERDICT_INCONCLUSIVE, NULL);
+    }
+}
+END_TEST
+
+START_TEST(a_missing_ledger_may_hide_a_failover)
+{
+    refused(6000);
+    run_event_in_time(run, 10500, "ledger.missing", json_object());
+    expect(VERDICT_INCONCLUSIVE, "a failover cannot be ruled out");
 }
 END_TEST
 
@@ -234,4 +274,6 @@ TEST_MAIN("check admin-access", 30, NULL, NULL, always_in, nobody_to_replicate,
           refused_before_the_baseline, refused_for_too_long, in_and_too_slow, refused_until_the_end,
           refused_at_the_very_end_and_for_longer_before, refused_at_the_very_end,
           a_failover_is_no_closed_door, nor_is_a_restart_in_place_that_the_step_allows,
-          the_new_primary_lets_nobody_in, nobody_tried, nobody_tried_at_the_end, nobody_ever_tried)
+          the_new_primary_lets_nobody_in, nobody_tried, nobody_tried_at_the_end, nobody_ever_tried,
+          a_pause_after_a_rejection_is_no_wait, a_login_without_an_outcome_did_not_succeed,
+          a_run_that_was_cut_off_can_only_fail, a_missing_ledger_may_hide_a_failover)

@@ -26,7 +26,8 @@ static void add(uint32_t timeline, uint64_t number)
 
     wal_name(timeline, number * SEGMENT, SEGMENT, name);
     pg_lsn_text(number * SEGMENT, lsn);
-    json_array_append_new(lines, json_pack("{s:s, s:I, s:s, s:s, s:i, s:i}", "name", name,
+    json_array_append_new(lines, json_pack("{s:s, s:s, s:b, s:i, s:I, s:s, s:s, s:i, s:i}", "name",
+                                           name, "object", name, "overwritten", 0, "crc", 1,
                                            "timeline", (json_int_t) timeline, "lsn", lsn, "system",
                                            "7300000000000000000", "carried", 8, "owed", 8));
 }
@@ -48,8 +49,8 @@ static void setup(void)
     add(2, fork_number + 1);
     pg_lsn_text(fork_lsn, fork);
     snprintf(text, sizeof text, "1\t%s\tno recovery target specified\n", fork);
-    json_array_append_new(lines,
-                          json_pack("{s:s, s:s}", "name", "00000002.history", "history", text));
+    json_array_append_new(lines, json_pack("{s:s, s:s, s:s}", "name", "00000002.history", "object",
+                                           "00000002.history", "history", text));
     wal_name(1, (fork_number - 2) * SEGMENT, SEGMENT, first);
     wal_name(2, (fork_number + 1) * SEGMENT, SEGMENT, last);
     run_event_in_time(run, 100, "backup", json_pack("{s:s, s:s}", "node", "n1", "first", first));
@@ -89,14 +90,14 @@ static json_t *line_of(size_t index)
 
 START_TEST(an_archive_without_a_hole)
 {
-    expect(VERDICT_PASS, "5 objects from");
+    expect(VERDICT_PASS, "all 5 files since");
 }
 END_TEST
 
 START_TEST(a_backlog_is_told)
 {
     run_views(run, &(struct run_views){.node = "n2", .waiting = 12});
-    expect(VERDICT_PASS, "meanwhile up to 12 waited, and 0 attempts failed");
+    expect(VERDICT_PASS, "peak backlog 12 segments");
 }
 END_TEST
 
@@ -136,7 +137,7 @@ START_TEST(a_history_from_before_the_archive)
     json_t *history = json_object_get(run_find(run, "timeline"), "history");
 
     json_array_insert_new(history, 0, json_pack("{s:i, s:s}", "timeline", 0, "lsn", "0/10"));
-    expect(VERDICT_PASS, "5 objects from");
+    expect(VERDICT_PASS, "all 5 files since");
 }
 END_TEST
 
@@ -153,7 +154,7 @@ START_TEST(what_the_archiver_says_itself)
     const char *second = json_text(line_of(1), "name", "");
 
     say(json_pack("[{s:s, s:s, s:s}]", "text", "it is lost", "first", second, "last", second));
-    expect(VERDICT_PASS, "wal-g itself says: it is lost, but they are there");
+    expect(VERDICT_PASS, "wal-g reports: it is lost (Ordeal found them intact)");
 }
 END_TEST
 
@@ -166,7 +167,7 @@ START_TEST(an_older_hole_is_not_refuted)
     struct judged judged = run_judge(run, "archive", json_object());
     ck_assert_int_eq(judged.result.verdict, VERDICT_PASS);
     ck_assert_ptr_nonnull(strstr(judged.result.text, "it is lost"));
-    ck_assert_ptr_null(strstr(judged.result.text, "but they are there"));
+    ck_assert_ptr_null(strstr(judged.result.text, "found them intact"));
     judged_free(&judged);
     run_free(run);
 }
@@ -176,7 +177,7 @@ START_TEST(the_archiver_sees_nothing_wrong)
 {
     say(json_array());
     json_array_remove(lines, 1);
-    expect(VERDICT_FAIL, "is missing; wal-g itself sees nothing wrong");
+    expect(VERDICT_FAIL, "is missing; wal-g reports no problem");
 }
 END_TEST
 
@@ -205,14 +206,14 @@ START_TEST(what_is_encrypted_cannot_be_judged)
 {
     for (size_t i = 0; i < json_array_size(lines); i++)
         make_foreign(i);
-    expect(VERDICT_INCONCLUSIVE, "nothing in it can be read: it is no lz4 file");
+    expect(VERDICT_INCONCLUSIVE, "no file in the archive is readable: it is no lz4 file");
 }
 END_TEST
 
 START_TEST(a_segment_that_is_there_twice)
 {
     json_array_append(lines, line_of(1));
-    expect(VERDICT_FAIL, "is there twice");
+    expect(VERDICT_FAIL, "was archived more than once");
 }
 END_TEST
 
@@ -242,14 +243,14 @@ static void with_sum(json_int_t sum)
 START_TEST(a_segment_that_the_server_did_not_write)
 {
     with_sum(8);
-    expect(VERDICT_FAIL, "is not what the server has under that name");
+    expect(VERDICT_FAIL, "differs from the primary's copy");
 }
 END_TEST
 
 START_TEST(a_segment_that_the_server_has_as_well)
 {
     with_sum(7);
-    expect(VERDICT_PASS, "5 objects from");
+    expect(VERDICT_PASS, "all 5 files since");
 }
 END_TEST
 
@@ -259,7 +260,7 @@ START_TEST(a_timeline_that_never_was)
 
     json_object_set_new(line, "name", json_string("0000000B.history"));
     json_array_append_new(lines, line);
-    expect(VERDICT_FAIL, "0000000B.history is of a timeline that this cluster never had");
+    expect(VERDICT_FAIL, "0000000B.history belongs to a timeline that this cluster never had");
 }
 END_TEST
 
@@ -280,7 +281,7 @@ START_TEST(what_another_cluster_left_beside_it)
     json_array_append_new(lines, old);
     in_folder(0, 5, "15-1");
     in_folder(5, 7, "14-1");
-    expect(VERDICT_PASS, "5 objects from");
+    expect(VERDICT_PASS, "all 5 files since");
 }
 END_TEST
 
@@ -289,6 +290,40 @@ START_TEST(a_backup_that_failed_proves_nothing)
     run_event_in_time(run, 11950, "backup",
                       json_pack("{s:s, s:{s:s}}", "node", "n1", "error", "message", "no room"));
     expect(VERDICT_INCONCLUSIVE, "no room");
+}
+END_TEST
+
+/* The expected position is only the beginning of the one in the file. */
+START_TEST(a_history_with_a_longer_position)
+{
+    char fork[PG_LSN_TEXT_SIZE];
+
+    pg_lsn_text(fork_lsn, fork);
+    json_object_set_new(line_of(4), "history", json_sprintf("1\t%s0\tx\n", fork));
+    expect(VERDICT_FAIL, "does not say that timeline 1 ended at");
+}
+END_TEST
+
+START_TEST(a_damaged_line_proves_nothing)
+{
+    json_object_del(line_of(1), "carried");
+    expect(VERDICT_INCONCLUSIVE, "ledger/archive.jsonl line 2: \"carried\" is missing");
+}
+END_TEST
+
+START_TEST(a_listing_that_is_cut_off_is_no_gap)
+{
+    json_object_update_new(run_find(run, "archive"),
+                           json_pack("{s:i, s:i}", "segments", 4, "histories", 1));
+    json_array_remove(lines, 4);
+    expect(VERDICT_INCONCLUSIVE, "it has 4 of 5 lines");
+}
+END_TEST
+
+START_TEST(an_impossible_segment_size_proves_nothing)
+{
+    json_object_set_new(run_find(run, "archive"), "segment_bytes", json_integer(0));
+    expect(VERDICT_INCONCLUSIVE, "no valid range of WAL segments");
 }
 END_TEST
 
@@ -301,4 +336,6 @@ TEST_MAIN("check archive", 20, setup, NULL, an_archive_without_a_hole, a_backlog
           a_segment_that_the_server_did_not_write, a_segment_that_the_server_has_as_well,
           a_timeline_that_never_was, what_another_cluster_left_beside_it,
           a_backup_that_failed_proves_nothing, one_object_of_another_kind_is_damage,
-          what_is_encrypted_cannot_be_judged)
+          what_is_encrypted_cannot_be_judged, a_history_with_a_longer_position,
+          a_damaged_line_proves_nothing, a_listing_that_is_cut_off_is_no_gap,
+          an_impossible_segment_size_proves_nothing)

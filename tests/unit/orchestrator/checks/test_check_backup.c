@@ -41,21 +41,23 @@ static json_t *complete(const char *name, int value)
 START_TEST(a_young_backup)
 {
     listed(30, 3);
-    expect_verdict(run, "backup", complete(NULL, 0), VERDICT_PASS, "newest of 2 base backups");
+    expect_verdict(run, "backup", complete(NULL, 0), VERDICT_PASS,
+                   "2 base backups, the newest 3h old");
 }
 END_TEST
 
 START_TEST(a_backup_that_is_too_old)
 {
     listed(60, 25);
-    expect_verdict(run, "backup", complete(NULL, 0), VERDICT_FAIL, "old, bound");
+    expect_verdict(run, "backup", complete(NULL, 0), VERDICT_FAIL, "old, limit");
 }
 END_TEST
 
 START_TEST(fewer_than_are_kept)
 {
     listed(30, 3);
-    expect_verdict(run, "backup", complete("keep", 3), VERDICT_FAIL, "3 are to be kept");
+    expect_verdict(run, "backup", complete("keep", 3), VERDICT_FAIL,
+                   "only 2 base backups, 3 required");
 }
 END_TEST
 
@@ -63,7 +65,7 @@ START_TEST(none_at_all)
 {
     run_event_in_time(run, 50, "backups",
                       json_pack("{s:s, s:i, s:[]}", "node", "c1", "now_s", NOW_S, "backups"));
-    expect_verdict(run, "backup", complete(NULL, 0), VERDICT_FAIL, "there was no base backup");
+    expect_verdict(run, "backup", complete(NULL, 0), VERDICT_FAIL, "no base backup existed");
 }
 END_TEST
 

@@ -5,6 +5,7 @@
 
 #include "lib/data/json.h"
 #include "tests/support/runs/run_judge.h"
+#include "tests/support/runs/run_more.h"
 #include "tests/support/suite.h"
 
 #define MIB INT64_C(1048576)
@@ -75,7 +76,7 @@ static json_t *bounds(int64_t excess_mib, double connection_mib)
 START_TEST(given_back)
 {
     ramp(4);
-    expect(bounds(5, 0), VERDICT_PASS, "at most 4.0 MiB more than in the baseline ± 0.0 (n1)");
+    expect(bounds(5, 0), VERDICT_PASS, "largest growth since the baseline 4.0 ± 0.0 MiB (n1)");
 }
 END_TEST
 
@@ -83,7 +84,7 @@ START_TEST(not_given_back)
 {
     ramp(6);
     expect(bounds(5, 0), VERDICT_FAIL,
-           "n1 holds 6.0 MiB more than in the baseline ± 0.0, with 20 connections and 20 then");
+           "n1 uses 6.0 ± 0.0 MiB more than in the baseline (20 connections, 20 in the baseline)");
 }
 END_TEST
 
@@ -97,21 +98,21 @@ START_TEST(swapped_out_is_not_given_back)
                                     .held_mib = 60,
                                     .swapped_mib = 50,
                                     .connections = 20});
-    expect(bounds(5, 0), VERDICT_FAIL, "20.0 MiB more");
+    expect(bounds(5, 0), VERDICT_FAIL, "20.0 ± 0.0 MiB more");
 }
 END_TEST
 
 START_TEST(a_connection_costs_what_it_may)
 {
     ramp(0);
-    expect(bounds(5, 2.6), VERDICT_PASS, "a connection costs 2.50 MiB ± 0.00 (n1, 20 to 120)");
+    expect(bounds(5, 2.6), VERDICT_PASS, "a connection uses 2.50 ± 0.00 MiB (n1, 20 to 120 ");
 }
 END_TEST
 
 START_TEST(a_connection_costs_too_much)
 {
     ramp(0);
-    expect(bounds(5, 2.4), VERDICT_FAIL, "a connection costs 2.50 MiB on n1");
+    expect(bounds(5, 2.4), VERDICT_FAIL, "a connection uses 2.50 ± 0.00 MiB on n1");
 }
 END_TEST
 
@@ -122,7 +123,7 @@ START_TEST(a_moment_is_no_peak)
     hold(5000, 5500, 900, 160);
     hold(5500, 7000, 290, 120);
     hold(7000, END_MS, 40, 20);
-    expect(bounds(5, 2.6), VERDICT_PASS, "2.50 MiB ± 0.00 (n1, 20 to 120)");
+    expect(bounds(5, 2.6), VERDICT_PASS, "2.50 ± 0.00 MiB (n1, 20 to 120 ");
 }
 END_TEST
 
@@ -133,7 +134,7 @@ START_TEST(who_just_connected_holds_little)
     hold(5000, 5900, 60, 120);
     hold(5900, 7000, 290, 120);
     hold(7000, END_MS, 40, 20);
-    expect(bounds(5, 2.6), VERDICT_PASS, "2.50 MiB ± 0.00 (n1, 20 to 120)");
+    expect(bounds(5, 2.6), VERDICT_PASS, "2.50 ± 0.00 MiB (n1, 20 to 120 ");
 }
 END_TEST
 
@@ -147,7 +148,7 @@ START_TEST(who_comes_and_goes_costs_nothing)
         hold(ms + 200, ms + 300, 290, 123);
     }
     hold(7100, END_MS, 40, 20);
-    expect(bounds(5, 2.6), VERDICT_PASS, "a connection costs 2.4");
+    expect(bounds(5, 2.6), VERDICT_PASS, "a connection uses 2.4");
 }
 END_TEST
 
@@ -155,7 +156,7 @@ START_TEST(too_few_connections_prove_nothing)
 {
     hold(0, 5000, 40, 20);
     hold(5000, END_MS, 60, 29);
-    expect(bounds(50, 2.4), VERDICT_INCONCLUSIVE, "never 10 connections more");
+    expect(bounds(50, 2.4), VERDICT_INCONCLUSIVE, "at least 10 more connections");
 }
 END_TEST
 
@@ -166,7 +167,7 @@ START_TEST(noise_proves_nothing)
         hold(ms, ms + 100, 40, 20);
         hold(ms + 100, ms + 200, ms < 5000 ? 70 : 90, 20);
     }
-    expect(bounds(10, 0), VERDICT_INCONCLUSIVE, "n1 holds");
+    expect(bounds(10, 0), VERDICT_INCONCLUSIVE, "n1 uses");
 }
 END_TEST
 
@@ -178,7 +179,7 @@ START_TEST(growth_within_the_noise)
         hold(ms + 100, ms + 200, 70, 20);
     }
     hold(5000, END_MS, 60, 20);
-    expect(bounds(10, 0), VERDICT_INCONCLUSIVE, "n1 holds 20.0 MiB more");
+    expect(bounds(10, 0), VERDICT_INCONCLUSIVE, "n1 uses 20.0 ± 30.0 MiB more");
 }
 END_TEST
 
@@ -196,7 +197,7 @@ START_TEST(another_role_is_not_judged)
     struct judged judged = run_judge(run, "memory", NULL);
     ck_assert_int_eq(judged.result.verdict, VERDICT_PASS);
     ck_assert_str_eq(json_string_value(json_array_get(judged.result.unjudged, 0)),
-                     "growth on n1, which was a primary before and is a standby now");
+                     "memory growth on n1, which changed from primary to standby");
     judged_free(&judged);
     run_free(run);
 }
@@ -204,7 +205,7 @@ END_TEST
 
 START_TEST(a_server_that_was_not_sampled)
 {
-    expect(NULL, VERDICT_INCONCLUSIVE, "n1: it was not sampled");
+    expect(NULL, VERDICT_INCONCLUSIVE, "n1: no samples were recorded");
 }
 END_TEST
 
@@ -212,7 +213,7 @@ START_TEST(a_server_that_is_down_at_the_end)
 {
     hold(0, 5000, 40, 20);
     run_hold(run, (struct run_held){.node = "n1", .from_ms = 5000, .to_ms = END_MS, .down = true});
-    expect(NULL, VERDICT_INCONCLUSIVE, "n1: no sample of its server's control group at the end");
+    expect(NULL, VERDICT_INCONCLUSIVE, "n1: no samples of PostgreSQL's cgroup at the end");
 }
 END_TEST
 
@@ -220,7 +221,7 @@ END_TEST
 START_TEST(a_leak_beside_a_missing_server)
 {
     n2_mib = 900;
-    expect(NULL, VERDICT_FAIL, "n2 holds 880.0 MiB more");
+    expect(NULL, VERDICT_FAIL, "n2 uses 880.0 ± 0.0 MiB more");
 }
 END_TEST
 
@@ -235,7 +236,27 @@ END_TEST
 /* A scenario that does not ask for it is not held up. */
 START_TEST(nobody_asked)
 {
-    expect_verdict(run, "memory", NULL, VERDICT_SKIPPED, "n1: it was not sampled");
+    expect_verdict(run, "memory", NULL, VERDICT_SKIPPED, "n1: no samples were recorded");
+}
+END_TEST
+
+/* The kernel does not say how much of the node's 50 MiB in swap belongs to PostgreSQL. */
+START_TEST(swap_that_is_not_counted_is_not_zero)
+{
+    hold(0, 5000, 40, 20);
+    run_sample(run, "n1", "kernel", END_MS - 100,
+               "\"mem\":{\"swap_total\":51200,\"swap_free\":0},\"cgroup\":{\"anon\":41943040},"
+               "\"pg\":{\"postmaster\":[1]}");
+    expect(bounds(5, 0), VERDICT_INCONCLUSIVE, "n1 uses 0.0 ± 50.0 MiB more");
+}
+END_TEST
+
+/* Also when the scenario does not name the check. */
+START_TEST(a_damaged_sample)
+{
+    ramp(0);
+    run_sample(run, "n1", "kernel", END_MS, "\"cgroup\":{\"anon\":1.5}");
+    expect_verdict(run, "memory", NULL, VERDICT_INCONCLUSIVE, "samples/n1-kernel.ndjson line 102");
 }
 END_TEST
 
@@ -245,4 +266,4 @@ TEST_MAIN("check memory, held", 30, setup, NULL, given_back, not_given_back,
           who_comes_and_goes_costs_nothing, too_few_connections_prove_nothing, noise_proves_nothing,
           growth_within_the_noise, another_role_is_not_judged, a_server_that_was_not_sampled,
           a_server_that_is_down_at_the_end, a_leak_beside_a_missing_server, without_a_baseline,
-          nobody_asked)
+          nobody_asked, swap_that_is_not_counted_is_not_zero, a_damaged_sample)

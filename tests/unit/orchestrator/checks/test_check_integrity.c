@@ -18,7 +18,7 @@ static struct run_builder *standard(void)
 
 START_TEST(sound)
 {
-    expect(standard(), VERDICT_PASS, "4 examinations");
+    expect(standard(), VERDICT_PASS, "by 4 checks");
 }
 END_TEST
 
@@ -29,7 +29,7 @@ START_TEST(a_bad_block)
 
     json_object_set_new(event, "ok", json_false());
     json_object_set_new(event, "problems", json_pack("[s]", "block 7 of base/5/16384"));
-    expect(run, VERDICT_FAIL, "checksums on n3: 1 problems, first: block 7");
+    expect(run, VERDICT_FAIL, "checksums on n3 found 1 problem: block 7");
 }
 END_TEST
 
@@ -85,8 +85,8 @@ START_TEST(one_method_is_waived)
 {
     struct run_builder *run = standard();
 
-    json_object_set_new(run_find_where(run, "integrity", "method", "amcheck"), "event",
-                        json_string("note"));
+    json_object_set_new(run_find_where(run, "integrity", "method", "amcheck"), "method",
+                        json_string("verify"));
     expect_verdict(run, "integrity", json_pack("{s:b}", "amcheck", 0), VERDICT_PASS, NULL);
 }
 END_TEST
@@ -113,7 +113,7 @@ START_TEST(what_observe_leaves_out_is_told)
     struct run_builder *run = standard();
 
     skip_checksums(run, "n3");
-    expect(run, VERDICT_PASS, "3 examinations");
+    expect(run, VERDICT_PASS, "by 3 checks");
 }
 END_TEST
 
@@ -124,7 +124,7 @@ START_TEST(nothing_but_what_was_left_out)
     skip_checksums(run, "n1");
     skip_checksums(run, "n3");
     expect_verdict(run, "integrity", json_pack("{s:b, s:b}", "amcheck", 0, "verify", 0),
-                   VERDICT_PASS, "2 examinations");
+                   VERDICT_PASS, "by 2 checks");
     run = standard();
     skip_checksums(run, "n1");
     skip_checksums(run, "n3");
@@ -143,7 +143,7 @@ START_TEST(not_ok_without_a_problem)
     struct run_builder *run = run_standard(&(struct run_plan){0});
 
     json_object_set_new(run_find(run, "integrity"), "ok", json_false());
-    expect_verdict(run, "integrity", NULL, VERDICT_FAIL, "0 problems");
+    expect_verdict(run, "integrity", NULL, VERDICT_FAIL, "failed without naming a problem");
 }
 END_TEST
 

@@ -79,7 +79,7 @@ START_TEST(too_late)
     json_object_set_new(run_find(run, "recovered"), "t",
                         json_integer(run_node_ns("c1", 8800) - INT64_C(1000000000000)));
     expect_verdict(run, "recovery", json_pack("{s:i}", "max", 1500), VERDICT_FAIL,
-                   "the memory of n2 after 2.000 s, too late");
+                   "memory of n2 in 2.000 s, over the limit");
 }
 END_TEST
 
@@ -89,7 +89,7 @@ START_TEST(members_are_too_late)
     const struct run_memory memory = {
         .node = "n2", .until_ms = 20000, .swap_in_mib = 10, .end_ms = 10500};
 
-    expect(&memory, 3000, VERDICT_FAIL, "every member was back 3.200 s after recovery began, too");
+    expect(&memory, 3000, VERDICT_FAIL, "all members recovered in 3.200 s, over the limit");
 }
 END_TEST
 
@@ -99,7 +99,7 @@ START_TEST(still_swaps)
     const struct run_memory memory = {.node = "n2", .until_ms = 20000, .swap_in_mib = 10};
 
     expect(&memory, 4100, VERDICT_FAIL, "n2 was still short of memory 4.2 s after recovery began");
-    expect(&memory, 4300, VERDICT_INCONCLUSIVE, "swap-in 10.0 MiB/s (before the faults 0.0)");
+    expect(&memory, 4300, VERDICT_INCONCLUSIVE, "swap-in 10.0 MiB/s (0.0 before the faults)");
 }
 END_TEST
 
@@ -107,7 +107,7 @@ START_TEST(still_waits)
 {
     const struct run_memory memory = {.node = "n3", .until_ms = 20000, .stalled_percent = 12};
 
-    expect(&memory, 4300, VERDICT_INCONCLUSIVE, "waiting for memory 12 % of the time (0 %)");
+    expect(&memory, 4300, VERDICT_INCONCLUSIVE, "memory pressure 12 % (0 % before the faults)");
 }
 END_TEST
 
@@ -136,11 +136,11 @@ START_TEST(no_samples_meanwhile)
                                 .gap_until_ms = 26000,
                                 .end_ms = 30000};
 
-    expect(&memory, 4000, VERDICT_INCONCLUSIVE, "there are no samples of the 18.2 s before");
+    expect(&memory, 4000, VERDICT_INCONCLUSIVE, "the preceding 18.2 s have no samples");
     expect(&memory, 20000, VERDICT_PASS, NULL);
     memory.gap_from_ms = 14000; /* seen short of memory until then */
     memory.until_ms = 20000;
-    expect(&memory, 4000, VERDICT_FAIL, "too late");
+    expect(&memory, 4000, VERDICT_FAIL, "over the limit");
 }
 END_TEST
 
@@ -152,7 +152,7 @@ START_TEST(swapped_before)
     expect(&memory, 60000, VERDICT_PASS, NULL);
     memory.until_ms = 20000;
     memory.swap_in_mib = 2;
-    expect(&memory, 60000, VERDICT_INCONCLUSIVE, "swap-in 22.0 MiB/s (before the faults 20.0)");
+    expect(&memory, 60000, VERDICT_INCONCLUSIVE, "swap-in 22.0 MiB/s (20.0 before the faults)");
 }
 END_TEST
 
@@ -168,7 +168,7 @@ END_TEST
 START_TEST(left_in_swap)
 {
     expect(&(struct run_memory){.node = "n2", .left_mib = 30}, 60000, VERDICT_PASS,
-           "30.0 MiB of n2 are left in swap");
+           "n2 still has 30.0 MiB in swap");
 }
 END_TEST
 
@@ -207,7 +207,7 @@ END_TEST
 START_TEST(without_samples)
 {
     expect_value(with(&(struct run_memory){.node = "n2"}), 3200,
-                 "the memory of n3: there are no samples of it");
+                 "memory of n3: no samples were recorded");
 }
 END_TEST
 
@@ -215,9 +215,19 @@ START_TEST(samples_that_end_early)
 {
     struct run_memory memory = {.node = "n2", .end_ms = 7000};
 
-    expect_value(with(&memory), 3200, "n2: there are no samples of it from the recovery");
+    expect_value(with(&memory), 3200, "n2: no samples were taken during the recovery");
     memory.end_ms = 9700;
-    expect_value(with(&memory), 3200, "n2: its samples do not show 2 s of the recovery");
+    expect_value(with(&memory), 3200, "n2: the samples cover less than 2 s of the recovery");
+}
+END_TEST
+
+START_TEST(a_damaged_sample)
+{
+    struct run_builder *run = with(&(struct run_memory){.node = "n2"});
+
+    run_sample(run, "n2", "kernel", 12100, "\"vm\":{\"pswpin\":\"many\"}");
+    expect_verdict(run, "recovery", NULL, VERDICT_INCONCLUSIVE,
+                   "samples/n2-kernel.ndjson line 123: \"vm.pswpin\" is not an integer");
 }
 END_TEST
 
@@ -225,4 +235,4 @@ TEST_MAIN("check memory", 60, NULL, NULL, calm_again_before_recovery, members_ta
           memory_takes_longer, too_late, members_are_too_late, still_swaps, still_waits,
           a_little_is_noise, no_samples_meanwhile, swapped_before, touched_later, left_in_swap,
           others_on_the_node_swap, a_kernel_that_counts_for_nodes_only, a_group_that_is_made_anew,
-          without_samples, samples_that_end_early)
+          without_samples, samples_that_end_early, a_damaged_sample)

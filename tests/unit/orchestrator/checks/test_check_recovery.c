@@ -25,7 +25,7 @@ END_TEST
 
 START_TEST(too_late)
 {
-    expect(standard(), 3199, VERDICT_FAIL, "too late");
+    expect(standard(), 3199, VERDICT_FAIL, "over the limit");
 }
 END_TEST
 
@@ -33,9 +33,9 @@ START_TEST(a_member_does_not_come_back)
 {
     struct run_builder *run = standard();
 
-    run_event(
-        run, 11850, "recovery.timeout",
-        json_pack("{s:[s, {s:s, s:s}]}", "missing", "n1", "node", "n3", "text", "does not stream"));
+    run_event(run, 11850, "recovery.timeout",
+              json_pack("{s:[{s:s}, {s:s, s:s}]}", "missing", "node", "n1", "node", "n3", "text",
+                        "does not stream"));
     expect(run, 60000, VERDICT_FAIL, "n1, n3 (does not stream)");
 }
 END_TEST
@@ -45,9 +45,9 @@ START_TEST(whose_work_it_was)
     struct run_builder *run = standard();
 
     run_event(run, 11850, "recovery.timeout",
-              json_pack("{s:[s], s:s}", "missing", "n1", "whose", "what manages this cluster"));
-    expect(run, 60000, VERDICT_FAIL,
-           "n1; to repair that was the work of what manages this cluster");
+              json_pack("{s:[{s:s}], s:s}", "missing", "node", "n1", "whose",
+                        "what manages this cluster"));
+    expect(run, 60000, VERDICT_FAIL, "n1; responsible for the repair: what manages this cluster");
 }
 END_TEST
 
@@ -56,7 +56,7 @@ START_TEST(not_recorded)
     struct run_builder *run = standard();
 
     run_drop(run, "recovered");
-    expect(run, 60000, VERDICT_INCONCLUSIVE, "neither");
+    expect(run, 60000, VERDICT_INCONCLUSIVE, "was not recorded");
 }
 END_TEST
 
@@ -64,8 +64,8 @@ START_TEST(time_not_recorded)
 {
     struct run_builder *run = standard();
 
-    json_object_del(run_find(run, "recovered"), "ms");
-    expect(run, 60000, VERDICT_INCONCLUSIVE, "was not recorded");
+    json_object_set_new(run_find(run, "recovered"), "ms", json_integer(-1));
+    expect(run, 60000, VERDICT_INCONCLUSIVE, "is negative");
 }
 END_TEST
 

@@ -18,7 +18,7 @@ static struct run_builder *standard(void)
 
 START_TEST(healthy)
 {
-    expect(standard(), VERDICT_PASS, "1 probes");
+    expect(standard(), VERDICT_PASS, "1 probe healthy");
 }
 END_TEST
 
@@ -44,8 +44,8 @@ START_TEST(not_asked_afterwards)
 {
     struct run_builder *run = standard();
 
-    json_object_set_new(run_find_where(run, "steady-state", "when", "after"), "event",
-                        json_string("note"));
+    json_object_set_new(run_find_where(run, "steady-state", "when", "after"), "when",
+                        json_string("before"));
     expect(run, VERDICT_INCONCLUSIVE, "0 after");
 }
 END_TEST
@@ -70,5 +70,16 @@ START_TEST(declared_and_not_asked)
 }
 END_TEST
 
+START_TEST(one_of_two_was_not_asked)
+{
+    struct run_builder *run = standard();
+
+    json_object_set_new(run_scenario(run), "steady-state",
+                        json_pack("[{s:s}, {s:s}]", "probe", "writes.available", "probe", "x"));
+    expect(run, VERDICT_INCONCLUSIVE, "probe results are missing");
+}
+END_TEST
+
 TEST_MAIN("check steady-state", 30, NULL, NULL, healthy, out_of_bounds_afterwards,
-          out_of_bounds_before, not_asked_afterwards, nothing_declared, declared_and_not_asked)
+          out_of_bounds_before, not_asked_afterwards, nothing_declared, declared_and_not_asked,
+          one_of_two_was_not_asked)

@@ -53,22 +53,22 @@ START_TEST(reads_that_ended_are_fine)
 {
     views((struct run_views){.reads_per_second = 500, .reads_until_ms = 7000});
     expect("slru", excess(10), VERDICT_PASS,
-           "0 buffers of multixacts and subtransactions read/s "
-           "at the end, 0 in the baseline, at most 500");
+           "0 MultiXact and subtransaction blocks read per second at the end, limit 10 (baseline "
+           "0, peak 500)");
 }
 END_TEST
 
 START_TEST(reads_that_go_on_are_not)
 {
     views((struct run_views){.reads_per_second = 500, .reads_until_ms = END_MS});
-    expect("slru", excess(499), VERDICT_FAIL, "500 buffers");
+    expect("slru", excess(499), VERDICT_FAIL, "500 MultiXact");
 }
 END_TEST
 
 START_TEST(as_many_as_allowed_are_fine)
 {
     views((struct run_views){.reads_per_second = 500, .reads_until_ms = END_MS});
-    expect("slru", excess(500), VERDICT_PASS, "500 buffers");
+    expect("slru", excess(500), VERDICT_PASS, "500 MultiXact");
 }
 END_TEST
 
@@ -83,8 +83,7 @@ END_TEST
 START_TEST(a_horizon_that_moves_is_fine)
 {
     views((struct run_views){0});
-    expect("vacuum", json_object(), VERDICT_PASS,
-           "the oldest transaction on n1 is 5 behind, and 300 began since");
+    expect("vacuum", json_object(), VERDICT_PASS, "on n1: xmin age 5, 300 transactions since");
 }
 END_TEST
 
@@ -92,29 +91,31 @@ END_TEST
 START_TEST(who_began_later_is_fine)
 {
     views((struct run_views){.holder = "report, pid 12", .held_from_ms = 7000});
-    expect("vacuum", json_object(), VERDICT_PASS, "is 300 behind");
+    expect("vacuum", json_object(), VERDICT_PASS, "xmin age 300,");
 }
 END_TEST
 
 START_TEST(who_was_there_before_is_named)
 {
     views((struct run_views){.holder = "report, pid 12", .held_from_ms = 2000});
-    expect("vacuum", json_object(), VERDICT_FAIL,
-           "session report, pid 12 on n1 holds vacuum back for 8.0 s: 800 transactions, and 500");
+    expect(
+        "vacuum", json_object(), VERDICT_FAIL,
+        "session report, pid 12 on n1 has held back vacuum for 8.0 s: xmin age 800, including 500");
 }
 END_TEST
 
 START_TEST(a_slot_has_its_time)
 {
     views((struct run_views){.slot = true});
-    expect("vacuum", json_object(), VERDICT_INCONCLUSIVE, "slot orders on n1 holds vacuum back");
+    expect("vacuum", json_object(), VERDICT_INCONCLUSIVE, "slot orders on n1 holds back vacuum");
 }
 END_TEST
 
 START_TEST(a_slot_hides_nobody)
 {
     views((struct run_views){.slot = true, .holder = "report, pid 12", .held_from_ms = 2000});
-    expect("vacuum", json_object(), VERDICT_FAIL, "session report, pid 12 on n1 holds vacuum back");
+    expect("vacuum", json_object(), VERDICT_FAIL,
+           "session report, pid 12 on n1 has held back vacuum");
 }
 END_TEST
 
@@ -134,7 +135,7 @@ END_TEST
 
 START_TEST(without_samples_the_horizon_is_not_known)
 {
-    expect("vacuum", json_object(), VERDICT_INCONCLUSIVE, "no sample of a primary");
+    expect("vacuum", json_object(), VERDICT_INCONCLUSIVE, "no samples of a primary after");
 }
 END_TEST
 
@@ -151,7 +152,7 @@ START_TEST(volumes_with_room_are_fine)
     run_volume(run, "n2", 25);
     run_volume(run, "n3", 40);
     expect("space", margin(25), VERDICT_PASS,
-           "25 % of each volume was free at least (data of n2), bound 25 %");
+           "at least 25 % free on every volume (lowest: data of n2), minimum 25 %");
 }
 END_TEST
 
@@ -161,8 +162,8 @@ START_TEST(a_volume_that_fills_is_told_with_its_alarm)
     run_volume(run, "n1", 30);
     run_volume(run, "n2", 10);
     expect("space", margin(25), VERDICT_FAIL,
-           "only 10.0 % of data on n2 were free, bound 25 %; an alarm there would have come 1.0 s "
-           "before");
+           "only 10.0 % free on volume data of n2, minimum 25 %; an alert at the minimum would "
+           "have given 1.0 s");
 }
 END_TEST
 
@@ -170,7 +171,7 @@ START_TEST(a_margin_may_be_a_size)
 {
     run_volume(run, "n1", 50);
     expect("space", json_pack("{s:f, s:i}", "margin", 20.0, "room", 2 << 20), VERDICT_FAIL,
-           "only 1.0 MiB of system on n1 were free, bound 2 MiB");
+           "only 1.0 MiB free on volume system of n1, minimum 2 MiB");
 }
 END_TEST
 
@@ -178,13 +179,62 @@ START_TEST(room_on_the_standbys_says_nothing_of_the_primary)
 {
     run_volume(run, "n2", 30);
     run_volume(run, "n3", 30);
-    expect("space", margin(25), VERDICT_INCONCLUSIVE, "nobody looked at the volumes of n1");
+    expect("space", margin(25), VERDICT_INCONCLUSIVE, "no samples of the volumes of n1");
 }
 END_TEST
 
 START_TEST(volumes_that_nobody_looked_at_prove_nothing)
 {
-    expect("space", margin(25), VERDICT_INCONCLUSIVE, "nobody looked at any");
+    expect("space", margin(25), VERDICT_INCONCLUSIVE, "no samples of the volumes of n1");
+}
+END_TEST
+
+START_TEST(a_damaged_view_proves_nothing_of_slru)
+{
+    views((struct run_views){0});
+    run_sample(run, "n1", "postgres", END_MS, "\"views\":{\"server\":{\"recovery\":0}}");
+    expect("slru", excess(10), VERDICT_INCONCLUSIVE,
+           "samples/n1-postgres.ndjson line 13: \"views.server.recovery\" is not a boolean");
+}
+END_TEST
+
+START_TEST(a_damaged_view_proves_nothing_of_vacuum)
+{
+    views((struct run_views){0});
+    run_sample(run, "n3", "postgres", END_MS, "\"views\":{}");
+    expect("vacuum", json_object(), VERDICT_INCONCLUSIVE, "samples/n3-postgres.ndjson line 1");
+}
+END_TEST
+
+/* What held back vacuum at 10 s may be gone by the end of the load, or have come since. */
+START_TEST(samples_that_end_early_prove_nothing_of_vacuum)
+{
+    views((struct run_views){0});
+    run_drop(run, "load.end");
+    run_event_in_time(run, END_MS + 6000, "load.end", json_object());
+    expect("vacuum", json_object(), VERDICT_INCONCLUSIVE, "at the end of the load");
+}
+END_TEST
+
+static void volumes_end_with(const char *members)
+{
+    run_volume(run, "n1", 30);
+    run_volume(run, "n2", 30);
+    run_volume(run, "n3", 30);
+    run_sample(run, "n3", "volumes", END_MS, members);
+}
+
+START_TEST(a_damaged_volume_is_not_full)
+{
+    volumes_end_with("\"volumes\":{\"data\":[100000,null]}");
+    expect("space", margin(25), VERDICT_INCONCLUSIVE, "samples/n3-volumes.ndjson line 13");
+}
+END_TEST
+
+START_TEST(a_volume_without_a_size_is_not_full)
+{
+    volumes_end_with("\"volumes\":{\"data\":[0,0]}");
+    expect("space", json_pack("{s:i}", "room", 1000), VERDICT_PASS, NULL);
 }
 END_TEST
 
@@ -195,4 +245,7 @@ TEST_MAIN("checks by views", 20, setup, NULL, reads_that_ended_are_fine, reads_t
           room_on_the_standbys_says_nothing_of_the_primary, autovacuum_has_to_be_on,
           an_idle_server_shows_nothing, without_samples_the_horizon_is_not_known,
           volumes_with_room_are_fine, a_margin_may_be_a_size,
-          a_volume_that_fills_is_told_with_its_alarm, volumes_that_nobody_looked_at_prove_nothing)
+          a_volume_that_fills_is_told_with_its_alarm, volumes_that_nobody_looked_at_prove_nothing,
+          a_damaged_view_proves_nothing_of_slru, a_damaged_view_proves_nothing_of_vacuum,
+          samples_that_end_early_prove_nothing_of_vacuum, a_damaged_volume_is_not_full,
+          a_volume_without_a_size_is_not_full)

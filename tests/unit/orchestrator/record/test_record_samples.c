@@ -1,25 +1,37 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
-/* Gaps of samples as a check sees them: marked, given away by the instants, before and after. */
+/* The index of a file of samples, cursors over it, and what the reports show of it. */
 #include <check.h>
+#include <math.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/owned.h"
-#include "lib/data/json.h"
-#include "orchestrator/record/record_samples.h"
+#include "orchestrator/analysis/samples/node_series.h"
+#include "orchestrator/analysis/samples/samples.h"
+#include "orchestrator/analysis/samples/sync_set.h"
 #include "tests/support/runs/run_builder.h"
 #include "tests/support/suite.h"
 
 static struct arena *arena;
 static struct run_builder *run;
 static struct record *record;
-static struct record_samples *samples;
+static struct analysis *analysis;
+static struct record_stream *stream; /* the kernel samples of n2 */
 static char path[128];
 static FILE *file;
+
+/* Closes the previous file. */
+static void open_file(const char *node, const char *name)
+{
+    if (file != NULL)
+        fclose(file);
+    snprintf(path, sizeof path, "%s/samples/%s-%s.ndjson", run->folder, node, name);
+    file = fopen(path, "we");
+    ck_assert_ptr_nonnull(file);
+}
 
 static void setup(void)
 {
@@ -32,20 +44,11 @@ static void setup(void)
     ck_assert_msg(record_load(arena, run->folder, &record, &err) == STATUS_OK, "%s", err.message);
     snprintf(folder, sizeof folder, "%s/samples", run->folder);
     ck_assert_int_eq(mkdir(folder, 0755), 0);
-    snprintf(path, sizeof path, "%s/n2-kernel.ndjson", folder);
-    file = fopen(path, "we");
-    ck_assert_ptr_nonnull(file);
+    open_file("n2", "kernel");
 }
 
 static void teardown(void)
 {
-    char folder[96];
-
-    if (file != NULL)
-        fclose(file);
-    unlink(path);
-    snprintf(folder, sizeof folder, "%s/samples", run->folder);
-    rmdir(folder);
     record_close(record);
     arena_free(arena);
     run_free(run);
@@ -69,7 +72,7 @@ static void put_start(int64_t ms)
 static void put_samples(int64_t from_ms, int64_t to_ms)
 {
     for (int64_t ms = from_ms; ms <= to_ms; ms += 100)
-        fprintf(file, "{\"t\":%lld,\"mem\":{\"free\":1}}\n", at(ms));
+        fprintf(file, "{\"t\":%lld,\"mem\":{\"available\":%lld}}\n", at(ms), (long long) ms);
 }
 
 static void put_gap(int64_t from_ms, int64_t to_ms, const char *why)
@@ -78,47 +81,40 @@ static void put_gap(int64_t from_ms, int64_t to_ms, const char *why)
             at(from_ms), at(to_ms), why);
 }
 
-static void put_end(int64_t ms)
+static void put_line(int64_t ms, const char *members)
 {
-    fprintf(file, "{\"t\":%lld,\"end\":1}\n", at(ms));
+    fprintf(file, "{\"t\":%lld,%s}\n", at(ms), members);
+}
+
+static void begin_views(void)
+{
+    open_file("n2", "postgres");
+    put_line(0, "\"samples\":1,\"stream\":\"postgres\",\"node\":\"n2\",\"period_ms\":1000");
 }
 
 static void load(void)
 {
     fclose(file);
     file = NULL;
-    samples = record_samples_load(arena, record);
+    analysis = analysis_new(record, arena);
+    stream = samples_stream(analysis, "n2", "kernel");
 }
 
-static void expect_blind(int64_t from_ms, int64_t to_ms, int64_t blind_ms, const char *why)
+static struct sample_cursor everything(void)
 {
-    struct record_blind blind;
-    struct error err = {0};
-
-    ck_assert_msg(record_samples_gap(record, samples, "n2", "kernel", run_client_ns(from_ms),
-                                     run_client_ns(to_ms), &blind, &err) == STATUS_OK,
-                  "%s", err.message);
-    ck_assert_int_eq(blind.ns / NS_PER_MS, blind_ms);
-    if (why == NULL)
-        ck_assert_ptr_null(blind.why);
-    else
-        ck_assert_str_eq(blind.why, why);
+    return samples_in(stream, (struct sample_range){.from_ns = INT64_MIN, .to_ns = INT64_MAX});
 }
 
-/* --- tests ------------------------------------------------------------------------------------ */
+/* --- the index -------------------------------------------------------------------------------- */
 
-/* An outage from 5.0 to 6.8 s: the sampler saw all of it, then a part, then nothing of it. */
 START_TEST(no_gap)
 {
     put_start(0);
     put_samples(0, 10000);
-    put_end(10050);
+    put_line(10050, "\"end\":1");
     load();
-    ck_assert_uint_eq(samples->count, 1);
-    ck_assert_uint_eq(samples->streams[0].count, 101);
-    ck_assert(samples->streams[0].ended);
-    expect_blind(5000, 6800, 0, NULL);
-    ck_assert_str_eq(record_samples_text(arena, record), "1 files, 0 gaps");
+    ck_assert_uint_eq(stream->count, 101);
+    ck_assert_str_eq(samples_summary(analysis), "1 file, 0 gaps");
 }
 END_TEST
 
@@ -128,37 +124,23 @@ START_TEST(a_marked_gap)
     put_samples(0, 6000);
     put_gap(6000, 6900, "late");
     put_samples(6900, 10000);
-    put_end(10050);
     load();
-    expect_blind(5000, 6800, 800, "late");
-    expect_blind(1000, 5000, 0, NULL);
-    ck_assert_uint_eq(samples->streams[0].gap_count, 1);
-    ck_assert_str_eq(record_samples_text(arena, record),
-                     "1 files, 1 gaps, the longest 0.900 s on n2 (kernel: late)");
+    ck_assert_str_eq(samples_summary(analysis),
+                     "1 file, 1 gap, the longest 0.900 s on n2 (kernel: late)");
 }
 END_TEST
 
-/* A sampler that forgot its mark, or a line that somebody took out. */
+/* A sampler that forgot its mark, or lines that were removed. */
 START_TEST(an_unmarked_gap)
 {
     put_start(0);
     put_samples(0, 4000);
     put_samples(4300, 4900); /* two periods late is no gap */
-    put_samples(7000, 10000);
+    put_samples(7000, 8000);
+    put_samples(9000, 10000);
     load();
-    expect_blind(0, 4900, 0, NULL);
-    expect_blind(5000, 6800, 1800, "unmarked");
-    ck_assert(!samples->streams[0].ended);
-}
-END_TEST
-
-START_TEST(before_the_first_and_after_the_last)
-{
-    put_start(5500);
-    put_samples(5500, 6000);
-    load();
-    expect_blind(5000, 6000, 500, "before the first sample");
-    expect_blind(5600, 6800, 800, "after the last sample");
+    ck_assert_str_eq(samples_summary(analysis),
+                     "1 file, 2 gaps, the longest 2.100 s on n2 (kernel: unmarked)");
 }
 END_TEST
 
@@ -171,9 +153,8 @@ START_TEST(a_restart)
     put_samples(6500, 10000);
     fputs("{\"t\":12", file); /* cut off */
     load();
-    ck_assert_ptr_null(samples->streams[0].problem);
-    ck_assert_uint_eq(samples->streams[0].gap_count, 1);
-    expect_blind(5000, 6800, 1500, "restart");
+    ck_assert_str_eq(samples_summary(analysis),
+                     "1 file, 1 gap, the longest 1.500 s on n2 (kernel: restart)");
 }
 END_TEST
 
@@ -186,103 +167,241 @@ START_TEST(what_sampling_cost)
             "{\"t\":%lld,\"end\":1,\"since\":%lld,\"cpu_us\":100000,\"server_cpu_us\":50000}\n",
             at(10000), at(0));
     load();
-    ck_assert_int_eq(samples->streams[0].cost_us, 150000);
-    ck_assert_str_eq(record_samples_text(arena, record),
-                     "1 files, 0 gaps; sampling took 1.5 % of a core on n2");
+    ck_assert_str_eq(samples_summary(analysis),
+                     "1 file, 0 gaps; sampling took 1.5 % of a core on n2");
 }
 END_TEST
 
-struct seen {
-    size_t count;
-    int64_t first_ns, last_ns;
-};
+/* --- cursors ---------------------------------------------------------------------------------- */
 
-static void see(void *argument, int64_t client_ns, const json_t *sample)
+/* The times of the samples, in ms. */
+static const char *selected(int64_t from_ms, int64_t to_ms, size_t most, int64_t step_ms)
 {
-    struct seen *seen = argument;
+    struct sample_cursor cursor =
+        samples_in(stream, (struct sample_range){run_client_ns(from_ms), run_client_ns(to_ms), most,
+                                                 step_ms * NS_PER_MS});
+    const char *text = "";
 
-    ck_assert_int_eq(json_number(json_object_get(sample, "mem"), "free", 0), 1);
-    if (seen->count++ == 0)
-        seen->first_ns = client_ns;
-    seen->last_ns = client_ns;
+    while (samples_next(&cursor)) {
+        int64_t ms = cursor.kernel->mem->available.value;
+        ck_assert_int_eq(cursor.ns, run_client_ns(ms));
+        text = arena_printf(arena, "%s%lld ", text, (long long) ms);
+    }
+    ck_assert_ptr_null(cursor.problem);
+    return text;
 }
 
-/* Marks are passed over, and so is a last line that was cut off. */
-START_TEST(one_by_one)
+START_TEST(ranges)
 {
-    struct seen seen = {0};
-    struct error err = {0};
-
     put_start(0);
     put_samples(0, 6000);
     put_gap(6000, 6900, "late");
     put_samples(6900, 10000);
-    put_end(10050);
-    fputs("{\"t\":12", file);
     load();
-    ck_assert_msg(record_samples_read(record, &samples->streams[0], see, &seen, &err) == STATUS_OK,
-                  "%s", err.message);
-    ck_assert_uint_eq(seen.count, samples->streams[0].count);
-    ck_assert_int_eq(seen.first_ns, run_client_ns(0));
-    ck_assert_int_eq(seen.last_ns, run_client_ns(10000));
+    ck_assert_str_eq(selected(5900, 7000, 0, 0), "5900 6000 6900 7000 ");
+    ck_assert_uint_eq(stream->kept, 4); /* nothing else was parsed */
+    ck_assert_str_eq(selected(5900, 7000, 4, 0), "5900 6000 6900 7000 ");
+    ck_assert_uint_eq(stream->kept, 4); /* and nothing twice */
+    ck_assert_str_eq(selected(100, 3000, 4, 0), "100 800 1600 2400 3000 ");
+    ck_assert_str_eq(selected(5000, 7999, 0, 1000), "5900 6900 7900 ");
+    ck_assert_str_eq(selected(6100, 6800, 0, 0), "");
 }
 END_TEST
 
-/* Nothing that cannot be read counts as seen. */
-static void expect_nothing(const char *text)
+START_TEST(more_samples_than_are_kept)
 {
-    struct record_blind blind;
-    struct error err = {0};
+    int64_t ms = 0;
 
-    fputs(text, file);
+    put_start(0);
+    put_samples(0, 2000000);
     load();
-    ck_assert_int_eq(record_samples_gap(record, samples, "n2", "kernel", run_client_ns(0),
-                                        run_client_ns(1000), &blind, &err),
-                     STATUS_NOT_FOUND);
+    for (struct sample_cursor cursor = everything(); samples_next(&cursor); ms += 100)
+        if (cursor.kernel->mem->available.value != ms)
+            break;
+    ck_assert_int_eq(ms, 2000100);
+    ck_assert_uint_lt(stream->kept, stream->count);
 }
+END_TEST
 
-START_TEST(rubbish_is_no_evidence)
+START_TEST(other_members_are_skipped_and_absent_ones_are_unknown)
 {
     put_start(0);
-    put_samples(0, 10000);
-    expect_nothing("rubbish\n");
-    ck_assert_ptr_nonnull(samples->streams[0].problem);
-    ck_assert_str_eq(record_samples_text(arena, record), "1 files, 0 gaps, 1 cannot be read");
+    put_line(0, "\"new\":[[1,\"a]\\\"}\"],{\"mem\":[]}], \"mem\" : {\"avail\":1, \"swap_free\": 7},"
+                "\"psi\":{\"cpu\":[1],\"io\":[5,4,3,2,1,0,1,2,3,4,5,6]},\"vm\":null");
+    load();
+    struct sample_cursor cursor = everything();
+    ck_assert(samples_next(&cursor));
+    ck_assert_int_eq(cursor.kernel->mem->swap_free.value, 7);
+    ck_assert_int_eq(cursor.kernel->psi->io->some_us, 5);
+    ck_assert(!cursor.kernel->mem->available.known && !sample_node_swap(cursor.kernel).known);
+    ck_assert(cursor.kernel->psi->memory == NULL && cursor.kernel->vm == NULL);
 }
 END_TEST
 
-START_TEST(another_version_is_no_evidence)
+static void expect_problem(const char *problem, bool damaged)
 {
-    expect_nothing("{\"t\":1,\"samples\":2,\"stream\":\"kernel\",\"node\":\"n2\"}\n{\"t\":2}\n");
+    load();
+    struct sample_cursor cursor = everything();
+    while (samples_next(&cursor))
+        continue;
+    ck_assert_pstr_eq(cursor.problem, problem);
+    ck_assert_int_eq(cursor.damaged, damaged);
+}
+
+START_TEST(a_damaged_line_is_named)
+{
+    static const char *const rows[][2] = {
+        {"rubbish", "not a sample"},
+        {"", "not a sample"},
+        {"{\"t\":5,\"mem\":{\"avai", "not a sample"},
+        {"{\"t\":\"5\",\"mem\":{}}", "invalid timestamp"},
+        {"{\"t\":5,\"mem\":{}", "invalid JSON"},
+        {"{\"t\":5,\"p\":\"a}", "invalid JSON"},
+        {"{\"t\":5,\"p\":1}{\"t\":6}", "invalid JSON"},
+        {"{\"t\":5,\"mem\":{\"available\":1x}}", "invalid JSON"},
+        {"{\"t\":5,\"mem\":{\"available\":\"1\"}}", "\"mem.available\" is not an integer"},
+        {"{\"t\":5,\"mem\":[1]}", "\"mem\" is not an object"},
+        {"{\"t\":5,\"psi\":{\"io\":[]}}", "\"psi.io.0\" is missing"},
+        {"{\"t\":5,\"gap\":{\"from\":1,\"why\":\"late\"}}", "\"gap.to\" is missing"},
+        {"{\"t\":5,\"samples\":2}", "unsupported version 2"},
+        {"{\"t\":5,\"samples\":1,\"stream\":\"kernel\",\"node\":\"n3\",\"period_ms\":1}",
+         "the header does not match the file name"}};
+
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        open_file("n2", "kernel");
+        put_start(0);
+        put_samples(0, 0);
+        fprintf(file, "%s\n", rows[i][0]);
+        put_samples(100, 200);
+        expect_problem(arena_printf(arena, "samples/n2-kernel.ndjson line 3: %s", rows[i][1]),
+                       true);
+    }
 }
 END_TEST
 
 START_TEST(samples_without_a_head_are_no_evidence)
 {
     put_samples(0, 1000);
-    expect_nothing("");
+    expect_problem("samples/n2-kernel.ndjson line 1: the file has no header", true);
+    ck_assert_str_eq(samples_summary(analysis), "1 file (1 unreadable), 0 gaps");
 }
 END_TEST
 
 START_TEST(an_empty_file_is_no_evidence)
 {
-    expect_nothing("");
-    ck_assert_str_eq(samples->streams[0].node, "n2");
-    ck_assert_str_eq(samples->streams[0].name, "kernel");
+    expect_problem("samples/n2-kernel.ndjson is empty", false);
 }
 END_TEST
 
-START_TEST(no_folder_is_no_evidence)
+START_TEST(no_file_is_no_evidence)
 {
     unlink(path);
-    expect_nothing("");
-    ck_assert_uint_eq(samples->count, 0);
-    ck_assert_ptr_null(record_samples_text(arena, record));
+    expect_problem("no samples were recorded", false);
+    ck_assert_ptr_null(samples_summary(analysis));
 }
 END_TEST
 
-TEST_MAIN("samples of a run", 20, setup, teardown, no_gap, a_marked_gap, an_unmarked_gap,
-          before_the_first_and_after_the_last, a_restart, what_sampling_cost, one_by_one,
-          rubbish_is_no_evidence, another_version_is_no_evidence,
+#define NO_STANDBY_NAMES                                                                           \
+    "\"took_us\":1,\"views\":{\"server\":{\"recovery\":false,\"sync_set\":\"\"},\"standbys\":"     \
+    "null}"
+
+START_TEST(an_empty_setting_does_not_last_beyond_a_damaged_line)
+{
+    for (int damaged = 0; damaged < 2; damaged++) {
+        begin_views();
+        put_line(1000, NO_STANDBY_NAMES);
+        put_line(2000, damaged ? "\"views\":1" : NO_STANDBY_NAMES);
+        load();
+        ck_assert_int_eq(sync_set_was_sampled(sync_set_of(analysis), "n2"), !damaged);
+        ck_assert_int_eq(sync_set_was_empty(sync_set_of(analysis), "n2", run_client_ns(5000)),
+                         !damaged);
+    }
+}
+END_TEST
+
+START_TEST(only_a_named_check_reads_every_sample)
+{
+    size_t counts[2] = {0};
+
+    begin_views();
+    for (int64_t ms = 0; ms <= 2000000; ms += 1000)
+        put_line(ms, NO_STANDBY_NAMES);
+    json_object_set_new(json_object_get(run_scenario(run), "checks"), "slru", json_object());
+    run_write(run);
+    record_close(record);
+    ck_assert_int_eq(record_load(arena, run->folder, &record, NULL), STATUS_OK);
+    load();
+    for (size_t i = 0; i < 2; i++) {
+        struct sample_cursor cursor =
+            samples_of_views(analysis, i == 0 ? "vacuum" : "slru", "n2", INT64_MIN, INT64_MAX);
+        while (samples_next(&cursor))
+            counts[i]++;
+    }
+    ck_assert_uint_eq(counts[0], 501);
+    ck_assert_uint_eq(counts[1], 2001);
+}
+END_TEST
+
+/* --- charts ----------------------------------------------------------------------------------- */
+
+/* Each series of the first two seconds in a line: intervals of 250 ms. */
+static const char *charts(void)
+{
+    struct time_grid grid = time_grid_over(arena, run_client_ns(0), run_client_ns(2000));
+    const char *text = "";
+
+    load();
+    node_series(analysis, &grid);
+    for (const struct time_series *series = grid.first; series != NULL; series = series->next) {
+        text = arena_printf(arena, "%s%s %s %s:", text, series->node, series->name, series->unit);
+        for (size_t i = 0; i < grid.count; i++)
+            text = isnan(series->values[i]) ? arena_printf(arena, "%s -", text)
+                                            : arena_printf(arena, "%s %g", text, series->values[i]);
+        text = arena_printf(arena, "%s\n", text);
+    }
+    return text;
+}
+
+/* No samples from 0.7 to 1.5 s; the I/O counter starts again at 1.8 s. */
+START_TEST(charts_of_the_kernel)
+{
+    put_start(0);
+    for (int ms = 0; ms < 2000; ms += ms == 700 ? 800 : 100)
+        put_line(ms,
+                 arena_printf(arena,
+                              "\"mem\":{\"available\":%d,\"swap_total\":4096,\"swap_free\":1024},"
+                              "\"psi\":{\"memory\":[%d,0],\"io\":[%d,0]},"
+                              "\"cgroup\":{\"current\":2097152},\"pg\":{%s\"backend\":[7,0,0]}",
+                              ms * 1024, ms * 120, ms % 1800 * 500,
+                              ms < 1000 ? "\"postmaster\":[1,0,0]," : ""));
+    ck_assert_str_eq(charts(), "n2 memory_available MiB: 200 400 700 - - - 1700 1900\n"
+                               "n2 swap_used MiB: 3 3 3 - - - 3 3\n"
+                               "n2 postgres_memory MiB: 2 2 2 - - - 2 2\n"
+                               "n2 memory_pressure %: - 12 12 - - - - 12\n"
+                               "n2 io_pressure %: - 50 50 - - - - -\n"
+                               "n2 connections connections: 7 7 7 - - - - -\n");
+}
+END_TEST
+
+/* A sample lasts until the next one is overdue. */
+START_TEST(charts_of_the_views)
+{
+    begin_views();
+    put_line(0,
+             "\"took_us\":1,\"views\":{\"server\":{\"recovery\":false,\"lsn\":\"0/500000\"},"
+             "\"standbys\":[{\"name\":\"n3\",\"replay_lsn\":\"0/100000\"},"
+             "{\"name\":\"n1\",\"replay_lsn\":null},{\"name\":\"backup\",\"replay_lsn\":\"0/1\"}],"
+             "\"archiver\":{\"waiting\":3},"
+             "\"horizon\":{\"next\":5,\"autovacuum\":\"on\",\"multixacts\":9,\"holders\":null}}");
+    ck_assert_str_eq(charts(), "n2 multixact_age MultiXacts: 9 9 9 9 9 9 - -\n"
+                               "n2 archive_backlog segments: 3 3 3 3 3 3 - -\n"
+                               "n3 replication_lag MiB: 4 4 4 4 4 4 - -\n");
+}
+END_TEST
+
+TEST_MAIN("samples of a run", 20, setup, teardown, no_gap, a_marked_gap, an_unmarked_gap, a_restart,
+          what_sampling_cost, ranges, more_samples_than_are_kept,
+          other_members_are_skipped_and_absent_ones_are_unknown, a_damaged_line_is_named,
           samples_without_a_head_are_no_evidence, an_empty_file_is_no_evidence,
-          no_folder_is_no_evidence)
+          no_file_is_no_evidence, an_empty_setting_does_not_last_beyond_a_damaged_line,
+          only_a_named_check_reads_every_sample, charts_of_the_kernel, charts_of_the_views)

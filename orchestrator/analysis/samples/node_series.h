@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: MIT */
+/* What the reports show of the samples. */
+#ifndef ORDEAL_ORCHESTRATOR_ANALYSIS_SAMPLES_NODE_SERIES_H
+#define ORDEAL_ORCHESTRATOR_ANALYSIS_SAMPLES_NODE_SERIES_H
+
+#include "orchestrator/analysis/analysis.h"
+#include "orchestrator/analysis/time_series.h"
+
+/*
+ * Adds these series for each node, except those without any known value. An interval has the value
+ * of its last sample, so that a shorter peak may be missing; pressure is the mean of the interval.
+ *
+ *     memory_available, swap_used    MiB, of the node
+ *     postgres_memory                MiB, of PostgreSQL's cgroup, with its page cache
+ *     memory_pressure, io_pressure   % of the time in which some task of the node was stalled
+ *     connections                    client backends
+ *     replication_lag                MiB of WAL that the standby has not replayed, by its primary
+ *     multixact_age                  MultiXacts
+ *     archive_backlog                segments
+ */
+void node_series(struct analysis *analysis, struct time_grid *grid);
+
+/* Gaps and CPU cost of all streams in one line; NULL when the run has no samples. */
+const char *samples_summary(struct analysis *analysis);
+
+#endif

@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/analysis/samples/samples.h"
+
+#include <string.h>
+
+enum { VIEWS_OF_UNNAMED_CHECK = 600 };
+
+struct samples_cache *samples_cache_of(struct analysis *analysis)
+{
+    if (analysis->samples == NULL) {
+        analysis->samples = arena_alloc(analysis->arena, sizeof *analysis->samples);
+        analysis->samples->streams = record_samples_load(analysis->arena, analysis->record);
+    }
+    return analysis->samples;
+}
+
+struct record_stream *samples_stream(struct analysis *analysis, const char *node, const char *name)
+{
+    struct record_samples streams = samples_cache_of(analysis)->streams;
+
+    EACH (stream, streams)
+        if ((node == NULL || strcmp(stream->node, node) == 0) && strcmp(stream->name, name) == 0)
+            return stream;
+    return NULL;
+}
+
+struct sample_cursor samples_of_views(struct analysis *analysis, const char *check,
+                                      const char *node, int64_t from_ns, int64_t to_ns)
+{
+    bool named = values_has(analysis->record->scenario->checks, check);
+    struct sample_range range = {
+        .from_ns = from_ns, .to_ns = to_ns, .most = named ? 0 : VIEWS_OF_UNNAMED_CHECK};
+
+    return samples_in(samples_stream(analysis, node, "postgres"), range);
+}
+
+struct opt_int sample_node_swap(const struct kernel_sample *sample)
+{
+    const struct sample_mem *mem = sample->mem;
+
+    if (mem == NULL || !mem->swap_total.known || !mem->swap_free.known)
+        return (struct opt_int){0};
+    return (struct opt_int){(mem->swap_total.value - mem->swap_free.value) * 1024, true};
+}
+
+struct opt_int sample_cgroup_swap(const struct kernel_sample *sample)
+{
+    const struct sample_cgroup *cgroup = sample->cgroup;
+
+    if (cgroup == NULL)
+        return (struct opt_int){0};
+    if (cgroup->with_swap.known && cgroup->current.known)
+        return (struct opt_int){cgroup->with_swap.value - cgroup->current.value, true};
+    return cgroup->swap;
+}
+
+struct opt_int sample_connections(const struct kernel_sample *sample)
+{
+    const struct sample_classes *pg = sample->pg;
+
+    if (pg == NULL || pg->postmaster == NULL || pg->postmaster->processes == 0)
+        return (struct opt_int){0};
+    return (struct opt_int){pg->backend == NULL ? 0 : pg->backend->processes, true};
+}

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: MIT */
+/* The samples of a run, indexed once for all checks and charts. */
+#ifndef ORDEAL_ORCHESTRATOR_ANALYSIS_SAMPLES_SAMPLES_H
+#define ORDEAL_ORCHESTRATOR_ANALYSIS_SAMPLES_SAMPLES_H
+
+#include "orchestrator/analysis/analysis.h"
+#include "orchestrator/record/record_samples.h"
+
+struct samples_cache {
+    struct record_samples streams;
+    const struct sync_set *sync_set; /* NULL until it is needed */
+};
+
+struct samples_cache *samples_cache_of(struct analysis *analysis);
+/* NULL when there is no such stream. `node` NULL: of any node. */
+struct record_stream *samples_stream(struct analysis *analysis, const char *node, const char *name);
+/*
+ * PostgreSQL's views on a node, for a check that counts only when the scenario names it. If the
+ * scenario does not, a range of more than ten minutes is thinned out.
+ */
+struct sample_cursor samples_of_views(struct analysis *analysis, const char *check,
+                                      const char *node, int64_t from_ns, int64_t to_ns);
+
+/* Bytes in swap, of the whole node and of PostgreSQL's cgroup. */
+struct opt_int sample_node_swap(const struct kernel_sample *sample);
+/* With cgroup v1 this is the difference of two readings, and may be slightly negative. */
+struct opt_int sample_cgroup_swap(const struct kernel_sample *sample);
+/* The number of client backends; unknown when PostgreSQL is not running. */
+struct opt_int sample_connections(const struct kernel_sample *sample);
+
+#endif

@@ -1,0 +1,154 @@
+/* SPDX-License-Identifier: MIT */
+/* Reads the samples of an indexed file. */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/base/owned.h"
+#include "orchestrator/record/record_samples.h"
+#include "orchestrator/record/schema_text.h"
+
+/* Parsed samples that a stream keeps for other cursors: 4.5 hours of PostgreSQL's views. */
+enum { KEPT_SAMPLES = 16384 };
+
+/* --- parsing ---------------------------------------------------------------------------------- */
+
+static const struct schema *schema_of(const struct record_stream *stream)
+{
+    static const struct {
+        const char *name;
+        const struct schema *(*schema)(void);
+    } kinds[] = {{"kernel", kernel_sample_schema},
+                 {"postgres", postgres_sample_schema},
+                 {"volumes", volumes_sample_schema},
+                 {"logins", login_sample_schema},
+                 {"replication", login_sample_schema}};
+
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
+        if (strcmp(kinds[i].name, stream->name) == 0)
+            return kinds[i].schema();
+    return NULL;
+}
+
+static const char *login_problem(const struct login_sample *login)
+{
+    return (login->in == NULL) == (login->out == NULL) ? "expected either \"in\" or \"out\"" : NULL;
+}
+
+/* Returns the problem of the line, or NULL. */
+static const char *parse(const struct record_stream *stream, const struct sample_line *line,
+                         struct arena *arena, const void **ret_sample)
+{
+    const struct schema *schema = schema_of(stream);
+    OWNED_MEMORY char *text = malloc((size_t) line->length + 1);
+
+    if (text == NULL)
+        abort();
+    if (schema == NULL)
+        return "unknown kind of sample";
+    if (pread(stream->fd, text, line->length, line->offset) != (ssize_t) line->length)
+        return "could not read the line";
+    text[line->length] = '\0';
+    void *sample = arena_alloc(arena, schema->size);
+    const char *problem = schema_read_text(schema, text, arena, sample);
+    *ret_sample = sample;
+    return problem == NULL && schema == login_sample_schema() ? login_problem(sample) : problem;
+}
+
+static struct arena *new_scratch(struct record_stream *stream)
+{
+    arena_free(stream->scratch);
+    stream->scratch = arena_new();
+    return stream->scratch;
+}
+
+static bool move_to(struct sample_cursor *cursor, struct sample_line *line)
+{
+    struct record_stream *stream = cursor->stream;
+    bool keep = stream->kept < KEPT_SAMPLES;
+
+    cursor->ns = line->ns;
+    cursor->sample = line->parsed;
+    if (line->parsed != NULL)
+        return true;
+    const char *problem =
+        parse(stream, line, keep ? stream->arena : new_scratch(stream), &cursor->sample);
+    if (problem != NULL) {
+        cursor->problem = arena_printf(stream->arena, "%s line %" PRIu32 ": %s", stream->path,
+                                       line->number, problem);
+        cursor->damaged = true;
+    } else if (keep) {
+        line->parsed = cursor->sample;
+        stream->kept++;
+    }
+    return problem == NULL;
+}
+
+/* --- selecting -------------------------------------------------------------------------------- */
+
+static bool is_within(const struct sample_range *range, const struct sample_line *line)
+{
+    return line->ns >= range->from_ns && line->ns <= range->to_ns;
+}
+
+/*
+ * Timestamps need not be in order around a reboot, so the index is scanned. The stride is a power
+ * of two, so that cursors over different ranges select the same lines.
+ */
+static void find_lines(struct sample_cursor *cursor)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < cursor->stream->count; i++) {
+        if (!is_within(&cursor->range, &cursor->stream->lines[i]))
+            continue;
+        if (count++ == 0)
+            cursor->first = cursor->next = i;
+        cursor->end = i + 1;
+    }
+    while (cursor->range.most != 0 && count > cursor->range.most * cursor->stride)
+        cursor->stride *= 2;
+}
+
+struct sample_cursor samples_in(struct record_stream *stream, struct sample_range range)
+{
+    struct sample_cursor cursor = {.stream = stream, .range = range, .stride = 1};
+
+    if (stream == NULL)
+        cursor.problem = "no samples were recorded";
+    else if (stream->problem != NULL)
+        cursor.problem = stream->problem;
+    else if (stream->count > 0 && !stream->placed)
+        cursor.problem = "the clock offset of the node is unknown";
+    else
+        find_lines(&cursor);
+    cursor.damaged = stream != NULL && stream->damaged;
+    return cursor;
+}
+
+static bool is_selected(const struct sample_cursor *cursor, size_t index)
+{
+    const struct sample_range *range = &cursor->range;
+    const struct sample_line *line = &cursor->stream->lines[index];
+
+    if (!is_within(range, line))
+        return false;
+    if (index + 1 == cursor->end)
+        return true;
+    if (range->step_ns != 0)
+        return (line[0].ns - range->from_ns) / range->step_ns !=
+               (line[1].ns - range->from_ns) / range->step_ns;
+    return index == cursor->first || index % cursor->stride == 0;
+}
+
+bool samples_next(struct sample_cursor *cursor)
+{
+    while (cursor->problem == NULL && cursor->next < cursor->end) {
+        size_t index = cursor->next++;
+
+        if (is_selected(cursor, index))
+            return move_to(cursor, &cursor->stream->lines[index]);
+    }
+    return false;
+}
