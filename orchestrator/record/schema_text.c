@@ -7,6 +7,8 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 
+enum { MOST_SELECTED_BYTES = 16 * 1024 * 1024 };
+
 /* Functions that take `at` return the position after what they read, or NULL for a syntax error. */
 
 struct key {
@@ -186,11 +188,13 @@ static void keep_first(void *argument, enum schema_problem problem, const char *
 const char *schema_read_text(const struct schema *schema, const char *text, struct arena *arena,
                              void *out)
 {
-    OWNED_BUFFER struct buffer selected = {0};
+    OWNED_BUFFER struct buffer selected = BUFFER(MOST_SELECTED_BYTES);
     OWNED_JSON json_t *json = NULL;
     struct first_problem first = {.arena = arena};
     const char *end = select_object(schema, NULL, skip_blanks(text), &selected);
 
+    if (selected.overflow)
+        return "the line is too long";
     if (end == NULL || *skip_blanks(end) != '\0' ||
         json_parse_text(buffer_text(&selected), selected.length, &json, NULL) != STATUS_OK)
         return "invalid JSON";

@@ -103,9 +103,9 @@ static void skip_checksums(struct run_builder *run, const char *node)
 {
     json_t *event = run_find_where(run, "integrity", "node", node);
 
-    json_object_clear(event);
-    json_object_update_new(event, json_pack("{s:s, s:s, s:s, s:s}", "event", "integrity", "node",
-                                            node, "method", "checksums", "skipped", "observed"));
+    json_object_del(event, "ok");
+    json_object_del(event, "examined");
+    json_object_set_new(event, "skipped", json_string("observed"));
 }
 
 START_TEST(what_observe_leaves_out_is_told)
