@@ -19,6 +19,7 @@ static const struct ledger_record through_endpoint[] = {
      .client = 1,
      .node = UNKNOWN,
      .lsn = RESTARTED,
+     .timeline = 7,
      .seq = LEDGER_SYNC_EMPTY},
     {.kind = LEDGER_OUTCOME, .client = 1, .node = UNKNOWN},
     {.kind = LEDGER_SESSION_END, .client = 1, .node = UNKNOWN},
@@ -74,6 +75,7 @@ START_TEST(a_later_session_names_the_server)
         ck_assert(walk_next(&walk));
         ck_assert_str_eq(walk.nodes[walk.node], expected[i]);
         ck_assert(walk_node_is_known(&walk, walk.node) == (i < 3));
+        ck_assert_uint_eq(walk.client->timeline, i < 4 ? 7 : 0);
         ck_assert_int_eq(walk.client->sync_set, i < 4 ? LEDGER_SYNC_EMPTY : LEDGER_SYNC_NAMED);
     }
     record_close(record);

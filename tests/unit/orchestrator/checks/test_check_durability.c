@@ -491,6 +491,7 @@ START_TEST(recovery_point_is_that_of_the_oldest_loss)
     ck_assert_double_eq_tol(json_number_value(json_object_get(rpo, "ms")), 46, 3);
     ck_assert_int_eq(json_number(rpo, "transactions", -1), 5);
     ck_assert_int_eq(json_number(rpo, "bytes", -1), 640);
+    ck_assert_int_eq(judged_number(&judged, "oldest_loss", "seq"), (int64_t) seq - 4);
     judged_free(&judged);
     run_free(run);
 }
