@@ -188,8 +188,9 @@ static const char *failover_text(const struct failover *f)
         count += f->incidents.items[i].time_ns >= 0;
     if (!failover_timed(f))
         return "";
-    return arena_printf(f->arena, ", %sfailover %.3f s \u00b1 %.3f s (timeline %u to %u)",
-                        count > 1 ? arena_printf(f->arena, "slowest of %zu ", count) : "",
+    return arena_printf(f->arena, ", %s %.3f s \u00b1 %.3f s (timeline %u to %u)",
+                        count > 1 ? arena_printf(f->arena, "slowest of %zu failovers", count)
+                                  : "failover",
                         in_ms(failover->time_ns) / 1000, in_ms(failover_error_ns(failover)) / 1000,
                         failover->gap.from, failover->gap.to);
 }
@@ -210,8 +211,10 @@ static const char *outage_text(const struct failover *f)
     const struct gap *gap = failover_headline(f);
     double gap_ms = in_ms(gap->end_ns - gap->begin_ns);
 
-    if (!f->interrupted)
+    if (!f->interrupted && f->wrong.count == 0 && f->doubtful.count == 0)
         return arena_printf(f->arena, "no outage (longest gap between commits %.1f ms)", gap_ms);
+    if (!f->interrupted)
+        return arena_printf(f->arena, "longest gap between commits %.1f ms", gap_ms);
     const char *text =
         arena_printf(f->arena, "write outage %s%.3f s \u00b1 %.3f s", gap->open ? "at least " : "",
                      gap_ms / 1000, in_ms(gap->resolution_ns) / 1000);

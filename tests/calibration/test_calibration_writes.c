@@ -167,27 +167,14 @@ static void no_history(struct run_builder *run)
 /* --- without a fault ---------------------------------------------------------------------------
  */
 
-static void drop_fault(struct run_builder *run, const char *uid)
-{
-    size_t index;
-    json_t *event;
-
-    json_array_foreach(run->journal, index, event)
-    {
-        if (strcmp(json_text(event, "uid", ""), uid) == 0 &&
-            strcmp(json_text(event, "event", ""), "fault.injected") == 0)
-            json_array_remove(run->journal, index--);
-    }
-}
-
 static void nothing_was_done(struct run_builder *run)
 {
-    drop_fault(run, "kill-n1");
+    run_drop_fault(run, "kill-n1");
 }
 
 static void second_by_itself(struct run_builder *run)
 {
-    drop_fault(run, "again-n2");
+    run_drop_fault(run, "again-n2");
     any_expected(run);
 }
 
@@ -347,18 +334,11 @@ static void old_primary_booted(struct run_builder *run)
     bound_by(run, 2000);
 }
 
-/* Wall clocks are a day apart, and stepped in the middle of it. */
+/* The only wall clock time in a journal is that of its start. */
 static void wall_clocks_apart(struct run_builder *run)
 {
-    size_t index;
-    json_t *event;
-
-    json_array_foreach(run->journal, index, event)
-    {
-        json_int_t day = index % 2 == 0 ? 86400 : -86400;
-        json_object_set_new(event, "wall", json_string("1970-01-01T00:00:00.000Z"));
-        json_object_set_new(event, "wall_ns", json_integer(day * NS_PER_SECOND));
-    }
+    json_object_set_new(run_find(run, "run.start"), "wall",
+                        json_string("1970-01-01T00:00:00.000Z"));
     bound_by(run, 2000);
 }
 
@@ -449,36 +429,38 @@ static const struct calibration rows[] = {
      IN_TIME("failover 1.804 s")},
     {.planted = "failover over the bound",
      .plant = bound_of_1500_ms,
-     NOT_IN_TIME("over the bound")},
+     NOT_IN_TIME("exceeds the limit")},
     {.planted = "failover never comes",
      .plan = {.never_back = true},
      NOT_IN_TIME("did not happen")},
     {.planted = "writes never come back, the bound has passed",
      .plan = {.never_back = true},
      .plant = any_within_2000_ms,
-     NOT_IN_TIME("is over the bound")},
+     NOT_IN_TIME("exceeds the limit")},
     {.planted = "the same, and the load stood still for 400 ms meanwhile",
      .plan = {.never_back = true, .blind_from = 6000, .blind_until = 6400},
      .plant = any_within_2000_ms,
-     NOT_IN_TIME("is over the bound")},
+     NOT_IN_TIME("exceeds the limit")},
     {.planted = "a standby is promoted, and nobody is led there",
      .plan = {.never_back = true},
      .plant = promoted_for_nobody,
-     NOT_IN_TIME("is over the bound")},
+     NOT_IN_TIME("exceeds the limit")},
     {.planted = "failover never comes, and the fault did not bite",
      .plan = {.no_failover = true},
      .plant = fault_did_not_bite,
-     TIME_UNCLEAR("which was not seen to bite")},
+     TIME_UNCLEAR("which was not seen to take effect")},
     {.planted = "load ended before the bound had passed",
      .plan = {.never_back = true},
      .plant = any_expected,
-     TIME_UNCLEAR("did not come back in the")},
+     TIME_UNCLEAR("did not resume in the")},
     {.planted = "restart in place", .plan = {.no_failover = true}, IN_TIME("write outage 1.8")},
-    {.planted = "failover that nobody wanted", .plant = none_expected, NOT_IN_TIME("should not")},
+    {.planted = "failover that nobody wanted",
+     .plant = none_expected,
+     NOT_IN_TIME("an unexpected failover")},
     {.planted = "two failovers, both in time",
      .plan = {.second_ms = 8000},
      .plant = bound_of_2000_ms,
-     IN_TIME("slowest of 2 failover 1.804 s")},
+     IN_TIME("slowest of 2 failovers 1.804 s")},
     {.planted = "two failovers, the first too late",
      .plan = {.second_ms = 8000},
      .plant = bound_of_1500_ms,
@@ -497,7 +479,7 @@ static const struct calibration rows[] = {
     {.planted = "two failovers of two faults, any expected",
      .plan = {.second_ms = 8000},
      .plant = any_expected,
-     IN_TIME("slowest of 2 failover 1.804 s")},
+     IN_TIME("slowest of 2 failovers 1.804 s")},
     {.planted = "a failover before the first fault",
      .plan = {.second_ms = 8000},
      .plant = nothing_was_done,
@@ -507,22 +489,22 @@ static const struct calibration rows[] = {
      NOT_IN_TIME("that no fault explains (timeline 1 to 2)")},
     {.planted = "a baseline without a failover",
      .plan = {.no_fault = true},
-     IN_TIME("below the resolution")},
+     IN_TIME("no outage (longest gap")},
     {.planted = "second failover never comes, its fault has no place in time",
      .plan = {.second_ms = 8000, .second_never = true},
      .plant = second_has_no_place,
-     TIME_UNCLEAR("1 of 2 faults could not be placed")},
+     TIME_UNCLEAR("1 of 2 faults have no known time")},
     {.planted = "probes write again, no workload client does",
      .plan = {.outage_ms = 900},
      .plant = all_clients_stay_away,
-     NOT_IN_TIME("no workload client came back (of 4)")},
+     NOT_IN_TIME("none of the 4 workload clients recovered")},
     {.planted = "probes write again, the load ends before the workload could",
      .plant = all_clients_stay_away,
-     TIME_UNCLEAR("the load ended before any of 4 workload clients")},
+     TIME_UNCLEAR("the load ended before any of the 4 workload clients")},
     {.planted = "one workload client of four never comes back",
      .plan = {.outage_ms = 900},
      .plant = one_client_stays_away,
-     TIME_UNCLEAR("1 of 4 workload clients never came back")},
+     TIME_UNCLEAR("1 of 4 workload clients never recovered")},
     {.planted = "all workload clients come back",
      .plan = {.outage_ms = 900},
      IN_TIME("failover 0.904 s")},
@@ -537,7 +519,7 @@ static const struct calibration rows[] = {
      .words = "0.905 s for established sessions"},
     {.planted = "which timelines count is not known",
      .plant = no_history,
-     TIME_UNCLEAR("lead to the final primary")},
+     TIME_UNCLEAR("history of the final primary")},
     {.planted = "writes stall as they should",
      .plan = {.no_failover = true, .stall = true},
      .plant = stall_expected,
@@ -545,14 +527,14 @@ static const struct calibration rows[] = {
     {.planted = "a write acknowledged while they should stall",
      .plan = {.no_failover = true, .stall = true},
      .plant = stall_is_broken,
-     NOT_IN_TIME("writes should stall, and 1 were acknowledged")},
+     NOT_IN_TIME("writes should stall, but 1 were acknowledged")},
     {.planted = "the same, and the freeze did not bite",
      .plan = {.no_failover = true, .stall = true},
      .plant = stall_that_did_not_bite,
      .verdict = RUN_FAIL, /* by durability: that row is nowhere */
      .check = "failover-time",
      .finding = VERDICT_INCONCLUSIVE,
-     .words = "but the fault was not seen to bite"},
+     .words = "the fault was not seen to take effect"},
     {.planted = "a stall, then a failover in time",
      .plan = {.no_failover = true, .stall = true, .second_ms = 8000},
      .plant = stall_expected,
@@ -560,26 +542,26 @@ static const struct calibration rows[] = {
     {.planted = "a stall, then a failover too late",
      .plan = {.no_failover = true, .stall = true, .second_ms = 8000, .second_outage_ms = 1200},
      .plant = stall_expected,
-     NOT_IN_TIME("over the bound")},
+     NOT_IN_TIME("exceeds the limit")},
     {.planted = "writes that should go on stand still for 1.8 s",
      .plan = {.no_failover = true},
      .plant = continue_expected,
-     NOT_IN_TIME("should go on and stood still")},
+     NOT_IN_TIME("should continue, but stopped")},
     {.planted = "writes that should go on pause for 300 ms",
      .plan = {.no_failover = true, .outage_ms = 300},
      .plant = continue_expected,
      IN_TIME("write outage 0.3")},
     {.planted = "outage shorter than the resolution",
      .plan = {.no_failover = true, .outage_ms = 4},
-     IN_TIME("is below the resolution")},
+     IN_TIME("no outage (longest gap")},
     {.planted = "outage shorter than the resolution, bound too",
      .plan = {.no_failover = true, .outage_ms = 4},
      .plant = bound_of_5_ms,
-     TIME_UNCLEAR("reaches across the bound")},
+     TIME_UNCLEAR("too close to the limit")},
 
     {.planted = "ten times slower for 5.1 s after the failover",
      .plant = slow_for_too_long,
-     NOT_IN_TIME("the brownout is over its bound (5.")},
+     NOT_IN_TIME("the brownout exceeds its limit (5.")},
     {.planted = "the same within its bound", .plant = slow_for_a_while, IN_TIME("brownout 5.")},
     {.planted = "half of the writes until the load ends",
      .plant = half_of_the_writes,
@@ -590,46 +572,46 @@ static const struct calibration rows[] = {
 
     {.planted = "no sample across the end of the outage",
      .plan = {.blind_from = 6600, .blind_until = 7000},
-     TIME_UNCLEAR("across the outage")},
+     TIME_UNCLEAR("during the outage")},
     {.planted = "no sample for 300 ms, elsewhere",
      .plan = {.blind_from = 9000, .blind_until = 9250},
      IN_TIME("failover 1.804 s")},
     {.planted = "endpoint probes blind while beats go on",
      .plant = endpoint_probes_blind,
-     TIME_UNCLEAR("no probe began for")},
+     TIME_UNCLEAR("no probe data for")},
     {.planted = "client node starved of CPU (failover)",
      .plant = client_starved,
-     TIME_UNCLEAR("across the outage")},
+     TIME_UNCLEAR("during the outage")},
     {.planted = "client node starved of CPU (writers)",
      .plant = client_starved,
      WRITERS_UNCLEAR("stalled")},
     {.planted = "worker of the load died in the outage",
      .plant = workers_died_in_the_outage,
-     TIME_UNCLEAR("writes did not come back in the 0.998 s that the load went on")},
+     TIME_UNCLEAR("writes did not resume in the remaining 0.998 s of load")},
     {.planted = "worker of the load died before the fault",
      .plant = workers_died_before_the_fault,
-     TIME_UNCLEAR("no work was scheduled after the fault")},
+     TIME_UNCLEAR("the load ended before the fault")},
     {.planted = "workload stops by itself before the fault",
      .plan = {.load_until_ms = 4000},
-     TIME_UNCLEAR("no work was scheduled after the fault")},
+     TIME_UNCLEAR("the load ended before the fault")},
 
     {.planted = "workload stops by itself before the fault, the probes go on",
      .plant = workload_goes_before_the_fault,
-     TIME_UNCLEAR("no client of the workload was acknowledged in the last 1.0 s")},
+     TIME_UNCLEAR("the workload committed nothing in the last 1.0 s")},
 
     {.planted = "boot clocks not measured",
      .plant = clocks_not_measured,
-     TIME_UNCLEAR("could be placed")},
+     TIME_UNCLEAR("no fault has a known time")},
     {.planted = "old primary booted again, its clock anew",
      .plant = old_primary_booted,
      IN_TIME("failover 1.804 s")},
     {.planted = "clock known to 2 s, bound near",
      .plant = clock_of_the_old_primary_vague,
-     TIME_UNCLEAR("reaches across the bound")},
+     TIME_UNCLEAR("too close to the limit")},
     {.planted = "clock known to 2 s, bound far",
      .plant = clock_vague_and_bound_far,
      IN_TIME("failover 1.804 s")},
-    {.planted = "wall clocks a day apart", .plant = wall_clocks_apart, IN_TIME("failover 1.804 s")},
+    {.planted = "wall clock decades off", .plant = wall_clocks_apart, IN_TIME("failover 1.804 s")},
     {.planted = "two client nodes, boot clocks ten minutes apart (writers)",
      .plant = second_client_node,
      ONE_WRITER("n2 on timeline 2")},

@@ -86,6 +86,23 @@ void run_drop(struct run_builder *run, const char *event)
             json_array_remove(run->journal, i - 1);
 }
 
+void run_drop_fault(struct run_builder *run, const char *uid)
+{
+    const json_t *sent = run_find_where(run, "fault.inject", "uid", uid);
+    const json_t *method = json_object_get(run_scenario(run), "method");
+
+    for (size_t i = 0; i < json_array_size(method); i++) {
+        json_t *step = json_array_get(method, i);
+        if (!json_equal(json_object_get(step, "name"), json_object_get(sent, "step")))
+            continue;
+        json_object_del(step, "fault");
+        json_object_set_new(step, "pause", json_integer(1));
+    }
+    for (size_t i = json_array_size(run->journal); i > 0; i--)
+        if (strcmp(json_text(json_array_get(run->journal, i - 1), "uid", ""), uid) == 0)
+            json_array_remove(run->journal, i - 1);
+}
+
 json_t *run_scenario(struct run_builder *run)
 {
     return json_object_get(run_find(run, "run.start"), "scenario");

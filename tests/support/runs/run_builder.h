@@ -110,6 +110,8 @@ json_t *run_find(struct run_builder *run, const char *event);
 json_t *run_find_where(struct run_builder *run, const char *event, const char *member,
                        const char *value);
 void run_drop(struct run_builder *run, const char *event); /* all of that name */
+/* The fault never was: its events are removed, and its step becomes a pause. */
+void run_drop_fault(struct run_builder *run, const char *uid);
 /* The end of a ledger stays last. */
 void run_record(struct run_builder *run, size_t ledger, struct ledger_record record);
 /*

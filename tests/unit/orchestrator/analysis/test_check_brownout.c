@@ -118,7 +118,7 @@ END_TEST
 START_TEST(the_load_ends_too_soon)
 {
     expect_least(run_standard(&(struct run_plan){0}), -1,
-                 "not seen to end: no 10 s as before the fault in the 3.2 s of load");
+                 "not seen to end: no 10 s of normal service in the last 3.2 s of load");
     expect_length(served(&(struct run_service){.until_ms = 16700}), -1);
     expect_length(served(&(struct run_service){.until_ms = 17000}), 0);
 }
@@ -185,7 +185,7 @@ START_TEST(no_rate)
     struct run_builder *run = served(&(struct run_service){.until_ms = 18000});
 
     json_object_set_new(json_object_get(run_scenario(run), "workload"), "rate", json_real(0));
-    expect_least(run, -1, "not measured: the workload has no rate");
+    expect_least(run, -1, "not measured: the workload has no fixed rate");
 }
 END_TEST
 
@@ -194,7 +194,7 @@ START_TEST(a_starved_baseline)
     struct run_builder *run = served(&(struct run_service){.until_ms = 18000});
 
     json_object_set_new(json_object_get(run_scenario(run), "workload"), "rate", json_real(500));
-    expect_least(run, -1, "not measured: the baseline had 400 writes/s of the 500");
+    expect_least(run, -1, "not measured: the baseline reached only 400 of the 500");
 }
 END_TEST
 
@@ -211,7 +211,7 @@ END_TEST
 START_TEST(writes_do_not_come_back)
 {
     expect_least(run_standard(&(struct run_plan){.never_back = true}), -1,
-                 "not measured: writes did not come back");
+                 "not measured: writes did not resume");
 }
 END_TEST
 
@@ -240,8 +240,8 @@ static void expect_bound(struct run_builder *run, int max_ms, enum verdict verdi
 START_TEST(bound)
 {
     expect_bound(slow_for_a_while(), 5500, VERDICT_PASS, "brownout 5.");
-    expect_bound(slow_for_a_while(), 5100, VERDICT_INCONCLUSIVE, "reaches across its bound");
-    expect_bound(slow_for_a_while(), 4500, VERDICT_FAIL, "the brownout is over its bound (5.");
+    expect_bound(slow_for_a_while(), 5100, VERDICT_INCONCLUSIVE, "too close to its limit");
+    expect_bound(slow_for_a_while(), 4500, VERDICT_FAIL, "the brownout exceeds its limit (5.");
 }
 END_TEST
 
@@ -251,7 +251,7 @@ START_TEST(bound_of_one_without_end)
     struct run_service service = {.until_ms = 30000, .kept_percent = 50};
 
     expect_bound(served(&service), 12000, VERDICT_FAIL,
-                 "over its bound (not seen to end, at least");
+                 "exceeds its limit (not seen to end, at least");
     expect_bound(served(&service), 20000, VERDICT_INCONCLUSIVE, "brownout not seen to end");
 }
 END_TEST

@@ -47,4 +47,49 @@ START_TEST(places)
 }
 END_TEST
 
-TEST_MAIN("check series", 20, NULL, NULL, quantiles, places)
+/* Shuffled, descending, or all equal. */
+static int64_t value_at(int pattern, size_t index)
+{
+    return pattern == 0 ? (int64_t) (index * 7919 % 31) : pattern == 1 ? -(int64_t) index : 5;
+}
+
+START_TEST(sorting_is_stable_and_selecting_agrees_with_it)
+{
+    for (size_t round = 0; round < 3 * 70; round++) {
+        struct arena *arena = arena_new();
+        struct series series = {.arena = arena};
+        int pattern = (int) (round % 3);
+        size_t count = round / 3;
+        struct {
+            int64_t key;
+            size_t index;
+        } items[70];
+
+        for (size_t i = 0; i < count; i++) {
+            items[i].key = value_at(pattern, i);
+            items[i].index = i;
+            series_add(&series, items[i].key);
+        }
+        series_sort_items(items, count, sizeof items[0]);
+        for (size_t i = 0; i < count; i++) {
+            ck_assert_int_eq(items[i].key, value_at(pattern, items[i].index));
+            ck_assert(i == 0 || items[i - 1].key < items[i].key ||
+                      (items[i - 1].key == items[i].key && items[i - 1].index < items[i].index));
+            ck_assert_int_eq(series_select(&series, i), items[i].key);
+        }
+        arena_free(arena);
+    }
+}
+END_TEST
+
+START_TEST(equal_times_are_no_spacing)
+{
+    static const int64_t times[] = {10, 10, 10, 10, 10, 14, 20, 29};
+
+    ck_assert_int_eq(series_median_spacing(times, 8, sizeof times[0]), 6);
+    ck_assert_int_eq(series_median_spacing(times, 1, sizeof times[0]), 0);
+}
+END_TEST
+
+TEST_MAIN("check series", 20, NULL, NULL, quantiles, places,
+          sorting_is_stable_and_selecting_agrees_with_it, equal_times_are_no_spacing)

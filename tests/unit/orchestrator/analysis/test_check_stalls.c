@@ -70,7 +70,7 @@ START_TEST(samples_show_commits_without_a_standby)
     for (int64_t recovery_ms = 6000; recovery_ms <= 9000; recovery_ms += 3000) {
         struct run_builder *run = killed(recovery_ms);
         run_standbys_away(run, 5000, 8000);
-        expect(run, 30000, VERDICT_FAIL, "writes should stall, and");
+        expect(run, 30000, VERDICT_FAIL, "writes should stall, but");
     }
 }
 END_TEST
@@ -81,7 +81,7 @@ START_TEST(a_standby_that_is_still_listed_is_not_back)
     struct run_builder *run = killed(9000);
 
     run_standbys_away(run, 6000, 8000);
-    expect(run, 30000, VERDICT_FAIL, "writes should stall, and");
+    expect(run, 30000, VERDICT_FAIL, "writes should stall, but");
 }
 END_TEST
 
@@ -94,7 +94,7 @@ START_TEST(member_events_decide_without_samples)
     member(away, 8000, "n2", false);
     member(away, 8000, "n3", false);
     member(away, 8500, "n2", true);
-    expect(away, 30000, VERDICT_FAIL, "writes should stall, and");
+    expect(away, 30000, VERDICT_FAIL, "writes should stall, but");
 }
 END_TEST
 
@@ -103,7 +103,7 @@ START_TEST(commits_long_before_the_first_evidence_prove_nothing)
     struct run_builder *run = killed(9900);
 
     member(run, 9800, "n2", true);
-    expect(run, 30000, VERDICT_INCONCLUSIVE, "whether a standby was back");
+    expect(run, 30000, VERDICT_INCONCLUSIVE, "whether a standby had returned");
 }
 END_TEST
 
@@ -152,7 +152,7 @@ static struct run_builder *waiting(const char *fault, int64_t timeout_ms)
 START_TEST(an_attempt_in_flight_observes)
 {
     expect(waiting("process.freeze", 7980), 30000, VERDICT_PASS, "4.005 s \u00b1 0.02");
-    expect(waiting("process.freeze", 6000), 30000, VERDICT_INCONCLUSIVE, "no probe began for 200");
+    expect(waiting("process.freeze", 6000), 30000, VERDICT_INCONCLUSIVE, "no probe data for 200");
 }
 END_TEST
 
@@ -165,7 +165,7 @@ START_TEST(a_partition_that_spares_the_clients)
     set_faults(cut, "fault.injected", "fault", json_string("network.partition"));
     run_skip(cut, 0, 5000, 9000);
     wait_in_commit(cut, 100000, 5001, 8980, LEDGER_IN_DOUBT);
-    expect(cut, 30000, VERDICT_INCONCLUSIVE, "no probe began for");
+    expect(cut, 30000, VERDICT_INCONCLUSIVE, "no probe data for");
 }
 END_TEST
 
@@ -179,7 +179,7 @@ START_TEST(a_stopped_load_observes_nothing)
             record->done_ns < run_client_ns(8000))
             record->done_ns = run_client_ns(8000);
     }
-    expect(run, 30000, VERDICT_INCONCLUSIVE, "the load stood still");
+    expect(run, 30000, VERDICT_INCONCLUSIVE, "a load worker did not run");
 }
 END_TEST
 
@@ -188,7 +188,7 @@ END_TEST
 START_TEST(may_stall_excuses_the_time_of_the_fault)
 {
     expect(frozen("may-stall", 1800), 1000, VERDICT_PASS, "write outage 1.8");
-    expect(frozen("any", 1800), 1000, VERDICT_FAIL, "over the bound");
+    expect(frozen("any", 1800), 1000, VERDICT_FAIL, "exceeds the limit");
 }
 END_TEST
 
@@ -238,7 +238,7 @@ static struct run_builder *resolved_to(const char *writes)
 START_TEST(the_value_of_step_start_takes_precedence)
 {
     expect(resolved_to("may-stall"), 1000, VERDICT_PASS, NULL);
-    expect(resolved_to("continue"), 30000, VERDICT_FAIL, "should go on");
+    expect(resolved_to("continue"), 30000, VERDICT_FAIL, "should continue");
 }
 END_TEST
 

@@ -21,16 +21,16 @@ static struct run_builder *away(uint32_t clients, int64_t outage_ms)
 START_TEST(no_client_comes_back)
 {
     expect_verdict(away(RUN_WORKLOAD, 900), "failover-time", NULL, VERDICT_FAIL,
-                   "no workload client came back (of 4)");
+                   "none of the 4 workload clients recovered");
 }
 END_TEST
 
 START_TEST(some_clients_never_come_back)
 {
     expect_verdict(away(1, 900), "failover-time", NULL, VERDICT_INCONCLUSIVE,
-                   "1 of 4 workload clients never came back");
+                   "1 of 4 workload clients never recovered");
     expect_verdict(away(3, 900), "failover-time", NULL, VERDICT_INCONCLUSIVE,
-                   "3 of 4 workload clients never came back");
+                   "3 of 4 workload clients never recovered");
 }
 END_TEST
 
@@ -44,7 +44,7 @@ END_TEST
 START_TEST(the_load_ends_soon_after_the_outage)
 {
     expect_verdict(away(RUN_WORKLOAD, 1800), "failover-time", NULL, VERDICT_INCONCLUSIVE,
-                   "the load ended before any of 4 workload clients");
+                   "the load ended before any of the 4 workload clients");
     expect_verdict(away(1, 1800), "failover-time", NULL, VERDICT_PASS, NULL);
 }
 END_TEST
@@ -65,10 +65,11 @@ START_TEST(who_has_no_work_need_not_come_back)
 
     expect_verdict(hitch_at_the_end(), "failover-time", NULL, VERDICT_PASS, NULL);
     run_attempt(refused, 1, LEDGER_ABORTED, 1, 2, 9980);
-    expect_verdict(refused, "failover-time", NULL, VERDICT_INCONCLUSIVE, "before any of 4");
+    expect_verdict(refused, "failover-time", NULL, VERDICT_INCONCLUSIVE, "before any of the 4");
     for (int64_t at_ms = RUN_END_MS; at_ms < RUN_END_MS + 500; at_ms += 5)
         run_attempt(probes_go_on, RUN_NEW_PROBE, LEDGER_ACKED, 1, 2, at_ms);
-    expect_verdict(probes_go_on, "failover-time", NULL, VERDICT_INCONCLUSIVE, "before any of 4");
+    expect_verdict(probes_go_on, "failover-time", NULL, VERDICT_INCONCLUSIVE,
+                   "before any of the 4");
 }
 END_TEST
 
@@ -80,7 +81,8 @@ START_TEST(each_outage_is_looked_at)
 
     for (uint32_t client = 1; client <= RUN_WORKLOAD; client++)
         run_stays_away(run, client, 6500);
-    expect_verdict(run, "failover-time", NULL, VERDICT_FAIL, "no workload client came back");
+    expect_verdict(run, "failover-time", NULL, VERDICT_FAIL,
+                   "none of the 4 workload clients recovered");
     expect_verdict(run_standard(&plan), "failover-time", NULL, VERDICT_PASS, NULL);
 }
 END_TEST
@@ -93,7 +95,8 @@ START_TEST(no_client_comes_back_in_place)
 
     for (uint32_t client = 1; client <= RUN_WORKLOAD; client++)
         run_stays_away(run, client, RUN_FAULT_MS);
-    expect_verdict(run, "failover-time", NULL, VERDICT_FAIL, "no workload client came back");
+    expect_verdict(run, "failover-time", NULL, VERDICT_FAIL,
+                   "none of the 4 workload clients recovered");
 }
 END_TEST
 
@@ -118,7 +121,8 @@ START_TEST(clients_that_hang)
                                       .seq = 90000,
                                       .scheduled_ns = run_client_ns(5101),
                                       .done_ns = run_client_ns(9990)});
-    expect_verdict(run, "failover-time", NULL, VERDICT_FAIL, "no workload client came back");
+    expect_verdict(run, "failover-time", NULL, VERDICT_FAIL,
+                   "none of the 4 workload clients recovered");
 }
 END_TEST
 
@@ -128,7 +132,8 @@ START_TEST(answered_on_a_branch)
     struct run_builder *run = away(RUN_WORKLOAD, 900);
 
     run_attempt(run, 1, LEDGER_ACKED, 0, 1, 7000);
-    expect_verdict(run, "failover-time", NULL, VERDICT_FAIL, "no workload client came back");
+    expect_verdict(run, "failover-time", NULL, VERDICT_FAIL,
+                   "none of the 4 workload clients recovered");
 }
 END_TEST
 
@@ -145,7 +150,8 @@ START_TEST(a_client_that_was_not_there_before)
             record->done_ns < run_client_ns(5500))
             record->class = LEDGER_IN_DOUBT;
     }
-    expect_verdict(run, "failover-time", NULL, VERDICT_FAIL, "no workload client came back (of 3)");
+    expect_verdict(run, "failover-time", NULL, VERDICT_FAIL,
+                   "none of the 3 workload clients recovered");
 }
 END_TEST
 

@@ -101,6 +101,16 @@ static void start_load(void)
     await_writes();
 }
 
+/* With the required members that the text lacks. */
+static const char *event_line(struct arena *arena, const char *text)
+{
+    OWNED_JSON json_t *event = json_loads(text, 0, NULL);
+
+    run_complete(event);
+    OWNED_MEMORY char *line = json_dumps(event, JSON_COMPACT);
+    return arena_strdup(arena, line);
+}
+
 static void write_run(struct arena *arena, const char *folder)
 {
     ck_assert_int_eq(mkdir(arena_printf(arena, "%s/ledger", folder), 0755), 0);
@@ -108,12 +118,15 @@ static void write_run(struct arena *arena, const char *folder)
         ck_assert_int_eq(link(load_rig_plan.workers[i].path,
                               arena_printf(arena, "%s/ledger/%zu.ledger", folder, i)),
                          0);
-    endpoint_rig_write(
-        arena_printf(arena, "%s/journal.ndjson", folder),
+    const char *start = event_line(
+        arena,
         "{\"event\":\"run.start\",\"seq\":1,\"t\":1,\"version\":1,\"topology\":{\"endpoint\":"
         "{\"address\":\"127.0.0.1\",\"port\":5000},\"nodes\":["
-        "{\"name\":\"n1\",\"roles\":[\"database\"]},{\"name\":\"n2\",\"roles\":[\"database\"]}]}}\n"
-        "{\"event\":\"load.start\",\"seq\":2,\"t\":2,\"node\":\"c1\"}\n");
+        "{\"name\":\"n1\",\"roles\":[\"database\"]},{\"name\":\"n2\",\"roles\":[\"database\"]}]}}");
+    const char *load =
+        event_line(arena, "{\"event\":\"load.start\",\"seq\":2,\"t\":2,\"node\":\"c1\"}");
+    endpoint_rig_write(arena_printf(arena, "%s/journal.ndjson", folder),
+                       arena_printf(arena, "%s\n%s\n", start, load));
 }
 
 /* Stops the load; returns the headline outage in ms. */
@@ -123,7 +136,7 @@ static double evaluate(int max_ms, enum verdict verdict, const char *part)
     OWNED_JSON json_t *params = json_pack("{s:i}", "max", max_ms);
     const struct check *check = check_find("failover-time");
     char folder[] = "/tmp/run-XXXXXX"; /* in the rig's own /tmp */
-    struct check_result result = {0};
+    struct check_result result = {.figures = &(struct figures){0}};
     struct record *record = NULL;
     struct error err = {0};
 
@@ -131,8 +144,9 @@ static double evaluate(int max_ms, enum verdict verdict, const char *part)
     ck_assert_ptr_nonnull(mkdtemp(folder));
     write_run(arena, folder);
     ck_assert_msg(record_load(arena, folder, &record, &err) == STATUS_OK, "%s", err.message);
-    ck_assert_int_eq(param_complete(check->params, params, &err), STATUS_OK);
-    ck_assert_int_eq(check->judge(record, params, arena, &result, &err), STATUS_OK);
+    ck_assert_int_eq(
+        check_evaluate(check, analysis_new(record, arena), (struct values){params}, &result, &err),
+        STATUS_OK);
     printf("%s: %s\n", verdict_name(result.verdict), result.text);
     fflush(stdout);
     ck_assert_msg(result.verdict == verdict && strstr(result.text, part) != NULL, "%s",

@@ -41,7 +41,7 @@ START_TEST(a_restart_is_no_failover)
     expect(restarting("yes"), 30000, VERDICT_FAIL,
            "did not happen after kill (n1 restarted in place, timeline 1 to 2)");
     expect(restarting("no"), 30000, VERDICT_PASS, "n1 restarted in place");
-    expect(restarting("no"), 1500, VERDICT_FAIL, "over the bound");
+    expect(restarting("no"), 1500, VERDICT_FAIL, "exceeds the limit");
 }
 END_TEST
 
@@ -60,7 +60,7 @@ static struct run_builder *behind_a_proxy(const char *failover)
 START_TEST(direct_probes_name_the_primaries)
 {
     expect(behind_a_proxy("yes"), 30000, VERDICT_PASS, "failover 1.804 s");
-    expect(behind_a_proxy("no"), 30000, VERDICT_FAIL, "should not");
+    expect(behind_a_proxy("no"), 30000, VERDICT_FAIL, "an unexpected failover");
 }
 END_TEST
 
@@ -69,7 +69,7 @@ START_TEST(member_events_name_the_primaries)
     struct run_builder *unknown = behind_a_proxy("yes"), *known = behind_a_proxy("yes");
 
     unknown->ledgers[1].count = 0;
-    expect(unknown, 30000, VERDICT_INCONCLUSIVE, "which node was the primary on timeline 1");
+    expect(unknown, 30000, VERDICT_INCONCLUSIVE, "the primary of timeline 1");
     known->ledgers[1].count = 0;
     run_event_in_time(known, 100, "member",
                       json_pack("{s:s, s:s, s:i}", "node", "n1", "role", "primary", "timeline", 1));
@@ -89,14 +89,18 @@ static struct run_builder *switching(bool happens, const char *state)
     json_object_set_new(event, "fault", json_string("switchover"));
     json_object_set_new(event, "effect", json_pack("{s:s, s:s}", "state", state, "text", "412"));
     json_object_del(event, "witness");
+    run_drop(run, "fault.inject");
     run_drop(run, "fault.undone");
+    json_t *step = json_array_get(json_object_get(run_scenario(run), "method"), 0);
+    json_object_del(step, "fault");
+    json_object_set_new(step, "switchover", json_object());
     return run;
 }
 
 START_TEST(a_switchover_explains_a_failover)
 {
     expect(switching(true, "active"), 30000, VERDICT_PASS, "failover 1.804 s");
-    expect(switching(true, "active"), 1500, VERDICT_FAIL, "over the bound");
+    expect(switching(true, "active"), 1500, VERDICT_FAIL, "exceeds the limit");
     expect(switching(false, "active"), 30000, VERDICT_FAIL, "did not happen");
 }
 END_TEST
@@ -148,7 +152,7 @@ START_TEST(no_new_connections_is_an_outage)
     expect(refusing("any", 4000, 0), 3000, VERDICT_FAIL,
            "new connections were unavailable for 4.050 s");
     expect(refusing("any", 4000, 1000), 3000, VERDICT_FAIL, "new connections were unavailable");
-    expect(refusing("any", 4000, 0), 4000, VERDICT_INCONCLUSIVE, "possibly over the bound");
+    expect(refusing("any", 4000, 0), 4000, VERDICT_INCONCLUSIVE, "possibly over the limit");
 }
 END_TEST
 
@@ -193,7 +197,7 @@ START_TEST(a_probe_that_did_not_try_proves_nothing)
     struct run_builder *run = unharmed("any");
 
     run_skip(run, RUN_NEW_PROBE, 5100, 9100);
-    expect(run, 3000, VERDICT_INCONCLUSIVE, "possibly over the bound");
+    expect(run, 3000, VERDICT_INCONCLUSIVE, "possibly over the limit");
 }
 END_TEST
 
@@ -314,7 +318,8 @@ START_TEST(the_proxy_leaves_the_old_primary_too_late)
             record->timeline = 1;
         }
     }
-    expect(run, 3000, VERDICT_FAIL, "over the bound: the endpoint proxy:5000 kept sending clients");
+    expect(run, 3000, VERDICT_FAIL,
+           "exceeds the limit: the endpoint proxy:5000 kept sending clients");
 }
 END_TEST
 

@@ -41,7 +41,7 @@ START_TEST(two_failovers_have_their_own_times)
     const json_t *details = judged.result.details;
 
     ck_assert_msg(judged.result.verdict == VERDICT_PASS, "%s", judged.result.text);
-    ck_assert_ptr_nonnull(strstr(judged.result.text, "slowest of 2 failover 1.80"));
+    ck_assert_ptr_nonnull(strstr(judged.result.text, "slowest of 2 failovers 1.80"));
     ck_assert_double_eq_tol(number(details, "outage_ms"), 1804, 5);
     ck_assert_double_eq_tol(number(details, "time_ms"), 1804, 5);
     ck_assert_double_eq_tol(number(details, "outage_union_ms"), 1804 + 904, 10);
@@ -63,12 +63,12 @@ START_TEST(the_worst_of_two_decides)
     struct run_plan plan = twice();
 
     expect_verdict(run_standard(&plan), "failover-time", bound(1500), VERDICT_FAIL,
-                   "over the bound");
+                   "exceeds the limit");
     plan.outage_ms = 700;
     expect_verdict(run_standard(&plan), "failover-time", bound(1500), VERDICT_PASS, NULL);
     plan.second_outage_ms = 1600;
     expect_verdict(run_standard(&plan), "failover-time", bound(1500), VERDICT_FAIL,
-                   "over the bound");
+                   "exceeds the limit");
 }
 END_TEST
 
@@ -91,26 +91,13 @@ START_TEST(the_second_failover_is_unwanted)
 }
 END_TEST
 
-static void drop_fault(struct run_builder *run, const char *uid)
-{
-    size_t index;
-    json_t *event;
-
-    json_array_foreach(run->journal, index, event)
-    {
-        if (strcmp(json_text(event, "uid", ""), uid) == 0 &&
-            strcmp(json_text(event, "event", ""), "fault.injected") == 0)
-            json_array_remove(run->journal, index--);
-    }
-}
-
 /* One kill, two failovers: n2 gave up by itself. */
 START_TEST(a_failover_without_a_fault)
 {
     struct run_plan plan = twice();
     struct run_builder *run = run_standard(&plan);
 
-    drop_fault(run, "again-n2");
+    run_drop_fault(run, "again-n2");
     expect_verdict(run, "failover-time", NULL, VERDICT_FAIL, "that no fault explains");
 }
 END_TEST
@@ -122,11 +109,11 @@ START_TEST(a_second_failover_of_one_fault)
 
     plan.expect = json_pack("{s:s}", "failover", "any");
     struct run_builder *run = run_standard(&plan);
-    drop_fault(run, "again-n2");
+    run_drop_fault(run, "again-n2");
     expect_verdict(run, "failover-time", NULL, VERDICT_FAIL, "explains (timeline 2 to 3)");
     plan.expect = json_object();
     run = run_standard(&plan);
-    drop_fault(run, "again-n2");
+    run_drop_fault(run, "again-n2");
     expect_verdict(run, "failover-time", NULL, VERDICT_FAIL, "explains (timeline 2 to 3)");
 }
 END_TEST
@@ -164,7 +151,7 @@ START_TEST(a_failover_in_a_baseline)
 {
     struct run_builder *run = run_standard(&(struct run_plan){0});
 
-    drop_fault(run, "kill-n1");
+    run_drop_fault(run, "kill-n1");
     expect_verdict(run, "failover-time", NULL, VERDICT_FAIL, "explains (timeline 1 to 2)");
 }
 END_TEST
@@ -180,12 +167,14 @@ START_TEST(a_fault_that_was_sent_may_explain_a_failover)
 {
     struct run_builder *run = run_standard(&(struct run_plan){0});
 
-    drop_fault(run, "kill-n1");
+    run_drop_fault(run, "kill-n1");
     fault_was_sent(run, "kill-n1");
-    expect_verdict(run, "failover-time", NULL, VERDICT_INCONCLUSIVE, "what it did is not known");
+    run_event_in_time(run, 4950, "fault.failed", json_pack("{s:s}", "uid", "kill-n1"));
+    expect_verdict(run, "failover-time", NULL, VERDICT_INCONCLUSIVE,
+                   "a fault with an unknown outcome");
     struct run_plan plan = twice();
     run = run_standard(&plan);
-    drop_fault(run, "again-n2");
+    run_drop_fault(run, "again-n2");
     fault_was_sent(run, "kill-n1");
     expect_verdict(run, "failover-time", NULL, VERDICT_FAIL, "that no fault explains");
 }
@@ -196,7 +185,7 @@ START_TEST(a_failover_before_the_first_fault)
     struct run_plan plan = twice();
     struct run_builder *run = run_standard(&plan);
 
-    drop_fault(run, "kill-n1");
+    run_drop_fault(run, "kill-n1");
     struct judged judged = run_judge(run, "failover-time", NULL);
     ck_assert_int_eq(judged.result.verdict, VERDICT_FAIL);
     ck_assert_ptr_nonnull(strstr(judged.result.text, "explains (timeline 1 to 2)"));
@@ -216,10 +205,10 @@ START_TEST(clocks_do_not_tell_if_a_failover_was_spontaneous)
     struct run_plan plan = twice();
     struct run_builder *run = run_standard(&plan);
 
-    drop_fault(run, "kill-n1");
+    run_drop_fault(run, "kill-n1");
     json_object_set_new(run_find_where(run, "clock", "node", "n2"), "error_ns",
                         json_integer(2 * NS_PER_SECOND));
-    expect_verdict(run, "failover-time", NULL, VERDICT_INCONCLUSIVE, "clocks do not tell");
+    expect_verdict(run, "failover-time", NULL, VERDICT_INCONCLUSIVE, "clocks are too imprecise");
 }
 END_TEST
 
@@ -234,7 +223,8 @@ START_TEST(one_fault_has_no_place)
     struct run_builder *run = run_standard(&plan);
     json_object_set_new(run_find_where(run, "fault.injected", "uid", "again-n2"), "clock",
                         json_string("nowhere"));
-    expect_verdict(run, "failover-time", NULL, VERDICT_INCONCLUSIVE, "1 of 2 faults could not");
+    expect_verdict(run, "failover-time", NULL, VERDICT_INCONCLUSIVE,
+                   "1 of 2 faults have no known time");
 }
 END_TEST
 
@@ -248,7 +238,8 @@ START_TEST(a_failover_may_be_that_of_a_fault_without_a_place)
     struct run_builder *run = run_standard(&plan);
     json_object_set_new(run_find_where(run, "fault.injected", "uid", "again-n2"), "clock",
                         json_string("nowhere"));
-    expect_verdict(run, "failover-time", NULL, VERDICT_INCONCLUSIVE, "1 of 2 faults could not");
+    expect_verdict(run, "failover-time", NULL, VERDICT_INCONCLUSIVE,
+                   "1 of 2 faults have no known time");
 }
 END_TEST
 
@@ -275,7 +266,7 @@ START_TEST(a_stall_then_a_failover)
     run_free(run);
     plan = stall_then_kill();
     expect_verdict(run_standard(&plan), "failover-time", bound(800), VERDICT_FAIL,
-                   "over the bound");
+                   "exceeds the limit");
 }
 END_TEST
 
@@ -309,7 +300,7 @@ START_TEST(what_one_step_expects_is_not_held_against_another)
     expect_verdict(run_standard(&plan), "failover-time", NULL, VERDICT_PASS, NULL);
     plan.expect = json_pack("{s:s}", "writes", "continue");
     plan.outage_ms = 1200;
-    expect_verdict(run_standard(&plan), "failover-time", NULL, VERDICT_FAIL, "should go on");
+    expect_verdict(run_standard(&plan), "failover-time", NULL, VERDICT_FAIL, "should continue");
 }
 END_TEST
 
@@ -384,7 +375,7 @@ START_TEST(branches_unknown)
 
     run_drop(run, "timeline");
     expect_verdict(run, "failover-time", NULL, VERDICT_INCONCLUSIVE,
-                   "lead to the final primary was not recorded");
+                   "history of the final primary was not recorded");
 }
 END_TEST
 
@@ -396,7 +387,7 @@ START_TEST(positions_unknown)
     for (size_t i = 0; i < run->ledgers[0].count; i++)
         if (run->ledgers[0].records[i].timeline == 2)
             run->ledgers[0].records[i].lsn = 0;
-    expect_verdict(run, "failover-time", NULL, VERDICT_INCONCLUSIVE, "have no position");
+    expect_verdict(run, "failover-time", NULL, VERDICT_INCONCLUSIVE, "have no WAL position");
 }
 END_TEST
 

@@ -55,7 +55,7 @@ END_TEST
 
 START_TEST(over_the_bound)
 {
-    expect(run_standard(&(struct run_plan){0}), bound("1700ms"), VERDICT_FAIL, "over the bound");
+    expect(run_standard(&(struct run_plan){0}), bound("1700ms"), VERDICT_FAIL, "exceeds the limit");
 }
 END_TEST
 
@@ -63,13 +63,13 @@ END_TEST
 START_TEST(error_reaches_across_the_bound)
 {
     expect(run_standard(&(struct run_plan){0}), bound("1803ms"), VERDICT_INCONCLUSIVE,
-           "reaches across the bound");
+           "too close to the limit");
 }
 END_TEST
 
 START_TEST(bound_of_the_topology)
 {
-    expect(run_standard(&(struct run_plan){0}), NULL, VERDICT_PASS, "bound 30s");
+    expect(run_standard(&(struct run_plan){0}), NULL, VERDICT_PASS, "limit 30s");
     expect(run_standard(&(struct run_plan){.outage_ms = 4000}), NULL, VERDICT_PASS, NULL);
 }
 END_TEST
@@ -93,14 +93,14 @@ START_TEST(load_ended_before_the_bound)
 {
     expect(run_standard(&(struct run_plan){.never_back = true,
                                            .expect = json_pack("{s:s}", "failover", "any")}),
-           NULL, VERDICT_INCONCLUSIVE, "did not come back");
+           NULL, VERDICT_INCONCLUSIVE, "did not resume");
 }
 END_TEST
 
 START_TEST(unwanted_failover)
 {
-    expect(run_standard(&(struct run_plan){.expect = json_pack("{s:b}", "failover", 0)}), NULL,
-           VERDICT_FAIL, "should not");
+    expect(run_standard(&(struct run_plan){.expect = json_pack("{s:s}", "failover", "no")}), NULL,
+           VERDICT_FAIL, "an unexpected failover");
 }
 END_TEST
 
@@ -120,28 +120,28 @@ END_TEST
 START_TEST(baseline_has_no_outage)
 {
     expect(run_standard(&(struct run_plan){.no_fault = true}), NULL, VERDICT_PASS,
-           "below the resolution");
+           "no outage (longest gap");
 }
 END_TEST
 
 START_TEST(workload_stopped_before_the_fault)
 {
     expect(run_standard(&(struct run_plan){.load_until_ms = 4000}), NULL, VERDICT_INCONCLUSIVE,
-           "no work was scheduled after the fault");
+           "the load ended before the fault");
 }
 END_TEST
 
 START_TEST(load_began_after_the_fault)
 {
     expect(run_standard(&(struct run_plan){.load_from_ms = 7000}), NULL, VERDICT_INCONCLUSIVE,
-           "nothing was acknowledged before the fault");
+           "no write was acknowledged before the fault");
 }
 END_TEST
 
 START_TEST(blind_across_the_outage)
 {
     expect(run_standard(&(struct run_plan){.blind_from = 6600, .blind_until = 7000}), NULL,
-           VERDICT_INCONCLUSIVE, "stood still");
+           VERDICT_INCONCLUSIVE, "a load worker did not run");
 }
 END_TEST
 
@@ -166,7 +166,7 @@ START_TEST(probes_missing_at_the_edge)
                                              .seq = 1,
                                              .done_ns = record->done_ns};
     }
-    expect(run, NULL, VERDICT_INCONCLUSIVE, "no probe began for");
+    expect(run, NULL, VERDICT_INCONCLUSIVE, "no probe data for");
 }
 END_TEST
 
@@ -196,7 +196,7 @@ START_TEST(no_clock_estimate)
     struct run_builder *run = run_standard(&(struct run_plan){0});
 
     run_drop(run, "clock");
-    expect(run, NULL, VERDICT_INCONCLUSIVE, "could be placed");
+    expect(run, NULL, VERDICT_INCONCLUSIVE, "no fault has a known time");
 }
 END_TEST
 
@@ -246,7 +246,7 @@ START_TEST(writes_that_should_stall_go_on)
     record->phase = LEDGER_COMMITTING;
     record->timeline = 1;
     record->sent_ns = record->scheduled_ns + NS_PER_MS;
-    expect(run, NULL, VERDICT_FAIL, "writes should stall, and 1 were acknowledged");
+    expect(run, NULL, VERDICT_FAIL, "writes should stall, but 1 were acknowledged");
 }
 END_TEST
 
@@ -281,7 +281,7 @@ START_TEST(writes_should_continue)
 {
     expect(run_standard(&(struct run_plan){.no_failover = true,
                                            .expect = json_pack("{s:s}", "writes", "continue")}),
-           NULL, VERDICT_FAIL, "should go on and stood still");
+           NULL, VERDICT_FAIL, "should continue, but stopped");
     expect(run_standard(&(struct run_plan){.no_failover = true,
                                            .outage_ms = 300,
                                            .expect = json_pack("{s:s}", "writes", "continue")}),
@@ -323,7 +323,7 @@ END_TEST
 START_TEST(blind_and_over_the_bound)
 {
     expect(run_standard(&(struct run_plan){.blind_from = 6600, .blind_until = 7000}),
-           bound("1500ms"), VERDICT_INCONCLUSIVE, "across the outage");
+           bound("1500ms"), VERDICT_INCONCLUSIVE, "during the outage");
 }
 END_TEST
 
@@ -436,10 +436,10 @@ START_TEST(writes_do_not_go_on_after_a_stall)
     struct run_plan plan = stalling();
 
     plan.never_back = true;
-    expect(run_standard(&plan), NULL, VERDICT_INCONCLUSIVE, "did not go on after the stall");
+    expect(run_standard(&plan), NULL, VERDICT_INCONCLUSIVE, "did not resume after the stall");
     plan = stalling();
     plan.never_back = true;
-    expect(run_standard(&plan), bound("2s"), VERDICT_FAIL, "is over the bound");
+    expect(run_standard(&plan), bound("2s"), VERDICT_FAIL, "exceeds the limit");
 }
 END_TEST
 

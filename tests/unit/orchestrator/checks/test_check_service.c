@@ -65,7 +65,7 @@ END_TEST
 START_TEST(late_at_the_end)
 {
     serve(&(struct run_service){.until_ms = 14000, .late_every = 1, .late_ms = 20});
-    expect("latency", 200, 0, VERDICT_FAIL, "at the end, bound 200 %");
+    expect("latency", 200, 0, VERDICT_FAIL, "at the end, limit 200 %");
 }
 END_TEST
 
@@ -99,7 +99,7 @@ END_TEST
 START_TEST(a_load_that_ends_too_soon)
 {
     serve(&(struct run_service){.until_ms = 11500});
-    expect("latency", 200, 0, VERDICT_INCONCLUSIVE, "writes in the last 0.5 s");
+    expect("latency", 200, 0, VERDICT_INCONCLUSIVE, "in the last 0.5 s");
 }
 END_TEST
 
@@ -109,7 +109,7 @@ START_TEST(late_while_it_holds)
     run_serve(
         run, &(struct run_service){
                  .from_ms = 5500, .until_ms = 6900, .late_every = 1, .late_ms = 20, .timeline = 1});
-    expect("latency", 200, 500, VERDICT_FAIL, "in step kill, bound 500 %");
+    expect("latency", 200, 500, VERDICT_FAIL, "in step kill, limit 500 %");
 }
 END_TEST
 
@@ -121,7 +121,7 @@ START_TEST(stalled_until_it_is_undone)
         run,
         &(struct run_service){
             .from_ms = 8000, .until_ms = 8500, .late_every = 1, .late_ms = 600, .timeline = 1});
-    expect("latency", 1000000, 500, VERDICT_FAIL, "in step kill, bound 500 %");
+    expect("latency", 1000000, 500, VERDICT_FAIL, "in step kill, limit 500 %");
 }
 END_TEST
 
@@ -168,14 +168,14 @@ START_TEST(one_that_was_not_seen_to_end)
 {
     hold(20, 8500);
     run_drop(run, "fault.undone");
-    expect("latency", 200, 500, VERDICT_INCONCLUSIVE, "was not seen to end");
+    expect("latency", 200, 500, VERDICT_INCONCLUSIVE, "the end of step kill was not recorded");
 }
 END_TEST
 
 START_TEST(nothing_held)
 {
     serve(&(struct run_service){.until_ms = 14000});
-    expect("latency", 200, 500, VERDICT_INCONCLUSIVE, "no fault held");
+    expect("latency", 200, 500, VERDICT_INCONCLUSIVE, "only one-shot faults");
 }
 END_TEST
 
@@ -201,7 +201,7 @@ END_TEST
 START_TEST(fewer_at_the_end)
 {
     serve(&(struct run_service){.until_ms = 14000, .kept_percent = 80});
-    expect("throughput", 90, 0, VERDICT_FAIL, "80 % of the baseline ± 0 at the end, bound 90 %");
+    expect("throughput", 90, 0, VERDICT_FAIL, "80 % ± 0 % of the baseline at the end, limit 90 %");
 }
 END_TEST
 
@@ -210,7 +210,7 @@ START_TEST(writes_on_another_branch_do_not_count)
 {
     serve(&(struct run_service){.until_ms = 14000, .kept_percent = 80});
     serve(&(struct run_service){.until_ms = 14000, .timeline = 1});
-    expect("throughput", 90, 0, VERDICT_FAIL, "80 % of the baseline");
+    expect("throughput", 90, 0, VERDICT_FAIL, "80 % ± 0 % of the baseline");
 }
 END_TEST
 
@@ -225,7 +225,7 @@ END_TEST
 START_TEST(fewer_while_it_holds)
 {
     hold(1750, 8500);
-    expect("throughput", 90, 80, VERDICT_FAIL, "in step kill, bound 80 %");
+    expect("throughput", 90, 80, VERDICT_FAIL, "in step kill, limit 80 %");
 }
 END_TEST
 
@@ -243,7 +243,7 @@ START_TEST(a_long_undo_does_not_count)
     run_event_in_time(
         run, 6800, "fault.undo",
         json_pack("{s:O}", "uid", json_object_get(run_find(run, "fault.injected"), "uid")));
-    expect("throughput", 1, 30, VERDICT_FAIL, "in step kill, bound 30 %");
+    expect("throughput", 1, 30, VERDICT_FAIL, "in step kill, limit 30 %");
 }
 END_TEST
 
@@ -251,7 +251,7 @@ END_TEST
 START_TEST(about_as_many_while_it_holds)
 {
     hold(1750, 8500);
-    expect("throughput", 90, 50, VERDICT_INCONCLUSIVE, "in step kill, bound 50 %");
+    expect("throughput", 90, 50, VERDICT_INCONCLUSIVE, "in step kill, limit 50 %");
 }
 END_TEST
 
