@@ -16,6 +16,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/checks/check.h"
 #include "tests/support/agents/endpoint_rig.h"
+#include "tests/support/runs/run_parts.h"
 
 enum { WORKLOAD_WORKER, WARM_WORKER, DIRECT_WORKER, NEW_WORKER };
 enum { TICK_MS = 50, TICKS_MAX = 1000, AGREE_MS = 200, CLOSED_PORT = 5999 };
