@@ -327,6 +327,8 @@ static void name_unreplicated(struct durability *d)
     check_detail(d->result, "warnings", json_array()); /* the key exists even without warnings */
     EACH (failure, found.failures)
         reasons_add(&d->wrong, "%s", *failure);
+    EACH (doubt, found.doubts)
+        reasons_add(&d->doubtful, "%s", *doubt);
     EACH (warning, found.warnings)
         check_warning(d->result, "%s", *warning);
     EACH (node, found.unsampled)

@@ -3,6 +3,7 @@
 
 #include "orchestrator/analysis/blind.h"
 #include "orchestrator/analysis/ledger/count_text.h"
+#include "orchestrator/analysis/samples/samples.h"
 
 struct findings {
     struct arena *arena;
@@ -106,6 +107,32 @@ static void report_level(struct findings *all, const char *node, enum ledger_lev
         add_text(all->arena, &all->found.warnings, commits_text(all, node, setting, span));
 }
 
+/* Why the samples of a node's server cannot be read; NULL: they can, or the run took none. */
+static const char *samples_problem(struct analysis *analysis, const char *node)
+{
+    struct record_stream *stream = samples_stream(analysis, node, "postgres");
+
+    if (stream == NULL)
+        return RECORD_LAST(analysis->record, samples_start) == NULL ? NULL
+                                                                    : "its samples are missing";
+    struct sample_cursor at =
+        samples_in(stream, (struct sample_range){.from_ns = INT64_MIN, .to_ns = INT64_MAX});
+    while (samples_next(&at))
+        continue;
+    return at.problem;
+}
+
+static void report_unsampled(struct findings *all, struct analysis *analysis, const char *node)
+{
+    const char *problem = all->strict ? samples_problem(analysis, node) : NULL;
+
+    add_text(all->arena, &all->found.unsampled, node);
+    if (problem != NULL)
+        add_text(all->arena, &all->found.doubts,
+                 arena_printf(all->arena, "synchronous_standby_names on %s is unknown: %s", node,
+                              problem));
+}
+
 static void report_node(struct findings *all, const struct tokens *tokens, size_t index)
 {
     const struct token_writer *writer = &tokens->writers[index];
@@ -116,7 +143,7 @@ static void report_node(struct findings *all, const struct tokens *tokens, size_
     for (int level = LEDGER_OFF; level < LEDGER_ON; level++)
         report_level(all, node, (enum ledger_level) level, &writer->below[level]);
     if (writer->needs_samples && !sync_set_was_sampled(tokens->sync_set, node))
-        add_text(all->arena, &all->found.unsampled, node);
+        report_unsampled(all, tokens->analysis, node);
 }
 
 struct unreplicated unreplicated_find(const struct tokens *tokens, const struct injections *faults)

@@ -13,6 +13,7 @@ struct unreplicated {
     json_t *periods; /* the detail `unreplicated`; the caller owns it */
     struct texts failures, warnings;
     struct texts unsampled; /* primaries whose synchronous_standby_names is unknown */
+    struct texts doubts;    /* under `quorum`: that is because their samples are lost or damaged */
 };
 
 /* The promise must count on a standby. */

@@ -38,8 +38,9 @@ static void sample(const struct run_builder *run, const char *node, const struct
         if (phase->sync_set == NULL)
             continue;
         OWNED_JSON json_t *line =
-            json_pack("{s:I, s:{s:{s:b, s:s}}}", "t", (json_int_t) run_node_ns(node, at_ms),
-                      "views", "server", "recovery", phase->standby, "sync_set", phase->sync_set);
+            json_pack("{s:I, s:i, s:{s:n, s:{s:b, s:s}}}", "t",
+                      (json_int_t) run_node_ns(node, at_ms), "took_us", 0, "views", "standbys",
+                      "server", "recovery", phase->standby, "sync_set", phase->sync_set);
         ck_assert_int_eq(json_dumpf(line, file, JSON_COMPACT), 0);
         fputc('\n', file);
     }
@@ -190,6 +191,24 @@ START_TEST(no_loss_warns_of_the_time_without_a_standby)
 }
 END_TEST
 
+/* The ledgers lack the setting, so only the samples could show that it was empty. */
+START_TEST(lost_samples_do_not_hide_a_broken_quorum)
+{
+    struct run_builder *run = with_a_gap("quorum");
+    char path[256];
+
+    snprintf(path, sizeof path, "%s/samples/n1-postgres.ndjson", run->folder);
+    OWNED_FILE FILE *file = fopen(path, "ae");
+    ck_assert_ptr_nonnull(file);
+    fprintf(file, "{\"t\":%lld,\"views\":7}\n", (long long) run_node_ns("n1", RUN_END_MS));
+    fflush(file);
+    expect(run, VERDICT_INCONCLUSIVE, "synchronous_standby_names on n1 is unknown");
+    run = promising("quorum");
+    run_event_in_time(run, 1, "samples.start", json_pack("{s:[s]}", "nodes", "n1"));
+    expect(run, VERDICT_INCONCLUSIVE, "its samples are missing");
+}
+END_TEST
+
 START_TEST(no_loss_allows_no_loss)
 {
     struct run_builder *run = promising("no-loss");
@@ -277,4 +296,4 @@ TEST_MAIN("check promises", 60, NULL, NULL, quorum_fails_without_a_loss,
           no_loss_warns_of_the_time_without_a_standby, no_loss_allows_no_loss,
           asynchronous_replication_is_named_as_the_cause, cancelled_waits_do_not_break_the_quorum,
           local_reports_the_rpo, local_keeps_an_explicit_limit,
-          a_later_fault_does_not_lengthen_the_rpo)
+          a_later_fault_does_not_lengthen_the_rpo, lost_samples_do_not_hide_a_broken_quorum)
