@@ -220,14 +220,14 @@ END_TEST
 START_TEST(a_segment_of_another_server)
 {
     json_object_set_new(line_of(1), "system", json_string("42"));
-    expect(VERDICT_FAIL, "it is of another server, 42");
+    expect(VERDICT_FAIL, "another database system, 42");
 }
 END_TEST
 
 START_TEST(a_segment_that_does_not_go_on)
 {
     json_object_set_new(line_of(1), "carried", json_integer(100));
-    expect(VERDICT_FAIL, "it begins with 100 bytes of a record that lacks 8");
+    expect(VERDICT_FAIL, "of 100 bytes, but the previous segment needs 8");
 }
 END_TEST
 

@@ -2,6 +2,7 @@
 /* tier: fast */
 /* What is judged by PostgreSQL's own views and by volumes: checks slru, vacuum and space. */
 #include <check.h>
+#include <stdio.h>
 
 #include "lib/data/json.h"
 #include "tests/support/runs/run_judge.h"
@@ -238,6 +239,44 @@ START_TEST(a_volume_without_a_size_is_not_full)
 }
 END_TEST
 
+static void slru_at(int64_t at_ms, int reads)
+{
+    char members[160];
+
+    snprintf(members, sizeof members,
+             "\"took_us\":1,\"views\":{\"server\":{\"recovery\":false},\"standbys\":null,"
+             "\"slru\":{\"Subtrans\":{\"blks_read\":%d}}}",
+             reads);
+    run_sample(run, "n1", "postgres", at_ms, members);
+}
+
+static void begin_slru(void)
+{
+    run_sample(run, "n1", "postgres", 0,
+               "\"samples\":1,\"stream\":\"postgres\",\"node\":\"n1\",\"period_ms\":1000");
+}
+
+START_TEST(reads_without_a_baseline_prove_nothing)
+{
+    begin_slru();
+    slru_at(8000, 0);
+    slru_at(9000, 500);
+    expect("slru", excess(10), VERDICT_INCONCLUSIVE, "in the baseline");
+}
+END_TEST
+
+START_TEST(a_reset_of_the_counters_hides_no_reads)
+{
+    begin_slru();
+    slru_at(2000, 9000);
+    slru_at(3000, 9000);
+    slru_at(7500, 9000);
+    slru_at(8000, 0);
+    slru_at(9000, 500);
+    expect("slru", excess(10), VERDICT_FAIL, "500 MultiXact");
+}
+END_TEST
+
 TEST_MAIN("checks by views", 20, setup, NULL, reads_that_ended_are_fine, reads_that_go_on_are_not,
           as_many_as_allowed_are_fine, without_samples_of_a_primary_nothing_is_known,
           a_horizon_that_moves_is_fine, who_began_later_is_fine, who_was_there_before_is_named,
@@ -248,4 +287,5 @@ TEST_MAIN("checks by views", 20, setup, NULL, reads_that_ended_are_fine, reads_t
           a_volume_that_fills_is_told_with_its_alarm, volumes_that_nobody_looked_at_prove_nothing,
           a_damaged_view_proves_nothing_of_slru, a_damaged_view_proves_nothing_of_vacuum,
           samples_that_end_early_prove_nothing_of_vacuum, a_damaged_volume_is_not_full,
-          a_volume_without_a_size_is_not_full)
+          a_volume_without_a_size_is_not_full, reads_without_a_baseline_prove_nothing,
+          a_reset_of_the_counters_hides_no_reads)
