@@ -73,7 +73,7 @@ struct gap {
 struct outage {
     struct arena *arena;
     const struct injections *faults;
-    const char *unreadable; /* says which ledger is missing or cannot be read; NULL: none */
+    const char *unreadable; /* says which ledger is missing or damaged; NULL: none */
     size_t node_count;
     const char **nodes; /* names by the index that all parts of it use */
 

@@ -339,16 +339,12 @@ static void summarize_acks(struct outage *outage, const struct history *history)
     outage->latency_ns = series_select_quantile(&latencies, 50);
 }
 
-static const char *find_unreadable(const struct record *record, struct arena *arena)
+/* The first problem may only be that the load has no recorded end, which is no damage. */
+static const char *find_unreadable(const struct record *record)
 {
-    const struct event_ledger_missing *missing = RECORD_FIRST(record, ledger_missing);
+    const struct texts *problems = &record->ledger_problems;
 
-    for (size_t i = 0; i < record->ledger_count; i++)
-        if (record->ledgers[i].problem != NULL)
-            return arena_printf(arena, "%s cannot be read", record->ledgers[i].path);
-    if (missing == NULL)
-        return NULL;
-    return arena_printf(arena, "a ledger of %s is missing (%s)", missing->node, missing->file);
+    return record->ledgers_damaged ? problems->items[problems->count - 1] : NULL;
 }
 
 void outage_read(struct outage *outage, const struct analysis *analysis)
@@ -357,7 +353,7 @@ void outage_read(struct outage *outage, const struct analysis *analysis)
 
     *outage = (struct outage){.arena = analysis->arena,
                               .faults = &analysis->faults,
-                              .unreadable = find_unreadable(record, analysis->arena),
+                              .unreadable = find_unreadable(record),
                               .acks = allocate_acks(record, analysis->arena),
                               .starts.arena = analysis->arena,
                               .clocks_ns = record->ledgers_error_ns,

@@ -107,6 +107,8 @@ static const char *event_line(struct arena *arena, const char *text)
 {
     OWNED_JSON json_t *event = json_loads(text, 0, NULL);
 
+    if (json_object_get(event, "version") != NULL)
+        json_object_set_new(event, "run", json_string(load_rig_plan.run));
     run_complete(event);
     OWNED_MEMORY char *line = json_dumps(event, JSON_COMPACT);
     return arena_strdup(arena, line);
@@ -137,7 +139,7 @@ static double evaluate(int max_ms, enum verdict verdict, const char *part)
     OWNED_JSON json_t *params = json_pack("{s:i}", "max", max_ms);
     const struct check *check = check_find("failover-time");
     char folder[] = "/tmp/run-XXXXXX"; /* in the rig's own /tmp */
-    struct check_result result = {.figures = &(struct figures){0}};
+    struct check_result result = {.figures = arena_alloc(arena, sizeof *result.figures)};
     struct record *record = NULL;
     struct error err = {0};
 

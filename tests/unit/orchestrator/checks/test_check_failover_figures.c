@@ -222,6 +222,17 @@ START_TEST(a_ledger_was_not_copied)
 }
 END_TEST
 
+/* The writes after the outage are in the part that is lost. */
+START_TEST(a_cut_ledger_proves_no_outage)
+{
+    run = run_standard(&(struct run_plan){0});
+    while (run->ledgers[0].records[run->ledgers[0].count - 1].done_ns == 0 ||
+           run->ledgers[0].records[run->ledgers[0].count - 1].done_ns > run_client_ns(6700))
+        run->ledgers[0].count--;
+    evaluate(json_pack("{s:i}", "max", 1000), VERDICT_INCONCLUSIVE, "is cut off");
+}
+END_TEST
+
 START_TEST(the_history_is_missing)
 {
     run = run_standard(&(struct run_plan){0});
@@ -259,5 +270,5 @@ TEST_MAIN("check failover-time, figures", 60, NULL, teardown, figures_of_a_failo
           a_short_gap_with_errors_is_an_outage_and_has_a_limit, a_gap_over_a_low_limit_is_an_outage,
           rejected_connections_do_not_turn_jitter_into_an_outage, traffic_over_time,
           terms_of_two_primaries_overlap, a_term_ends_when_the_node_is_down_and_not_in_a_stall,
-          a_ledger_was_not_copied, the_history_is_missing, the_event_of_a_fault_is_missing,
-          the_run_was_cut_off_before_a_failover_was_due)
+          a_ledger_was_not_copied, a_cut_ledger_proves_no_outage, the_history_is_missing,
+          the_event_of_a_fault_is_missing, the_run_was_cut_off_before_a_failover_was_due)
