@@ -265,6 +265,7 @@ static void client_starved(struct run_builder *run)
 static void workers_died_in_the_outage(struct run_builder *run)
 {
     cut_ledger(run, 0, 6000);
+    json_object_set_new(run_find(run, "load.end"), "complete", json_false());
 }
 
 static void workers_died_before_the_fault(struct run_builder *run)
