@@ -24,7 +24,7 @@ PACKAGES_RUN := postgresql-15 libpq5 libjansson4 libyaml-0-2 openssl ca-certific
 	e2fsprogs util-linux procps kmod libcurl4 pgbouncer pgbackrest liblz4-1 libzstd1 libbrotli1 zlib1g libxml2
 PACKAGES_BUILD := build-essential pkg-config libpq-dev libjansson-dev libyaml-dev libssl-dev \
 	libcurl4-openssl-dev liblz4-dev libzstd-dev libbrotli-dev zlib1g-dev libxml2-dev check
-PACKAGES_TEST := curl iptables lz4 python3 systemd
+PACKAGES_TEST := curl iptables lz4 python3 python3-junitparser systemd xz-utils
 PACKAGES_PATRONI := etcd-server haproxy python3-venv
 PACKAGES_VM := qemu-system-x86
 PACKAGES_NEWER := debootstrap patchelf
@@ -80,7 +80,7 @@ objects = $(patsubst %.c,$(BUILD)/%.o,$(call below,$(1),%.c))
 MAINS := orchestrator/ordeal.c agents/ordeald.c
 PROGRAM_FOLDERS := agents/guardian agents/http topologies/archive/s3 topologies/power
 GUARDIAN_SOURCES := $(call below,agents/guardian,%.c) lib/base/error.c lib/base/clock.c lib/base/crc32c.c lib/base/file.c \
-	lib/base/kill_point.c lib/os/own_process.c
+	lib/base/kill_point.c lib/base/utf8.c lib/os/own_process.c
 SOURCES := $(filter-out $(MAINS) $(PROGRAM_FOLDERS:=/%),$(call below,lib faults agents topologies orchestrator,%.c)) \
 	agents/guardian/journal.c agents/guardian/member.c
 OBJECTS := $(SOURCES:%.c=$(BUILD)/%.o)

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lib/base/units.h"
+#include "lib/base/utf8.h"
 #include "lib/data/json.h"
 
 #define FAULT(descriptor) extern const struct fault descriptor;
@@ -113,6 +114,6 @@ void observation_set(struct observation *observation, enum effect effect, json_t
     observation->effect = effect;
     observation->numbers = numbers;
     va_start(args, format);
-    vsnprintf(observation->text, sizeof observation->text, format, args);
+    utf8_format(observation->text, sizeof observation->text, format, args);
     va_end(args);
 }

@@ -13,6 +13,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "lib/os/process.h"
 
 enum {
@@ -177,8 +178,8 @@ static const char *base_name(const char *path)
 
 static json_t *ended_worker(const char *name, bool complete, const char *error)
 {
-    return json_pack("{s:s, s:b, s:s?}", "file", name, "complete", complete, "error",
-                     complete ? NULL : error);
+    return json_pack("{s:s, s:b, s:o?}", "file", name, "complete", complete, "error",
+                     complete || error == NULL ? NULL : json_lossy_string(error));
 }
 
 /* A ledger of an earlier agent: only the file itself can say whether it has an end. */

@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/base/utf8.h"
+
 static const char *const names[] = {
     [STATUS_OK] = "ok",
     [STATUS_USAGE] = "usage",
@@ -27,14 +29,6 @@ static const char *const names[] = {
 
 #define NAME_COUNT (sizeof names / sizeof names[0])
 
-static void format_text(char *text, size_t size, const char *format, va_list args)
-{
-    int needed = vsnprintf(text, size, format, args);
-
-    if (needed >= 0 && (size_t) needed >= size)
-        memcpy(text + size - 4, "...", 4);
-}
-
 enum status error_set(struct error *err, enum status code, const char *format, ...)
 {
     va_list args;
@@ -44,7 +38,7 @@ enum status error_set(struct error *err, enum status code, const char *format, .
     error_clear(err);
     err->code = code;
     va_start(args, format);
-    format_text(err->message, sizeof err->message, format, args);
+    utf8_format(err->message, sizeof err->message, format, args);
     va_end(args);
     return code;
 }
@@ -58,7 +52,7 @@ enum status error_system(struct error *err, const char *format, ...)
     if (err == NULL)
         return STATUS_SYSTEM;
     va_start(args, format);
-    format_text(message, sizeof message, format, args);
+    utf8_format(message, sizeof message, format, args);
     va_end(args);
     error_set(err, STATUS_SYSTEM, "%s: %s", message, strerror(errnum));
     err->errnum = errnum;
@@ -74,7 +68,7 @@ enum status error_context(struct error *err, const char *format, ...)
     if (err == NULL)
         return STATUS_INTERNAL;
     va_start(args, format);
-    format_text(context, sizeof context, format, args);
+    utf8_format(context, sizeof context, format, args);
     va_end(args);
     memcpy(previous, err->message, sizeof previous);
     int needed = snprintf(err->message, sizeof err->message, "%s: %s", context, previous);
@@ -90,7 +84,7 @@ void error_detail(struct error *err, const char *format, ...)
     if (err == NULL)
         return;
     va_start(args, format);
-    format_text(err->detail, sizeof err->detail, format, args);
+    utf8_format(err->detail, sizeof err->detail, format, args);
     va_end(args);
 }
 
@@ -101,7 +95,7 @@ void error_hint(struct error *err, const char *format, ...)
     if (err == NULL)
         return;
     va_start(args, format);
-    format_text(err->hint, sizeof err->hint, format, args);
+    utf8_format(err->hint, sizeof err->hint, format, args);
     va_end(args);
 }
 

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/utf8.h"
 
 enum status json_read(const json_t *json, const char *what, struct error *err, const char *format,
                       ...)
@@ -62,15 +63,6 @@ static FILE *create(const char *path)
     return file;
 }
 
-/* Through a buffer: json_dumpfd() asks the kernel for each bracket and comma. */
-static bool write_all(FILE *file, const json_t *json)
-{
-    int flags = JSON_INDENT(2) | JSON_SORT_KEYS | JSON_REAL_PRECISION(12);
-
-    return json_dumpf(json, file, flags) == 0 && fputc('\n', file) != EOF && fflush(file) == 0 &&
-           fsync(fileno(file)) == 0;
-}
-
 /* A new name is durable when its folder is. */
 static enum status sync_folder(const char *path, struct error *err)
 {
@@ -87,7 +79,7 @@ static enum status sync_folder(const char *path, struct error *err)
     return STATUS_OK;
 }
 
-enum status json_write_file(const char *path, const json_t *json, struct error *err)
+enum status json_write_text(const char *path, const char *text, struct error *err)
 {
     OWNED_BUFFER struct buffer temporary = BUFFER(4096);
 
@@ -98,12 +90,32 @@ enum status json_write_file(const char *path, const json_t *json, struct error *
     OWNED_FILE FILE *file = create(name);
     if (file == NULL)
         return error_system(err, "creating %s", name);
-    if (!write_all(file, json) || rename(name, path) != 0) {
+    if (fputs(text, file) == EOF || fflush(file) != 0 || fsync(fileno(file)) != 0 ||
+        rename(name, path) != 0) {
         enum status status = error_system(err, "writing %s", path);
         unlink(name);
         return status;
     }
     return sync_folder(path, err);
+}
+
+char *json_document(const json_t *json)
+{
+    OWNED_MEMORY char *text =
+        json_dumps(json, JSON_INDENT(2) | JSON_SORT_KEYS | JSON_REAL_PRECISION(12));
+    char *document = NULL;
+
+    return text != NULL && asprintf(&document, "%s\n", text) >= 0 ? document : NULL;
+}
+
+enum status json_write_file(const char *path, const json_t *json, struct error *err)
+{
+    OWNED_MEMORY char *text = json_document(json);
+
+    if (text == NULL)
+        return error_set(err, STATUS_INVALID,
+                         "could not write %s: the value is not a JSON document", path);
+    return json_write_text(path, text, err);
 }
 
 const char *json_text(const json_t *object, const char *key, const char *fallback)
@@ -127,19 +139,22 @@ bool json_flag(const json_t *object, const char *key, bool fallback)
     return json_is_boolean(value) ? json_is_true(value) : fallback;
 }
 
-/* Text that was cut off or came from outside may be no UTF-8; the error must arrive all the same.
- */
-static json_t *error_text(const char *text)
+json_t *json_lossy_string(const char *text)
 {
-    json_t *json = json_string(text);
-    char plain[sizeof((struct error *) 0)->message];
-    size_t length = strnlen(text, sizeof plain - 1);
+    OWNED_ARENA struct arena *arena = arena_new();
 
-    if (json != NULL)
-        return json;
-    for (size_t i = 0; i < length; i++)
-        plain[i] = (text[i] & 0x80) != 0 ? '?' : text[i];
-    return json_stringn(plain, length);
+    return json_string(utf8_repair(arena_strdup(arena, text)));
+}
+
+static void release(void *json)
+{
+    json_decref(json);
+}
+
+json_t *json_own(struct arena *arena, json_t *json)
+{
+    arena_adopt(arena, json, release);
+    return json;
 }
 
 const char *const *json_argv(struct arena *arena, const json_t *array)
@@ -154,12 +169,12 @@ const char *const *json_argv(struct arena *arena, const json_t *array)
 json_t *json_from_error(const struct error *err)
 {
     json_t *json = json_pack("{s:s, s:o}", "code", status_name(err->code), "message",
-                             error_text(err->message));
+                             json_lossy_string(err->message));
 
     if (json != NULL && err->detail[0] != '\0')
-        json_object_set_new(json, "detail", error_text(err->detail));
+        json_object_set_new(json, "detail", json_lossy_string(err->detail));
     if (json != NULL && err->hint[0] != '\0')
-        json_object_set_new(json, "hint", error_text(err->hint));
+        json_object_set_new(json, "hint", json_lossy_string(err->hint));
     return json;
 }
 

@@ -24,6 +24,14 @@ MUST_CHECK enum status json_read_file(const char *path, json_t **ret_json, struc
 /* Write a file whole (temporary name, fsync, rename, fsync of the folder), indented by two, keys
  * sorted. */
 MUST_CHECK enum status json_write_file(const char *path, const json_t *json, struct error *err);
+/* The same for any text. */
+MUST_CHECK enum status json_write_text(const char *path, const char *text, struct error *err);
+/* What json_write_file() writes; the caller frees it. NULL when `json` is no object or array. */
+char *json_document(const json_t *json);
+/* json_string() refuses text that is not UTF-8; this repairs it. */
+json_t *json_lossy_string(const char *text);
+/* Hands a reference over to the arena, and returns it. */
+json_t *json_own(struct arena *arena, json_t *json);
 /* Values with a default for a missing or null member; a member of another type gives the default.
  */
 const char *json_text(const json_t *object, const char *key, const char *fallback);

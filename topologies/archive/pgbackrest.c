@@ -75,7 +75,8 @@ static enum status read_verify(const char *text, json_t *complaints, struct erro
         buffer_append(&words, at, length);
         at += length;
     }
-    json_array_append_new(complaints, json_pack("{s:s}", "text", buffer_text(&words)));
+    json_array_append_new(complaints,
+                          json_pack("{s:o}", "text", json_lossy_string(buffer_text(&words))));
     return STATUS_OK;
 }
 

@@ -8,6 +8,7 @@
 
 #include "lib/base/buffer.h"
 #include "lib/base/owned.h"
+#include "lib/base/utf8.h"
 #include "lib/data/json.h"
 #include "lib/pg/pg.h"
 #include "topologies/ha/quorum.h"
@@ -309,7 +310,7 @@ static void miss(struct buffer *missing, const char *node, const char *format, .
     va_list args;
 
     va_start(args, format);
-    vsnprintf(text, sizeof text, format, args);
+    utf8_format(text, sizeof text, format, args);
     va_end(args);
     buffer_printf(missing, "%s%s%s%s", missing->length > 0 ? "; " : "", node == NULL ? "" : node,
                   node == NULL ? "" : ": ", text);

@@ -29,7 +29,7 @@ static void tell_text(struct runbook *runbook, const char *event, const char *no
 {
     if (details == NULL)
         details = json_object();
-    json_object_set_new(details, "text", json_string(text));
+    json_object_set_new(details, "text", json_lossy_string(text));
     ha_report(runbook->ha, event, node, details);
 }
 
