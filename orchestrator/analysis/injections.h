@@ -7,27 +7,28 @@
 
 struct injected {
     const char *uid, *step, *fault, *node; /* fault: its name, or "switchover" */
-    bool switchover;
     struct values params;
 
-    bool placed; /* f0_ns and f1_ns are known */
     int64_t f0_ns, f1_ns, error_ns;
     int64_t silenced_ns; /* by then its node's PostgreSQL had stopped answering; 0: unknown */
     int64_t undone_ns;   /* 0: not undone, or at an unknown time */
     int64_t held_ns;     /* the undo had not begun until then; 0 as for undone_ns */
 
-    bool holds;      /* it stays active until its undo */
-    int64_t hold_ms; /* as planned */
-    bool reset;      /* the watchdog reset its node while it was active, which ended it */
+    int64_t hold_ms; /* its planned duration */
 
     const struct run_effect *first_effect, *effect; /* after the injection; the one that counts */
     size_t witness_count;
     const struct run_witness *witnesses;
     const struct run_witness *dissent; /* another node that observed no effect, or NULL */
-    bool effective;                    /* active, without dissent */
 
     const struct event_fault_heartbeats *heartbeats; /* NULL: not recorded */
     const struct event_fault_undone *undo;           /* likewise */
+
+    bool switchover;
+    bool placed;    /* f0_ns and f1_ns are known */
+    bool holds;     /* it stays active until its undo */
+    bool reset;     /* the watchdog reset its node while it was active, which ended it */
+    bool effective; /* active, without dissent */
 };
 
 struct injections {

@@ -4,17 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-void reasons_format(char *text, size_t size, const char *format, va_list args)
-{
-    int needed = vsnprintf(text, size, format, args);
-
-    if (needed < 0 || (size_t) needed < size)
-        return;
-    size_t end = size - sizeof "...";
-    while (end > 0 && (text[end] & 0xC0) == 0x80) /* not within a UTF-8 character */
-        end--;
-    memcpy(text + end, "...", sizeof "...");
-}
+#include "lib/base/utf8.h"
 
 void reasons_add(struct reasons *reasons, const char *format, ...)
 {
@@ -22,7 +12,7 @@ void reasons_add(struct reasons *reasons, const char *format, ...)
     va_list args;
 
     va_start(args, format);
-    reasons_format(text, sizeof text, format, args);
+    utf8_format(text, sizeof text, format, args);
     va_end(args);
     if (reasons->count < REASONS_KEPT)
         reasons->texts[reasons->count] = arena_strdup(reasons->arena, text);

@@ -3,8 +3,6 @@
 #ifndef ORDEAL_ORCHESTRATOR_ANALYSIS_REASONS_H
 #define ORDEAL_ORCHESTRATOR_ANALYSIS_REASONS_H
 
-#include <stdarg.h>
-
 #include "lib/base/arena.h"
 
 enum { REASONS_KEPT = 8 };
@@ -18,7 +16,5 @@ struct reasons {
 void reasons_add(struct reasons *reasons, const char *format, ...) PRINTF_LIKE(2, 3);
 /* "first; second and 3 more", "" when there are none. */
 const char *reasons_text(const struct reasons *reasons);
-/* vsnprintf(); a text that does not fit ends in "...". */
-void reasons_format(char *text, size_t size, const char *format, va_list args) PRINTF_LIKE(3, 0);
 
 #endif

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-static int exit_code_of(enum status status)
+int exit_code_of(enum status status)
 {
     switch (status) {
     case STATUS_USAGE:

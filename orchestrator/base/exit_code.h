@@ -16,6 +16,7 @@ enum exit_code {
     EXIT_INTERNAL = 70
 };
 
+int exit_code_of(enum status status);
 /* Prints the error and its hint to stderr, and returns the exit code for its status. */
 int command_fail(const struct error *err);
 

@@ -6,7 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/base/owned.h"
+#include "lib/base/utf8.h"
+#include "lib/data/json.h"
 
 #define CHECK(descriptor) extern const struct check descriptor;
 #include "orchestrator/checks/checks.def"
@@ -57,17 +58,11 @@ static enum status parse_texts(const struct param *params, json_t *values, struc
     return STATUS_OK;
 }
 
-static void release(void *json)
-{
-    json_decref(json);
-}
-
 enum status check_evaluate(const struct check *check, struct analysis *analysis,
                            struct values given, struct check_result *result, struct error *err)
 {
-    json_t *params = given.json == NULL ? json_object() : values_json(given);
-
-    arena_adopt(analysis->arena, params, release);
+    json_t *params =
+        json_own(analysis->arena, given.json == NULL ? json_object() : values_json(given));
     enum status status = parse_texts(check->params, params, err);
     if (status == STATUS_OK)
         status = param_complete(check->params, params, err);
@@ -84,7 +79,7 @@ void check_conclude(struct check_result *result, enum verdict verdict, const cha
 
     result->verdict = verdict;
     va_start(args, format);
-    reasons_format(result->text, sizeof result->text, format, args);
+    utf8_format(result->text, sizeof result->text, format, args);
     va_end(args);
 }
 
@@ -92,7 +87,7 @@ static void PRINTF_LIKE(2, 0) append(json_t **list, const char *format, va_list 
 {
     char text[320];
 
-    reasons_format(text, sizeof text, format, args);
+    utf8_format(text, sizeof text, format, args);
     if (*list == NULL)
         *list = json_array();
     json_array_append_new(*list, json_string(text));
@@ -122,6 +117,16 @@ void check_detail(struct check_result *result, const char *name, json_t *value)
     if (result->details == NULL)
         result->details = json_object();
     json_object_set_new(result->details, name, value);
+}
+
+struct texts check_texts(struct arena *arena, const json_t *array)
+{
+    return (struct texts){json_array_size(array), json_argv(arena, array)};
+}
+
+struct opt_real check_number(const json_t *number)
+{
+    return (struct opt_real){json_number_value(number), json_is_number(number)};
 }
 
 void check_result_done(struct check_result *result)

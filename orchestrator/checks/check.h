@@ -61,6 +61,10 @@ void check_unjudged(struct check_result *result, const char *format, ...) PRINTF
 void check_warning(struct check_result *result, const char *format, ...) PRINTF_LIKE(2, 3);
 /* Sets a member of the details; takes the value. */
 void check_detail(struct check_result *result, const char *name, json_t *value);
+/* `unjudged` or `warnings` as a list. */
+struct texts check_texts(struct arena *arena, const json_t *array);
+/* `value`, `bound` or `resolution` as a number. */
+struct opt_real check_number(const json_t *number);
 void check_result_done(struct check_result *result);
 
 #endif

@@ -162,18 +162,14 @@ static enum status run_on(struct comparing *comparing, size_t index, size_t vari
 {
     struct engine_options options = variant == 0 ? comparing->a : comparing->b[variant - 1];
     struct engine_result result = {0};
-    OWNED_JSON json_t *json = NULL;
 
     options.position = ++comparing->runs;
     options.count = (comparing->wished + 1) * (comparing->count + 1); /* with the warm-up round */
     enum status status = part_run(comparing->arena, &options, folder_of(comparing, index, variant),
                                   part, &result, err);
-    if (status != STATUS_OK)
-        return status;
-    part_read(comparing->arena, part, &json);
-    if (part->exit_code != EXIT_PASS)
-        return STATUS_OK;
-    return measures_read(comparing->arena, part, measures, err);
+    if (status == STATUS_OK && part->exit_code == EXIT_PASS)
+        *measures = part->measures;
+    return status;
 }
 
 /* A run of A is in every comparison. */

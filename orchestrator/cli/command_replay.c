@@ -39,9 +39,7 @@ static enum status ask_roles(struct replaying *replaying, struct error *err)
 /* The pinned scenario lies in the new run directory: what is done can be read there. */
 static enum status pin(struct replaying *replaying, struct error *err)
 {
-    const json_t *then =
-        json_object_get(replaying->replay.record->start->head.source.json, "scenario");
-    const char *name = arena_printf(replaying->arena, "%s-replay", json_text(then, "name", "run"));
+    const char *name = arena_printf(replaying->arena, "%s-replay", replaying->replay.record->scenario->name);
     struct scenario_file file = {0};
     enum status status =
         files_run_folder(replaying->arena, invocation_option(replaying->invocation, "output"), name,
@@ -90,15 +88,15 @@ static enum status judge_schedule(const struct replaying *replaying, int *exit_c
 
 static enum status run_pinned(struct replaying *replaying, int *ret_exit_code, struct error *err)
 {
-    const json_t *start = replaying->replay.record->start->head.source.json;
+    const struct event_run_start *start = replaying->replay.record->start;
     OWNED_JSON json_t *replays = replay_json(&replaying->replay);
     struct engine_options options = {.topology = replaying->replay.topology,
                                      .scenario = replaying->scenario,
                                      .folder = replaying->folder,
-                                     .seed = (uint64_t) json_number(start, "seed", 0),
-                                     .settings = json_text(start, "settings", NULL),
-                                     .delay_ms = json_number(start, "delay_ms", 0),
-                                     .strict = json_flag(start, "strict", false),
+                                     .seed = (uint64_t) start->seed,
+                                     .settings = start->settings,
+                                     .delay_ms = start->delay_ms,
+                                     .strict = start->strict,
                                      .production =
                                          invocation_flag(replaying->invocation, "production"),
                                      .replays = replays,
@@ -121,7 +119,7 @@ static enum status replay_any(struct replaying *replaying, int *ret_exit_code, s
     struct topology *topology = NULL;
     enum status status =
         files_topology_of(replaying->arena, replaying->invocation,
-                          replaying->replay.record->start->head.source.json, &topology, err);
+                          replaying->replay.record->topology->file, &topology, err);
 
     replaying->replay.topology = topology;
     if (status == STATUS_OK)

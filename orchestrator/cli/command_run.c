@@ -51,58 +51,43 @@ static enum status run_single(const struct running *running, const struct scenar
 {
     struct engine_options options;
     struct engine_result result = {0};
-    const char *folder;
-    enum status status =
-        files_run_folder(running->arena, invocation_option(running->invocation, "output"),
-                         scenario->name, &folder, err);
+    enum status status = options_of(running, scenario, &options, err);
 
+    if (status == STATUS_OK)
+        status = files_run_folder(running->arena, invocation_option(running->invocation, "output"),
+                                  scenario->name, &options.folder, err);
     if (status != STATUS_OK)
         return status;
-    fprintf(stderr, "run directory %s\n", folder);
-    status = options_of(running, scenario, &options, err);
-    options.folder = folder;
-    if (status == STATUS_OK)
-        status = engine_run(&options, &result, err);
+    fprintf(stderr, "run directory %s\n", options.folder);
+    status = engine_run(&options, &result, err);
     if (status == STATUS_OK)
         *ret_exit_code = result.exit_code;
-    fprintf(stderr, "run directory %s\n", folder);
     return status;
 }
 
 /* ---- several ---- */
 
-/* The only reason there is: the preflight's, or that of the steps. */
-static const char *first_reason(struct arena *arena, const json_t *result)
-{
-    const char *text = json_string_value(json_array_get(json_object_get(result, "reasons"), 0));
-
-    return arena_strdup(arena, text != NULL ? text : "no reason was recorded");
-}
-
 /*
  * What this cluster cannot do, and the profile goes on without. With --strict it counts, and a run
  * that does without something is inconclusive.
  */
-static void skip_part(const struct running *running, const json_t *result, struct part *part)
+static enum status skip_part(const struct running *running, struct part *part, struct error *err)
 {
     bool strict = invocation_flag(running->invocation, "strict");
 
     *part = (struct part){.name = part->name,
                           .folder = part->folder,
                           .verdict = "skipped",
-                          .skipped = first_reason(running->arena, result),
+                          .skipped = part->reason,
+                          .reason = part->reason,
                           .exit_code = strict ? EXIT_INCONCLUSIVE : EXIT_PASS,
                           .interrupted = part->interrupted,
                           .seconds = part->seconds};
-}
-
-static void read_result(struct running *running, bool skipped, struct part *part)
-{
-    OWNED_JSON json_t *result = NULL;
-
-    part_read(running->arena, part, &result);
-    if (skipped && result != NULL)
-        skip_part(running, result, part);
+    part->junit =
+        strict ? junit_of_exit_code(running->arena, part->name, part->exit_code, part->reason)
+               : junit_skipped(running->arena, part->name, part->reason);
+    /* for a CI system that collects every junit.xml below the profile's directory */
+    return junit_write(part->folder, part->name, &part->junit, 1, err);
 }
 
 static enum status run_part(struct running *running, const struct scenario *scenario,
@@ -117,9 +102,8 @@ static enum status run_part(struct running *running, const struct scenario *scen
     options.delay_ms = delay_ms;
     if (status == STATUS_OK)
         status = part_run(running->arena, &options, folder, part, &result, err);
-    if (status == STATUS_OK)
-        read_result(running, (scenario->optional || result.unrecoverable) && result.unsupported,
-                    part);
+    if (status == STATUS_OK && (scenario->optional || result.unrecoverable) && result.unsupported)
+        status = skip_part(running, part, err);
     return status;
 }
 
@@ -148,6 +132,25 @@ static void print_table(const struct part *parts, size_t count)
 
     part_table(parts, count, &text);
     fputs(buffer_text(&text), stdout);
+}
+
+/* An error stands as it is, unless a run had found something worse. */
+static int exit_code_with(int exit_code, const struct error *err)
+{
+    return part_rank(exit_code) > part_rank(EXIT_INCONCLUSIVE) ? exit_code
+                                                               : exit_code_of(err->code);
+}
+
+static enum status write_junit(const char *folder, const char *name, const struct part *parts,
+                               size_t count, const char *const *remaining, int exit_code,
+                               enum status status, struct error *err)
+{
+    if (status == STATUS_OK)
+        return part_junit(folder, name, parts, count, remaining, exit_code, err);
+    enum status ignored =
+        part_junit(folder, name, parts, count, remaining, exit_code_with(exit_code, err), NULL);
+    (void) ignored; /* the first error is the one to report */
+    return status;
 }
 
 /* ---- repeats ---- */
@@ -184,6 +187,7 @@ static enum status run_repeats(struct running *running, const struct scenario *s
     if (status != STATUS_OK)
         return status;
     fprintf(stderr, "run directory %s\n", folder);
+    junit_write_unfinished(folder, scenario->name, "the repeats did not finish");
     running->count = (size_t) times;
     for (int64_t i = 0; status == STATUS_OK && i < times; i++) {
         const char *inner = arena_printf(running->arena, "%s/%02" PRId64, folder, i + 1);
@@ -199,7 +203,8 @@ static enum status run_repeats(struct running *running, const struct scenario *s
     *ret_exit_code = worst_of(parts, count, (size_t) times);
     report_repeats(running, parts, count, folder, *ret_exit_code);
     fprintf(stderr, "run directory %s\n", folder);
-    return status;
+    return write_junit(folder, scenario->name, parts, count, (const char *const[]){NULL},
+                       *ret_exit_code, status, err);
 }
 
 /* ---- profiles ---- */
@@ -217,6 +222,7 @@ static enum status run_profile(struct running *running, const struct profile *pr
     if (status != STATUS_OK)
         return status;
     fprintf(stderr, "run directory %s\n", folder);
+    junit_write_unfinished(folder, profile->name, "the profile did not finish");
     running->count = profile->count;
     for (size_t i = 0; i < profile->count; i++) {
         const char *inner =
@@ -241,7 +247,10 @@ static enum status run_profile(struct running *running, const struct profile *pr
         fprintf(stderr, "%zu of %zu scenarios did not run\n", profile->count - count,
                 profile->count);
     fprintf(stderr, "run directory %s\n", folder);
-    return status;
+    const char **remaining = arena_array(running->arena, profile->count + 1, sizeof *remaining);
+    for (size_t i = count; i < profile->count; i++)
+        remaining[i - count] = profile->scenarios[i]->name;
+    return write_junit(folder, profile->name, parts, count, remaining, *ret_exit_code, status, err);
 }
 
 /* ---- the command ---- */
@@ -279,8 +288,8 @@ static int run_run(const struct invocation *invocation)
 
     if (run_any(&running, &exit_code, &err) == STATUS_OK)
         return exit_code;
-    int code = command_fail(&err);
-    return part_rank(exit_code) > part_rank(EXIT_INCONCLUSIVE) ? exit_code : code;
+    command_fail(&err);
+    return exit_code_with(exit_code, &err);
 }
 
 static const struct command_option options[] = {

@@ -230,10 +230,10 @@ static enum status recover_run(struct arena *arena, const struct invocation *inv
 
     if (status == STATUS_OK)
         status =
-            files_topology_of(arena, invocation, record->start->head.source.json, &topology, err);
+            files_topology_of(arena, invocation, record->topology->file, &topology, err);
     if (status == STATUS_OK)
         status =
-            want_dead(arena, topology, json_text(record->start->head.source.json, "run", "?"), err);
+            want_dead(arena, topology, record->start->run, err);
     options.topology = topology;
     if (status == STATUS_OK)
         status = engine_resume(&options, ret_exit_code, err);

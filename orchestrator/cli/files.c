@@ -58,16 +58,13 @@ enum status files_topology_named(struct arena *arena, const char *name,
 }
 
 enum status files_topology_of(struct arena *arena, const struct invocation *invocation,
-                              const json_t *run_start, struct topology **ret_topology,
+                              const char *recorded, struct topology **ret_topology,
                               struct error *err)
 {
     const char *path = invocation_option(invocation, "topology");
 
-    if (path == NULL)
-        path = json_text(json_object_get(run_start, "topology"), "file", NULL);
-    if (path != NULL && access(path, F_OK) != 0 &&
-        invocation_option(invocation, "topology") == NULL)
-        path = NULL;
+    if (path == NULL && access(recorded, F_OK) == 0)
+        path = recorded;
     return load_topology(arena, path, ret_topology, err);
 }
 

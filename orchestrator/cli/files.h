@@ -46,7 +46,7 @@ MUST_CHECK enum status files_topology_named(struct arena *arena, const char *nam
                                             struct topology **ret_topology, struct error *err);
 /* -t, or the file that a recorded run names, if it is there, or the lab that is up. */
 MUST_CHECK enum status files_topology_of(struct arena *arena, const struct invocation *invocation,
-                                         const json_t *run_start, struct topology **ret_topology,
+                                         const char *recorded, struct topology **ret_topology,
                                          struct error *err);
 /* A path or the name of a shipped one. Errors of the file are printed here. */
 MUST_CHECK enum status files_scenario(struct arena *arena, const char *name,

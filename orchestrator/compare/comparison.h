@@ -12,7 +12,7 @@
 
 #include "lib/base/buffer.h"
 #include "orchestrator/compare/paired.h"
-#include "orchestrator/profile/measures.h"
+#include "orchestrator/profile/part.h"
 
 enum { SERVER_A, SERVER_B, SERVERS };
 

@@ -10,11 +10,13 @@
 #include <sys/random.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/utf8.h"
 #include "lib/base/version.h"
 #include "lib/data/json.h"
 #include "orchestrator/base/exit_code.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/record/topology_json.h"
+#include "orchestrator/reports/junit.h"
 
 enum { CONNECT_MS = 15000, RESUME_MS = 3000 };
 /* Allowed for what no plan gives a length: preflight, failover, recovery and checks. */
@@ -24,7 +26,7 @@ enum { UNPLANNED_MS = 10000 };
 
 void engine_phase(struct engine *engine, const char *phase)
 {
-    journal_event(engine->journal, "phase", json_pack("{s:s}", "phase", phase));
+    journal_event(engine->journal, EVENT_phase, json_pack("{s:s}", "phase", phase));
 }
 
 void engine_routine_note(struct engine *engine, const char *format, ...)
@@ -33,7 +35,7 @@ void engine_routine_note(struct engine *engine, const char *format, ...)
     va_list args;
 
     va_start(args, format);
-    vsnprintf(text, sizeof text, format, args);
+    utf8_format(text, sizeof text, format, args);
     va_end(args);
     progress_next_is_routine(engine->progress);
     journal_note(engine->journal, "%s", text);
@@ -61,7 +63,7 @@ void engine_journal_members(struct engine *engine, const struct ha_state *state,
         json_object_del(shape, "lsn"); /* moves all the time */
         if (all || !json_equal(shape, json_object_get(engine->members, member->node->name))) {
             json_object_set(engine->members, member->node->name, shape);
-            journal_event(engine->journal, "member", event);
+            journal_event(engine->journal, EVENT_member, event);
         } else {
             json_decref(event);
         }
@@ -92,7 +94,7 @@ static void on_halted(struct engine *engine, const struct topology_node *node, c
     owners_halt_reason(node->name, halted, &reason);
     json_t *event = json_pack("{s:s, s:s}", "node", node->name, "text", reason.message);
     json_object_update_missing(event, (json_t *) (uintptr_t) halted);
-    journal_event(engine->journal, "node.halted", event);
+    journal_event(engine->journal, EVENT_node_halted, event);
     engine_outcome(engine, "aborted", &reason);
     cluster_abort(engine->cluster, &reason);
 }
@@ -131,7 +133,7 @@ static void on_clock(void *argument, const struct topology_node *node, int64_t o
 
     if (engine->resumed)
         return; /* another boot may be behind us: its estimates would be taken for the run's */
-    journal_event(engine->journal, "clock",
+    journal_event(engine->journal, EVENT_clock,
                   json_pack("{s:s, s:I, s:I}", "node", node->name, "offset_ns",
                             (json_int_t) offset_ns, "error_ns", (json_int_t) error_ns));
 }
@@ -151,7 +153,7 @@ static void on_ha_event(void *argument, const char *event, const char *node, jso
         json_object_update_missing(members, details);
         json_decref(details);
     }
-    journal_event(engine->journal, event, members);
+    journal_event(engine->journal, event_kind_of(event), members);
 }
 
 static int64_t on_last_ack(void *argument)
@@ -257,7 +259,7 @@ static void journal_start(struct engine *engine)
     if (replays != NULL)
         json_object_set_new(start, "replays", json_deep_copy(replays));
     json_object_set_new(start, "prefix", json_string(engine->prefix));
-    journal_event(engine->journal, "run.start", start);
+    journal_event(engine->journal, EVENT_run_start, start);
 }
 
 static void list_loads(struct engine *engine)
@@ -495,6 +497,7 @@ bool engine_unsupported(const struct engine *engine, int exit_code)
 static enum status run_blocked(const struct engine_options *options,
                                struct engine_result *ret_result, struct error *err)
 {
+    junit_write_unfinished(options->folder, options->scenario->name, "the run did not finish");
     struct engine *engine = engine_new(options);
     enum status status =
         journal_open(options->folder, progress_event, engine->progress, &engine->journal, err);

@@ -12,6 +12,8 @@
 #include "orchestrator/scenario/scenario.h"
 #include "topologies/topology.h"
 
+struct result;
+
 struct engine_options {
     const struct topology *topology;
     const struct scenario *scenario;
@@ -23,9 +25,11 @@ struct engine_options {
     bool production;        /* production nodes may be used */
     const json_t *replays;  /* of event run.start: the run that is replayed; NULL: none */
     bool json;              /* the report goes to stdout as one object */
-    bool quiet;             /* no report on stdout: a part of a profile or of repeats */
     bool verbose;           /* the whole event log goes to stderr */
     size_t position, count; /* among several runs, from 1; count 0: a single run */
+    /* Of a run among several: gets the result, which is then not printed. May be NULL. */
+    void (*take_result)(void *argument, const struct result *result);
+    void *argument;
 };
 
 /* How a run ended. */

@@ -49,7 +49,7 @@ const struct topology_node *archive_reader(const struct engine *engine)
     return node != NULL ? node : topology_first(engine->topology, ROLE_CLIENT);
 }
 
-void archive_journal(struct engine *engine, const char *event, const char *node, enum status status,
+void archive_journal(struct engine *engine, enum event_kind event, const char *node, enum status status,
                      json_t *result, const struct error *error)
 {
     json_t *members = json_pack("{s:s}", "node", node);
@@ -122,7 +122,7 @@ static json_t *list_backups(struct engine *engine, const struct archiver *archiv
     struct error error = {0};
     enum status status = ask_backups(engine, archiver, backups, &error);
 
-    archive_journal(engine, "backups", archive_reader(engine)->name, status,
+    archive_journal(engine, EVENT_backups, archive_reader(engine)->name, status,
                     json_pack("{s:O, s:I}", "backups", backups, "now_s", (json_int_t) time(NULL)),
                     &error);
     if (status == STATUS_OK)
@@ -142,7 +142,7 @@ static void journal_version(struct engine *engine, const struct archiver *archiv
                     LIST_MS, &result, NULL);
     const char *said = status == STATUS_OK ? json_text(result, "text", "") : "";
 
-    journal_event(engine->journal, "archiver",
+    journal_event(engine->journal, EVENT_archiver,
                   json_pack("{s:s, s:s, s:s*}", "name", archiver->name, "version",
                             archiver_version(arena, said), "files",
                             engine->topology->archive.files));
@@ -237,7 +237,7 @@ static enum status back_up(struct engine *engine, const struct archiver *archive
         json_object_set_new(result, "first", json_string(first));
         memcpy(engine->archive.first, first, WAL_NAME_SIZE);
     }
-    archive_journal(engine, "backup", node, status, result, err);
+    archive_journal(engine, EVENT_backup, node, status, result, err);
     return status;
 }
 
@@ -406,7 +406,7 @@ static void restore(struct engine *engine, const struct archiver *archiver,
         json_object_update(result, server);
     if (status == STATUS_OK && target != NULL)
         json_object_set(result, "target", target);
-    archive_journal(engine, "restore", node->name, status, result, &error);
+    archive_journal(engine, EVENT_restore, node->name, status, result, &error);
 }
 
 /* The owner's retention goes on during a run: what it has removed by right is no hole. */
@@ -420,8 +420,8 @@ static bool has_expired(struct engine *engine, const struct archiver *archiver)
         is_among(backups, oldest))
         return false;
     error_set(&error, STATUS_NOT_FOUND, "base backup %s was removed during the run", oldest);
-    archive_journal(engine, "archive", node, error.code, NULL, &error);
-    archive_journal(engine, "restore", node, error.code, NULL, &error);
+    archive_journal(engine, EVENT_archive, node, error.code, NULL, &error);
+    archive_journal(engine, EVENT_restore, node, error.code, NULL, &error);
     return true;
 }
 

@@ -4,6 +4,7 @@
 #define ORDEAL_ORCHESTRATOR_ENGINE_ARCHIVE_INSIDE_H
 
 #include "orchestrator/engine/engine_archive.h"
+#include "orchestrator/record/events.h"
 #include "topologies/archive/archiver.h"
 
 enum { ARCHIVE_ANSWER_MS = 5000 /* beside what the agent itself is given */ };
@@ -22,8 +23,8 @@ void archive_clean(struct engine *engine, const char *node, const char *folder);
 /* Whoever watches sees what is waited for, and for how long at most: "a restore on c1". */
 void archive_announce(struct engine *engine, const char *what, const char *node, int64_t within_ms);
 /* An event with what came of something on a node. Takes the result. */
-void archive_journal(struct engine *engine, const char *event, const char *node, enum status status,
-                     json_t *result, const struct error *error);
+void archive_journal(struct engine *engine, enum event_kind event, const char *node,
+                     enum status status, json_t *result, const struct error *error);
 /* Events archive and verify: what is in the repository, and what its archiver says of it. */
 void archive_read(struct engine *engine, const struct archiver *archiver,
                   const struct ha_member *primary);

@@ -175,7 +175,7 @@ static void journal_archive(struct engine *engine, const struct archiver *archiv
                                                  "last", range->last, "segment_bytes",
                                                  (json_int_t) range->segment_bytes, "server",
                                                  sums_of(engine, range)));
-    archive_journal(engine, "archive", node, status, result, &error);
+    archive_journal(engine, EVENT_archive, node, status, result, &error);
 }
 
 /* ---- its own word ---- */
@@ -194,7 +194,7 @@ static void journal_verify(struct engine *engine, const struct archiver *archive
                                      range->within_ms, &answer, &error);
     if (status == STATUS_OK)
         status = archiver->read_verify(json_text(answer, "text", ""), complaints, &error);
-    archive_journal(engine, "verify", node, status,
+    archive_journal(engine, EVENT_verify, node, status,
                     json_pack("{s:s, s:o}", "archiver", archiver->name, "complaints", complaints),
                     &error);
 }

@@ -101,7 +101,7 @@ static bool is_ledger(const char *name)
 static void journal_missing(struct engine *engine, const char *node, const char *file,
                             const struct error *error)
 {
-    journal_event(engine->journal, "ledger.missing",
+    journal_event(engine->journal, EVENT_ledger_missing,
                   json_pack("{s:s, s:s, s:s}", "node", node, "file", file, "text", error->message));
 }
 
@@ -160,14 +160,14 @@ static void journal_present(struct engine *engine, const struct ha_member *membe
 
     if (read_tokens(engine, node, &result, &error) != STATUS_OK ||
         collect_file(engine, node, json_text(result, "file", ""), "ledger", &error) != STATUS_OK) {
-        journal_event(engine->journal, "present",
+        journal_event(engine->journal, EVENT_present,
                       json_pack("{s:s, s:s, s:o}", "node", node, "role", role, "error",
                                 json_from_error(&error)));
         return;
     }
     const char *file =
         arena_printf(engine->arena, "ledger/%s", base_of(json_text(result, "file", "")));
-    journal_event(engine->journal, "present",
+    journal_event(engine->journal, EVENT_present,
                   json_pack("{s:s, s:s, s:I, s:s, s:I, s:b}", "node", node, "role", role,
                             "timeline", (json_int_t) member->timeline, "file", file, "tokens",
                             (json_int_t) json_number(result, "tokens", 0), "agree",
@@ -266,7 +266,7 @@ static void journal_replication(struct engine *engine, const struct ha_state *st
         if (&state->members[i] != primary)
             json_array_append_new(standbys, standby_json(primary, &state->members[i]));
     const json_t *slots = json_object_get(primary->state, "slots");
-    journal_event(engine->journal, "replication",
+    journal_event(engine->journal, EVENT_replication,
                   json_pack("{s:s, s:s, s:s, s:o, s:O?}", "primary", primary->node->name, "lsn",
                             lsn, "sync_set", state->sync_set, "standbys", standbys, "slots",
                             slots));
@@ -276,7 +276,7 @@ static void journal_timeline(struct engine *engine, const struct ha_member *prim
 {
     const json_t *history = json_object_get(primary->state, "history");
 
-    journal_event(engine->journal, "timeline",
+    journal_event(engine->journal, EVENT_timeline,
                   json_pack("{s:s, s:I, s:o}", "node", primary->node->name, "timeline",
                             (json_int_t) primary->timeline, "history",
                             history != NULL ? json_deep_copy(history) : json_array()));
@@ -295,9 +295,10 @@ static void journal_quorum_wait(struct engine *engine, const char *primary)
         return;
     }
     json_t *event = json_pack("{s:s}", "node", primary);
+    json_object_del(result, "event"); /* PostgreSQL's wait event; the journal has its own `event` */
     json_object_update_missing(event, result);
     json_decref(result);
-    journal_event(engine->journal, "quorum-wait", event);
+    journal_event(engine->journal, EVENT_quorum_wait, event);
 }
 
 /* ---- all of it ---- */

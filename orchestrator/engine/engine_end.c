@@ -3,7 +3,6 @@
  * The end of a run: everything put back, the last event, the report. The same for a run that went
  * its way and for one whose orchestrator died (engine_resume.c).
  */
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -98,7 +97,7 @@ static void journal_end(struct engine *engine)
         json_object_set_new(end, "reason", json_string(engine->reason.message));
     if (engine->reason.hint[0] != '\0')
         json_object_set_new(end, "hint", json_string(engine->reason.hint));
-    journal_event(engine->journal, "run.end", end);
+    journal_event(engine->journal, EVENT_run_end, end);
 }
 
 /* The last event; then nobody is connected any more. */
@@ -130,36 +129,23 @@ static int code_of(const struct engine *engine)
     return strcmp(engine->outcome, "aborted") == 0 ? EXIT_ABORTED : EXIT_PASS;
 }
 
-static int worse(int left, int right)
+/* The engine may know more than a journal that could not be written to its end. */
+static enum status report(const struct engine *engine, struct result *result, struct error *err)
 {
-    return left == EXIT_NOT_RECOVERED || right == EXIT_NOT_RECOVERED ? EXIT_NOT_RECOVERED : right;
-}
+    const struct engine_options *options = engine->options;
+    const struct report_format *format = options->json ? &report_json : options->verbose ? &report_full : &report_summary;
 
-/* A part of a profile or of repeats is judged without being printed. */
-static int silence_stdout(void)
-{
-    OWNED_FD int nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
-
-    fflush(stdout);
-    int kept = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 3);
-    if (kept >= 0 && nowhere >= 0 && dup2(nowhere, STDOUT_FILENO) >= 0)
-        return kept;
-    if (kept >= 0)
-        close(kept);
-    return -1;
-}
-
-static void restore_stdout(int kept)
-{
-    if (kept < 0)
-        return;
-    fflush(stdout);
-    dup2(kept, STDOUT_FILENO);
-    close(kept);
+    if (!engine->clean && result->verdict != RUN_NOT_RECOVERED)
+        result_overrule(result, RUN_NOT_RECOVERED, "the run ended without every node confirmed clean");
+    if (options->take_result != NULL)
+        options->take_result(options->argument, result);
+    return report_deliver(result, options->take_result != NULL ? NULL : format, err);
 }
 
 int engine_report(const struct engine *engine)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct result *result = NULL;
     struct error error = {0};
     int exit_code = code_of(engine);
 
@@ -170,13 +156,11 @@ int engine_report(const struct engine *engine)
         if (engine->reason.hint[0] != '\0')
             fprintf(stderr, "  hint: %s\n", engine->reason.hint);
     }
-    int stdout_fd = engine->options->quiet ? silence_stdout() : -1;
-    enum status status =
-        report_run(engine->options->folder, engine->options->json, &exit_code, &error);
-    restore_stdout(stdout_fd);
-    if (status != STATUS_OK) {
-        command_fail(&error);
-        return exit_code == EXIT_PASS ? EXIT_INTERNAL : exit_code;
-    }
-    return worse(code_of(engine), exit_code);
+    enum status status = result_evaluate(arena, engine->options->folder, &result, &error);
+    if (status == STATUS_OK)
+        status = report(engine, result, &error);
+    if (status == STATUS_OK)
+        return result->exit_code;
+    command_fail(&error);
+    return exit_code == EXIT_PASS ? EXIT_INTERNAL : exit_code;
 }

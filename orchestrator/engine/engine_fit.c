@@ -121,7 +121,7 @@ static enum status record_limits(struct engine *engine, const struct scenario *r
     OWNED_JSON json_t *before = scenario_json(recorded);
     OWNED_JSON json_t *now = scenario_json(engine->scenario);
 
-    journal_event(engine->journal, "limits",
+    journal_event(engine->journal, EVENT_limits,
                   json_pack("{s:I, s:I, s:I}", "promise_ms", (json_int_t) engine->limits.promise_ms,
                             "failover_ms", (json_int_t) engine->limits.failover_ms, "recovery_ms",
                             (json_int_t) engine->limits.recovery_ms));

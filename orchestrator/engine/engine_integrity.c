@@ -32,7 +32,7 @@ static void journal_result(struct examination *all, const char *node, const char
 
     if (error != NULL)
         json_object_set_new(event, "error", json_from_error(error));
-    journal_event(all->engine->journal, "integrity", event);
+    journal_event(all->engine->journal, EVENT_integrity, event);
 }
 
 static enum status examine(struct examination *all, const char *node, const char *method,
@@ -157,7 +157,7 @@ static void amcheck(struct examination *all, const char *node)
 static void skip_checksums(struct examination *all, const char *node, const char *reason)
 {
     journal_event(
-        all->engine->journal, "integrity",
+        all->engine->journal, EVENT_integrity,
         json_pack("{s:s, s:s, s:s}", "node", node, "method", "checksums", "skipped", reason));
 }
 

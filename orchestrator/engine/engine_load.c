@@ -324,7 +324,7 @@ static void journal_load_start(struct engine *engine)
         engine->loads[i].running = true;
         json_array_append_new(nodes, json_string(engine->loads[i].node->name));
     }
-    journal_event(engine->journal, "load.start",
+    journal_event(engine->journal, EVENT_load_start,
                   json_pack("{s:s, s:o, s:o, s:o}", "node", engine->loads[0].node->name, "workload",
                             json_deep_copy(engine->scenario->workload), "probes",
                             json_deep_copy(engine->scenario->probes), "nodes", nodes));
@@ -377,7 +377,7 @@ static void journal_baseline(struct engine *engine, int64_t from_ns, int64_t ack
     const struct load_node *load = &engine->loads[0];
     double seconds = (double) (load->now_ns - from_ns) / NS_PER_SECOND;
 
-    journal_event(engine->journal, "baseline",
+    journal_event(engine->journal, EVENT_baseline,
                   json_pack("{s:I, s:I, s:I, s:f, s:I, s:I}", "from", (json_int_t) from_ns, "to",
                             (json_int_t) load->now_ns, "acked", (json_int_t) acked, "rate",
                             seconds > 0 ? (double) acked / seconds : 0.0, "p50_us",
@@ -503,7 +503,7 @@ static void journal_load_end(struct engine *engine)
             workers += engine->loads[i].workers;
         complete = complete && engine->loads[i].ended && engine->loads[i].complete;
     }
-    journal_event(engine->journal, "load.end",
+    journal_event(engine->journal, EVENT_load_end,
                   json_pack("{s:s, s:I, s:b, s:O}", "node", engine->loads[0].node->name, "workers",
                             (json_int_t) workers, "complete", complete, "ledgers",
                             engine->ledgers));

@@ -17,7 +17,7 @@ enum { SOURCES = sizeof sources / sizeof sources[0] };
 static void journal_missing(struct engine *engine, const char *node, const char *source,
                             const char *text)
 {
-    journal_event(engine->journal, "logs.missing",
+    journal_event(engine->journal, EVENT_logs_missing,
                   json_pack("{s:s, s:s, s:s}", "node", node, "source", source, "text", text));
 }
 

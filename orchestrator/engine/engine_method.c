@@ -118,7 +118,7 @@ static void stop_run(struct engine *engine, const struct probe_use *use, double 
 
     error_set(&reason, STATUS_ABORTED, "stop condition: %s was not met for %s", use->probe->name,
               units_duration_text(use->false_for_ms, words, sizeof words));
-    journal_event(engine->journal, "stop-condition",
+    journal_event(engine->journal, EVENT_stop_condition,
                   json_pack("{s:s, s:s, s:o}", "probe", use->probe->name, "text", reason.message,
                             "value", probe_json(value)));
     cluster_abort(engine->cluster, &reason);

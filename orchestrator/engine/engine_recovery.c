@@ -109,7 +109,7 @@ static void journal_recovered(struct engine *engine, int64_t began_ns, int64_t l
     json_int_t ms = (now_ns - began_ns) / NS_PER_MS;
     json_int_t resolution_ms = (now_ns - looked_ns) / NS_PER_MS + LOOK_MS;
 
-    journal_event(engine->journal, "recovered",
+    journal_event(engine->journal, EVENT_recovered,
                   json_pack("{s:I, s:I}", "ms", ms, "resolution_ms", resolution_ms));
 }
 
@@ -153,7 +153,7 @@ static enum status confirm(struct engine *engine, int64_t began_ns, int64_t dead
         }
         if (deadline_passed(deadline_ns)) {
             engine_journal_members(engine, &state, true);
-            journal_event(engine->journal, "recovery.timeout",
+            journal_event(engine->journal, EVENT_recovery_timeout,
                           json_pack("{s:I, s:o, s:s, s:s}", "ms",
                                     (json_int_t) ((clock_boot_ns() - began_ns) / NS_PER_MS),
                                     "missing", missing_json(&state, &why), "text", why.message,
@@ -219,7 +219,7 @@ static enum status load_the_recovered(struct engine *engine, struct error *err)
     if (!engine_completed(engine) || engine->load_count == 0 || !engine->loads[0].running)
         return STATUS_OK;
     enum status status = cluster_pause(engine->cluster, recovery_load_ms(engine->scenario), err);
-    journal_event(engine->journal, "calm.end", json_object());
+    journal_event(engine->journal, EVENT_calm_end, json_object());
     return status;
 }
 

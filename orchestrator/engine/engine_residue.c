@@ -113,7 +113,7 @@ void residue_after(struct engine *engine)
     for (size_t i = 0; i < nodes; i++) {
         dirty[i] = !audit.clean[i];
         engine->clean = engine->clean && audit.clean[i];
-        journal_event(engine->journal, "residue",
+        journal_event(engine->journal, EVENT_residue,
                       json_pack("{s:s, s:b, s:o}", "node", engine->topology->nodes[i].name, "clean",
                                 audit.clean[i], "differences", audit.found[i]));
     }

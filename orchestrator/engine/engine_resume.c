@@ -15,12 +15,10 @@
 
 /* ---- what the run was ---- */
 
-static bool had_phase(const struct record *record, const char *phase)
+static bool had_phase(const struct record *record, enum run_phase phase)
 {
-    size_t index = 0;
-
-    for (const json_t *event; (event = record_next(record, "phase", &index)) != NULL;)
-        if (strcmp(json_text(event, "phase", ""), phase) == 0)
+    RECORD_EACH(record, phase, event)
+        if (event->phase == phase)
             return true;
     return false;
 }
@@ -28,17 +26,17 @@ static bool had_phase(const struct record *record, const char *phase)
 /* As much of the scenario as the end of a run asks for. */
 static struct scenario *scenario_of(struct arena *arena, const struct record *record)
 {
-    const json_t *json = json_object_get(record->start->head.source.json, "scenario");
+    struct values json = record->start->head.source;
     struct scenario *scenario = arena_alloc(arena, sizeof *scenario);
 
     *scenario = (struct scenario){
-        .name = json_text(json, "name", "run"),
-        .title = json_text(json, "title", ""),
-        .workload = json_object_get(json, "workload"),
-        .probes = json_object_get(json, "probes"),
-        .checks = json_object_get(json, "checks"),
-        .recovery_ms = json_number(json_object_get(json, "recovery"), "timeout", 60000),
-        .manager_must = json_flag(json, "manager-must", false)};
+        .name = record->scenario->name,
+        .title = record->scenario->title,
+        .workload = json_own(arena, values_member_json(json, "scenario.workload")),
+        .probes = json_own(arena, values_member_json(json, "scenario.probes")),
+        .checks = json_own(arena, values_json(record->scenario->checks)),
+        .recovery_ms = record->scenario->recovery.timeout,
+        .manager_must = record->scenario->manager_must};
     return scenario;
 }
 
@@ -60,14 +58,14 @@ static void read_fingerprints(struct engine *engine)
 
 static void be_that_run(struct engine *engine, const struct record *record)
 {
-    bool loaded = record_last(record, "load.start") != NULL;
+    bool loaded = RECORD_LAST(record, load_start) != NULL;
 
     snprintf(engine->run, sizeof engine->run, "%s",
-             json_text(record->start->head.source.json, "run", ""));
+             record->start->run);
     snprintf(engine->prefix, sizeof engine->prefix, "%s",
-             json_text(record->start->head.source.json, "prefix", ""));
+             record->start->prefix);
     engine->resumed = true;
-    engine->changed = engine->prepared = had_phase(record, "prepare");
+    engine->changed = engine->prepared = had_phase(record, PHASE_PREPARE);
     for (size_t i = 0; i < engine->load_count; i++)
         engine->loads[i].running = loaded;
     if (engine->changed)
@@ -77,16 +75,13 @@ static void be_that_run(struct engine *engine, const struct record *record)
 static enum status check_topology(const struct topology *topology, const struct record *record,
                                   struct error *err)
 {
-    const json_t *nodes =
-        json_object_get(json_object_get(record->start->head.source.json, "topology"), "nodes");
-
-    for (size_t i = 0; i < json_array_size(nodes); i++) {
-        const char *node = json_text(json_array_get(nodes, i), "name", "");
+    EACH(recorded, record->topology->nodes) {
+        const char *node = recorded->name;
 
         if (topology_node(topology, node) != NULL)
             continue;
         error_set(err, STATUS_REFUSED, "topology %s has no node %s, which run %s used",
-                  topology->name, node, json_text(record->start->head.source.json, "run", "?"));
+                  topology->name, node, record->start->run);
         error_hint(err, "Specify the topology of that run with -t.");
         return STATUS_REFUSED;
     }
@@ -95,12 +90,10 @@ static enum status check_topology(const struct topology *topology, const struct 
 
 /* ---- its faults ---- */
 
-static bool has_event(const struct record *record, const char *name, const char *uid)
+static bool has_failed(const struct record *record, const char *uid)
 {
-    size_t index = 0;
-
-    for (const json_t *event; (event = record_next(record, name, &index)) != NULL;)
-        if (strcmp(json_text(event, "uid", ""), uid) == 0)
+    RECORD_EACH(record, fault_failed, failed)
+        if (strcmp(failed->uid, uid) == 0)
             return true;
     return false;
 }
@@ -108,28 +101,29 @@ static bool has_event(const struct record *record, const char *name, const char 
 /* One that failed may have begun all the same; its undo was asked for after that was journaled. */
 bool engine_may_be_active(const struct record *record, const char *uid)
 {
-    return !has_event(record, "fault.undone", uid);
+    RECORD_EACH(record, fault_undone, undone)
+        if (strcmp(undone->uid, uid) == 0)
+            return false;
+    return true;
 }
 
 /* The node whose agent holds the record of a fault. */
-static const char *agent_of(const struct engine *engine, const json_t *event)
+static const char *agent_of(const struct engine *engine, const struct event_fault_inject *event)
 {
-    const struct fault *fault = fault_find(json_text(event, "fault", ""));
+    const struct fault *fault = fault_find(event->fault);
     const struct topology_node *power = topology_first(engine->topology, ROLE_POWER);
 
     if (fault != NULL && fault->executor == EXECUTE_POWER && power != NULL)
         return power->name;
-    return json_text(event, "node", "");
+    return event->node;
 }
 
-static json_t *same_fault(const json_t *event)
+static json_t *same_fault(const struct event_fault_inject *event)
 {
-    return json_pack("{s:O, s:O, s:O, s:O}", "uid", json_object_get(event, "uid"), "step",
-                     json_object_get(event, "step"), "fault", json_object_get(event, "fault"),
-                     "node", json_object_get(event, "node"));
+    return json_pack("{s:s, s:s, s:s, s:s}", "uid", event->uid, "step", event->step, "fault", event->fault, "node", event->node);
 }
 
-static void journal_undone(struct engine *engine, const json_t *event, const char *agent,
+static void journal_undone(struct engine *engine, const struct event_fault_inject *event, const char *agent,
                            const json_t *result)
 {
     json_t *undone = same_fault(event);
@@ -139,33 +133,33 @@ static void journal_undone(struct engine *engine, const json_t *event, const cha
     json_object_set_new(undone, "by", json_string(json_text(result, "by", "unknown")));
     json_object_set_new(undone, "state", json_string(json_text(result, "state", "unknown")));
     json_object_set_new(undone, "text", json_string(json_text(result, "text", "")));
-    journal_event(engine->journal, "fault.undone", undone);
+    journal_event(engine->journal, EVENT_fault_undone, undone);
 }
 
 /* It never came to a record: nothing was done. */
-static void journal_failed(struct engine *engine, const json_t *event, const struct error *error)
+static void journal_failed(struct engine *engine, const struct event_fault_inject *event, const struct error *error)
 {
     json_t *failed = same_fault(event);
 
     json_object_set_new(failed, "error", json_from_error(error));
-    journal_event(engine->journal, "fault.failed", failed);
+    journal_event(engine->journal, EVENT_fault_failed, failed);
 }
 
-static void ask_about(struct engine *engine, const struct record *record, const json_t *event)
+static void ask_about(struct engine *engine, const struct record *record, const struct event_fault_inject *event)
 {
-    const char *uid = json_text(event, "uid", "");
+    const char *uid = event->uid;
     const char *agent = agent_of(engine, event);
     json_t *params = engine_params(engine);
     OWNED_JSON json_t *result = NULL;
     struct error error = {0};
 
-    json_object_set(params, "uid", json_object_get(event, "uid"));
+    json_object_set_new(params, "uid", json_string(uid));
     enum status status =
         cluster_call(engine->cluster, agent, "fault.undo", params, UNDO_MS, &result, &error);
     if (status == STATUS_OK) {
         journal_undone(engine, event, agent, result);
     } else if (status == STATUS_NOT_FOUND) {
-        if (!has_event(record, "fault.failed", uid))
+        if (!has_failed(record, uid))
             journal_failed(engine, event, &error);
     } else {
         journal_note(engine->journal, "could not undo %s on %s: %s", uid, agent, error.message);
@@ -178,10 +172,9 @@ static bool settle_those(struct engine *engine, const struct record *record, jso
                          bool last)
 {
     bool others = false;
-    size_t index = 0;
 
-    for (const json_t *event; (event = record_next(record, "fault.inject", &index)) != NULL;) {
-        const char *uid = json_text(event, "uid", "");
+    RECORD_EACH(record, fault_inject, event) {
+        const char *uid = event->uid;
 
         if (!engine_may_be_active(record, uid) || json_object_get(asked, uid) != NULL)
             continue;
@@ -215,12 +208,12 @@ static void settle_faults(struct engine *engine, const struct record *record)
 static void resume_manager(struct engine *engine, const struct record *record)
 {
     const struct ha_driver *driver = engine->ha.driver;
-    const json_t *told = record_last(record, "ha.memory");
+    const struct event_ha_memory *told = RECORD_LAST(record, ha_memory);
     struct error error = {0};
 
     if (told == NULL || driver->resume == NULL)
         return;
-    engine->ha_begun = driver->resume(&engine->ha, told, &error) == STATUS_OK;
+    engine->ha_begun = driver->resume(&engine->ha, told->head.source.json, &error) == STATUS_OK;
     if (!engine->ha_begun)
         journal_note(engine->journal, "HA manager %s: %s", driver->name, error.message);
 }
@@ -252,13 +245,12 @@ static enum status resume_recorded(const struct engine_options *options,
     OWNED_ARENA struct arena *arena = arena_new();
     struct engine_options own = *options;
     struct error reason = {0};
-    const json_t *last = json_array_get(record->events, json_array_size(record->events) - 1);
 
     own.scenario = scenario_of(arena, record);
-    own.seed = (uint64_t) json_number(record->start->head.source.json, "seed", 0);
-    own.production = json_flag(record->start->head.source.json, "production", false);
+    own.seed = (uint64_t) record->start->seed;
+    own.production = record->start->production;
     struct engine *engine = engine_new(&own);
-    enum status status = journal_reopen(own.folder, json_number(last, "seq", 0), progress_event,
+    enum status status = journal_reopen(own.folder, record->last_seq, progress_event,
                                         engine->progress, &engine->journal, err);
     if (status != STATUS_OK) {
         engine_free(engine);
@@ -284,11 +276,13 @@ enum status engine_resume(const struct engine_options *options, int *ret_exit_co
     struct record *record = NULL;
     enum status status = record_load(arena, options->folder, &record, err);
 
+    if (status == STATUS_OK && (status = record_require_intact(record, err)) != STATUS_OK)
+        error_hint(err, "Run `ordeal recover` without a run directory; it undoes all faults.");
     if (status == STATUS_OK)
         status = check_topology(options->topology, record, err);
     if (status == STATUS_OK && record->complete) {
         status = error_set(err, STATUS_REFUSED, "run %s has already finished",
-                           json_text(record->start->head.source.json, "run", "?"));
+                           record->start->run);
         error_hint(err, "See `ordeal report %s`.", options->folder);
     }
     if (status == STATUS_OK)

@@ -16,7 +16,7 @@ enum { START_MS = 5000, STOP_MS = 8000, LOOK_MS = 50, LIST_MS = 5000, LOGINS_MS 
 static void journal_missing(struct engine *engine, const char *node, const char *file,
                             const char *text)
 {
-    journal_event(engine->journal, "samples.missing",
+    journal_event(engine->journal, EVENT_samples_missing,
                   json_pack("{s:s, s:s, s:s}", "node", node, "file", file, "text", text));
 }
 
@@ -76,7 +76,7 @@ void samples_begin(struct engine *engine)
             journal_missing(engine, requests[i].node, "all", requests[i].error.message);
         json_decref(requests[i].result);
     }
-    journal_event(engine->journal, "samples.start", json_pack("{s:o}", "nodes", nodes));
+    journal_event(engine->journal, EVENT_samples_start, json_pack("{s:o}", "nodes", nodes));
 }
 
 /* --- a node that comes back ------------------------------------------------------------------- */

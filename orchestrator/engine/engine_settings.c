@@ -129,7 +129,7 @@ static enum status take_set(struct engine *engine, const struct cluster_request 
         return error_context(err, "--set, %s", request->node);
     }
     journal_event(
-        engine->journal, "settings",
+        engine->journal, EVENT_settings,
         json_pack("{s:s, s:s, s:s}", "node", request->node, "state", state, "text", text));
     if (strcmp(state, "active") == 0)
         return STATUS_OK;
@@ -188,7 +188,7 @@ static void take_last_look(struct engine *engine, const struct cluster_request *
                 (strcmp(json_text(request->result, "state", ""), "active") == 0 ||
                  !fault_last_look_counts(request->result));
 
-    journal_event(engine->journal, "settings.end",
+    journal_event(engine->journal, EVENT_settings_end,
                   json_pack("{s:s, s:b, s:s}", "node", request->node, "held", held, "text", text));
 }
 

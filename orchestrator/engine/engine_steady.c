@@ -25,7 +25,7 @@ static void journal_probes(struct engine *engine, enum steady_when when,
             json_object_set_new(bound, "at-least", json_real(use->least));
         if (use->has_most)
             json_object_set_new(bound, "at-most", json_real(use->most));
-        journal_event(engine->journal, "steady-state",
+        journal_event(engine->journal, EVENT_steady_state,
                       json_pack("{s:s, s:s, s:o, s:o, s:s, s:b}", "when", words[when], "probe",
                                 use->probe->name, "value", probe_json(value), "bound", bound,
                                 "unit", use->probe->unit, "ok", ok));

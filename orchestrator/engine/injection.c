@@ -52,7 +52,7 @@ static void journal_failed(struct injection *injection, const struct error *erro
     json_t *event = injection_json(injection);
 
     json_object_set_new(event, "error", json_from_error(error));
-    journal_event(injection->run->engine->journal, "fault.failed", event);
+    journal_event(injection->run->engine->journal, EVENT_fault_failed, event);
     injection->journaled = injection->failed = true;
 }
 
@@ -67,7 +67,7 @@ static void journal_heartbeats(struct injection *injection)
     json_object_set_new(event, "slowest_ns", json_integer(injection->slowest_ns));
     json_object_set_new(event, "guardian_slowest_ns", json_integer(injection->guardian_slowest_ns));
     json_object_set_new(event, "bound_ns", json_integer(CLUSTER_SILENCE_MS * NS_PER_MS));
-    journal_event(injection->run->engine->journal, "fault.heartbeats", event);
+    journal_event(injection->run->engine->journal, EVENT_fault_heartbeats, event);
 }
 
 void injection_heartbeat(struct engine *engine, const struct topology_node *node, int64_t took_ns,
@@ -98,7 +98,7 @@ static void journal_undone(struct injection *injection, const char *clock, int64
     looks_undone(injection, by);
     if (!injection->heard)
         journal_heartbeats(injection);
-    journal_event(engine->journal, "fault.undone",
+    journal_event(engine->journal, EVENT_fault_undone,
                   json_pack("{s:s, s:s, s:s, s:s, s:s, s:I, s:s, s:s, s:s}", "uid", injection->uid,
                             "step", injection->run->step->name, "fault",
                             injection->run->step->fault->name, "node", injection->node->name,
@@ -152,7 +152,7 @@ void injection_undo(struct injection *injection)
     injection->undoing = true;
     loop_remove(cluster_loop(engine->cluster), injection->timer);
     injection->timer = 0;
-    journal_event(engine->journal, "fault.undo", injection_json(injection));
+    journal_event(engine->journal, EVENT_fault_undo, injection_json(injection));
     cluster_post(engine->cluster, injection->agent->name, "fault.undo", undo_params(injection),
                  UNDO_MS, on_undone, injection);
 }
@@ -197,7 +197,7 @@ static void journal_injected(struct injection *injection)
     json_object_set(event, "witness", injection->witness);
     json_object_set_new(event, "holds", json_boolean(step->fault->holds));
     json_object_set_new(event, "hold_ms", json_integer(step->hold_ms));
-    journal_event(injection->run->engine->journal, "fault.injected", event);
+    journal_event(injection->run->engine->journal, EVENT_fault_injected, event);
 }
 
 static void witnessed(struct injection *injection)
@@ -354,6 +354,7 @@ void injections_end_boots(struct engine *engine)
         journal_note(engine->journal, "a restarted node does not answer: %s", error.message);
     for (struct injection *injection = engine->injections; injection != NULL;
          injection = injection->next) {
+        journal_injected(injection); /* if its witnesses have not answered yet */
         if (!injection->booting)
             continue;
         injection->booting = false;
@@ -391,7 +392,7 @@ static void on_injected(void *argument, enum status status, const json_t *result
 
 void step_journal_exposure(struct engine *engine, const char *uid, json_t *standbys)
 {
-    journal_event(engine->journal, "exposure",
+    journal_event(engine->journal, EVENT_exposure,
                   json_pack("{s:s, s:I, s:f, s:o}", "uid", uid, "acked_last_second",
                             (json_int_t) load_acked_last_second(engine), "rate", load_rate(engine),
                             "standbys", standbys));
@@ -404,7 +405,7 @@ static void journal_inject(struct injection *injection)
 
     json_object_set(event, "params", injection->params);
     json_object_set_new(event, "hold_ms", json_integer(injection->run->step->hold_ms));
-    journal_event(injection->run->engine->journal, "fault.inject", event);
+    journal_event(injection->run->engine->journal, EVENT_fault_inject, event);
 }
 
 static void send_inject(struct injection *injection, int64_t at_ns)
@@ -610,7 +611,7 @@ static enum status undo_one(struct engine *engine, struct injection *injection, 
     bool connected = cluster_connected(engine->cluster, injection->agent->name);
     json_t *result = NULL;
 
-    journal_event(engine->journal, "fault.undo", injection_json(injection));
+    journal_event(engine->journal, EVENT_fault_undo, injection_json(injection));
     enum status status = call_undo(engine, injection, &result, err);
 
     /* a reset closes no connection: its loss may show only now */

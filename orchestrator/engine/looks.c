@@ -18,7 +18,7 @@ static void journal_observed(struct injection *injection, const json_t *effect)
     json_t *event = injection_json(injection);
 
     json_object_set_new(event, "effect", json_deep_copy(effect));
-    journal_event(injection->run->engine->journal, "fault.observed", event);
+    journal_event(injection->run->engine->journal, EVENT_fault_observed, event);
 }
 
 /* What was seen at first may have ended since. */
@@ -53,7 +53,7 @@ void looks_undone(struct injection *injection, const char *by)
     struct engine *engine = injection->run->engine;
 
     if (strcmp(by, "boot") == 0 && outlook_resets(injection->run->step, &engine->ha.settings))
-        journal_event(engine->journal, "ha.fence",
+        journal_event(engine->journal, EVENT_ha_fence,
                       json_pack("{s:s, s:s, s:b, s:s}", "node", injection->node->name, "path",
                                 "watchdog", "fenced", true, "text",
                                 "the watchdog has reset the host"));

@@ -11,6 +11,7 @@
 #include <sys/statvfs.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/utf8.h"
 #include "lib/data/json.h"
 #include "lib/os/process.h"
 #include "orchestrator/engine/engine_state.h"
@@ -135,7 +136,7 @@ static void journal_finding(struct engine *engine, const char *level, const char
         json_object_set_new(event, "hint", json_string(hint));
     if (node != NULL)
         json_object_set_new(event, "node", json_string(node));
-    journal_event(engine->journal, "preflight", event);
+    journal_event(engine->journal, EVENT_preflight, event);
 }
 
 void preflight_warn(struct engine *engine, const char *finding, const char *node, const char *text,
@@ -151,7 +152,7 @@ void preflight_refuse(struct engine *engine, const char *finding, const char *no
     va_list args;
 
     va_start(args, format);
-    vsnprintf(text, sizeof text, format, args);
+    utf8_format(text, sizeof text, format, args);
     va_end(args);
     journal_finding(engine, "refuse", finding, node, text, hint);
     if (engine->refusals++ > 0)
@@ -276,7 +277,7 @@ static void journal_settings(struct engine *engine)
     const struct ha_settings *settings = &engine->ha.settings;
 
     journal_event(
-        engine->journal, "ha.settings",
+        engine->journal, EVENT_ha_settings,
         json_pack("{s:s, s:O, s:I, s:I, s:I, s:s*, s:s*}", "manager", engine->ha.driver->name,
                   "values", settings->values, "failover_ms", (json_int_t) settings->failover_ms,
                   "rejoin_ms", (json_int_t) settings->rejoin_ms, "watchdog_ms",

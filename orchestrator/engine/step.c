@@ -124,7 +124,7 @@ static void journal_begin(struct step_run *run, const struct target_nodes *nodes
     if (strcmp(run->step->expect_writes, "auto") == 0)
         json_object_set_new(event, "expect",
                             json_pack("{s:s}", "writes", expected_writes(run, nodes, state)));
-    journal_event(run->engine->journal, "step.start", event);
+    journal_event(run->engine->journal, EVENT_step_start, event);
 }
 
 void step_ended(struct step_run *run)
@@ -133,7 +133,7 @@ void step_ended(struct step_run *run)
         return;
     run->state = STEP_ENDED;
     run->ended_ns = clock_boot_ns();
-    journal_event(run->engine->journal, "step.end", json_pack("{s:s}", "step", run->step->name));
+    journal_event(run->engine->journal, EVENT_step_end, json_pack("{s:s}", "step", run->step->name));
     if (run->engine->failed.code == STATUS_OK) /* else nothing more is begun */
         steps_advance(run->engine);
 }
@@ -144,7 +144,7 @@ void step_skip(struct step_run *run, const char *node, const char *reason)
     bool optional = run->step->optional && !engine->options->strict;
 
     engine->skipped = true;
-    journal_event(engine->journal, "step.skipped",
+    journal_event(engine->journal, EVENT_step_skipped,
                   json_pack("{s:s, s:s, s:s, s:b}", "step", run->step->name, "node", node, "reason",
                             reason, "optional", optional));
 }
@@ -190,7 +190,7 @@ static void journal_prediction(const struct step_run *run, const struct target_n
         json_array_append_new(phases, json_pack("{s:s, s:I, s:I}", "name", window.phases[i].name,
                                                 "min_ms", (json_int_t) window.phases[i].min_ms,
                                                 "max_ms", (json_int_t) window.phases[i].max_ms));
-    journal_event(engine->journal, "ha.prediction",
+    journal_event(engine->journal, EVENT_ha_prediction,
                   json_pack("{s:s, s:s, s:s, s:I, s:I, s:o}", "step", run->step->name, "node",
                             state->primary->name, "failure", outlook_failure_name(failure),
                             "min_ms", (json_int_t) window.min_ms, "max_ms",

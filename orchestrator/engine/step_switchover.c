@@ -24,7 +24,7 @@ static void journal_switchover(struct switchover *switchover, const struct topol
     json_int_t f1_ns = clock_boot_ns() + switchover->offset_ns;
 
     switchover->answered = true;
-    journal_event(engine->journal, "switchover",
+    journal_event(engine->journal, EVENT_switchover,
                   json_pack("{s:s, s:s, s:s, s:s, s:s?, s:s, s:I, s:I, s:b, s:{s:s, s:s}}", "uid",
                             switchover->uid, "step", switchover->run->step->name, "fault",
                             "switchover", "node", switchover->from->name, "to",

@@ -12,7 +12,7 @@
 
 #include "lib/base/arena.h"
 #include "lib/base/error.h"
-#include "orchestrator/profile/part.h"
+#include "orchestrator/result/result.h"
 
 struct measure {
     const char *name; /* "commit-p99", or of a step "storm.connections" */
@@ -26,9 +26,8 @@ struct measures {
     struct measure *items; /* each name once */
 };
 
-/* Of a run whose result.json was read. What was not measured, or was nothing, is not there. */
-MUST_CHECK enum status measures_read(struct arena *arena, const struct part *part,
-                                     struct measures *ret_measures, struct error *err);
+/* Allocated in `arena`. What was not measured, or was zero, is left out. */
+struct measures measures_of(struct arena *arena, const struct result *result);
 const struct measure *measures_find(const struct measures *measures, const char *name);
 
 #endif

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * One run of a profile, of repeats or of a comparison: what its result.json says, and the table of
- * all of them.
+ * One run of a profile, of repeats or of a comparison: what is kept of its result, and the
+ * table of all of them.
  *
  *     part_run(arena, &options, "runs/twice/01", &part, &result, err);
- *     part_read(arena, &part, &ret_result);
  *     ...
  *     part_table(parts, count, &text);
  */
@@ -18,6 +17,8 @@
 #include "lib/base/arena.h"
 #include "lib/base/buffer.h"
 #include "orchestrator/engine/engine.h"
+#include "orchestrator/profile/measures.h"
+#include "orchestrator/reports/junit.h"
 
 struct figure {
     bool known;
@@ -42,9 +43,11 @@ struct part {
     int64_t lost;
     size_t fault_count;
     const struct part_fault *faults;
-    const char *restored; /* what came back from the archive, in words; NULL: nothing was asked */
-    /* {took_ms, lost, unarchived?}, the last two {transactions, bytes, ms}; NULL: none came back */
-    const json_t *restore;
+    struct restore_figures restore;
+    bool predicted, inside; /* it had a predicted window; writes returned within it */
+    const char *reason;     /* the main one for its verdict */
+    struct measures measures;
+    struct junit_suite junit;
 };
 
 /*
@@ -61,14 +64,18 @@ bool part_ends_all(const struct part *part);
 MUST_CHECK enum status part_run(struct arena *arena, const struct engine_options *options,
                                 const char *folder, struct part *part,
                                 struct engine_result *ret_result, struct error *err);
-/*
- * Fill in what <folder>/result.json says. Verdict "unknown" when there is none. The caller owns
- * `ret_result`, which is NULL then.
- */
-void part_read(struct arena *arena, struct part *part, json_t **ret_result);
+/* Copies what `part` keeps of a result into the arena. */
+void part_take(struct arena *arena, struct part *part, const struct result *result);
 /* At most 100 columns wide. */
 void part_table(const struct part *parts, size_t count, struct buffer *text);
 /* A list of objects, a part each; the caller owns it. */
 json_t *part_json(const struct part *parts, size_t count);
+/*
+ * Writes FOLDER/junit.xml: a suite for each part, one for each of `remaining`, which did not run
+ * (it ends with NULL), and one for the exit code of the whole.
+ */
+MUST_CHECK enum status part_junit(const char *folder, const char *name, const struct part *parts,
+                                  size_t count, const char *const *remaining, int exit_code,
+                                  struct error *err);
 
 #endif

@@ -57,20 +57,13 @@ static struct figure resolution_of(const struct part *part)
 }
 
 /* {"runs", "inside"} of the runs that had a predicted window; null when none had. */
-static json_t *predicted_json(struct arena *arena, const struct part *parts, size_t count)
+static json_t *predicted_json(const struct part *parts, size_t count)
 {
     json_int_t runs = 0, inside = 0;
 
     for (size_t i = 0; i < count; i++) {
-        OWNED_JSON json_t *result = NULL;
-        struct error ignored;
-
-        if (json_read_file(arena_printf(arena, "%s/result.json", parts[i].folder), &result,
-                           &ignored) != STATUS_OK)
-            continue;
-        const json_t *predicted = json_object_get(json_object_get(result, "failover"), "predicted");
-        runs += json_is_object(predicted);
-        inside += json_flag(predicted, "inside", false);
+        runs += parts[i].predicted;
+        inside += parts[i].inside;
     }
     return runs > 0 ? json_pack("{s:I, s:I}", "runs", runs, "inside", inside) : json_null();
 }
@@ -101,8 +94,7 @@ static json_t *measures_json(struct arena *arena, const struct part *parts, size
     json_t *all = json_object();
 
     for (size_t i = 0; i < count; i++)
-        if (measures_read(arena, &parts[i], &runs[i], NULL) != STATUS_OK)
-            runs[i] = (struct measures){0};
+        runs[i] = parts[i].measures;
     for (size_t i = 0; i < count; i++)
         for (size_t j = 0; j < runs[i].count; j++) {
             const struct measure *measure = &runs[i].items[j];
@@ -114,10 +106,10 @@ static json_t *measures_json(struct arena *arena, const struct part *parts, size
 
 json_t *spread_json(struct arena *arena, const struct part *parts, size_t count)
 {
-    return json_pack(
-        "{s:o, s:o, s:o, s:o}", "failover", figure_json(arena, parts, count, failover_of),
-        "resolution", figure_json(arena, parts, count, resolution_of), "measures",
-        measures_json(arena, parts, count), "predicted", predicted_json(arena, parts, count));
+    return json_pack("{s:o, s:o, s:o, s:o}", "failover",
+                     figure_json(arena, parts, count, failover_of), "resolution",
+                     figure_json(arena, parts, count, resolution_of), "measures",
+                     measures_json(arena, parts, count), "predicted", predicted_json(parts, count));
 }
 
 /* ---- for people ---- */

@@ -17,7 +17,6 @@
  * {"failover", "resolution": {"runs", "min_ms", "median_ms", "p95_ms", "max_ms"} or null,
  *  "measures": {"STEP.NAME": {"unit", "runs", "min", "median", "p95", "max"}},
  *  "predicted": {"runs", "inside"} or null}; the caller owns it.
- * Parts must have been read (part.h).
  */
 json_t *spread_json(struct arena *arena, const struct part *parts, size_t count);
 /* A line for each figure. */

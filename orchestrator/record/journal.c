@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/record/journal.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -15,6 +16,7 @@
 #include "lib/base/buffer.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/base/utf8.h"
 #include "lib/data/json.h"
 #include "lib/os/process.h"
 
@@ -35,6 +37,7 @@ struct journal {
     struct waiting *synced, *behind; /* those whom it answers; those whose events came later */
     int reserve; /* room kept for the end of a run on a disk that fills up; -1: none or given up */
     int64_t sequence;
+    bool ended; /* by run.end, which is the last event */
     void (*watch)(void *argument, const json_t *event);
     void *argument;
     struct error failure; /* of the first line that could not be written */
@@ -199,12 +202,36 @@ static void write_line(struct journal *journal, int fd, const char *what, const 
         error_detail(&journal->failure, "the reserve did not help: lines are missing");
 }
 
-void journal_event(struct journal *journal, const char *event, json_t *members)
+static void report_mismatch(void *name, enum schema_problem problem, const char *key,
+                            const char *text)
 {
+    (void) problem;
+    fprintf(stderr, "ordeal: internal error: journal event %s: \"%s\" %s\n", (const char *) name,
+            key, text);
+}
+
+static void verify(const struct event_type *type, const json_t *members)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct schema_reader reader = {arena, report_mismatch, arena_strdup(arena, type->name)};
+
+    schema_read(type->schema(), members, arena_alloc(arena, type->schema()->size), &reader);
+}
+
+void journal_event(struct journal *journal, enum event_kind kind, json_t *members)
+{
+    assert(kind < EVENT_KINDS);
+    if (journal->ended) { /* a late heartbeat, while the connections are being closed */
+        json_decref(members);
+        return;
+    }
+    journal->ended = kind == EVENT_run_end;
     OWNED_BUFFER struct buffer line = BUFFER(LINE_MAX_BYTES);
     OWNED_JSON json_t *object =
         json_pack("{s:I, s:I, s:s}", "seq", (json_int_t) ++journal->sequence, "t",
-                  (json_int_t) clock_boot_ns(), "event", event);
+                  (json_int_t) clock_boot_ns(), "event", event_types[kind].name);
+
+    verify(&event_types[kind], members);
 
     if (members != NULL) {
         json_object_update_missing(object, members);
@@ -225,9 +252,9 @@ void journal_note(struct journal *journal, const char *format, ...)
     va_list args;
 
     va_start(args, format);
-    vsnprintf(text, sizeof text, format, args);
+    utf8_format(text, sizeof text, format, args);
     va_end(args);
-    journal_event(journal, "note", json_pack("{s:s}", "text", text));
+    journal_event(journal, EVENT_note, json_pack("{s:s}", "text", text));
 }
 
 void journal_schedule(struct journal *journal, int64_t offset_ms, const char *step,

@@ -13,6 +13,7 @@
 
 #include "lib/base/error.h"
 #include "lib/os/loop.h"
+#include "orchestrator/record/events.h"
 
 struct journal;
 
@@ -33,8 +34,11 @@ MUST_CHECK enum status journal_reopen(const char *folder, int64_t sequence,
 void journal_leave_loop(struct journal *journal);
 /* NULL is allowed; makes the files durable. */
 void journal_close(struct journal *journal);
-/* Takes `members` (NULL: none). */
-void journal_event(struct journal *journal, const char *event, json_t *members);
+/*
+ * Takes `members` (NULL: none). An event that does not match events.def is written all the same and
+ * reported on stderr; the run will not pass.
+ */
+void journal_event(struct journal *journal, enum event_kind kind, json_t *members);
 /*
  * Replaces one member of the first event, by renaming a new file over the journal. Only before the
  * first journal_sync(): for what run.start has to say and the preflight finds out.

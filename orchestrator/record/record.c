@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/base/utf8.h"
 #include "lib/data/json.h"
 #include "orchestrator/record/record_loading.h"
 
@@ -41,13 +42,21 @@ void record_close(struct record *record)
     record->ledger_count = 0;
 }
 
+enum status record_require_intact(const struct record *record, struct error *err)
+{
+    if (!record->events_lost && !record->plan_unknown)
+        return STATUS_OK;
+    return error_set(err, STATUS_REFUSED, "the run in %s is damaged: %s", record->folder,
+                     record->defects[0]);
+}
+
 void record_defect(struct record *record, const char *format, ...)
 {
     char text[256];
     va_list args;
 
     va_start(args, format);
-    vsnprintf(text, sizeof text, format, args);
+    utf8_format(text, sizeof text, format, args);
     va_end(args);
     if (record->defect_count < RECORD_DEFECTS_KEPT)
         record->defects[record->defect_count] = arena_strdup(record->arena, text);

@@ -62,6 +62,7 @@ struct record {
     bool torn;     /* the last line of the journal is cut off */
     size_t defect_count;
     const char *defects[RECORD_DEFECTS_KEPT]; /* the first ones, each with its place */
+    bool events_lost; /* a line is missing or unreadable */
     bool plan_unknown;   /* a defect in the scenario or the topology: no check can be evaluated */
     bool faults_unknown; /* a defect hides which faults were injected, or when */
 
@@ -107,6 +108,8 @@ struct record {
 MUST_CHECK enum status record_load(struct arena *arena, const char *folder,
                                    struct record **ret_record, struct error *err);
 void record_close(struct record *record); /* closes the ledgers; the arena owns the rest */
+/* STATUS_REFUSED, with the first defect, unless the whole journal could be read. */
+MUST_CHECK enum status record_require_intact(const struct record *record, struct error *err);
 void record_defect(struct record *record, const char *format, ...) PRINTF_LIKE(2, 3);
 /*
  * A timestamp of a node's boot clock (NULL: the orchestrator's) on the client node's clock, and

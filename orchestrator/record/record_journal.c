@@ -15,16 +15,6 @@ struct reading {
     struct event *latest, *latest_of_kind[EVENT_KINDS];
 };
 
-static void release(void *json)
-{
-    json_decref(json);
-}
-
-static void keep(struct record *record, json_t *json)
-{
-    arena_adopt(record->arena, json_incref(json), release);
-}
-
 /* --- one event -------------------------------------------------------------------------------- */
 
 static bool begins_with(const char *text, const char *prefix)
@@ -84,6 +74,7 @@ static void follow_sequence(struct reading *reading, struct opt_int seq)
 {
     struct record *record = reading->record;
 
+    record->events_lost |= seq.known && seq.value != record->last_seq + 1;
     if (seq.known && seq.value - 1 > record->last_seq)
         record_defect(record,
                       "journal.ndjson line %zu: events %" PRId64 " to %" PRId64 " are missing",
@@ -121,19 +112,22 @@ static void read_event(struct reading *reading, json_t *json)
     enum event_kind kind = take_kind(reading, json);
 
     follow_sequence(reading, take_number(reading, json, "seq"));
-    record->complete = kind == EVENT_run_end;
-    if (kind == EVENT_KINDS)
+    if (kind != EVENT_clock && kind != EVENT_note) /* older versions wrote these after the end */
+        record->complete = kind == EVENT_run_end;
+    if (kind == EVENT_KINDS) {
+        record->events_lost = true;
         return;
+    }
     struct opt_int t = take_number(reading, json, "t");
     const struct schema *schema = event_types[kind].schema();
     struct event *event = arena_alloc(record->arena, schema->size);
     bool readable = schema_read(schema, json, event, &reader) && t.known;
+    record->events_lost |= !readable;
     if (!readable && kind != EVENT_run_start)
         return;
     *event = (struct event){.kind = kind, .seq = record->last_seq, .t = t.value};
     if (kind != EVENT_clock) { /* most lines of a long run, and they refer to no JSON */
-        keep(record, json);
-        event->source.json = json;
+        event->source.json = json_own(record->arena, json_incref(json));
     }
     append(reading, event);
 }
@@ -194,6 +188,7 @@ static void skip_line(struct reading *reading, FILE *file)
         return;
     }
     record_defect(record, "journal.ndjson line %zu is not a JSON object", reading->line);
+    record->events_lost = true;
     record->last_seq++;
 }
 
@@ -207,8 +202,7 @@ enum status record_read_journal(struct record *record, struct error *err)
 
     if (file == NULL)
         return error_system(err, "could not open %s", path);
-    record->events = json_array();                       /* TRANSITION */
-    arena_adopt(record->arena, record->events, release); /* TRANSITION */
+    record->events = json_own(record->arena, json_array()); /* TRANSITION */
     for (ssize_t length; (length = getline(&line, &size, file)) > 0;) {
         OWNED_JSON json_t *json = parse_line(line, (size_t) length);
 

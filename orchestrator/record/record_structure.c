@@ -39,12 +39,17 @@ static void check_step(struct record *record, const struct run_step *step)
 {
     bool resolved = step->expect.writes != WRITES_AUTO;
 
-    if (has(record, EVENT_step_skipped, "step", step->name))
-        return;
-    if (!require(record, EVENT_step_start, "step", step->name)) {
-        record->faults_unknown |= !resolved;
+    if ((step->fault != NULL) + (step->power != NULL) + (step->switchover.json != NULL) +
+            step->pause.known !=
+        1) {
+        record_defect(record, "journal.ndjson line 1, run.start: step %s has no action, or several",
+                      step->name);
+        record->plan_unknown = true;
         return;
     }
+    if (has(record, EVENT_step_skipped, "step", step->name))
+        return;
+    require(record, EVENT_step_start, "step", step->name);
     RECORD_EACH (record, step_start, start)
         resolved |= strcmp(start->step, step->name) == 0 && start->expect != NULL;
     if (!resolved)
@@ -71,20 +76,51 @@ static void check_faults(struct record *record)
     }
 }
 
-/* A run that ended early lacks events for that reason, and does not pass anyway. */
+static void check_settings(struct record *record)
+{
+    EACH (node, record->topology->nodes)
+        if (record->start->settings != NULL && (node->roles & 1U << NODE_DATABASE) != 0)
+            require(record, EVENT_settings_end, "node", node->name);
+}
+
+static void require_of_restore(struct record *record, const struct event_restore *restore,
+                               const char *key)
+{
+    if (!values_has(restore->head.source, key))
+        record_defect(record, "journal.ndjson, restore: \"%s\" is missing", key);
+}
+
+/* What a restore reports depends on what the scenario asked of it. */
+static void check_restore(struct record *record)
+{
+    const struct event_restore *restore = RECORD_LAST(record, restore);
+    struct values asked = values_in(record->scenario->checks, "restore");
+    const char *at = values_text(asked, "at");
+
+    if (restore == NULL || restore->error != NULL)
+        return;
+    if (!values_has(asked, "examine") || values_is_true(asked, "examine"))
+        require_of_restore(record, restore, "examined");
+    if (at != NULL && strcmp(at, "end") != 0)
+        require_of_restore(record, restore, "target");
+    if (values_has(asked, "rate"))
+        require_of_restore(record, restore, "slowed_bytes");
+}
+
+/* A run that ended early or unclean lacks events for that reason, and does not pass anyway. */
 void record_check_structure(struct record *record)
 {
     const struct event_run_end *end = RECORD_LAST(record, run_end);
 
     if (end != NULL && !record->complete)
         record_defect(record, "journal.ndjson has events after run.end");
-    if (end == NULL || end->outcome != OUTCOME_COMPLETED || record->plan_unknown)
+    if (end == NULL || end->outcome != OUTCOME_COMPLETED || !end->clean || record->plan_unknown)
         return;
     EACH (step, record->scenario->method)
         check_step(record, step);
     check_faults(record);
-    RECORD_EACH (record, settings, settings)
-        require(record, EVENT_settings_end, "node", settings->node);
+    check_settings(record);
+    check_restore(record);
     if (record->client != NULL && RECORD_LAST(record, load_end) == NULL)
         missing(record, EVENT_load_end, "node", record->client);
 }

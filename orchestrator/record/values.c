@@ -57,6 +57,11 @@ struct values values_in(struct values values, const char *key)
     return (struct values){json_is_object(value) || json_is_array(value) ? value : NULL};
 }
 
+bool values_is_object(struct values values)
+{
+    return json_is_object(values.json);
+}
+
 size_t values_count(struct values values)
 {
     return json_object_size(values.json) + json_array_size(values.json);
@@ -80,4 +85,9 @@ const char *values_next_key(struct values values, const char *previous)
 json_t *values_json(struct values values)
 {
     return values.json == NULL ? json_null() : json_deep_copy(values.json);
+}
+
+json_t *values_member_json(struct values values, const char *key)
+{
+    return values_json((struct values){find(values.json, key)});
 }

@@ -39,12 +39,14 @@ bool values_is_true(struct values values, const char *key);
 bool values_has(struct values values, const char *key);
 /* An object or array within; empty when there is none. */
 struct values values_in(struct values values, const char *key);
+bool values_is_object(struct values values);
 size_t values_count(struct values values);
 /* An item of an array. */
 struct values values_at(struct values values, size_t index);
 /* The name of an object's first member (`previous` NULL) or next one; NULL after the last. */
 const char *values_next_key(struct values values, const char *previous);
-/* A copy for output; JSON null when it is empty. */
+/* Copies for output, of all of it and of one member; JSON null when there is none. */
 json_t *values_json(struct values values);
+json_t *values_member_json(struct values values, const char *key);
 
 #endif

@@ -1,158 +1,300 @@
 /* SPDX-License-Identifier: MIT */
-/* result.json: the contract for machines, docs/result.schema.json. */
-#include <string.h>
+/* result.json, for programs; docs/result.schema.json describes it. Keys are only ever added. */
+#include <math.h>
+#include <stdlib.h>
 
+#include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/analysis/ledger/token_counts.h"
 #include "orchestrator/reports/report.h"
 
-static json_t *copy_or_null(const json_t *value)
+static json_t *copy_of(const json_t *value)
 {
-    return value == NULL ? json_null() : json_deep_copy(value);
+    return values_json((struct values){value});
 }
 
-static json_t *text_or_null(const char *text)
+static json_t *text_json(const char *text)
 {
-    return text == NULL ? json_null() : json_string(text);
+    return text == NULL ? json_null() : json_lossy_string(text);
 }
 
-static json_t *check_json(const struct report_check *slot)
-{
-    const struct check_result *result = &slot->result;
-
-    return json_pack(
-        "{s:s, s:s, s:b, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "name", slot->check->name,
-        "verdict", verdict_name(result->verdict), "counts", slot->counts, "text", result->text,
-        "value", copy_or_null(result->value), "bound", copy_or_null(result->bound), "unit",
-        text_or_null(result->unit), "resolution", copy_or_null(result->resolution), "evidence",
-        text_or_null(result->evidence), "details",
-        result->details == NULL ? json_object() : json_deep_copy(result->details), "unjudged",
-        result->unjudged == NULL ? json_array() : json_deep_copy(result->unjudged));
-}
-
-static json_t *checks_json(const struct report *report)
+static json_t *texts_json(struct texts texts)
 {
     json_t *list = json_array();
 
-    for (size_t i = 0; i < report->count; i++)
-        json_array_append_new(list, check_json(&report->checks[i]));
+    EACH(text, texts)
+        json_array_append_new(list, text_json(*text));
     return list;
 }
 
-/* ms since the run began; null when the instant cannot be placed. */
-static json_t *since_start(const struct report *report, int64_t client_ns)
+/* Milliseconds since the start of the run, or null. */
+static json_t *time_json(const struct result *result, int64_t client_ns)
 {
-    int64_t start_ns = record_time(report->record, &report->record->start->head).value;
-
-    if (client_ns == 0 || start_ns == 0)
-        return json_null();
-    return ms_json(client_ns - start_ns);
+    return result_ms(result, client_ns).known ? ms_json(client_ns - result->start_ns.value) : json_null();
 }
 
-static json_t *heartbeats_json(const struct injected *fault)
-{
-    if (fault->heartbeats == NULL)
-        return json_null();
-    return json_pack("{s:I, s:o, s:o, s:o}", "answered", (json_int_t) fault->heartbeats->answered,
-                     "slowest_ms", ms_json(fault->heartbeats->slowest_ns), "guardian_slowest_ms",
-                     fault->heartbeats->guardian_slowest_ns < 0
-                         ? json_null()
-                         : ms_json(fault->heartbeats->guardian_slowest_ns),
-                     "bound_ms", ms_json(fault->heartbeats->bound_ns));
-}
+/* --- checks ----------------------------------------------------------------------------------- */
 
-static json_t *fault_json(const struct report *report, const struct injected *fault)
-{
-    json_t *witness = json_array();
-
-    for (size_t i = 0; i < fault->witness_count; i++)
-        json_array_append_new(witness,
-                              json_pack("{s:s, s:s, s:s}", "node", fault->witnesses[i].node,
-                                        "state", effect_state_words[fault->witnesses[i].state],
-                                        "text", fault->witnesses[i].text));
-    json_t *seen =
-        json_pack("{s:s, s:s, s:b, s:o}", "state", effect_state_words[fault->effect->state], "text",
-                  fault->effect->text, "accepted", fault->effective, "witness", witness);
-
-    return json_pack("{s:s, s:s, s:s, s:s, s:o, s:o, s:o, s:o, s:o}", "uid", fault->uid, "fault",
-                     fault->fault, "step", fault->step, "target", fault->node, "injected_at",
-                     fault->placed ? since_start(report, fault->f0_ns) : json_null(), "interval_ms",
-                     fault->placed ? ms_json(fault->f1_ns - fault->f0_ns) : json_null(), "effect",
-                     seen, "undone_at", since_start(report, fault->undone_ns), "heartbeats",
-                     heartbeats_json(fault));
-}
-
-static json_t *faults_json(const struct report *report)
+static json_t *checks_json(const struct result *result)
 {
     json_t *list = json_array();
 
-    for (size_t i = 0; i < report->faults.count; i++)
-        json_array_append_new(list, fault_json(report, &report->faults.items[i]));
+    EACH(slot, result->checks) {
+        const struct check_result *found = &slot->result;
+
+        json_array_append_new(list, json_pack(
+            "{s:s, s:s, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "name", slot->check->name,
+            "verdict", verdict_name(found->verdict), "counts", slot->counts, "text", text_json(found->text),
+            "value", copy_of(found->value), "bound", copy_of(found->bound), "unit", text_json(found->unit),
+            "resolution", copy_of(found->resolution), "evidence", text_json(found->evidence), "details",
+            found->details == NULL ? json_object() : copy_of(found->details), "unjudged",
+            texts_json(check_texts(result->arena, found->unjudged))));
+    }
     return list;
 }
 
-static json_t *ledger_json(const struct report *report)
+static struct values details_of(const struct result *result, const char *check)
 {
-    const json_t *ledger = report_detail(report, "durability", "ledger");
+    return (struct values){result_check(result, check)->result.details};
+}
 
-    if (ledger == NULL)
+static json_t *ledger_json(const struct result *result)
+{
+    struct values details = details_of(result, "durability");
+
+    if (!values_has(details, "ledger"))
         return token_counts_json(&(struct token_counts){0}, false);
-    return json_deep_copy(ledger);
+    return values_member_json(details, "ledger");
 }
 
 /* Always with these members; null where nothing was measured. */
-static json_t *failover_json(const struct report *report)
+static json_t *failover_json(const struct result *result)
 {
-    static const char *const members[] = {"outage_ms",
-                                          "outage_union_ms",
-                                          "time_ms",
-                                          "phases",
-                                          "resolution_ms",
-                                          "clock_error_ms",
-                                          "clients",
-                                          "happened",
-                                          "incidents",
-                                          "brownout",
-                                          "established_outage_ms",
-                                          "new_connections",
-                                          "endpoint_cause",
-                                          "predicted"};
+    static const char *const members[] = {"outage_ms", "outage_union_ms", "time_ms", "phases", "resolution_ms",
+        "clock_error_ms", "clients", "happened", "incidents", "brownout", "established_outage_ms",
+        "new_connections", "endpoint_cause", "predicted"};
     json_t *failover = json_object();
 
     for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)
-        json_object_set_new(failover, members[i],
-                            copy_or_null(report_detail(report, "failover-time", members[i])));
+        json_object_set_new(failover, members[i], values_member_json(details_of(result, "failover-time"), members[i]));
     return failover;
 }
 
-static json_t *reasons_json(const struct report *report)
+/* --- faults ----------------------------------------------------------------------------------- */
+
+static json_t *heartbeats_json(const struct event_fault_heartbeats *heartbeats)
 {
-    const struct reasons *reasons = &report->reasons;
+    if (heartbeats == NULL || heartbeats->answered == 0)
+        return json_null();
+    return json_pack("{s:I, s:o, s:o, s:o}", "answered", (json_int_t) heartbeats->answered, "slowest_ms",
+                     ms_json(heartbeats->slowest_ns), "guardian_slowest_ms", ms_json(heartbeats->guardian_slowest_ns),
+                     "bound_ms", ms_json(heartbeats->bound_ns));
+}
+
+static json_t *effect_json(const struct injected *fault)
+{
+    json_t *witnesses = json_array();
+
+    for (size_t i = 0; i < fault->witness_count; i++) {
+        const struct run_witness *witness = &fault->witnesses[i];
+
+        json_array_append_new(witnesses, json_pack("{s:s, s:s, s:s}", "node", witness->node, "state",
+                                                   effect_state_words[witness->state], "text", witness->text));
+    }
+    return json_pack("{s:s, s:s, s:b, s:o}", "state", effect_state_words[fault->effect->state], "text",
+                     fault->effect->text, "accepted", fault->effective, "witness", witnesses);
+}
+
+static json_t *metrics_json(const struct injected *injected)
+{
+    const struct fault *fault = fault_find(injected->fault);
     json_t *list = json_array();
 
-    for (size_t i = 0; i < reasons->count && i < sizeof reasons->texts / sizeof reasons->texts[0];
-         i++)
-        json_array_append_new(list, json_string(reasons->texts[i]));
+    if (fault == NULL || fault->metrics == NULL)
+        return list;
+    for (const struct fault_metric *metric = fault->metrics->totals; metric->key != NULL; metric++) {
+        struct opt_real value = result_metric(metric, injected->effect->numbers);
+
+        if (value.known)
+            json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:f}", "key", metric->key, "label", metric->label,
+                                                  "unit", metric->unit, "value", value.value));
+    }
     return list;
 }
 
-json_t *report_json(const struct report *report)
+static json_t *faults_json(const struct result *result)
 {
-    const json_t *start = report->record->start->head.source.json;
-    const json_t *scenario = json_object_get(start, "scenario");
-    const json_t *topology = json_object_get(start, "topology");
+    json_t *list = json_array();
 
-    return json_pack(
-        "{s:s, s:s, s:s, s:s, s:o, s:s, s:i, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, "
-        "s:o}",
-        "schema", "ordeal/result-1", "run", json_text(start, "run", ""), "title",
-        json_text(scenario, "title", ""), "topology", json_text(topology, "name", ""), "seed",
-        copy_or_null(json_object_get(start, "seed")), "verdict", run_verdict_name(report->verdict),
-        "exit_code", report->exit_code, "reasons", reasons_json(report), "weaknesses",
-        report_weaknesses_json(report), "checks", checks_json(report), "faults",
-        faults_json(report), "ledger", ledger_json(report), "failover", failover_json(report),
-        "failover_advice", text_or_null(report_failover_advice(report)), "rpo",
-        copy_or_null(report_detail(report, "durability", "rpo")), "settings",
-        copy_or_null(json_object_get(start, "settings")), "replays",
-        copy_or_null(json_object_get(start, "replays")), "residue", report_residue_json(report));
+    EACH(fault, result->faults)
+        json_array_append_new(list, json_pack(
+            "{s:s, s:s, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:o}", "uid", fault->uid, "fault", fault->fault, "step",
+            fault->step, "target", fault->node, "injected_at", time_json(result, fault->placed ? fault->f0_ns : 0),
+            "interval_ms", fault->placed ? ms_json(fault->f1_ns - fault->f0_ns) : json_null(), "effect",
+            effect_json(fault), "undone_at", time_json(result, fault->undone_ns), "heartbeats",
+            heartbeats_json(fault->heartbeats), "metrics", metrics_json(fault)));
+    return list;
 }
+
+/* --- the cluster ------------------------------------------------------------------------------ */
+
+static json_t *leftovers_json(const struct result_node *node)
+{
+    json_t *list = json_array();
+
+    EACH(leftover, *node) {
+        const struct run_difference *one = leftover->difference;
+
+        json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s, s:s?, s:s?, s:b, s:s?}", "text", leftover->text,
+            "class", one->section, "change", one->change, "what", one->what, "before", one->before, "after",
+            one->after, "ours", one->ours, "remedy", one->remedy));
+    }
+    return list;
+}
+
+static json_t *residue_json(const struct result *result)
+{
+    json_t *list = json_array();
+
+    EACH(node, result->nodes)
+        if (node->audited)
+            json_array_append_new(list, json_pack("{s:s, s:b, s:o}", "node", node->node->name, "clean", node->clean,
+                                                  "differences", leftovers_json(node)));
+    return list;
+}
+
+static json_t *nodes_json(const struct result *result)
+{
+    json_t *list = json_array();
+
+    EACH(item, result->nodes) {
+        const struct run_node *node = item->node;
+        json_t *roles = json_array();
+
+        for (unsigned role = 1; node_role_words[role] != NULL; role++)
+            if ((node->roles & 1U << role) != 0)
+                json_array_append_new(roles, json_string(node_role_words[role]));
+        json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:o}", "name", node->name, "address", node->address,
+                                              "zone", node->zone, "roles", roles));
+    }
+    return list;
+}
+
+static json_t *versions_json(const struct result_versions *versions)
+{
+    return json_pack("{s:s, s:I, s:s, s:s?, s:s?, s:s?}", "ordeal", versions->ordeal, "postgresql",
+                     (json_int_t) versions->postgresql, "manager", versions->manager, "manager_version",
+                     versions->manager_version, "archiver", versions->archiver, "archiver_version",
+                     versions->archiver_version);
+}
+
+/* --- over time -------------------------------------------------------------------------------- */
+
+static json_t *events_json(const struct result *result)
+{
+    json_t *list = json_array();
+
+    EACH(event, result->events)
+        json_array_append_new(list, json_pack("{s:o, s:s, s:s?, s:s}", "at", ms_json(event->since_start_ns), "event",
+                                              event->name, "node", event->node, "text", event->text));
+    return list;
+}
+
+static json_t *primaries_json(const struct result *result)
+{
+    json_t *list = json_array();
+
+    EACH(term, result->primaries)
+        json_array_append_new(list, json_pack("{s:o, s:I, s:o, s:o}", "node", text_json(term->node), "timeline",
+            (json_int_t) term->timeline, "from", time_json(result, term->from_ns), "to", time_json(result, term->to_ns)));
+    return list;
+}
+
+static json_t *outages_json(const struct result *result)
+{
+    json_t *list = json_array();
+
+    EACH(outage, result->figures.availability.outages)
+        json_array_append_new(list, json_pack("{s:o, s:o}", "from", time_json(result, outage->begin_ns), "to",
+                                              time_json(result, outage->end_ns)));
+    return list;
+}
+
+static json_t *series_json(const struct result *result)
+{
+    const struct time_grid *grid = &result->series;
+
+    if (grid->count == 0)
+        return json_null();
+    json_t *list = json_array();
+    for (const struct time_series *series = grid->first; series != NULL; series = series->next) {
+        json_t *values = json_array();
+
+        for (size_t i = 0; i < grid->count; i++)
+            json_array_append_new(values, isfinite(series->values[i]) ? json_real(round(series->values[i] * 1000) / 1000)
+                                                                      : json_null());
+        json_array_append_new(list, json_pack("{s:s, s:o, s:s, s:o}", "name", series->name, "node",
+                                              text_json(series->node), "unit", series->unit, "values", values));
+    }
+    return json_pack("{s:o, s:o, s:o}", "from", time_json(result, grid->from_ns), "step_ms", ms_json(grid->step_ns),
+                     "series", list);
+}
+
+/* --- all of it -------------------------------------------------------------------------------- */
+
+json_t *result_json(const struct result *result)
+{
+    const struct event_run_start *run = result->run;
+    const struct {
+        const char *key;
+        json_t *value;
+    } members[] = {
+        {"schema", json_string("ordeal/result-1")},
+        {"run", text_json(run->run)},
+        {"title", text_json(run->scenario.title)},
+        {"topology", text_json(run->topology.name)},
+        {"seed", json_integer(run->seed)},
+        {"started", text_json(run->wall)},
+        {"duration_ms", ms_json(result->duration_ns)},
+        {"settings", text_json(run->settings)},
+        {"replays", values_member_json(run->head.source, "replays")},
+        {"verdict", json_string(run_verdict_name(result->verdict))},
+        {"exit_code", json_integer(result->exit_code)},
+        {"reason", text_json(result->reason)},
+        {"reasons", texts_json(result_reasons(result))},
+        {"defects", texts_json(result->defects)},
+        {"weaknesses", texts_json(result->warnings)},
+        {"limitations", texts_json(result->limitations)},
+        {"checks", checks_json(result)},
+        {"faults", faults_json(result)},
+        {"ledger", ledger_json(result)},
+        {"failover", failover_json(result)},
+        {"failover_advice", text_json(result->advice)},
+        {"rpo", values_member_json(details_of(result, "durability"), "rpo")},
+        {"residue", residue_json(result)},
+        {"nodes", nodes_json(result)},
+        {"versions", versions_json(&result->versions)},
+        {"events", events_json(result)},
+        {"primaries", primaries_json(result)},
+        {"outages", outages_json(result)},
+        {"time_series", series_json(result)},
+    };
+    json_t *json = json_object();
+
+    for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)
+        json_object_set_new(json, members[i].key, members[i].value);
+    return json;
+}
+
+static void render(const struct result *result, bool color, struct buffer *out)
+{
+    OWNED_JSON json_t *json = result_json(result);
+    OWNED_MEMORY char *text = json_document(json);
+
+    (void) color;
+    if (text == NULL)
+        abort(); /* out of memory */
+    buffer_puts(out, text);
+}
+
+const struct report_format report_json = {"json", "result.json", render};

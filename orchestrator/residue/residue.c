@@ -241,24 +241,23 @@ bool residue_tells_cluster(const json_t *fingerprint)
     return json_is_object(json_object_get(fingerprint, "roles"));
 }
 
-/* What others did is told without a word on who it was. */
-const char *residue_text(struct arena *arena, const json_t *difference)
+const char *residue_describe(struct arena *arena, const char *change, const char *what,
+                             const char *before, const char *after, bool ours)
 {
-    const char *change = json_text(difference, "change", "changed");
-    const char *what = json_text(difference, "what", "?");
-
-    if (json_is_string(difference))
-        return arena_strdup(arena, json_string_value(difference));
     if (strcmp(change, "unknown") == 0)
         return arena_strdup(arena, what);
     if (strcmp(change, "added") == 0)
         return arena_printf(arena, "%s: %s", what,
-                            json_flag(difference, "ours", false)
-                                ? "left by Ordeal"
-                                : "new since the start of the run, origin unknown");
+                            ours ? "left by Ordeal" : "new since the start of the run, origin unknown");
     if (strcmp(change, "removed") == 0)
-        return arena_printf(arena, "%s: removed (was %s)", what,
-                            json_text(difference, "before", "?"));
-    return arena_printf(arena, "%s: changed from %s to %s", what,
-                        json_text(difference, "before", "?"), json_text(difference, "after", "?"));
+        return arena_printf(arena, "%s: removed (was %s)", what, before == NULL ? "?" : before);
+    return arena_printf(arena, "%s: changed from %s to %s", what, before == NULL ? "?" : before,
+                        after == NULL ? "?" : after);
+}
+
+const char *residue_text(struct arena *arena, const json_t *difference)
+{
+    return residue_describe(arena, json_text(difference, "change", "changed"), json_text(difference, "what", "?"),
+                            json_text(difference, "before", NULL), json_text(difference, "after", NULL),
+                            json_flag(difference, "ours", false));
 }

@@ -41,7 +41,9 @@ json_t *residue_common(const json_t *left, const json_t *right);
 bool residue_is_blind(const json_t *differences);
 /* Can this fingerprint tell of the cluster as a whole? */
 bool residue_tells_cluster(const json_t *fingerprint);
-/* One line without the remedy; a text of an older run is given as it is. */
+/* One line without the remedy: from the members of a difference, and from the object. */
+const char *residue_describe(struct arena *arena, const char *change, const char *what,
+                             const char *before, const char *after, bool ours);
 const char *residue_text(struct arena *arena, const json_t *difference);
 
 #endif

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/utf8.h"
 #include "lib/base/version.h"
 #include "lib/data/json.h"
 
@@ -25,80 +26,59 @@ static void differ(struct replay *replay, const char *format, ...)
     va_list args;
 
     va_start(args, format);
-    vsnprintf(text, sizeof text, format, args);
+    utf8_format(text, sizeof text, format, args);
     va_end(args);
     json_array_append_new(replay->differences, json_string(text));
 }
 
 static const char *run_of(const struct replay *replay)
 {
-    return json_text(replay->record->start->head.source.json, "run", "?");
-}
-
-static const json_t *topology_of(const struct replay *replay)
-{
-    return json_object_get(replay->record->start->head.source.json, "topology");
+    return replay->record->start->run;
 }
 
 /* ---- is it possible? ---- */
 
-static enum status check_nodes(const struct replay *replay, const json_t *nodes, const char *step,
+static enum status check_nodes(const struct replay *replay, const struct event_step_start *step,
                                struct error *err)
 {
-    for (size_t i = 0; i < json_array_size(nodes); i++) {
-        const char *node = json_string_value(json_array_get(nodes, i));
-
-        if (node != NULL && topology_node(replay->topology, node) != NULL)
+    EACH (node, step->targets) {
+        if (topology_node(replay->topology, *node) != NULL)
             continue;
-        error_set(err, STATUS_REFUSED, "step %s acted on %s, which topology %s does not have", step,
-                  node != NULL ? node : "?", replay->topology->name);
+        error_set(err, STATUS_REFUSED, "step %s acted on %s, which topology %s does not have",
+                  step->step, *node, replay->topology->name);
         error_hint(err, "A replay needs every node that the original run acted on.");
         return STATUS_REFUSED;
     }
     return STATUS_OK;
 }
 
-static const json_t *begun(const struct replay *replay, const char *step)
+static const struct event_step_start *begun(const struct replay *replay, const char *step)
 {
-    size_t index = 0;
-
-    for (const json_t *event; (event = record_next(replay->record, "step.start", &index)) != NULL;)
-        if (strcmp(json_text(event, "step", ""), step) == 0)
+    RECORD_EACH (replay->record, step_start, event)
+        if (strcmp(event->step, step) == 0)
             return event;
     return NULL;
 }
 
-static const json_t *method_of(const struct replay *replay)
+static enum status check_step(const struct replay *replay, const struct run_step *step,
+                              struct error *err)
 {
-    return json_object_get(json_object_get(replay->record->start->head.source.json, "scenario"),
-                           "method");
-}
-
-static enum status check_step(const struct replay *replay, const json_t *step, struct error *err)
-{
-    const char *name = json_text(step, "name", "?");
-    const json_t *event = begun(replay, name);
-    const char *fault = json_text(step, "fault", NULL);
+    const struct event_step_start *event = begun(replay, step->name);
 
     if (event == NULL) {
-        error_set(err, STATUS_REFUSED, "step %s did not start in run %s", name, run_of(replay));
+        error_set(err, STATUS_REFUSED, "step %s did not start in run %s", step->name,
+                  run_of(replay));
         error_hint(
             err, "Only steps that started can be replayed. Choose a run that completed its steps.");
         return STATUS_REFUSED;
     }
-    if (json_object_get(event, "offset_ms") == NULL)
-        return error_set(
-            err, STATUS_REFUSED,
-            "run %s was recorded by a version of Ordeal that did not save the start times of steps",
-            run_of(replay));
-    if (json_object_get(step, "pause") == NULL &&
-        json_array_size(json_object_get(event, "targets")) == 0)
+    if (!step->pause.known && event->targets.count == 0)
         return error_set(err, STATUS_REFUSED, "step %s was skipped without a target in run %s",
-                         name, run_of(replay));
-    if (fault != NULL && fault_find(fault) == NULL)
+                         step->name, run_of(replay));
+    if (step->fault != NULL && fault_find(step->fault) == NULL)
         return error_set(err, STATUS_REFUSED, "step %s: this version of Ordeal has no fault %s",
-                         name, fault);
-    return check_nodes(replay, json_object_get(event, "targets"), name, err);
+                         step->name, step->fault);
+    return check_nodes(replay, event, err);
 }
 
 static void compare_text(struct replay *replay, const char *what, const char *then, const char *now)
@@ -110,51 +90,44 @@ static void compare_text(struct replay *replay, const char *what, const char *th
 static void compare_surroundings(struct replay *replay)
 {
     const struct topology *now = replay->topology;
-    const json_t *then = topology_of(replay);
-    const json_t *ha = json_object_get(then, "ha");
-    int64_t version = json_number(json_object_get(then, "database"), "version", 0);
+    const struct run_topology *then = replay->record->topology;
 
-    compare_text(replay, "the version of Ordeal",
-                 json_text(replay->record->start->head.source.json, "ordeal", "?"), ORDEAL_VERSION);
-    compare_text(replay, "the topology", json_text(then, "name", "?"), now->name);
-    compare_text(replay, "the promised durability",
-                 json_text(json_object_get(then, "promise"), "durability", "?"),
+    compare_text(replay, "the version of Ordeal", replay->record->start->ordeal, ORDEAL_VERSION);
+    compare_text(replay, "the topology", then->name, now->name);
+    compare_text(replay, "the promised durability", promise_words[then->promise.durability],
                  now->promise.durability);
-    compare_text(replay, "the HA manager", json_text(ha, "manager", "?"), now->ha.manager);
-    compare_text(replay, "the fencing method", json_text(ha, "fence", "?"), now->ha.fence);
-    if (version != now->database.version)
-        differ(replay, "PostgreSQL was version %lld and is now %lld", (long long) version,
-               (long long) now->database.version);
-    if (json_array_size(json_object_get(then, "nodes")) != now->node_count)
-        differ(replay, "the topology had %zu nodes and now has %zu",
-               json_array_size(json_object_get(then, "nodes")), now->node_count);
+    compare_text(replay, "the HA manager", then->ha.manager, now->ha.manager);
+    compare_text(replay, "the fencing method", then->ha.fence, now->ha.fence);
+    if (then->database.version != now->database.version)
+        differ(replay, "PostgreSQL was version %lld and is now %lld",
+               (long long) then->database.version, (long long) now->database.version);
+    if (then->nodes.count != now->node_count)
+        differ(replay, "the topology had %zu nodes and now has %zu", then->nodes.count,
+               now->node_count);
 }
 
 enum status replay_check(struct replay *replay, struct error *err)
 {
-    const json_t *method = method_of(replay);
+    enum status status = record_require_intact(replay->record, err);
 
     replay->nodes = json_object();
     replay->differences = json_array();
-    for (size_t i = 0; i < json_array_size(method); i++) {
-        enum status status = check_step(replay, json_array_get(method, i), err);
-        if (status != STATUS_OK)
-            return status;
-    }
-    compare_surroundings(replay);
-    return STATUS_OK;
+    EACH (step, replay->record->scenario->method)
+        if (status == STATUS_OK)
+            status = check_step(replay, step, err);
+    if (status == STATUS_OK)
+        compare_surroundings(replay);
+    return status;
 }
 
 /* ---- roles ---- */
 
 /* The first look at the members is the preflight's. */
-static const json_t *member_then(const struct replay *replay, const char *node)
+static const struct event_member *member_then(const struct replay *replay, const char *node)
 {
-    size_t index = 0;
-
-    for (const json_t *event; (event = record_next(replay->record, "member", &index)) != NULL;)
-        if (strcmp(json_text(event, "node", ""), node) == 0)
-            return event;
+    RECORD_EACH (replay->record, member, member)
+        if (strcmp(member->node, node) == 0)
+            return member;
     return NULL;
 }
 
@@ -165,11 +138,9 @@ static const char *role_now(const struct ha_member *member)
 
 static const char *primary_then(const struct replay *replay)
 {
-    size_t index = 0;
-
-    for (const json_t *event; (event = record_next(replay->record, "member", &index)) != NULL;)
-        if (strcmp(json_text(event, "role", ""), "primary") == 0)
-            return json_text(event, "node", NULL);
+    RECORD_EACH (replay->record, member, member)
+        if (member->role == MEMBER_PRIMARY)
+            return member->node;
     return NULL;
 }
 
@@ -207,10 +178,10 @@ static enum status compare_roles(struct replay *replay, const struct ha_state *s
     for (size_t i = 0; i < state->count; i++) {
         const char *now = state->members[i].node->name;
         const char *then = name_then(replay, now);
-        const json_t *member = member_then(replay, then);
-        const char *role = json_text(member, "role", "absent");
+        const struct event_member *member = member_then(replay, then);
+        const char *role = member == NULL ? "absent" : member_role_words[member->role];
 
-        if (strcmp(role, role_now(&state->members[i])) != 0) {
+        if (member == NULL || strcmp(role, role_now(&state->members[i])) != 0) {
             error_set(err, STATUS_REFUSED,
                       "roles have changed: %s was %s in run %s, and %s is now %s", then, role,
                       run_of(replay), now, role_now(&state->members[i]));
@@ -218,7 +189,7 @@ static enum status compare_roles(struct replay *replay, const struct ha_state *s
                             "in place of the recorded one.");
             return STATUS_REFUSED;
         }
-        if (json_flag(member, "sync", false) != state->members[i].sync)
+        if (member->sync != state->members[i].sync)
             differ(replay, "%s was %sa synchronous standby, but %s is %s", then,
                    state->members[i].sync ? "not " : "", now,
                    state->members[i].sync ? "one" : "not");
@@ -330,7 +301,7 @@ static void add_timing(const json_t *step, const json_t *event, json_t *file)
 
 static json_t *step_file(const struct replay *replay, const json_t *step)
 {
-    const json_t *event = begun(replay, json_text(step, "name", ""));
+    const json_t *event = begun(replay, json_text(step, "name", ""))->head.source.json;
     json_t *file =
         json_pack("{s:O, s:O, s:O}", "name", json_object_get(step, "name"), "expect",
                   json_object_get(step, "expect"), "optional", json_object_get(step, "optional"));
@@ -345,7 +316,7 @@ enum status replay_write(const struct replay *replay, const char *path, struct e
     const json_t *start = replay->record->start->head.source.json;
     OWNED_JSON json_t *file = scenario_file_json(json_object_get(start, "scenario"));
     json_t *method = json_array();
-    const json_t *steps = method_of(replay);
+    const json_t *steps = values_in(replay->record->start->head.source, "scenario.method").json;
 
     for (size_t i = 0; i < json_array_size(steps); i++)
         json_array_append_new(method, step_file(replay, json_array_get(steps, i)));

@@ -10,17 +10,10 @@
 
 static const struct calibration *the_rows; /* Check hands a test nothing but an index */
 
-static const struct report_check *find(const struct report *report, const char *name)
+static int64_t column_of(const struct result *result, const char *name)
 {
-    for (size_t i = 0; i < report->count; i++)
-        if (strcmp(report->checks[i].check->name, name) == 0)
-            return &report->checks[i];
-    ck_abort_msg("no check %s", name);
-}
-
-static int64_t column_of(const struct report *report, const char *name)
-{
-    return json_number(report_detail(report, "durability", "ledger"), name, -1);
+    return json_number(
+        json_object_get(result_check(result, "durability")->result.details, "ledger"), name, -1);
 }
 
 /* "fail durability, lost 20" */
@@ -44,17 +37,17 @@ static void print_row(const struct calibration *row, const char *verdict, int64_
             finding(texts[0], expected, row, row->count), finding(texts[1], verdict, row, count));
 }
 
-static void judge_row(const struct calibration *row, const struct report *report)
+static void judge_row(const struct calibration *row, const struct result *result)
 {
-    const struct report_check *check = row->check == NULL ? NULL : find(report, row->check);
-    const char *text = check == NULL ? reasons_text(&report->reasons) : check->result.text;
+    const struct result_check *check = row->check == NULL ? NULL : result_check(result, row->check);
+    const char *text = check == NULL ? reasons_text(&result->reasons) : check->result.text;
     const char *verdict =
-        check == NULL ? run_verdict_name(report->verdict) : verdict_name(check->result.verdict);
-    int64_t count = row->column == NULL ? 0 : column_of(report, row->column);
+        check == NULL ? run_verdict_name(result->verdict) : verdict_name(check->result.verdict);
+    int64_t count = row->column == NULL ? 0 : column_of(result, row->column);
 
     print_row(row, verdict, count);
-    ck_assert_msg(report->verdict == row->verdict, "%s: the run is %s (%s): %s", row->planted,
-                  run_verdict_name(report->verdict), reasons_text(&report->reasons), text);
+    ck_assert_msg(result->verdict == row->verdict, "%s: the run is %s (%s): %s", row->planted,
+                  run_verdict_name(result->verdict), reasons_text(&result->reasons), text);
     if (check != NULL)
         ck_assert_msg(check->result.verdict == row->finding, "%s: %s", row->planted, text);
     ck_assert_msg(strstr(text, row->words) != NULL, "%s: no \"%s\" in: %s", row->planted,
@@ -68,15 +61,10 @@ START_TEST(planted)
     const struct calibration *row = &the_rows[_i];
     struct run_builder *run = run_standard(&row->plan);
     OWNED_ARENA struct arena *arena = arena_new();
-    struct report *report = NULL;
-    struct error err = {0};
 
     if (row->plant != NULL)
         row->plant(run);
-    run_write(run);
-    ck_assert_msg(report_new(arena, run->folder, &report, &err) == STATUS_OK, "%s", err.message);
-    judge_row(row, report);
-    report_free(report);
+    judge_row(row, run_result(arena, run));
     run_free(run);
 }
 END_TEST

@@ -14,8 +14,7 @@
 
 #include <stddef.h>
 
-#include "orchestrator/reports/report.h"
-#include "tests/support/runs/run_builder.h"
+#include "tests/support/runs/run_result.h"
 
 struct calibration {
     const char *planted;

@@ -9,9 +9,9 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "orchestrator/reports/report.h"
 #include "tests/support/runs/run_judge.h"
 #include "tests/support/runs/run_more.h"
+#include "tests/support/runs/run_result.h"
 #include "tests/support/suite.h"
 
 static struct run_builder *run;
@@ -260,16 +260,12 @@ END_TEST
 START_TEST(not_asked_for_by_name)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    struct report *report = NULL;
-    struct error err = {0};
 
     json_object_clear(json_object_get(run_scenario(run), "checks"));
-    run_write(run);
-    ck_assert_int_eq(report_new(arena, run->folder, &report, &err), STATUS_OK);
-    for (size_t i = 0; i < report->count; i++)
-        ck_assert(report->checks[i].counts != report->checks[i].check->by_name);
+    const struct result *result = run_result(arena, run);
+    EACH (slot, result->checks)
+        ck_assert(slot->counts != slot->check->by_name);
     ck_assert(check_find("latency")->by_name && !check_find("durability")->by_name);
-    report_free(report);
     run_free(run);
 }
 END_TEST

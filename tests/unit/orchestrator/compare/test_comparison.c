@@ -11,6 +11,7 @@
 #include "orchestrator/cli/command.h"
 #include "orchestrator/compare/comparison.h"
 #include "tests/support/runs/run_more.h"
+#include "tests/support/runs/run_result.h"
 #include "tests/support/suite.h"
 
 enum { ROUNDS = 6, WIDTH = 100 };
@@ -355,12 +356,11 @@ END_TEST
 
 static struct measures read_run(struct run_builder *run, struct figure failover)
 {
-    struct part part = {.folder = run->folder, .failover = failover};
-    struct measures measures = {0};
-    struct error err = {0};
+    struct result *result = run_result(arena, run);
 
-    run_write(run);
-    ck_assert_msg(measures_read(arena, &part, &measures, &err) == STATUS_OK, "%s", err.message);
+    result->figures.availability.failover_ns =
+        (struct opt_int){(int64_t) (failover.ms * 1e6), failover.known};
+    struct measures measures = measures_of(arena, result);
     run_free(run);
     return measures;
 }

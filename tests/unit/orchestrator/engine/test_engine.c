@@ -125,11 +125,10 @@ END_TEST
 
 START_TEST(only_an_undo_ends_a_fault)
 {
-    OWNED_JSON json_t *events =
-        json_pack("[{s:s, s:s}, {s:s, s:s}, {s:s, s:s}, {s:s, s:s}]", "event", "fault.inject",
-                  "uid", "u-1", "event", "fault.failed", "uid", "u-1", "event", "fault.failed",
-                  "uid", "u-2", "event", "fault.undone", "uid", "u-2");
-    const struct record record = {.events = events};
+    const struct event_fault_failed failed = {.head.kind = EVENT_fault_failed, .uid = "u-1"};
+    const struct event_fault_undone undone = {.head.kind = EVENT_fault_undone, .uid = "u-2"};
+    const struct record record = {
+        .first = {[EVENT_fault_failed] = &failed.head, [EVENT_fault_undone] = &undone.head}};
 
     ck_assert_msg(engine_may_be_active(&record, "u-1"), "it failed, but may have begun");
     ck_assert(!engine_may_be_active(&record, "u-2"));
@@ -242,16 +241,15 @@ static bool is_heard(const char *uid)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct record *record = NULL;
-    size_t index = 0;
 
     ck_assert_int_eq(record_load(arena, folder, &record, NULL), STATUS_OK);
-    const json_t *event = record_next(record, "fault.heartbeats", &index);
-    bool heard = strcmp(json_text(event, "uid", ""), uid) == 0;
+    const struct event_fault_heartbeats *event = RECORD_FIRST(record, fault_heartbeats);
+    bool heard = event != NULL && strcmp(event->uid, uid) == 0;
     if (heard) {
-        ck_assert_int_eq(json_number(event, "answered", 0), 2);
-        ck_assert_int_eq(json_number(event, "slowest_ns", 0), 10 * NS_PER_SECOND);
-        ck_assert_int_eq(json_number(event, "guardian_slowest_ns", 0), 7 * NS_PER_SECOND);
-        ck_assert_int_eq(json_number(event, "bound_ns", 0), CLUSTER_SILENCE_MS * NS_PER_MS);
+        ck_assert_int_eq(event->answered, 2);
+        ck_assert_int_eq(event->slowest_ns, 10 * NS_PER_SECOND);
+        ck_assert_int_eq(event->guardian_slowest_ns, 7 * NS_PER_SECOND);
+        ck_assert_int_eq(event->bound_ns, CLUSTER_SILENCE_MS * NS_PER_MS);
     }
     record_close(record);
     return heard;
@@ -266,7 +264,7 @@ START_TEST(an_agent_that_hangs_while_it_injects_is_told)
         .run = &run, .uid = "e-s1-1", .node = &nodes[0], .agent = &nodes[0], .sent = true};
 
     engine.injections = &oom;
-    journal_event(engine.journal, "run.start", json_pack("{s:i}", "version", 1));
+    journal_event(engine.journal, EVENT_run_start, json_pack("{s:i}", "version", 1));
     injection_heartbeat(&engine, &nodes[0], 10 * NS_PER_SECOND, 7 * NS_PER_SECOND);
     injection_heartbeat(&engine, &nodes[1], 20 * NS_PER_SECOND, 20 * NS_PER_SECOND);
     ck_assert(!is_heard("e-s1-1"));

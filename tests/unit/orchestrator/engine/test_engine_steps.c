@@ -22,6 +22,7 @@
 #include "orchestrator/analysis/evidence.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/scenario/replay.h"
+#include "tests/support/runs/run_parts.h"
 #include "tests/support/suite.h"
 
 enum { NODES = 3, CLIENT = 2, WAIT_MS = 5000 };
@@ -109,14 +110,15 @@ static json_t *result_of(struct agent *agent, const char *method, const json_t *
         if (scene.then != NULL)
             later(scene.after_ms, scene.then, agent);
         scene.then = NULL;
-        return json_pack("{s:{}, s:I, s:I, s:{s:s}}", "record", "f0_ns", now_ns, "f1_ns", now_ns,
-                         "effect", "state", "active");
+        return json_pack("{s:{}, s:I, s:I, s:{s:s, s:s}}", "record", "f0_ns", now_ns, "f1_ns",
+                         now_ns, "effect", "state", "active", "text", "");
     }
     if (strcmp(method, "fault.undo") == 0)
         return json_pack("{s:s, s:s, s:I}", "state", "absent", "by",
                          agent->rebooted ? "boot" : "agent", "undone_ns", now_ns);
-    return json_pack("{s:b, s:s}", "supported", true, "state",
-                     scene.fault_ended ? "absent" : "active");
+    if (strcmp(method, "fault.supported") == 0)
+        return json_pack("{s:b}", "supported", true);
+    return json_pack("{s:s, s:s}", "state", scene.fault_ended ? "absent" : "active", "text", "");
 }
 
 static void on_message(void *argument, struct rpc *rpc, json_t *message)
@@ -323,9 +325,11 @@ static void begin_file(const char *path, const char *run)
     ck_assert_msg(mkdir(options.folder, 0700) == 0, "%s: %s", options.folder, strerror(errno));
     engine = engine_new(&options);
     ck_assert_int_eq(journal_open(options.folder, NULL, NULL, &engine->journal, &err), STATUS_OK);
-    journal_event(
-        engine->journal, "run.start",
-        json_pack("{s:i, s:o}", "version", 1, "scenario", scenario_json(engine->scenario)));
+    json_t *start = json_pack("{s:s, s:i, s:o}", "event", "run.start", "version", 1, "scenario",
+                              scenario_json(engine->scenario));
+    run_complete(start);
+    json_object_del(start, "event");
+    journal_event(engine->journal, EVENT_run_start, start);
     ck_assert_int_eq(cluster_new(&topology, &own, &engine->cluster, &err), STATUS_OK);
     engine->ha.cluster = engine->cluster;
     engine->ha.driver = &manager;
@@ -354,10 +358,19 @@ static void begin(const char *method)
     begin_file(in_folder("s.yaml"), "run");
 }
 
+/* As it was recorded, or NULL. */
+static const json_t *last_event(const char *name)
+{
+    const struct event *event = record->last[event_kind_of(name)];
+
+    return event == NULL ? NULL : event->source.json;
+}
+
 static void read_record(void)
 {
     record_close(record);
     ck_assert_int_eq(record_load(arena, options.folder, &record, NULL), STATUS_OK);
+    ck_assert_msg(!record->events_lost, "%s", record->defects[0]);
 }
 
 /* Returns how long the method took, in ms. */
@@ -373,10 +386,9 @@ static int64_t run_method(void)
 
 static int64_t ms_between(const char *first, const char *second)
 {
-    ck_assert_ptr_nonnull(record_last(record, first));
-    ck_assert_ptr_nonnull(record_last(record, second));
-    return (json_number(record_last(record, second), "t", 0) -
-            json_number(record_last(record, first), "t", 0)) /
+    ck_assert_ptr_nonnull(last_event(first));
+    ck_assert_ptr_nonnull(last_event(second));
+    return (record->last[event_kind_of(second)]->t - record->last[event_kind_of(first)]->t) /
            NS_PER_MS;
 }
 
@@ -400,8 +412,8 @@ START_TEST(a_fault_is_held_until_another_node_takes_writes)
     ck_assert_int_lt(run_method(), WAIT_MS);
     ck_assert_int_ge(ms_between("fault.inject", "fault.observed"), 300);
     ck_assert_int_ge(ms_between("fault.observed", "fault.undo"), 0);
-    ck_assert_int_eq(json_number(record_last(record, "fault.inject"), "hold_ms", 0), 12000);
-    ck_assert_str_eq(json_text(record_last(record, "ha.prediction"), "failure", ""), "hang");
+    ck_assert_int_eq(json_number(last_event("fault.inject"), "hold_ms", 0), 12000);
+    ck_assert_str_eq(json_text(last_event("ha.prediction"), "failure", ""), "hang");
 }
 END_TEST
 
@@ -432,7 +444,7 @@ START_TEST(a_new_timeline_is_no_failover_and_the_limit_is_waited_once)
     shorten_limit(1200);
     run_method();
     ck_assert_int_ge(ms_between("fault.inject", "fault.undo"), 1100);
-    ck_assert_ptr_nonnull(strstr(json_text(record_last(record, "note"), "text", ""), "not seen"));
+    ck_assert_ptr_nonnull(strstr(json_text(last_event("note"), "text", ""), "not seen"));
     ck_assert_int_lt(ms_between("fault.undone", "note"), 1000);
 }
 END_TEST
@@ -488,8 +500,7 @@ START_TEST(a_fault_that_ends_without_a_reset_was_not_effective)
 {
     ck_assert(!is_effective_after(drop_connection));
     ck_assert_str_eq(
-        json_text(json_object_get(record_last(record, "fault.observed"), "effect"), "state", ""),
-        "absent");
+        json_text(json_object_get(last_event("fault.observed"), "effect"), "state", ""), "absent");
 }
 END_TEST
 
@@ -500,7 +511,7 @@ static const json_t *run_switchover(enum status answer, const char *state)
     scene.switchover = answer;
     begin("  - { switchover: { to: standby }, expect: { writes: auto } }\n");
     ck_assert_int_lt(run_method(), WAIT_MS);
-    const json_t *event = record_last(record, "switchover");
+    const json_t *event = last_event("switchover");
     ck_assert_str_eq(json_text(json_object_get(event, "effect"), "state", ""), state);
     return event;
 }
@@ -515,12 +526,10 @@ START_TEST(a_switchover_is_journaled_like_a_fault)
     ck_assert_str_eq(json_text(event, "clock", ""), "c1");
     ck_assert_int_ge(json_number(event, "f1_ns", 0) - json_number(event, "f0_ns", 0),
                      100 * NS_PER_MS);
-    ck_assert_str_eq(json_text(record_last(record, "exposure"), "uid", ""),
-                     json_text(event, "uid", "?"));
-    ck_assert_str_eq(json_text(record_last(record, "ha.prediction"), "failure", ""), "switchover");
-    ck_assert_str_eq(
-        json_text(json_object_get(record_last(record, "step.start"), "expect"), "writes", ""),
-        "any");
+    ck_assert_str_eq(json_text(last_event("exposure"), "uid", ""), json_text(event, "uid", "?"));
+    ck_assert_str_eq(json_text(last_event("ha.prediction"), "failure", ""), "switchover");
+    ck_assert_str_eq(json_text(json_object_get(last_event("step.start"), "expect"), "writes", ""),
+                     "any");
 }
 END_TEST
 
@@ -559,8 +568,8 @@ START_TEST(the_record_and_the_policies_see_resolved_limits)
     const json_t *method =
         json_object_get(json_object_get(record->start->head.source.json, "scenario"), "method");
     ck_assert_int_eq(json_number(json_array_get(method, 0), "for", 0), 55000);
-    ck_assert_int_eq(json_number(record_last(record, "limits"), "failover_ms", 0), 55000);
-    ck_assert_ptr_nonnull(record_last(record, "preflight"));
+    ck_assert_int_eq(json_number(last_event("limits"), "failover_ms", 0), 55000);
+    ck_assert_ptr_nonnull(last_event("preflight"));
 }
 END_TEST
 
@@ -600,7 +609,7 @@ START_TEST(a_cluster_that_takes_no_writes_has_not_recovered)
     ck_assert_int_eq(recovery_run(engine, &err), STATUS_TIMEOUT);
     ck_assert_ptr_nonnull(strstr(err.message, "no write through the endpoint is acknowledged"));
     read_record();
-    ck_assert_ptr_null(record_last(record, "recovered"));
+    ck_assert_ptr_null(last_event("recovered"));
 }
 END_TEST
 

@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/file.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/profile/part.h"
-#include "orchestrator/reports/report.h"
-#include "tests/support/runs/run_builder.h"
+#include "tests/support/runs/run_result.h"
 #include "tests/support/suite.h"
 
 enum { WIDTH = 100 };
@@ -26,23 +26,14 @@ static void teardown(void)
     arena_free(arena);
 }
 
-/* result.json as `ordeal run` leaves it, and what the table makes of it. */
 static struct part part_of(struct run_builder *run)
 {
+    OWNED_ARENA struct arena *own = arena_new(); /* the part must outlive the result */
     struct part part = {.name = "primary-kill", .folder = arena_strdup(arena, run->folder)};
-    OWNED_JSON json_t *result = NULL;
-    struct report *report = NULL;
-    struct error err = {0};
+    const struct result *result = run_result(own, run);
 
-    run_write(run);
-    ck_assert_msg(report_new(arena, run->folder, &report, &err) == STATUS_OK, "%s", err.message);
-    OWNED_JSON json_t *written = report_json(report);
-    const char *path = arena_printf(arena, "%s/result.json", run->folder);
-    ck_assert_int_eq(json_dump_file(written, path, 0), 0);
-    part.exit_code = report->exit_code;
-    part_read(arena, &part, &result);
-    ck_assert_ptr_nonnull(result);
-    report_free(report);
+    part.exit_code = result->exit_code;
+    part_take(arena, &part, result);
     run_free(run);
     return part;
 }
@@ -59,7 +50,7 @@ static void expect_width(const struct buffer *text)
         ck_assert_msg(strcspn(line, "\n") <= WIDTH, "%.*s", (int) strcspn(line, "\n"), line);
 }
 
-START_TEST(a_row_has_effect_outage_recovery_and_loss)
+START_TEST(a_row_has_outage_recovery_and_loss)
 {
     struct run_builder *run = run_standard(&(struct run_plan){.outage_ms = 1800});
     struct part part = part_of(run);
@@ -72,7 +63,6 @@ START_TEST(a_row_has_effect_outage_recovery_and_loss)
     expect(&text, "outage resolution failover recovery  lost");
     expect(&text, arena_printf(arena, " %.3f s ", part.outage.ms / 1000));
     expect(&text, arena_printf(arena, " %.3f s     0 ", part.recovery.ms / 1000));
-    expect(&text, "\n    process.kill on n1: 7 of 7 processes\n");
     expect_width(&text);
 }
 END_TEST
@@ -87,7 +77,7 @@ START_TEST(a_loss_is_in_the_table)
     part_table(&part, 1, &text);
     ck_assert_int_eq(part.lost, 1);
     expect(&text, " s     1 ");
-    expect(&text, "primary-kill: see ");
+    expect(&text, "\n    durability: ");
 }
 END_TEST
 
@@ -103,15 +93,8 @@ START_TEST(writes_that_went_on_are_no_outage)
 }
 END_TEST
 
-START_TEST(nodes_share_a_line_and_long_ones_are_folded)
+START_TEST(a_run_that_did_not_pass_has_its_reason)
 {
-    static const struct part_fault faults[] = {
-        {"node.power-loss", "n1", "active", "the node is silent"},
-        {"node.power-loss", "n2", "active", "the node is silent"},
-        {"memory.pressure", "n3", "partial",
-         "3.1 MiB/s from swap where 10.0 MiB/s were asked for, as a mean of the last 10 s before "
-         "the end"},
-    };
     const struct part part = {
         .name = "lagging-standby-and-primary-kill",
         .verdict = "not-recovered",
@@ -124,37 +107,23 @@ START_TEST(nodes_share_a_line_and_long_ones_are_folded)
         .lost = 12345,
         .seconds = 12345,
         .exit_code = 5,
-        .fault_count = 3,
-        .faults = faults,
+        .reason = "n3 is not clean: the nftables table inet ordeal_1 was left by Ordeal, and it "
+                  "could not be "
+                  "removed, since the agent did not answer",
     };
     OWNED_BUFFER struct buffer text = BUFFER(65536);
 
     part_table(&part, 1, &text);
-    expect(&text, "\n    node.power-loss on n1, n2: the node is silent\n");
-    expect(&text, "\n    memory.pressure on n3: partial, 3.1 MiB/s from swap");
+    expect(&text, "\n    n3 is not clean: ");
+    expect(&text, "\n    see runs/x/summary.txt\n");
     expect_width(&text);
-}
-END_TEST
-
-START_TEST(what_came_back_from_the_archive_is_told)
-{
-    struct run_builder *run =
-        run_standard(&(struct run_plan){.checks = json_pack("{s:{}}", "restore")});
-    OWNED_BUFFER struct buffer text = BUFFER(65536);
-
-    run_event_in_time(run, 11900, "restore",
-                      json_pack("{s:s, s:{s:s, s:s}}", "node", "c1", "error", "code", "failed",
-                                "message", "no backup"));
-    struct part part = part_of(run);
-    part_table(&part, 1, &text);
-    expect(&text, "\n    restore: no backup\n");
 }
 END_TEST
 
 START_TEST(restores_have_a_table)
 {
-    OWNED_JSON json_t *figures = json_pack("{s:i, s:{s:i, s:i, s:i}}", "took_ms", 2500, "lost",
-                                           "transactions", 70, "bytes", 1 << 19, "ms", 1200);
+    const struct restore_figures figures = {.took_ms = {2500, true},
+                                            .lost = {true, 70, 1 << 19, 1200000000}};
     const struct part part = {.name = "disaster", .verdict = "pass", .restore = figures};
     OWNED_BUFFER struct buffer text = BUFFER(65536);
 
@@ -164,21 +133,29 @@ START_TEST(restores_have_a_table)
 }
 END_TEST
 
-START_TEST(a_run_without_a_result_is_unknown)
+START_TEST(the_junit_file_has_every_scenario_and_the_exit_code)
 {
-    struct part part = {.name = "x", .folder = "/nowhere"};
-    json_t *result = NULL;
+    struct run_builder *place = run_standard(&(struct run_plan){0});
+    const struct part parts[] = {
+        part_of(run_standard(&(struct run_plan){0})),
+        {.name = "lost", .folder = "runs/02-lost", .exit_code = 70, .reason = "no result"}};
+    char xml[16384];
 
-    part_read(arena, &part, &result);
-    ck_assert_ptr_null(result);
-    ck_assert_str_eq(part.verdict, "unknown");
-    OWNED_JSON json_t *list = part_json(&part, 1);
-    ck_assert(json_is_null(json_object_get(json_array_get(list, 0), "outage_ms")));
-    ck_assert_int_eq(json_array_size(json_object_get(json_array_get(list, 0), "faults")), 0);
+    ck_assert_int_eq(part_junit(place->folder, "smoke", parts, 2,
+                                (const char *const[]){"later", NULL}, 70, NULL),
+                     STATUS_OK);
+    ck_assert_int_gt(
+        file_read_text(arena_printf(arena, "%s/junit.xml", place->folder), xml, sizeof xml), 0);
+    expect_words(xml, "failures=\"0\" errors=\"2\" skipped=\"2\"");
+    expect_words(xml, "name=\"durability\"");
+    expect_words(xml, "classname=\"smoke.03-later\" name=\"verdict\" time=\"0.000\"> <skipped");
+    expect_words(
+        xml,
+        "classname=\"smoke\" name=\"verdict\" time=\"0.000\"> <error message=\"lost: no result\"");
+    run_free(place);
 }
 END_TEST
 
-TEST_MAIN("part", 30, setup, teardown, a_row_has_effect_outage_recovery_and_loss,
-          a_loss_is_in_the_table, writes_that_went_on_are_no_outage,
-          nodes_share_a_line_and_long_ones_are_folded, what_came_back_from_the_archive_is_told,
-          restores_have_a_table, a_run_without_a_result_is_unknown)
+TEST_MAIN("part", 30, setup, teardown, a_row_has_outage_recovery_and_loss, a_loss_is_in_the_table,
+          writes_that_went_on_are_no_outage, a_run_that_did_not_pass_has_its_reason,
+          restores_have_a_table, the_junit_file_has_every_scenario_and_the_exit_code)

@@ -7,12 +7,12 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/profile/spread.h"
-#include "tests/support/runs/run_builder.h"
+#include "tests/support/runs/run_result.h"
 #include "tests/support/suite.h"
 
 enum { RUNS = 4 };
 
-static struct run_builder *runs[RUNS];
+static struct arena *kept;
 static struct part parts[RUNS];
 
 /* A run in which a connection cost so much; < 0: it is not known. */
@@ -25,13 +25,14 @@ static void build(size_t index, double mib, double failover_ms)
     json_object_set_new(event, "step", json_string("ramp"));
     json_object_set_new(json_object_get(event, "effect"), "numbers",
                         json_pack("{s:{s:f}}", "mib_per_connection", "own", mib));
-    run_write(run);
-    runs[index] = run;
-    parts[index] = (struct part){.folder = run->folder, .failover = {failover_ms > 0, failover_ms}};
+    parts[index] = (struct part){.failover = {failover_ms > 0, failover_ms},
+                                 .measures = measures_of(kept, run_result(kept, run))};
+    run_free(run);
 }
 
 static void setup(void)
 {
+    kept = arena_new();
     build(0, 1.9, 800);
     build(1, 1.5, 0);
     build(2, -1, 900);
@@ -40,8 +41,7 @@ static void setup(void)
 
 static void teardown(void)
 {
-    for (size_t i = 0; i < RUNS; i++)
-        run_free(runs[i]);
+    arena_free(kept);
 }
 
 START_TEST(each_figure_has_a_line)
@@ -81,12 +81,8 @@ START_TEST(runs_inside_their_window_are_counted)
     OWNED_BUFFER struct buffer text = BUFFER(1 << 16);
 
     for (size_t i = 0; i < 3; i++) { /* the fourth has no prediction */
-        OWNED_JSON json_t *result =
-            json_pack("{s:{s:{s:b}}}", "failover", "predicted", "inside", i != 1);
-
-        ck_assert_int_eq(
-            json_write_file(arena_printf(arena, "%s/result.json", parts[i].folder), result, NULL),
-            STATUS_OK);
+        parts[i].predicted = true;
+        parts[i].inside = i != 1;
     }
     OWNED_JSON json_t *spread = spread_json(arena, parts, RUNS);
     spread_text(spread, &text);

@@ -9,7 +9,9 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/record/record.h"
+#include "tests/support/commands.h"
 #include "tests/support/runs/run_builder.h"
+#include "tests/support/runs/run_parts.h"
 #include "tests/support/suite.h"
 
 static struct arena *arena;
@@ -73,26 +75,25 @@ END_TEST
 
 START_TEST(events_in_order)
 {
-    size_t index = 0;
+    const char *nodes = "";
 
     load();
-    const json_t *first = record_next(record, "present", &index);
-    const json_t *second = record_next(record, "present", &index);
-    const json_t *third = record_next(record, "present", &index);
-    ck_assert_str_eq(json_text(first, "node", ""), "n1");
-    ck_assert_str_eq(json_text(second, "node", ""), "n2");
-    ck_assert_ptr_null(record_next(record, "present", &index));
-    ck_assert_ptr_eq(record_last(record, "present"), third);
-    ck_assert_ptr_null(record_last(record, "nothing"));
+    RECORD_EACH (record, present, present)
+        nodes = arena_printf(arena, "%s%s ", nodes, present->node);
+    ck_assert_str_eq(nodes, "n1 n2 n3 ");
+    ck_assert_str_eq(RECORD_LAST(record, present)->node, "n3");
+    ck_assert_ptr_null(RECORD_LAST(record, restore));
+    ck_assert_uint_eq(record->defect_count, 0);
 }
 END_TEST
 
 START_TEST(torn_journal)
 {
+    run_drop(run, "run.end");
     run->journal_torn = true;
     load();
     ck_assert(record->torn);
-    ck_assert_str_eq(json_text(json_array_get(record->events, 0), "event", ""), "run.start");
+    ck_assert_uint_eq(record->defect_count, 0);
 }
 END_TEST
 
@@ -106,8 +107,64 @@ END_TEST
 
 START_TEST(damaged_in_the_middle)
 {
-    expect_refused("{\"event\":\"run.start\",\"version\":1}\n{\"event\":\n{\"event\":\"note\"}\n",
-                   "line 2 is damaged");
+    struct error err = {0};
+
+    run_write(run);
+    must_shell("sed -i '3s/^{/garbage/' %s/journal.ndjson", run->folder);
+    ck_assert_int_eq(record_load(arena, run->folder, &record, NULL), STATUS_OK);
+    ck_assert_uint_eq(record->defect_count, 1);
+    ck_assert(record->complete);
+    ck_assert_int_eq(record_require_intact(record, &err), STATUS_REFUSED);
+    ck_assert_ptr_nonnull(strstr(err.message, "journal.ndjson line 3 is not a JSON object"));
+}
+END_TEST
+
+/* Earlier versions journaled heartbeats while they closed the connections. */
+START_TEST(only_a_clock_or_a_note_may_follow_the_end)
+{
+    run_event(run, 12000, "clock", json_pack("{s:s}", "node", "n1"));
+    load();
+    ck_assert(record->complete && record->defect_count == 0);
+    record_close(record);
+    run_event(run, 12000, "recovered", NULL);
+    load();
+    ck_assert(!record->complete && record->defect_count == 1);
+}
+END_TEST
+
+static size_t defects_with(const json_t *start, json_t *event)
+{
+    OWNED_MEMORY char *first = json_dumps(start, JSON_COMPACT);
+    OWNED_MEMORY char *second = json_dumps(event, JSON_COMPACT);
+
+    overwrite("journal.ndjson", arena_printf(arena, "%s\n%s\n", first, second));
+    ck_assert_int_eq(record_load(arena, run->folder, &record, NULL), STATUS_OK);
+    return record->defect_count;
+}
+
+/* Also those events that no recorded run of test_damage.c has. */
+START_TEST(every_required_key_of_every_event_is_missed)
+{
+    OWNED_JSON json_t *start =
+        json_pack("{s:s, s:i, s:i, s:i}", "event", "run.start", "seq", 1, "t", 1, "version", 1);
+
+    run_complete(start);
+    for (enum event_kind kind = EVENT_run_end + 1; kind < EVENT_KINDS; kind++) {
+        OWNED_JSON json_t *event =
+            json_pack("{s:s, s:i, s:i}", "event", event_types[kind].name, "seq", 2, "t", 2);
+
+        run_complete(event);
+        size_t before = defects_with(start, event); /* some name a file that is not there */
+        ck_assert(!record->events_lost);
+        for (const char *key = NULL;
+             (key = values_next_key((struct values){event}, key)) != NULL;) {
+            OWNED_JSON json_t *less = json_copy(event);
+
+            json_object_del(less, key);
+            ck_assert_msg(defects_with(start, less) > before || record->events_lost,
+                          "%s without %s", event_types[kind].name, key);
+        }
+    }
 }
 END_TEST
 
@@ -195,5 +252,6 @@ START_TEST(clock_of_a_rebooted_node)
 END_TEST
 
 TEST_MAIN("record", 30, setup, teardown, whole, events_in_order, torn_journal, orchestrator_died,
-          damaged_in_the_middle, no_run, empty, unknown_version, no_journal, ledger_that_is_none,
-          clocks, clock_of_a_rebooted_node)
+          damaged_in_the_middle, only_a_clock_or_a_note_may_follow_the_end,
+          every_required_key_of_every_event_is_missed, no_run, empty, unknown_version, no_journal,
+          ledger_that_is_none, clocks, clock_of_a_rebooted_node)

@@ -105,11 +105,13 @@ START_TEST(what_is_not_written_is_not_durable)
     struct error err = {0};
 
     signal(SIGXFSZ, SIG_IGN);
-    ck_assert_int_eq(setrlimit(RLIMIT_FSIZE, &limit), 0);
+    int limited =
+        setrlimit(RLIMIT_FSIZE, &limit); /* no assertion meanwhile: each writes to a file */
     for (int i = 0; i < 10; i++)
         journal_note(journal, "a line of a run that goes on and on");
     limit.rlim_cur = RLIM_INFINITY;
-    ck_assert_int_eq(setrlimit(RLIMIT_FSIZE, &limit), 0);
+    int lifted = setrlimit(RLIMIT_FSIZE, &limit);
+    ck_assert(limited == 0 && lifted == 0);
     ck_assert_int_eq(journal_failure(journal, &err), STATUS_SYSTEM);
     ck_assert_ptr_nonnull(strstr(err.message, "journal.ndjson"));
     ck_assert_ptr_nonnull(strstr(err.detail, "lines are missing"));

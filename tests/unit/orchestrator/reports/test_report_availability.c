@@ -8,10 +8,9 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "orchestrator/reports/report.h"
 #include "tests/support/runs/run_endpoint.h"
+#include "tests/support/runs/run_result.h"
 #include "tests/support/suite.h"
 
 static struct arena *arena;
@@ -33,24 +32,18 @@ static void teardown(void)
 /* Sets `result` and `summary`, and keeps the run. */
 static void evaluate(struct run_builder *run, enum run_verdict verdict)
 {
-    OWNED_BUFFER struct buffer text = BUFFER(65536);
-    struct report *report = NULL;
-    struct error err = {0};
+    const struct result *evaluated = run_result(arena, run);
 
-    run_write(run);
-    ck_assert_msg(report_new(arena, run->folder, &report, &err) == STATUS_OK, "%s", err.message);
     json_decref(result);
-    result = report_json(report);
-    report_text(report, false, &text);
-    summary = arena_strdup(arena, buffer_text(&text));
-    ck_assert_msg(report->verdict == verdict, "%.1500s", summary);
-    report_free(report);
+    result = result_json(evaluated);
+    summary = run_report(evaluated, &report_full);
+    ck_assert_msg(evaluated->verdict == verdict, "%.1500s", summary);
 }
 
 static void expect(struct run_builder *run, enum run_verdict verdict, const char *part)
 {
     evaluate(run, verdict);
-    ck_assert_msg(strstr(summary, part) != NULL, "no \"%s\" in: %.1500s", part, summary);
+    expect_words(summary, part);
     run_free(run);
 }
 
@@ -178,7 +171,7 @@ START_TEST(a_reset_ends_a_fault_without_doubt)
     expect(cut_short("n1", 6000), RUN_PASS, "the watchdog reset the node");
     expect(cut_short("n1", 9000), RUN_PASS, "the watchdog reset the node");
     expect(cut_short("n3", 6000), RUN_INCONCLUSIVE, "did not last");
-    expect(cut_short("n1", 4000), RUN_INCONCLUSIVE, "was silent for 9.0 s");
+    expect(cut_short("n1", 4000), RUN_INCONCLUSIVE, "did not answer for 9.0 s");
 }
 END_TEST
 
@@ -198,7 +191,7 @@ static struct run_builder *held(bool until_failover, int64_t asked_ms)
 
 START_TEST(until_failover_may_end_early_when_ordeal_ends_it)
 {
-    expect(held(true, 6790), RUN_PASS, "undone after 1.801 s");
+    expect(held(true, 6790), RUN_PASS, "for 1.8 s");
     expect(held(true, 9000), RUN_INCONCLUSIVE, "was undone after 1.8 s of 55.0 s");
     expect(held(false, 6790), RUN_INCONCLUSIVE, "was undone after 1.8 s of 55.0 s");
 }
@@ -239,7 +232,7 @@ START_TEST(warnings_of_checks_are_shown)
     run_fail(run, &(struct run_failure){
                       .from_ms = 5100, .until_ms = 6600, .only_new = true, .took_ms = 1000});
     expect(run, RUN_PASS, "\n  failover-time: new connections were unavailable for 1.5");
-    ck_assert_ptr_nonnull(strstr(summary, "that is for new connections"));
+    ck_assert_ptr_nonnull(strstr(summary, "on established connections"));
     ck_assert_uint_eq(json_array_size(json_object_get(result, "weaknesses")), 1);
 }
 END_TEST
@@ -257,24 +250,23 @@ START_TEST(the_rpo_is_shown_under_local_durability)
 }
 END_TEST
 
-static bool names_logs(bool passes, bool collected)
+static bool names_logs(bool collected)
 {
-    struct run_builder *run = run_standard(&(struct run_plan){.never_back = !passes});
+    struct run_builder *run = standard();
     const char *logs = arena_printf(arena, "%s/logs", run->folder);
 
     if (collected)
         ck_assert_int_eq(mkdir(logs, 0755), 0);
-    evaluate(run, passes ? RUN_PASS : RUN_FAIL);
+    evaluate(run, RUN_PASS);
     rmdir(logs);
     run_free(run);
     return strstr(summary, logs) != NULL;
 }
 
-START_TEST(a_run_that_did_not_pass_names_its_logs)
+START_TEST(the_full_report_names_the_logs)
 {
-    ck_assert(names_logs(false, true));
-    ck_assert(!names_logs(true, true));
-    ck_assert(!names_logs(false, false));
+    ck_assert(names_logs(true));
+    ck_assert(!names_logs(false));
 }
 END_TEST
 
@@ -283,4 +275,4 @@ TEST_MAIN("report, availability", 60, setup, teardown, routing_may_be_seen_late,
           the_prediction_is_that_of_the_reported_step, a_prediction_without_a_failover,
           the_advice_is_shown, phases_add_up_in_any_order, a_reset_ends_a_fault_without_doubt,
           a_manager_with_a_leader_lock_needs_no_fence, warnings_of_checks_are_shown,
-          the_rpo_is_shown_under_local_durability, a_run_that_did_not_pass_names_its_logs)
+          the_rpo_is_shown_under_local_durability, the_full_report_names_the_logs)

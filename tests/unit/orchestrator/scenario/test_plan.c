@@ -200,7 +200,7 @@ START_TEST(journal_lines)
 
     watched = 0;
     ck_assert_int_eq(journal_open(folder, on_event, &watched, &journal, &err), STATUS_OK);
-    journal_event(journal, "phase", json_pack("{s:s}", "phase", "method"));
+    journal_event(journal, EVENT_phase, json_pack("{s:s}", "phase", "method"));
     journal_note(journal, "node %s \"quoted\"", "n1");
     OWNED_JSON json_t *params = json_pack("{s:s, s:i}", "b", "x", "a", 1);
     journal_schedule(journal, 4200, "kill", "inject", "process.kill", "n1", params);

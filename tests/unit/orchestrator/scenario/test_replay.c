@@ -14,6 +14,7 @@
 #include "lib/base/version.h"
 #include "lib/data/json.h"
 #include "orchestrator/scenario/replay.h"
+#include "tests/support/runs/run_parts.h"
 #include "tests/support/suite.h"
 
 enum { NODES = 5, DRAWS = 40 };
@@ -34,7 +35,7 @@ static struct topology topology = {.name = "test",
 static struct ha_member members[NODES];
 static struct ha_state state;
 static struct arena *arena;
-static struct record record;
+static json_t *events; /* of the recorded run */
 static struct replay replay;
 static char folder[64], second[64];
 
@@ -59,8 +60,8 @@ static void setup(void)
     strcpy(second, "/tmp/ordeal-replay-XXXXXX");
     ck_assert_ptr_nonnull(mkdtemp(folder));
     ck_assert_ptr_nonnull(mkdtemp(second));
-    record = (struct record){.folder = folder, .events = json_array()};
-    replay = (struct replay){.record = &record, .topology = &topology};
+    events = json_array();
+    replay = (struct replay){.topology = &topology};
 }
 
 static void remove_folder(const char *path)
@@ -75,7 +76,7 @@ static void remove_folder(const char *path)
 static void teardown(void)
 {
     replay_done(&replay);
-    json_decref(record.events);
+    json_decref(events);
     remove_folder(folder);
     remove_folder(second);
     arena_free(arena);
@@ -192,6 +193,24 @@ END_TEST
 
 /* ---- a recorded run ---- */
 
+static void load_record(void)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(1 << 20);
+    struct record *record = NULL;
+
+    for (size_t i = 0; i < json_array_size(events); i++) {
+        json_t *event = json_array_get(events, i);
+
+        json_object_update_new(event, json_pack("{s:i, s:i}", "seq", (int) i + 1, "t", 1));
+        run_complete(event);
+        OWNED_MEMORY char *line = json_dumps(event, JSON_COMPACT);
+        buffer_printf(&text, "%s\n", line);
+    }
+    write_text(folder, "journal.ndjson", buffer_text(&text));
+    ck_assert_int_eq(record_load(arena, folder, &record, NULL), STATUS_OK);
+    replay.record = record;
+}
+
 static json_t *list(const char *one, const char *two)
 {
     return two != NULL ? json_pack("[s, s]", one, two) : json_pack("[s]", one);
@@ -200,18 +219,16 @@ static json_t *list(const char *one, const char *two)
 static void record_members(void)
 {
     for (size_t i = 0; i < NODES; i++)
-        json_array_append_new(record.events,
-                              json_pack("{s:s, s:s, s:s, s:b}", "event", "member", "node",
-                                        nodes[i].name, "role", i == 0 ? "primary" : "standby",
-                                        "sync", i != 0));
+        json_array_append_new(events, json_pack("{s:s, s:s, s:s, s:b}", "event", "member", "node",
+                                                nodes[i].name, "role",
+                                                i == 0 ? "primary" : "standby", "sync", i != 0));
 }
 
 static void record_step(const char *name, int64_t offset_ms, json_t *targets, json_t *params)
 {
-    json_array_append_new(record.events,
-                          json_pack("{s:s, s:s, s:I, s:o, s:o}", "event", "step.start", "step",
-                                    name, "offset_ms", (json_int_t) offset_ms, "targets", targets,
-                                    "params", params));
+    json_array_append_new(events, json_pack("{s:s, s:s, s:I, s:o, s:o}", "event", "step.start",
+                                            "step", name, "offset_ms", (json_int_t) offset_ms,
+                                            "targets", targets, "params", params));
 }
 
 static const char *method = "method:\n"
@@ -228,15 +245,13 @@ static void record_run(void)
     write_text(folder, "s.yaml",
                arena_printf(arena, "schema: ordeal/scenario-1\ntitle: T\n%s", method));
     json_t *scenario = scenario_json(load(arena_printf(arena, "%s/s.yaml", folder)));
-    json_array_append_new(
-        record.events,
-        json_pack(
-            "{s:s, s:s, s:s, s:o, s:I, s:{s:s, s:{s:i}, s:{s:s}, s:{s:s, s:s}, s:[i,i,i,i,i]}}",
-            "event", "run.start", "run", "R1", "ordeal", ORDEAL_VERSION, "scenario", scenario,
-            "seed", (json_int_t) 7, "topology", "name", "test", "database", "version", 15,
-            "promise", "durability", "quorum", "ha", "manager", "manual", "fence", "control",
-            "nodes", 1, 2, 3, 4, 5));
-    record.start = json_array_get(record.events, 0);
+    json_array_append_new(events, json_pack("{s:i, s:s, s:s, s:s, s:o, s:I, s:{s:s, s:{s:i}, "
+                                            "s:{s:s}, s:{s:s, s:s}, s:[{},{},{},{},{}]}}",
+                                            "version", 1, "event", "run.start", "run", "R1",
+                                            "ordeal", ORDEAL_VERSION, "scenario", scenario, "seed",
+                                            (json_int_t) 7, "topology", "name", "test", "database",
+                                            "version", 15, "promise", "durability", "quorum", "ha",
+                                            "manager", "manual", "fence", "control", "nodes"));
     record_members();
     record_step("lot", 0, list("n2", "n4"),
                 json_pack("{s:s, s:s}", "process", "walreceiver", "method", "signal"));
@@ -244,6 +259,7 @@ static void record_run(void)
     record_step("cut", 912, list("n1", NULL),
                 json_pack("{s:s, s:s, s:[s,s,s,s]}", "direction", "both", "mode", "drop", "peers",
                           "n2", "n3", "n4", "n5"));
+    load_record();
 }
 
 static struct scenario *pinned(bool follow)
@@ -346,6 +362,7 @@ static void expect_check_refused(const char *part)
 {
     struct error err = {0};
 
+    load_record();
     ck_assert_int_eq(replay_check(&replay, &err), STATUS_REFUSED);
     ck_assert_msg(strstr(err.message, part) != NULL, "%s", err.message);
     replay_done(&replay);
@@ -360,12 +377,13 @@ START_TEST(what_cannot_be_repeated_is_refused)
     replay.topology = &smaller;
     expect_check_refused("step lot acted on n4, which topology test does not have");
     replay.topology = &topology;
-    json_t *last = json_array_get(record.events, json_array_size(record.events) - 1);
-    json_object_del(last, "offset_ms");
-    expect_check_refused("did not save the start times");
-    json_array_remove(record.events, json_array_size(record.events) - 1);
+    json_t *last = json_array_get(events, json_array_size(events) - 1);
+    json_object_set_new(last, "offset_ms", json_null());
+    expect_check_refused("step.start: \"offset_ms\" is not an integer");
+    json_array_remove(events, json_array_size(events) - 1);
     expect_check_refused("step cut did not start in run R1");
-    json_t *steps = json_object_get(json_object_get(record.start, "scenario"), "method");
+    json_t *steps =
+        json_object_get(json_object_get(json_array_get(events, 0), "scenario"), "method");
     json_object_set_new(json_array_get(steps, 0), "fault", json_string("process.forget"));
     expect_check_refused("this version of Ordeal has no fault process.forget");
 }
@@ -386,10 +404,11 @@ START_TEST(what_may_change_the_outcome_is_said)
     struct topology other = topology;
 
     record_run();
-    json_t *start = json_array_get(record.events, 0);
+    json_t *start = json_array_get(events, 0);
     json_object_set_new(start, "ordeal", json_string("0.0"));
     json_object_set_new(json_object_get(json_object_get(start, "scenario"), "baseline"), "for",
                         json_integer(1234567890));
+    load_record();
     other.promise.durability = "local";
     other.database.version = 16;
     replay.topology = &other;
@@ -414,6 +433,10 @@ static bool compare(const char *then, const char *now, struct buffer *difference
     struct error err = {0};
     bool same = false;
 
+    static struct record only_its_directory;
+
+    only_its_directory.folder = folder;
+    replay.record = &only_its_directory;
     write_text(folder, "schedule.txt", then);
     write_text(second, "schedule.txt", now);
     ck_assert_msg(replay_compare(&replay, second, &same, difference, &err) == STATUS_OK, "%s",

@@ -2,36 +2,23 @@
 /* tier: fast */
 /* What counts although no check of the scenario says so, and what makes a pass weaker. */
 #include <check.h>
-#include <string.h>
 
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
-#include "orchestrator/reports/report.h"
-#include "tests/support/runs/run_builder.h"
+#include "tests/support/runs/run_result.h"
 #include "tests/support/suite.h"
 
-/* In the summary and in result.json; NULL: neither has any. */
-static void expect(struct run_builder *run, enum run_verdict verdict, const char *weakness)
+/* `warning` is the only one; NULL: there is none. */
+static void expect(struct run_builder *run, enum run_verdict verdict, const char *warning)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_BUFFER struct buffer text = BUFFER(65536);
-    struct report *report = NULL;
-    struct error err = {0};
+    const struct result *result = run_result(arena, run);
 
-    run_write(run);
-    ck_assert_msg(report_new(arena, run->folder, &report, &err) == STATUS_OK, "%s", err.message);
-    ck_assert_int_eq(report->verdict, verdict);
-    OWNED_JSON json_t *result = report_json(report);
-    const json_t *list = json_object_get(result, "weaknesses");
-    report_text(report, false, &text);
-    const char *shown = strstr(buffer_text(&text), "\nweaker, since\n");
-    ck_assert_uint_eq(json_array_size(list), weakness == NULL ? 0 : 1);
-    ck_assert_int_eq(shown != NULL, weakness != NULL);
-    if (weakness != NULL) {
-        ck_assert_str_eq(json_string_value(json_array_get(list, 0)), weakness);
-        ck_assert_ptr_nonnull(strstr(shown, weakness));
+    ck_assert_int_eq(result->verdict, verdict);
+    ck_assert_uint_eq(result->warnings.count, warning != NULL);
+    if (warning != NULL) {
+        ck_assert_str_eq(result->warnings.items[0], warning);
+        expect_words(run_report(result, &report_summary), warning);
     }
-    report_free(report);
     run_free(run);
 }
 
@@ -64,7 +51,7 @@ START_TEST(a_primary_that_nobody_fenced)
 
     json_object_set_new(run_find(run, "ha.fence"), "fenced", json_false());
     json_object_set_new(run_find(run, "ha.fence"), "text", json_string("fence: none"));
-    expect(run, RUN_PASS, "n1 was not fenced when it was deposed: fence: none");
+    expect(run, RUN_PASS, "the former primary n1 was not fenced: fence: none");
 }
 END_TEST
 
@@ -100,6 +87,6 @@ START_TEST(a_declared_steady_state_counts)
 }
 END_TEST
 
-TEST_MAIN("weaknesses", 30, NULL, NULL, none, a_warning_of_the_preflight,
+TEST_MAIN("warnings", 30, NULL, NULL, none, a_warning_of_the_preflight,
           a_primary_that_nobody_fenced, fenced_at_the_second_try,
           a_promotion_that_might_lose_commits, a_declared_steady_state_counts)

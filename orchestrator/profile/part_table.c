@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: MIT */
+/* The runs of a profile or of repeats, as a table and as JSON. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "orchestrator/base/exit_code.h"
+#include "orchestrator/base/wrap.h"
+#include "orchestrator/profile/part.h"
+
+enum { WIDTH = 100, INDENT = 4 };
+
+/* ---- the table ---- */
+
+enum { CELL_SIZE = 32 };
+
+static const char *seconds_text(const struct figure *figure, char cell[CELL_SIZE])
+{
+    if (figure->known)
+        snprintf(cell, CELL_SIZE, "%.3f s", figure->ms / 1000);
+    else
+        snprintf(cell, CELL_SIZE, "-");
+    return cell;
+}
+
+static void put_row(const struct part *part, struct buffer *text)
+{
+    char outage[CELL_SIZE], resolution[CELL_SIZE] = "-", failover[CELL_SIZE], recovery[CELL_SIZE];
+    char lost[CELL_SIZE] = "-";
+
+    if (part->resolution.known)
+        snprintf(resolution, sizeof resolution, "%.1f ms", part->resolution.ms);
+    if (part->has_lost)
+        snprintf(lost, sizeof lost, "%" PRId64, part->lost);
+    buffer_printf(text, "%-32s %-13s %8s %10s %8s %8s %5s %5.0f s\n", part->name, part->verdict,
+                  part->outage.known && part->uninterrupted ? "none"
+                                                            : seconds_text(&part->outage, outage),
+                  resolution, seconds_text(&part->failover, failover),
+                  seconds_text(&part->recovery, recovery), lost, part->seconds);
+}
+
+static void put_indented(struct buffer *text, const char *words)
+{
+    buffer_printf(text, "%*s", INDENT, "");
+    wrap_text(text, words, INDENT, WIDTH);
+}
+
+static void put_amount(struct buffer *text, const struct lost_amount *amount)
+{
+    if (amount->known)
+        buffer_printf(text, "  %9" PRId64 "  %6.1f  %6.1f", amount->transactions,
+                      (double) amount->bytes / 0x1p20, in_ms(amount->ns) / 1000);
+    else
+        buffer_printf(text, "  %9s  %6s  %6s", "-", "-", "-");
+}
+
+/* What the run's faults cost, and what the loss of the whole cluster at its end would have. */
+static void put_restores(const struct part *parts, size_t count, struct buffer *text)
+{
+    static const char titles[] = "    commits     MiB       s";
+
+    for (size_t i = 0, rows = 0; i < count; i++) {
+        const struct restore_figures *restore = &parts[i].restore;
+
+        if (!restore->took_ms.known)
+            continue;
+        if (rows++ == 0)
+            buffer_printf(text, "\n%70s%27s\n%-32s%11s%s%s\n", "RPO: lost by its faults",
+                          "RPO: not archived yet", "scenario", "restore s", titles, titles);
+        buffer_printf(text, "%-32s%11.1f", parts[i].name, (double) restore->took_ms.value / 1000);
+        put_amount(text, &restore->lost);
+        put_amount(text, &restore->unarchived);
+        buffer_puts(text, "\n");
+    }
+}
+
+void part_table(const struct part *parts, size_t count, struct buffer *text)
+{
+    buffer_printf(text, "%-32s %-13s %8s %10s %8s %8s %5s %7s\n", "scenario", "verdict", "outage",
+                  "resolution", "failover", "recovery", "lost", "took");
+    for (size_t i = 0; i < count; i++) {
+        put_row(&parts[i], text);
+        if (parts[i].skipped != NULL || parts[i].exit_code != EXIT_PASS)
+            put_indented(text, parts[i].reason);
+        if (parts[i].skipped == NULL && parts[i].exit_code != EXIT_PASS)
+            buffer_printf(text, "%*ssee %s/summary.txt\n", INDENT, "", parts[i].folder);
+    }
+    put_restores(parts, count, text);
+}
+
+/* ---- for machines ---- */
+
+static json_t *figure_json(const struct figure *figure)
+{
+    return figure->known ? json_real(figure->ms) : json_null();
+}
+
+static json_t *faults_json(const struct part *part)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < part->fault_count; i++)
+        json_array_append_new(list,
+                              json_pack("{s:s, s:s, s:s, s:s}", "fault", part->faults[i].fault,
+                                        "target", part->faults[i].target, "state",
+                                        part->faults[i].state, "text", part->faults[i].text));
+    return list;
+}
+
+static json_t *amount_json(const struct lost_amount *amount)
+{
+    if (!amount->known)
+        return NULL;
+    return json_pack("{s:I, s:I, s:o}", "transactions", (json_int_t) amount->transactions, "bytes",
+                     (json_int_t) amount->bytes, "ms", ms_json(amount->ns));
+}
+
+static json_t *restore_json(const struct restore_figures *restore)
+{
+    return json_pack("{s:I, s:o*, s:o*}", "took_ms", (json_int_t) restore->took_ms.value, "lost",
+                     amount_json(&restore->lost), "unarchived", amount_json(&restore->unarchived));
+}
+
+json_t *part_json(const struct part *parts, size_t count)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < count; i++) {
+        const struct part *part = &parts[i];
+        json_t *object =
+            json_pack("{s:s, s:s, s:s, s:i, s:f, s:o, s:o, s:o, s:o, s:o, s:o}", "scenario",
+                      part->name, "folder", part->folder, "verdict", part->verdict, "exit_code",
+                      part->exit_code, "seconds", part->seconds, "faults", faults_json(part),
+                      "outage_ms", figure_json(&part->outage), "resolution_ms",
+                      figure_json(&part->resolution), "failover_ms", figure_json(&part->failover),
+                      "recovery_ms", figure_json(&part->recovery), "lost",
+                      part->has_lost ? json_integer(part->lost) : json_null());
+
+        if (part->restore.took_ms.known)
+            json_object_set_new(object, "restore", restore_json(&part->restore));
+        if (part->skipped != NULL)
+            json_object_set_new(object, "reason", json_string(part->skipped));
+        json_array_append_new(list, object);
+    }
+    return list;
+}

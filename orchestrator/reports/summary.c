@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: MIT */
+/* The summary of a run: verdict, reason and the few figures that matter, on one screen. */
+#include <string.h>
+
+#include "lib/base/owned.h"
+#include "orchestrator/reports/text.h"
+
+enum { SCREEN_LINES = 24 };
+
+/* How much is shown. The summary takes the first one with which it fits. */
+static const struct brevity {
+    size_t items, lines; /* of each list; of each item */
+    bool passes;         /* a line for each check that passed, else one for all of them */
+} brevities[] = {{4, 3, true}, {3, 2, true}, {3, 2, false}, {2, 1, false}, {1, 1, false}};
+
+/* --- faults ----------------------------------------------------------------------------------- */
+
+static const char *headline_metrics(const struct text *text, const struct injected *injected)
+{
+    const struct fault *fault = fault_find(injected->fault);
+    const char *list = "";
+
+    if (fault == NULL || fault->metrics == NULL)
+        return list;
+    for (const struct fault_metric *metric = fault->metrics->totals; metric->key != NULL;
+         metric++) {
+        struct opt_real value = result_metric(metric, injected->effect->numbers);
+        bool rate = strcmp(metric->unit, "1/s") == 0;
+
+        if (metric->compared_as != NULL && value.known)
+            list = arena_printf(text->arena, "%s%s%s %.*f%s%s", list, list[0] == '\0' ? ": " : ", ",
+                                metric->label, metric->decimals, value.value, rate ? "" : " ",
+                                rate ? "/s" : metric->unit);
+    }
+    return list;
+}
+
+/* The nodes of one step share a line. */
+static void put_faults(const struct text *text, size_t most)
+{
+    const struct injections *faults = &text->result->faults;
+    const char **lines = arena_array(text->arena, faults->count, sizeof *lines);
+    size_t count = 0;
+
+    for (size_t i = 0; i < faults->count;) {
+        const struct injected *fault = &faults->items[i];
+        const char *nodes = fault->node;
+
+        while (++i < faults->count && strcmp(faults->items[i].step, fault->step) == 0)
+            nodes = arena_printf(text->arena, "%s, %s", nodes, faults->items[i].node);
+        lines[count++] = arena_printf(text->arena, "%s %s %s %s%s", fault->fault,
+                                      fault->switchover ? "from" : "on", nodes,
+                                      text_fault_time(text, fault), headline_metrics(text, fault));
+    }
+    text_list(text, "fault", (struct texts){count, lines}, most);
+}
+
+/* --- checks ----------------------------------------------------------------------------------- */
+
+/* One is in the headline; those of a run that ended early are inconclusive for that reason alone.
+ */
+static bool is_shown(const struct result *result, const struct result_check *slot)
+{
+    bool completed = result->verdict != RUN_ABORTED && result->verdict != RUN_NOT_RECOVERED;
+
+    return slot->counts && slot != result->deciding &&
+           (completed || slot->result.verdict != VERDICT_INCONCLUSIVE);
+}
+
+static void put_names(const struct text *text, enum verdict verdict, size_t skip)
+{
+    const char *names = NULL;
+
+    EACH (slot, text->result->checks) {
+        if (!is_shown(text->result, slot) || slot->result.verdict != verdict)
+            continue;
+        if (skip > 0)
+            skip--;
+        else
+            names = names == NULL ? slot->check->name
+                                  : arena_printf(text->arena, "%s, %s", names, slot->check->name);
+    }
+    if (names != NULL)
+        text_entry(text, verdict_name(verdict), "%s", names);
+}
+
+/* The first `most` checks with a verdict get an entry each; the others share one. */
+static void put_checks(struct text text, enum verdict verdict, size_t most)
+{
+    size_t count = 0;
+
+    EACH (slot, text.result->checks)
+        if (is_shown(text.result, slot) && slot->result.verdict == verdict && count++ < most)
+            text_check(&text, slot);
+    text.lines = 2;
+    put_names(&text, verdict, most);
+}
+
+/* --- all of it -------------------------------------------------------------------------------- */
+
+static void put_body(const struct text *text, const struct brevity *brevity)
+{
+    const struct result *result = text->result;
+
+    put_faults(text, brevity->items);
+    text_list(text, "skipped", result->skipped_steps, brevity->items);
+    text_figures(text);
+    buffer_puts(text->out, "\n");
+    put_checks(*text, VERDICT_FAIL, brevity->items);
+    put_checks(*text, VERDICT_INCONCLUSIVE, brevity->items);
+    put_checks(*text, VERDICT_PASS, brevity->passes ? result->checks.count : 0);
+    put_checks(*text, VERDICT_SKIPPED, brevity->passes ? result->checks.count : 0);
+    text_leftovers(text, brevity->items);
+    text_list(text, "warning", result->warnings, brevity->items);
+    if (result->advice != NULL)
+        text_entry(text, "advice", "%s", result->advice);
+}
+
+static size_t count_lines(const char *text)
+{
+    size_t count = 0;
+
+    for (; (text = strchr(text, '\n')) != NULL; text++)
+        count++;
+    return count;
+}
+
+static void render(const struct result *result, bool color, struct buffer *out)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_BUFFER struct buffer summary = BUFFER(REPORT_BYTES);
+
+    for (size_t i = 0; i < sizeof brevities / sizeof brevities[0]; i++) {
+        const struct text text = {result, arena, &summary, color, brevities[i].lines};
+
+        buffer_reset(&summary);
+        text_headline(&text);
+        text_reasons(&text, brevities[i].items);
+        text_identity(&text);
+        if (result->verdict != RUN_REFUSED)
+            put_body(&text, &brevities[i]);
+        buffer_printf(&summary, "\nfull report: %s/%s\n", result->folder, report_full.file);
+        if (count_lines(buffer_text(&summary)) <= SCREEN_LINES)
+            break;
+    }
+    buffer_puts(out, buffer_text(&summary));
+}
+
+const struct report_format report_summary = {"text", "summary.txt", render};

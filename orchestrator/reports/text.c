@@ -1,0 +1,246 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/reports/text.h"
+
+#include <ctype.h>
+#include <inttypes.h>
+#include <string.h>
+
+#include "lib/base/owned.h"
+#include "lib/base/utf8.h"
+#include "orchestrator/base/wrap.h"
+
+enum { LABEL_WIDTH = 14, INDENT = 2 + LABEL_WIDTH + 1 };
+
+static const char green[] = "\033[1;32m", red[] = "\033[1;31m", yellow[] = "\033[1;33m";
+
+/* --- lines ------------------------------------------------------------------------------------ */
+
+static void shorten(struct buffer *lines, size_t most)
+{
+    char *start = lines->data, *end = strchr(start, '\n');
+
+    for (size_t i = 1; i < most && end[1] != '\0'; i++) {
+        start = end + 1;
+        end = strchr(start, '\n');
+    }
+    if (end[1] == '\0')
+        return;
+    while (end - start > TEXT_WIDTH - 4 || (*end != ' ' && *end != '\n'))
+        end--;
+    lines->length = (size_t) (end - lines->data);
+    buffer_puts(lines, " ...\n");
+}
+
+/* A word of the first line in color. */
+struct mark {
+    size_t column, length;
+    const char *color; /* NULL: none */
+};
+
+static void put_wrapped(const struct text *text, const char *start, char *words, size_t indent,
+                        struct mark mark)
+{
+    OWNED_BUFFER struct buffer lines = BUFFER(REPORT_BYTES);
+
+    for (char *at = words; *at != '\0'; at++)
+        if (iscntrl((unsigned char) *at))
+            *at = ' ';
+    buffer_puts(&lines, start);
+    wrap_text(&lines, words, indent, TEXT_WIDTH);
+    shorten(&lines, text->lines);
+    if (text->color && mark.color != NULL)
+        buffer_printf(text->out, "%.*s%s%.*s\033[0m%s", (int) mark.column, lines.data, mark.color,
+                      (int) mark.length, lines.data + mark.column,
+                      lines.data + mark.column + mark.length);
+    else
+        buffer_puts(text->out, lines.data);
+}
+
+static const char *label_text(const struct text *text, const char *label)
+{
+    return arena_printf(text->arena, "  %-*s ", LABEL_WIDTH, label);
+}
+
+void text_entry(const struct text *text, const char *label, const char *format, ...)
+{
+    char words[4096];
+    va_list args;
+
+    va_start(args, format);
+    utf8_format(words, sizeof words, format, args);
+    va_end(args);
+    put_wrapped(text, label_text(text, label), words, INDENT, (struct mark){0});
+}
+
+void text_list(const struct text *text, const char *label, struct texts texts, size_t most)
+{
+    for (size_t i = 0; i < texts.count && i < most; i++)
+        text_entry(text, label, "%s", texts.items[i]);
+    if (texts.count > most)
+        text_entry(text, "", "and %zu more", texts.count - most);
+}
+
+const char *text_seconds(const struct text *text, int64_t ns)
+{
+    return arena_printf(text->arena, "%.3f s", in_ms(ns) / 1000);
+}
+
+/* --- the verdict ------------------------------------------------------------------------------ */
+
+void text_headline(const struct text *text)
+{
+    static const struct {
+        const char *word, *color;
+    } verdicts[] = {[RUN_PASS] = {"PASS", green},
+                    [RUN_FAIL] = {"FAIL", red},
+                    [RUN_INCONCLUSIVE] = {"INCONCLUSIVE", yellow},
+                    [RUN_ABORTED] = {"ABORTED", yellow},
+                    [RUN_REFUSED] = {"REFUSED", yellow},
+                    [RUN_NOT_RECOVERED] = {"NOT RECOVERED", red}};
+    const struct result *result = text->result;
+    const char *word = verdicts[result->verdict].word;
+    struct text in_full = *text;
+
+    in_full.lines = TEXT_UNLIMITED;
+    put_wrapped(&in_full, word,
+                arena_printf(text->arena, "  %s%s", result->reason,
+                             result->verdict == RUN_REFUSED ? "; nothing was changed" : ""),
+                2, (struct mark){0, strlen(word), verdicts[result->verdict].color});
+}
+
+void text_reasons(const struct text *text, size_t most)
+{
+    struct texts reasons = result_reasons(text->result);
+
+    if (reasons.count > 0 && reasons.items[0] == text->result->reason)
+        reasons = (struct texts){reasons.count - 1, reasons.items + 1};
+    text_list(text, "also", reasons, most);
+}
+
+void text_identity(const struct text *text)
+{
+    const struct event_run_start *run = text->result->run;
+
+    text_entry(text, "scenario", "%s", run->scenario.title);
+    text_entry(text, "run", "%s, seed %" PRId64 ", exit code %d", run->run, run->seed,
+               text->result->exit_code);
+    if (run->settings != NULL)
+        text_entry(text, "settings", "%s on every database node", run->settings);
+    if (run->replays != NULL) {
+        text_entry(text, "replays", "%s", run->replays->run);
+        text_list(text, "differs", run->replays->differences, text->lines);
+    }
+}
+
+void text_check(const struct text *text, const struct result_check *slot)
+{
+    static const char *const colors[] = {[VERDICT_PASS] = green,
+                                         [VERDICT_INCONCLUSIVE] = yellow,
+                                         [VERDICT_FAIL] = red,
+                                         [VERDICT_SKIPPED] = NULL};
+    const char *verdict = verdict_name(slot->result.verdict);
+
+    const char *label = label_text(text, slot->check->name);
+    put_wrapped(text, label, arena_printf(text->arena, "%s  %s", verdict, slot->result.text),
+                INDENT,
+                (struct mark){strlen(label), strlen(verdict), colors[slot->result.verdict]});
+}
+
+/* --- figures ---------------------------------------------------------------------------------- */
+
+const char *text_fault_time(const struct text *text, const struct injected *fault)
+{
+    struct opt_real at = result_ms(text->result, fault->placed ? fault->f0_ns : 0);
+
+    if (!at.known)
+        return "at an unknown time";
+    if (fault->reset)
+        return arena_printf(text->arena, "at %.1f s, until the watchdog reset the node",
+                            at.value / 1000);
+    if (fault->holds && fault->undone_ns != 0)
+        return arena_printf(text->arena, "at %.1f s, for %.1f s", at.value / 1000,
+                            in_ms(fault->undone_ns - fault->f0_ns) / 1000);
+    return arena_printf(text->arena, "at %.1f s", at.value / 1000);
+}
+
+static void put_outage(const struct text *text, const struct availability *writes)
+{
+    const char *length = text_seconds(text, writes->outage_ns);
+
+    if (!writes->interrupted)
+        text_entry(text, "outage", "none");
+    else if (writes->open)
+        text_entry(text, "outage", "writes unavailable for at least %s, until the load ended",
+                   length);
+    else
+        text_entry(text, "outage", "writes unavailable for %s \u00b1 %s%s%s", length,
+                   text_seconds(text, writes->resolution_ns),
+                   writes->of_new_connections ? "; on established connections " : "",
+                   writes->of_new_connections ? text_seconds(text, writes->established_ns) : "");
+    if (writes->failover_ns.known)
+        text_entry(text, "failover",
+                   "%s \u00b1 %s from the fault to the first write on the new primary",
+                   text_seconds(text, writes->failover_ns.value),
+                   text_seconds(text, writes->failover_error_ns));
+}
+
+static void put_commits(const struct text *text, const struct commit_figures *commits)
+{
+    const char *in_doubt = "";
+
+    if (commits->in_doubt > 0)
+        in_doubt = arena_printf(text->arena, ", %" PRId64 " in doubt", commits->in_doubt);
+    if (!commits->verified) {
+        text_entry(text, "commits", "%" PRId64 " acknowledged%s; not verified against the primary",
+                   commits->acked, in_doubt);
+        return;
+    }
+    text_entry(text, "commits", "%" PRId64 " acknowledged, %" PRId64 " lost%s", commits->acked,
+               commits->lost, in_doubt);
+}
+
+/* A cluster that promises only local durability may lose commits; how many is the result. */
+static void put_rpo(const struct text *text, const struct commit_figures *commits)
+{
+    if (!commits->verified || !commits->rpo.known)
+        text_entry(text, "RPO", "not measured");
+    else
+        text_entry(text, "RPO",
+                   "%s: %" PRId64 " acknowledged commits lost, at least %" PRId64 " bytes of WAL",
+                   text_seconds(text, commits->rpo.ns), commits->rpo.transactions,
+                   commits->rpo.bytes);
+}
+
+void text_figures(const struct text *text)
+{
+    const struct result *result = text->result;
+    const struct figures *figures = &result->figures;
+
+    if (figures->availability.measured)
+        put_outage(text, &figures->availability);
+    if (figures->commits.counted)
+        put_commits(text, &figures->commits);
+    if (figures->commits.counted && result->run->topology.promise.durability == PROMISE_LOCAL)
+        put_rpo(text, &figures->commits);
+}
+
+/* A command is never wrapped or shortened: it will be copied. */
+void text_leftovers(const struct text *text, size_t most)
+{
+    size_t count = 0;
+
+    EACH (node, text->result->nodes) {
+        EACH (leftover, *node) {
+            if (count++ >= most)
+                continue;
+            text_entry(text, "leftover", "%s: %s", node->node->name, leftover->text);
+            if (leftover->difference->remedy != NULL)
+                buffer_printf(text->out, "%*son %s: %s\n", INDENT, "", node->node->name,
+                              leftover->difference->remedy);
+        }
+    }
+    if (count > most)
+        text_entry(text, "", "and %zu more", count - most);
+    if (count > 0)
+        text_entry(text, "", "afterwards run `ordeal recover`, which compares the nodes again");
+}

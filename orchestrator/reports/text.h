@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: MIT */
+/* What the summary and the full report share: labeled lines of at most 100 columns. */
+#ifndef ORDEAL_ORCHESTRATOR_REPORTS_TEXT_H
+#define ORDEAL_ORCHESTRATOR_REPORTS_TEXT_H
+
+#include "orchestrator/reports/report.h"
+
+enum { TEXT_WIDTH = 100, TEXT_UNLIMITED = 1000 };
+
+struct text {
+    const struct result *result;
+    struct arena *arena;
+    struct buffer *out;
+    bool color;
+    size_t lines; /* the most that one entry takes; what is longer ends in "..." */
+};
+
+/* "  label          words", wrapped. Control characters are replaced. */
+void text_entry(const struct text *text, const char *label, const char *format, ...) PRINTF_LIKE(3, 4);
+/* An entry for each of the first `most` texts, and the number of the others. */
+void text_list(const struct text *text, const char *label, struct texts texts, size_t most);
+/* The verdict and its reason. */
+void text_headline(const struct text *text);
+/* The scenario, the run, and what was special about it. */
+void text_identity(const struct text *text);
+/* The reasons after the main one. */
+void text_reasons(const struct text *text, size_t most);
+/* Outage, failover, commits and RPO. */
+void text_figures(const struct text *text);
+void text_check(const struct text *text, const struct result_check *slot);
+void text_leftovers(const struct text *text, size_t most);
+/* "at 4.1 s, for 10.0 s" */
+const char *text_fault_time(const struct text *text, const struct injected *fault);
+/* "2.013 s" */
+const char *text_seconds(const struct text *text, int64_t ns);
+/* A table of the metrics of each kind of fault that has some. */
+void text_metric_tables(const struct text *text);
+
+#endif

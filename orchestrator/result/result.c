@@ -1,0 +1,257 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/result/result.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/utf8.h"
+#include "orchestrator/analysis/blind.h"
+#include "orchestrator/analysis/outage/traffic.h"
+#include "orchestrator/analysis/samples/node_series.h"
+#include "orchestrator/residue/residue.h"
+#include "orchestrator/result/result_parts.h"
+
+void texts_add(struct arena *arena, struct texts *texts, const char *format, ...)
+{
+    char text[1024];
+    va_list args;
+
+    va_start(args, format);
+    utf8_format(text, sizeof text, format, args);
+    va_end(args);
+    EACH (known, *texts)
+        if (strcmp(*known, text) == 0)
+            return;
+    const char **items =
+        arena_grow(arena, texts->items, texts->count, texts->count + 1, sizeof *items);
+    items[texts->count++] = arena_strdup(arena, text);
+    texts->items = items;
+}
+
+/* --- checks ----------------------------------------------------------------------------------- */
+
+/* A misspelled name would drop that check and its limits without a word. */
+static void check_names(struct record *record)
+{
+    struct values named = record->scenario->checks;
+
+    for (const char *name = NULL; (name = values_next_key(named, name)) != NULL;) {
+        if (check_find(name) != NULL && values_is_object(values_in(named, name)))
+            continue;
+        record_defect(record, "journal.ndjson line 1, run.start: \"scenario.checks.%.60s\" is %s",
+                      name, check_find(name) == NULL ? "unknown" : "not an object");
+        record->plan_unknown = true;
+    }
+}
+
+static bool is_asked_for(const struct check *check, const struct analysis *analysis)
+{
+    const struct run_scenario *scenario = analysis->record->scenario;
+
+    return (values_count(scenario->checks) == 0 && !check->by_name) ||
+           values_has(scenario->checks, check->name) ||
+           (check->judges_expectations && scenario_has_expectations(analysis->record)) ||
+           (check->judges_faults && analysis->faults.count > 0) ||
+           (check->judges_steady_state && scenario->steady_state.count > 0);
+}
+
+/* Lost data is lost whatever was injected. Other failures depend on the whole record. */
+static bool failure_is_proven(const struct check *check, const struct record *record)
+{
+    bool end_unknown = record->complete && RECORD_LAST(record, run_end) == NULL;
+
+    return check->guards_data ||
+           (!record->faults_unknown && !record->ledgers_damaged && !end_unknown);
+}
+
+static void evaluate_check(struct result *result, struct result_check *slot)
+{
+    const struct record *record = result->analysis->record;
+    const struct check *check = slot->check;
+    struct check_result *found = &slot->result;
+    struct error problem = {0};
+
+    found->figures = &result->figures;
+    slot->counts = is_asked_for(check, result->analysis);
+    if (record->plan_unknown)
+        check_conclude(found, VERDICT_INCONCLUSIVE,
+                       "not evaluated: the recorded scenario or topology is damaged");
+    else if (check_evaluate(check, result->analysis,
+                            values_in(record->scenario->checks, check->name), found,
+                            &problem) != STATUS_OK)
+        check_conclude(found, VERDICT_INCONCLUSIVE, "%s", problem.message);
+    if (found->verdict == VERDICT_FAIL && !failure_is_proven(check, record))
+        check_conclude(found, VERDICT_INCONCLUSIVE, "damaged evidence suggests a failure: %s",
+                       arena_strdup(result->arena, found->text));
+    slot->counts |= check->guards_data && found->verdict == VERDICT_FAIL;
+}
+
+static void release_check(void *check_result)
+{
+    check_result_done(check_result);
+}
+
+static void evaluate_checks(struct result *result)
+{
+    const struct check *const *list = check_list();
+
+    while (list[result->checks.count] != NULL)
+        result->checks.count++;
+    result->checks.items =
+        arena_array(result->arena, result->checks.count, sizeof *result->checks.items);
+    EACH (slot, result->checks) {
+        slot->check = *list++;
+        arena_adopt(result->arena, &slot->result, release_check);
+        evaluate_check(result, slot);
+    }
+}
+
+/* --- the cluster ------------------------------------------------------------------------------ */
+
+static void take_audit(struct arena *arena, const struct event_residue *audit,
+                       struct result_node *node)
+{
+    *node = (struct result_node){
+        .node = node->node,
+        .audited = true,
+        .clean = audit->clean,
+        .items = arena_array(arena, audit->differences.count, sizeof *node->items)};
+    EACH (one, audit->differences)
+        node->items[node->count++] =
+            (struct result_leftover){one, residue_describe(arena, one->change, one->what,
+                                                           one->before, one->after, one->ours)};
+}
+
+static void list_nodes(struct result *result)
+{
+    const struct record *record = result->analysis->record;
+
+    result->nodes.items =
+        arena_array(result->arena, record->topology->nodes.count, sizeof *result->nodes.items);
+    EACH (node, record->topology->nodes) {
+        struct result_node *slot = &result->nodes.items[result->nodes.count++];
+
+        slot->node = node;
+        RECORD_EACH (record, residue, audit)
+            if (strcmp(audit->node, node->name) == 0)
+                take_audit(result->arena, audit, slot);
+    }
+}
+
+static struct result_versions versions_of(const struct record *record)
+{
+    const struct event_ha_settings *settings = RECORD_LAST(record, ha_settings);
+    const struct event_archiver *archiver = RECORD_LAST(record, archiver);
+
+    return (struct result_versions){
+        .ordeal = record->start->ordeal,
+        .postgresql = record->topology->database.version,
+        .manager = record->topology->ha.manager,
+        .manager_version = settings == NULL ? NULL : values_text(settings->values, "version"),
+        .archiver = archiver == NULL ? NULL : archiver->name,
+        .archiver_version = archiver == NULL ? NULL : archiver->version};
+}
+
+static void describe_steps(struct result *result)
+{
+    RECORD_EACH (result->analysis->record, step_skipped, step)
+        texts_add(result->arena, &result->skipped_steps, "step %s on %s: %s%s", step->step,
+                  step->node, step->reason, step->optional ? " (optional)" : "");
+    EACH (injected, result->faults) {
+        const struct fault *fault = fault_find(injected->fault);
+
+        if (fault != NULL && fault->limitation != NULL)
+            texts_add(result->arena, &result->limitations, "%s: %s", fault->name,
+                      fault->limitation);
+    }
+}
+
+static void chart(struct result *result)
+{
+    int64_t from_ns, to_ns;
+
+    if (!blind_span(result->analysis->record, &from_ns, &to_ns))
+        return;
+    result->primaries = primary_terms(result->analysis);
+    result->series = time_grid_over(result->arena, from_ns, to_ns);
+    traffic_series(result->analysis, &result->series);
+    node_series(result->analysis, &result->series);
+}
+
+/* --- all of it -------------------------------------------------------------------------------- */
+
+static void release_record(void *record)
+{
+    record_close(record);
+}
+
+enum status result_evaluate(struct arena *arena, const char *folder, struct result **ret_result,
+                            struct error *err)
+{
+    struct result *result = arena_alloc(arena, sizeof *result);
+    struct record *record = NULL;
+    enum status status = record_load(arena, folder, &record, err);
+
+    if (status != STATUS_OK)
+        return status;
+    arena_adopt(arena, record, release_record);
+    check_names(record);
+    const struct event_ha_settings *settings = RECORD_LAST(record, ha_settings);
+    *result = (struct result){.arena = arena,
+                              .folder = record->folder,
+                              .run = record->start,
+                              .start_ns = record_time(record, &record->start->head),
+                              .reasons.arena = arena,
+                              .advice = settings == NULL ? NULL : settings->failover_advice,
+                              .versions = versions_of(record),
+                              .has_logs = access(arena_printf(arena, "%s/logs", folder), F_OK) == 0,
+                              .analysis = analysis_new(record, arena)};
+    result->faults = result->analysis->faults;
+    result->defects = (struct texts){
+        record->defect_count < RECORD_DEFECTS_KEPT ? record->defect_count : RECORD_DEFECTS_KEPT,
+        record->defects};
+    evaluate_checks(result);
+    list_nodes(result);
+    result_decide(result);
+    result_find_warnings(result);
+    describe_steps(result);
+    result_list_events(result);
+    chart(result);
+    result->samples = samples_summary(result->analysis);
+    *ret_result = result;
+    return STATUS_OK;
+}
+
+const struct result_check *result_check(const struct result *result, const char *name)
+{
+    EACH (slot, result->checks)
+        if (strcmp(slot->check->name, name) == 0)
+            return slot;
+    return NULL;
+}
+
+struct texts result_reasons(const struct result *result)
+{
+    const struct reasons *reasons = &result->reasons;
+
+    return (struct texts){reasons->count < REASONS_KEPT ? reasons->count : REASONS_KEPT,
+                          reasons->texts};
+}
+
+struct opt_real result_ms(const struct result *result, int64_t client_ns)
+{
+    if (client_ns == 0 || !result->start_ns.known)
+        return (struct opt_real){0};
+    return (struct opt_real){in_ms(client_ns - result->start_ns.value), true};
+}
+
+/* Faults report what they could not measure as a negative number. */
+struct opt_real result_metric(const struct fault_metric *metric, struct values numbers)
+{
+    struct opt_real number = values_real(numbers, metric->key);
+
+    if (!number.known || number.value < 0 || (metric->zero_is_unknown && number.value <= 0))
+        return (struct opt_real){0};
+    return (struct opt_real){number.value * metric->scale, true};
+}

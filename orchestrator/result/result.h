@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The result of a recorded run: all that any report shows. It depends only on the run directory, so
+ * that it can be computed again at any time.
+ *
+ * Times that end in _ns are on the client node's clock; result_ms() gives them from the start.
+ */
+#ifndef ORDEAL_ORCHESTRATOR_RESULT_RESULT_H
+#define ORDEAL_ORCHESTRATOR_RESULT_RESULT_H
+
+#include "faults/fault.h"
+#include "orchestrator/analysis/outage/primaries.h"
+#include "orchestrator/analysis/time_series.h"
+#include "orchestrator/checks/check.h"
+
+enum run_verdict {
+    RUN_INCONCLUSIVE,
+    RUN_PASS,
+    RUN_FAIL,
+    RUN_ABORTED,
+    RUN_REFUSED,
+    RUN_NOT_RECOVERED
+};
+
+struct result_check {
+    const struct check *check;
+    bool counts; /* for the verdict; the others are evaluated for their figures */
+    struct check_result result;
+};
+
+struct result_leftover {
+    const struct run_difference *difference;
+    const char *text;
+};
+
+struct result_node {
+    const struct run_node *node;
+    bool audited, clean; /* it was compared with its state before the run; and is unchanged */
+    size_t count;
+    struct result_leftover *items;
+};
+
+struct result_event {
+    int64_t since_start_ns;
+    const char *name, *node, *text; /* name: as in the journal; node may be NULL */
+};
+
+struct result_versions {
+    const char *ordeal;
+    int64_t postgresql;
+    const char *manager, *manager_version;   /* the version may be NULL */
+    const char *archiver, *archiver_version; /* both may be NULL */
+};
+
+struct result {
+    struct arena *arena;
+    const char *folder;
+    const struct event_run_start *run; /* its id, seed, scenario and topology */
+    struct opt_int start_ns;
+    int64_t duration_ns;
+
+    enum run_verdict verdict;
+    int exit_code;
+    const char *reason;                  /* the main one, for every verdict */
+    const struct result_check *deciding; /* the check that gave that reason, or NULL */
+    struct reasons reasons;              /* against a pass, besides those of the checks */
+    struct texts defects;                /* of the evidence; they are among the reasons */
+    struct texts warnings; /* what limits the verdict, such as a primary that was not fenced */
+    struct texts limitations, skipped_steps;
+    const char *advice; /* which setting of the HA manager to change, or NULL */
+
+    struct {
+        size_t count;
+        struct result_check *items; /* in the order of checks.def */
+    } checks;
+    struct figures figures;
+    struct injections faults;
+    struct {
+        size_t count;
+        struct result_node *items;
+    } nodes;
+    struct result_versions versions;
+    struct {
+        size_t count;
+        struct result_event *items;
+    } events;
+    struct primary_terms primaries;
+    struct time_grid series;
+    const char *samples; /* one line on their gaps and cost, or NULL */
+    bool has_logs;
+
+    struct analysis *analysis; /* not for reports */
+};
+
+/* Loads and evaluates a run. The arena owns the result. */
+MUST_CHECK enum status result_evaluate(struct arena *arena, const char *folder,
+                                       struct result **ret_result, struct error *err);
+/* Replaces the verdict, for what the caller knows and the run directory does not. */
+void result_overrule(struct result *result, enum run_verdict verdict, const char *reason);
+/* NULL for an unknown name. */
+const struct result_check *result_check(const struct result *result, const char *name);
+/* Those of `reasons` that were kept. */
+struct texts result_reasons(const struct result *result);
+/* Milliseconds since the start of the run; unknown for 0. */
+struct opt_real result_ms(const struct result *result, int64_t client_ns);
+/* The value of one of a fault's metrics, in the metric's unit. */
+struct opt_real result_metric(const struct fault_metric *metric, struct values numbers);
+const char *run_verdict_name(enum run_verdict verdict); /* "not-recovered" ... */
+
+#endif

@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: MIT */
+/* The steps of result_evaluate() that have files of their own. */
+#ifndef ORDEAL_ORCHESTRATOR_RESULT_RESULT_PARTS_H
+#define ORDEAL_ORCHESTRATOR_RESULT_RESULT_PARTS_H
+
+#include "orchestrator/result/result.h"
+
+/* Sets verdict, exit code and reasons, from the checks, faults and nodes. */
+void result_decide(struct result *result);
+void result_find_warnings(struct result *result);
+void result_list_events(struct result *result);
+/* Adds a text, unless the list has it already. */
+void texts_add(struct arena *arena, struct texts *texts, const char *format, ...) PRINTF_LIKE(3, 4);
+
+#endif

@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: MIT */
+/* The events of a run that belong on its timeline, each with one line of text. */
+#include <inttypes.h>
+
+#include "orchestrator/result/result_parts.h"
+
+static const char *member_text(struct arena *arena, const struct event_member *member)
+{
+    if (member->role == MEMBER_DOWN || member->role == MEMBER_UNKNOWN)
+        return member_role_words[member->role];
+    return arena_printf(arena, "%s on timeline %" PRId64 "%s%s", member_role_words[member->role], member->timeline,
+                        member->streaming ? ", streaming" : "", member->sync ? ", synchronous" : "");
+}
+
+/* NULL for an event that is only evidence. */
+static const char *text_of(struct arena *arena, const struct event *event)
+{
+    const void *any = event;
+
+    switch (event->kind) {
+    case EVENT_phase:
+        return run_phase_words[((const struct event_phase *) any)->phase];
+    case EVENT_step_start:
+        return ((const struct event_step_start *) any)->step;
+    case EVENT_step_end:
+        return ((const struct event_step_end *) any)->step;
+    case EVENT_step_skipped:
+        return ((const struct event_step_skipped *) any)->reason;
+    case EVENT_fault_injected:
+        return ((const struct event_fault_injected *) any)->fault;
+    case EVENT_fault_undone:
+        return ((const struct event_fault_undone *) any)->fault;
+    case EVENT_fault_failed:
+        return ((const struct event_fault_failed *) any)->error.message;
+    case EVENT_switchover:
+        return ((const struct event_switchover *) any)->effect.text;
+    case EVENT_member:
+        return member_text(arena, any);
+    case EVENT_recovered:
+        return "all members have recovered";
+    case EVENT_run_end:
+        return run_outcome_words[((const struct event_run_end *) any)->outcome];
+    default:
+        return event->text;
+    }
+}
+
+void result_list_events(struct result *result)
+{
+    const struct record *record = result->analysis->record;
+    size_t most = 0;
+
+    RECORD_EVENTS(record, event)
+        most += event->kind != EVENT_clock;
+    result->events.items = arena_array(result->arena, most, sizeof *result->events.items);
+    RECORD_EVENTS(record, event) {
+        const char *text = text_of(result->arena, event);
+        int64_t since_start_ns = event->t - record->start->head.t;
+
+        if (since_start_ns > result->duration_ns)
+            result->duration_ns = since_start_ns;
+        if (text != NULL)
+            result->events.items[result->events.count++] =
+                (struct result_event){since_start_ns, event_types[event->kind].name, event->node, text};
+    }
+}

@@ -1,0 +1,333 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The verdict on a run: not recovered, else aborted or refused, else the worst of its checks.
+ * A fault without effect, or a defect in the evidence, rules out a pass (docs/verdicts.md).
+ */
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "orchestrator/base/exit_code.h"
+#include "orchestrator/result/result_parts.h"
+
+static const struct {
+    const char *name;
+    int exit_code;
+} verdicts[] = {
+    [RUN_PASS] = {"pass", EXIT_PASS},
+    [RUN_FAIL] = {"fail", EXIT_FAIL},
+    [RUN_INCONCLUSIVE] = {"inconclusive", EXIT_INCONCLUSIVE},
+    [RUN_ABORTED] = {"aborted", EXIT_ABORTED},
+    [RUN_REFUSED] = {"refused", EXIT_REFUSED},
+    [RUN_NOT_RECOVERED] = {"not-recovered", EXIT_NOT_RECOVERED},
+};
+
+const char *run_verdict_name(enum run_verdict verdict)
+{
+    return verdicts[verdict].name;
+}
+
+/* --- is the cluster as it was? ---------------------------------------------------------------- */
+
+static void find_leftovers(const struct result *result, struct reasons *dirty)
+{
+    EACH (node, result->nodes) {
+        if (!node->audited || node->clean)
+            continue;
+        if (node->count == 0)
+            reasons_add(dirty, "%s is not clean", node->node->name);
+        else
+            reasons_add(dirty, "%s is not clean: %s%s", node->node->name, node->items[0].text,
+                        node->count == 1
+                            ? ""
+                            : arena_printf(result->arena, " (and %zu more)", node->count - 1));
+    }
+    EACH (fault, result->faults)
+        if (fault->holds && fault->undo != NULL &&
+            (strcmp(fault->undo->state, "active") == 0 ||
+             strcmp(fault->undo->state, "partial") == 0))
+            reasons_add(dirty, "%s on %s is still %s after its undo", fault->fault, fault->node,
+                        fault->undo->state);
+}
+
+static bool has_outcome(const struct result *result, const char *uid)
+{
+    const struct record *record = result->analysis->record;
+
+    EACH (fault, result->faults)
+        if (strcmp(fault->uid, uid) == 0)
+            return true;
+    RECORD_EACH (record, fault_failed, failed)
+        if (strcmp(failed->uid, uid) == 0)
+            return true;
+    RECORD_EACH (record, fault_undone, undone)
+        if (strcmp(undone->uid, uid) == 0)
+            return true;
+    return false;
+}
+
+static void find_unconfirmed(const struct result *result, struct reasons *dirty)
+{
+    EACH (node, result->nodes)
+        if (!node->audited)
+            reasons_add(dirty, "%s was not confirmed clean", node->node->name);
+    EACH (fault, result->faults)
+        if (fault->holds && fault->undo == NULL)
+            reasons_add(dirty, "the undo of %s on %s was not confirmed", fault->fault, fault->node);
+    RECORD_EACH (result->analysis->record, fault_inject, sent)
+        if (!has_outcome(result, sent->uid))
+            reasons_add(dirty, "it is unknown whether %s was injected on %s", sent->fault,
+                        sent->node);
+}
+
+/* An aborted run has no check of the recovery, yet must leave a healthy cluster. */
+static bool not_recovered(struct result *result, const struct event_run_end *end)
+{
+    const struct record *record = result->analysis->record;
+    const struct event_recovery_timeout *timeout = RECORD_LAST(record, recovery_timeout);
+    bool aborted = end != NULL && end->outcome == OUTCOME_ABORTED;
+    struct reasons *dirty = &result->reasons;
+
+    if (!record->complete)
+        reasons_add(
+            dirty, "the journal has no end: the orchestrator died, and no node is confirmed clean");
+    find_leftovers(result, dirty);
+    /* In a damaged journal the confirmation may only be unreadable; the defects say so. */
+    if (!record->events_lost || !record->complete)
+        find_unconfirmed(result, dirty);
+    if (end != NULL && !end->clean && dirty->count == 0)
+        reasons_add(dirty, "the run ended without every node confirmed clean");
+    if (timeout != NULL && (aborted || dirty->count > 0))
+        reasons_add(
+            dirty, "the cluster did not recover: %s%s%s", timeout->text,
+            timeout->whose[0] == '\0' ? "" : "; responsible for the repair: ", timeout->whose);
+    return dirty->count > 0;
+}
+
+/* --- was it tested as planned? ---------------------------------------------------------------- */
+
+static void check_effect(const struct injected *fault, struct reasons *reasons)
+{
+    const char *state = effect_state_words[fault->effect->state];
+
+    if (fault->effective)
+        return;
+    if (fault->switchover)
+        reasons_add(reasons, "the switchover from %s %s: %s", fault->node,
+                    fault->effect->state == STATE_ABSENT ? "was refused" : "was not confirmed",
+                    fault->effect->text);
+    else if (fault->first_effect->state == STATE_ACTIVE && fault->effect->state != STATE_ACTIVE)
+        reasons_add(reasons,
+                    "fault %s on %s did not last: just before its undo its effect was %s (%s)",
+                    fault->fault, fault->node, state, fault->effect->text);
+    else if (fault->dissent != NULL)
+        reasons_add(reasons, "fault %s on %s did not take effect, as observed from %s (%s)",
+                    fault->fault, fault->node, fault->dissent->node, fault->dissent->text);
+    else
+        reasons_add(reasons, "fault %s on %s did not take effect: its effect is %s (%s)",
+                    fault->fault, fault->node, state, fault->effect->text);
+}
+
+/* Under `for: until-failover` the duration is a maximum, and Ordeal asks for the undo earlier. */
+static bool ended_as_planned(const struct record *record, const struct injected *fault)
+{
+    const struct run_step *step = step_named(record, fault->step);
+
+    return step != NULL && step->until_failover && fault->held_ns < fault->undone_ns;
+}
+
+/* An undo by an operator, or an expired lease: the cluster was tested for less than was asked. */
+static void check_duration(const struct record *record, const struct injected *fault,
+                           struct reasons *reasons)
+{
+    enum { TOLERANCE_MS = 500 };
+    int64_t held_ms = (fault->undone_ns - fault->f0_ns) / NS_PER_MS;
+
+    if (!fault->holds || fault->reset)
+        return;
+    if (!fault->placed && record->client != NULL)
+        reasons_add(reasons,
+                    "the duration of fault %s on %s is unknown: a clock was never measured",
+                    fault->fault, fault->node);
+    else if (fault->placed && fault->undone_ns != 0 && held_ms < fault->hold_ms - TOLERANCE_MS &&
+             !ended_as_planned(record, fault))
+        reasons_add(reasons, "fault %s on %s was undone after %.1f s of %.1f s", fault->fault,
+                    fault->node, (double) held_ms / 1000, (double) fault->hold_ms / 1000);
+}
+
+static void check_silence(const struct injected *fault, const char *who, int64_t slowest_ns,
+                          struct reasons *reasons)
+{
+    if (slowest_ns > fault->heartbeats->bound_ns)
+        reasons_add(reasons, "the %s did not answer for %.1f s during %s on %s, limit %.1f s", who,
+                    in_ms(slowest_ns) / 1000, fault->fault, fault->node,
+                    in_ms(fault->heartbeats->bound_ns) / 1000);
+}
+
+/* While they are silent the fault cannot be stopped, and what they report may be late. */
+static void check_agent(const struct injected *fault, struct reasons *reasons)
+{
+    if (fault->reset || fault->heartbeats == NULL) /* the watchdog's doing; a defect */
+        return;
+    check_silence(fault, "agent", fault->heartbeats->slowest_ns, reasons);
+    check_silence(fault, "guardian", fault->heartbeats->guardian_slowest_ns, reasons);
+}
+
+static void check_steps(const struct record *record, struct reasons *reasons)
+{
+    RECORD_EACH (record, fault_failed, failed)
+        reasons_add(reasons, "fault %s on %s was not injected: %s", failed->fault, failed->node,
+                    failed->error.message);
+    RECORD_EACH (record, step_skipped, skipped)
+        if (!skipped->optional)
+            reasons_add(reasons, "step %s was skipped: %s", skipped->step, skipped->reason);
+}
+
+/* Optional steps may be skipped one by one; a run in which all of them were has tested nothing. */
+static void explain_no_fault(const struct record *record, struct reasons *reasons)
+{
+    const struct event_step_skipped *skipped = RECORD_FIRST(record, step_skipped);
+    bool planned = false;
+
+    EACH (step, record->scenario->method)
+        planned |= step->fault != NULL;
+    if (planned && skipped != NULL)
+        reasons_add(reasons, "no fault was injected: step %s was skipped, %s", skipped->step,
+                    skipped->reason);
+    else if (planned)
+        reasons_add(reasons, "no fault was injected");
+}
+
+static void check_settings(const struct record *record, struct reasons *reasons)
+{
+    RECORD_EACH (record, settings_end, settings)
+        if (!settings->held)
+            reasons_add(reasons, "the settings of --set did not stay in effect on %s: %s",
+                        settings->node, settings->text);
+}
+
+/* With a worker fewer, the cluster was not under the load that was asked for. */
+static void check_workers(const struct record *record, struct reasons *reasons)
+{
+    const struct event_load_end *end = RECORD_LAST(record, load_end);
+    size_t before = reasons->count;
+
+    if (end == NULL)
+        return;
+    EACH (worker, end->ledgers)
+        if (!worker->complete)
+            reasons_add(reasons, "the load worker of %s did not exit cleanly: %s", worker->file,
+                        worker->error == NULL ? "no reason was recorded" : worker->error);
+    if (reasons->count == before && !end->complete)
+        reasons_add(reasons, "the load did not end cleanly");
+}
+
+static void check_conduct(struct result *result)
+{
+    const struct record *record = result->analysis->record;
+    struct reasons *reasons = &result->reasons;
+
+    EACH (fault, result->faults) {
+        check_effect(fault, reasons);
+        check_duration(record, fault, reasons);
+        check_agent(fault, reasons);
+    }
+    check_steps(record, reasons);
+    if (result->faults.count == 0 && reasons->count == 0)
+        explain_no_fault(record, reasons);
+    check_settings(record, reasons);
+    check_workers(record, reasons);
+}
+
+/* --- the verdict ------------------------------------------------------------------------------ */
+
+static const struct result_check *first_with(const struct result *result, enum verdict verdict)
+{
+    EACH (slot, result->checks)
+        if (slot->counts && slot->result.verdict == verdict)
+            return slot;
+    return NULL;
+}
+
+static void add_defects(struct result *result)
+{
+    EACH (defect, result->defects)
+        reasons_add(&result->reasons, "damaged evidence: %s", *defect);
+}
+
+static enum run_verdict of_checks(struct result *result)
+{
+    add_defects(result);
+    check_conduct(result);
+    if (first_with(result, VERDICT_FAIL) != NULL)
+        return RUN_FAIL;
+    if (first_with(result, VERDICT_INCONCLUSIVE) != NULL)
+        return RUN_INCONCLUSIVE;
+    if (first_with(result, VERDICT_PASS) == NULL)
+        reasons_add(&result->reasons, "no check evaluated anything");
+    return result->reasons.count > 0 ? RUN_INCONCLUSIVE : RUN_PASS;
+}
+
+static enum run_verdict ended_early(struct result *result, const struct event_run_end *end)
+{
+    const char *reason = end->reason == NULL ? "no reason was recorded" : end->reason;
+    bool refused = end->outcome == OUTCOME_REFUSED;
+
+    reasons_add(&result->reasons, "%s%s", reason,
+                refused || end->changed ? "" : ", before anything was changed");
+    add_defects(result);
+    if (!end->clean)
+        return RUN_NOT_RECOVERED;
+    return refused ? RUN_REFUSED : RUN_ABORTED;
+}
+
+static enum run_verdict decide(struct result *result)
+{
+    const struct event_run_end *end = RECORD_LAST(result->analysis->record, run_end);
+    bool early = end != NULL && end->outcome != OUTCOME_COMPLETED;
+    bool untouched = early && (end->outcome == OUTCOME_REFUSED || !end->changed);
+
+    if (!untouched && not_recovered(result, end)) {
+        add_defects(result);
+        return RUN_NOT_RECOVERED;
+    }
+    return early ? ended_early(result, end) : of_checks(result);
+}
+
+static const struct result_check *deciding_check(const struct result *result)
+{
+    if (result->verdict == RUN_FAIL)
+        return first_with(result, VERDICT_FAIL);
+    return result->reasons.count == 0 ? first_with(result, VERDICT_INCONCLUSIVE) : NULL;
+}
+
+static const char *main_reason(const struct result *result)
+{
+    const struct result_check *check = result->deciding;
+    size_t passed = 0;
+
+    if (check != NULL)
+        return arena_printf(result->arena, "%s: %s", check->check->name, check->result.text);
+    if (result->reasons.count > 0)
+        return result->reasons.texts[0];
+    EACH (slot, result->checks)
+        passed += slot->counts && slot->result.verdict == VERDICT_PASS;
+    return passed == 1 ? "its check passed"
+                       : arena_printf(result->arena, "all %zu checks passed", passed);
+}
+
+void result_decide(struct result *result)
+{
+    result->verdict = decide(result);
+    result->exit_code = verdicts[result->verdict].exit_code;
+    result->deciding = deciding_check(result);
+    result->reason = main_reason(result);
+}
+
+void result_overrule(struct result *result, enum run_verdict verdict, const char *reason)
+{
+    reasons_add(&result->reasons, "%s", reason);
+    result->verdict = verdict;
+    result->exit_code = verdicts[verdict].exit_code;
+    result->reason = reason;
+    result->deciding = NULL;
+}
