@@ -1,0 +1,84 @@
+# SPDX-License-Identifier: MIT
+"""Evaluates the runs of tests/fixtures/runs, and compares with the result.json recorded in them.
+
+usage: recorded_runs.py ORDEAL
+"""
+import glob
+import json
+import os
+import subprocess
+import sys
+import tarfile
+import tempfile
+
+from junitparser import Error, Failure, JUnitXml
+
+WORDING = {"text", "reasons", "weaknesses", "unjudged", "warnings"}
+# Figures that were corrected since; docs/formats.md gives the reasons.
+CORRECTED = {"ledger.aborted"}
+
+
+def differences(then, now, path):
+    if isinstance(then, dict) and isinstance(now, dict):
+        for key in then:
+            if key not in now:
+                yield f"{path}.{key} is gone"
+            elif key not in WORDING and not f"{path}.{key}".endswith(tuple(CORRECTED)):
+                yield from differences(then[key], now[key], f"{path}.{key}")
+    elif isinstance(then, list) and isinstance(now, list) and len(then) == len(now):
+        for index, pair in enumerate(zip(then, now)):
+            yield from differences(*pair, f"{path}[{index}]")
+    elif then != now:
+        yield f"{path} was {then!r}, is {now!r}"
+
+
+def report(run):
+    done = subprocess.run([sys.argv[1], "report", run, "--json"], stdout=subprocess.PIPE)
+    result = json.loads(done.stdout)
+    assert done.returncode == result["exit_code"], (run, done.returncode)
+    return result
+
+
+def check_junit(run, result):
+    document = JUnitXml.fromfile(os.path.join(run, "junit.xml"))
+    counts = document.tests, document.failures, document.errors, document.skipped
+    document.update_statistics()
+    assert counts == (document.tests, document.failures, document.errors, document.skipped), run
+    cases = {case.name: case.result for suite in document for case in suite}
+    kinds = {name: [type(one) for one in found] for name, found in cases.items()}
+    assert kinds.pop("verdict") == {0: [], 1: [Failure]}.get(result["exit_code"], [Error]), run
+    counted = {check["name"]: check["verdict"] for check in result["checks"] if check["counts"]}
+    assert kinds.keys() == counted.keys(), (run, kinds)
+    for name, verdict in counted.items():
+        assert kinds[name] == {"pass": [], "fail": [Failure], "inconclusive": [Error]}[verdict]
+    return cases["verdict"]
+
+
+def check_hostile_text(run):
+    """What a node or an operator says stays text."""
+    path = os.path.join(run, "journal.ndjson")
+    with open(path) as journal:
+        *lines, end = journal
+    end = json.loads(end) | {"reason": '</error>]]> & "q" \x01\x1b\uffff gr\u00fc\u00df'}
+    with open(path, "w") as journal:
+        journal.writelines(lines + [json.dumps(end) + "\n"])
+    verdict = check_junit(run, report(run))
+    assert verdict[0].message == '</error>]]> & "q" ??? gr\u00fc\u00df', verdict[0].message
+
+
+with tempfile.TemporaryDirectory() as work:
+    verdicts, found = set(), []
+    for archive in sorted(glob.glob("tests/fixtures/runs/*.tar.xz")):
+        name = os.path.basename(archive).removesuffix(".tar.xz")
+        with tarfile.open(archive) as tar:
+            tar.extractall(work)
+        with open(os.path.join(work, name, "result.json")) as file:
+            recorded = json.load(file)
+        result = report(os.path.join(work, name))
+        found += differences(recorded, result, name)
+        assert result["defects"] == [], result["defects"]
+        check_junit(os.path.join(work, name), result)
+        verdicts.add(result["verdict"])
+    assert not found, "\n".join(found)
+    assert verdicts == {"pass", "fail", "inconclusive", "aborted"}, verdicts
+    check_hostile_text(os.path.join(work, "aborted"))
