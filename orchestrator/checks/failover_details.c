@@ -54,11 +54,12 @@ void failover_set_figures(struct failover *f)
         f->brownout = brownout_measure(f->record, f->outage, f->faults);
         figures->brownout = brownout_text(&f->brownout, f->arena);
     }
-    if (failover_reported(f)->fault != NULL)
-        failover_set_prediction(f, failover_reported(f), figures);
+    const struct incident *reported = failover_reported(f);
+    if (reported->fault != NULL)
+        failover_set_prediction(f, reported, figures);
     if (failover_timed(f)) {
-        figures->failover_ns = (struct opt_int){f->failover->time_ns, true};
-        figures->failover_error_ns = failover_error_ns(f->failover);
+        figures->failover_ns = (struct opt_int){reported->time_ns, true};
+        figures->failover_error_ns = failover_error_ns(reported);
         failover_set_phases(f, figures);
     }
 }

@@ -265,7 +265,6 @@ static void client_starved(struct run_builder *run)
 static void workers_died_in_the_outage(struct run_builder *run)
 {
     cut_ledger(run, 0, 6000);
-    json_object_set_new(run_find(run, "load.end"), "complete", json_false());
 }
 
 static void workers_died_before_the_fault(struct run_builder *run)
@@ -588,7 +587,7 @@ static const struct calibration rows[] = {
      WRITERS_UNCLEAR("stalled")},
     {.planted = "worker of the load died in the outage",
      .plant = workers_died_in_the_outage,
-     TIME_UNCLEAR("writes did not resume in the remaining 0.998 s of load")},
+     TIME_UNCLEAR("not reported dead; write outage at least 0.998 s")},
     {.planted = "worker of the load died before the fault",
      .plant = workers_died_before_the_fault,
      TIME_UNCLEAR("the load ended before the fault")},
