@@ -19,23 +19,54 @@
 
 enum { PAGE_MAX = 64 * 1024 };
 
-static char page[PAGE_MAX];
+/* What README.md says once for several faults, their pages replace with these links. */
+#define CONNECTION_LINK "- [`tls`, `port`](README.md#connection-parameters) "
+#define STRESS_LINK "(README.md#stress-workloads)"
 
-static const char *const sections[] = {"## Effect",     "## In real outages", "## Parameters",
-                                       "## Example",    "## Needs",           "## End",
-                                       "## Neighbours", "## Witness"};
+static const struct {
+    const char *heading;
+    bool shared_by_stress_workloads;
+} sections[] = {
+    {"\n## Effect\n", false},
+    {"\n## Verification\n", false},
+    {"\n## In real outages\n", false},
+    {"\n## Parameters\n", false},
+    {"\n## Example\n", false},
+    {"\n## Requirements\n", true},
+    {"\n## Undo\n", true},
+    {"\n## Similar faults\n", false},
+};
 
-static const char *read_page(const struct fault *fault)
+/* The text is valid until the next call. */
+static const char *read_page(const char *name)
 {
+    static char page[PAGE_MAX];
     char path[128];
 
-    snprintf(path, sizeof path, FOLDER "/%s.md", fault->name);
+    snprintf(path, sizeof path, FOLDER "/%s.md", name);
     OWNED_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
     ck_assert_msg(fd >= 0, "there is no %s", path);
     ssize_t length = read(fd, page, sizeof page - 1);
     ck_assert(length > 0 && (size_t) length < sizeof page - 1);
     page[length] = '\0';
     return page;
+}
+
+/* The first list under a heading, on one line; each item is followed by a space. */
+static void read_list(const char *name, const char *heading, struct buffer *list)
+{
+    const char *section = strstr(read_page(name), heading);
+
+    ck_assert_msg(section != NULL, FOLDER "/%s.md lacks the heading%s", name, heading);
+    const char *start = strstr(section, "\n- "), *next = strstr(section + 1, "\n## ");
+    if (start == NULL || (next != NULL && next < start))
+        return;
+    for (const char *c = start + 1; *c != '\0' && (*c != '\n' || c[-1] != '\n'); c++) {
+        if (*c == '\n')
+            buffer_puts(list, " ");
+        else if (*c != ' ' || (c[-1] != ' ' && c[-1] != '\n'))
+            buffer_printf(list, "%c", *c);
+    }
 }
 
 static void write_type(const struct param *param, struct buffer *row)
@@ -53,31 +84,38 @@ static void write_type(const struct param *param, struct buffer *row)
                       (long long) param->maximum);
 }
 
-/* The row of the page for one parameter. */
-static void write_row(const struct param *param, struct buffer *row)
+static void write_item(const struct param *param, struct buffer *list)
 {
-    buffer_printf(row, "| `%s` | ", param->name);
-    write_type(param, row);
-    buffer_printf(row, " | %s | %s |\n",
-                  param->required           ? "required"
-                  : param->fallback != NULL ? param->fallback
-                                            : "none",
-                  param->help);
+    buffer_printf(list, "- `%s` (", param->name);
+    write_type(param, list);
+    if (param->required)
+        buffer_puts(list, "; required");
+    else if (param->fallback != NULL)
+        buffer_printf(list, "; default %s", param->fallback);
+    buffer_printf(list, "): %s ", param->help);
 }
 
-START_TEST(the_table_says_what_the_descriptor_says)
+START_TEST(the_parameters_are_those_of_the_descriptor)
 {
-    static const char head[] = "## Parameters\n\n| parameter | type | default | meaning |\n"
-                               "|---|---|---|---|\n";
+    OWNED_BUFFER struct buffer shared = BUFFER(PAGE_MAX);
 
+    read_list("README", "\n## Connection parameters\n", &shared);
+    ck_assert_uint_gt(shared.length, 0);
     for (const struct fault *const *fault = fault_list(); *fault != NULL; fault++) {
-        OWNED_BUFFER struct buffer expected = BUFFER(PAGE_MAX);
-        buffer_puts(&expected, head);
+        OWNED_BUFFER struct buffer all = BUFFER(PAGE_MAX), found = BUFFER(PAGE_MAX);
         for (const struct param *param = (*fault)->params; param->type != PARAM_END; param++)
-            write_row(param, &expected);
-        buffer_puts(&expected, "\n"); /* nor any row more */
-        ck_assert_msg(strstr(read_page(*fault), buffer_text(&expected)) != NULL,
-                      FOLDER "/%s.md lacks:\n%s", (*fault)->name, buffer_text(&expected));
+            write_item(param, &all);
+        read_list((*fault)->name, "\n## Parameters\n", &found);
+
+        const char *text = buffer_text(&all), *at = strstr(text, buffer_text(&shared));
+        OWNED_BUFFER struct buffer expected = BUFFER(PAGE_MAX);
+        if (at == NULL)
+            buffer_puts(&expected, text);
+        else
+            buffer_printf(&expected, "%.*s%s" CONNECTION_LINK, (int) (at - text), text,
+                          at + shared.length);
+        ck_assert_msg(strcmp(buffer_text(&found), buffer_text(&expected)) == 0,
+                      FOLDER "/%s.md must list:\n%s", (*fault)->name, buffer_text(&expected));
     }
 }
 END_TEST
@@ -85,14 +123,22 @@ END_TEST
 START_TEST(each_page_has_its_title_and_sections)
 {
     for (const struct fault *const *fault = fault_list(); *fault != NULL; fault++) {
-        const char *text = read_page(*fault), *at = text;
+        const char *text = read_page((*fault)->name), *at = text;
+        bool stress = strstr(text, STRESS_LINK) != NULL;
         char title[64];
         snprintf(title, sizeof title, "# %s\n", (*fault)->name);
         ck_assert_int_eq(strncmp(text, title, strlen(title)), 0);
         for (size_t i = 0; i < sizeof sections / sizeof sections[0]; i++) {
-            at = strstr(at, sections[i]);
-            ck_assert_msg(at != NULL, "%s: no \"%s\" in its place", (*fault)->name, sections[i]);
+            if (stress && sections[i].shared_by_stress_workloads)
+                continue;
+            at = strstr(at, sections[i].heading);
+            ck_assert_msg(at != NULL, "%s: missing or misplaced:%s", (*fault)->name,
+                          sections[i].heading);
         }
+        ck_assert_msg((strstr(at, "\n## Observed from another node\n") != NULL) ==
+                          ((*fault)->witness != NULL),
+                      "%s: page and descriptor disagree on whether another node observes it",
+                      (*fault)->name);
     }
 }
 END_TEST
@@ -101,7 +147,7 @@ START_TEST(the_example_is_that_of_the_descriptor)
 {
     for (const struct fault *const *fault = fault_list(); *fault != NULL; fault++) {
         OWNED_BUFFER struct buffer expected = BUFFER(PAGE_MAX);
-        const char *section = strstr(read_page(*fault), "## Example");
+        const char *section = strstr(read_page((*fault)->name), "## Example");
         struct error err = {0};
 
         buffer_puts(&expected, "\nordeal ");
@@ -133,6 +179,6 @@ START_TEST(no_page_is_of_a_fault_that_is_not_there)
 }
 END_TEST
 
-TEST_MAIN("fault pages", 20, NULL, NULL, the_table_says_what_the_descriptor_says,
+TEST_MAIN("fault pages", 20, NULL, NULL, the_parameters_are_those_of_the_descriptor,
           each_page_has_its_title_and_sections, the_example_is_that_of_the_descriptor,
           no_page_is_of_a_fault_that_is_not_there)
