@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Methods of the agent around an archive (docs/formats.md, "Wire"): a base backup, a look into the
+ * Methods of the agent around an archive (docs/protocol.md): a base backup, a look into the
  * repository that asks no archiver, and a restore on the side. All are jobs. How the archiver is
  * called comes with the request, as the topology's programs do.
  */

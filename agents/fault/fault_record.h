@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * The record of a fault as it stands in the journal: all that a fresh process needs to observe and
- * undo it (docs/formats.md).
+ * undo it (docs/protocol.md).
  */
 #ifndef ORDEAL_AGENTS_FAULT_RECORD_H
 #define ORDEAL_AGENTS_FAULT_RECORD_H

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Methods load.start, load.route and load.stop of the agent (docs/formats.md). */
+/* Methods load.start, load.route and load.stop of the agent (docs/protocol.md). */
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>

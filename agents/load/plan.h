@@ -76,7 +76,7 @@ struct load_plan {
     struct load_worker_plan workers[LOAD_WORKERS_MAX];
 };
 
-/* The part of load.start that concerns no session: see docs/formats.md. */
+/* The part of load.start that concerns no session: see docs/protocol.md. */
 struct load_request {
     const json_t *workload, *probes, *route; /* objects or NULL */
     uint64_t seed;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Methods of the agent that control the PostgreSQL of its node (docs/formats.md, "Wire"). All are
+ * Methods of the agent that control the PostgreSQL of its node (docs/protocol.md). All are
  * jobs: they block until call->deadline_ns at most. The tables are in postgres_methods.c.
  */
 #ifndef ORDEAL_AGENTS_POSTGRES_METHODS_H

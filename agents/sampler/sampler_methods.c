@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Methods sample.start, .stop and .memory of the agent (docs/formats.md). */
+/* Methods sample.start, .stop and .memory of the agent (docs/protocol.md). */
 #include "agents/sampler/sampler.h"
 
 #include "lib/base/clock.h"

@@ -150,7 +150,7 @@ enum ledger_class ledger_classify(const struct ledger_evidence *evidence);
 int64_t ledger_digest(uint64_t client, uint64_t seq, unsigned row, const char *payload,
                       size_t payload_length);
 
-/* --- present sets: text, see docs/formats.md ------------------------------------------------- */
+/* --- present sets: text, see docs/run-directory.md ------------------------------------------- */
 
 struct present_range {
     uint32_t client;

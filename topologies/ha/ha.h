@@ -61,7 +61,7 @@ struct ha {
     const struct topology *topology;
     struct ha_settings settings; /* filled by ha_inspect() */
     void *private_state;         /* the driver's */
-    /* Told as things happen, for the run's journal: docs/formats.md, event ha.*. Takes details. */
+    /* Told as things happen, for the run's journal: events.def, events ha.*. Takes details. */
     void (*event)(void *argument, const char *event, const char *node, json_t *details);
     void *argument;
     /*

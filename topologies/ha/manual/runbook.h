@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * The runbook of `ha: manual`: its state and its steps. Steps act on the cluster
- * through cluster.h only and tell the run's journal what they did (docs/formats.md, events ha.*).
+ * through cluster.h only and tell the run's journal what they did (events.def, events ha.*).
  * What to do is decided by decide.h and elect.h, which act on nothing.
  *
  * A step returns an error only when the run was aborted or the orchestrator itself failed. What the
