@@ -276,32 +276,37 @@ static const char *report_backlog(struct analysis *analysis, struct check_result
 
 /* --- the check -------------------------------------------------------------------------------- */
 
-/* This and the next two functions return why the archive cannot be evaluated, or NULL. */
-static const char *read_range(const struct record *record, struct archive *archive)
+static bool give_up(struct archive *archive, const char *reason)
+{
+    reasons_add(&archive->doubtful, "%s", reason);
+    return false;
+}
+
+static bool read_range(const struct record *record, struct archive *archive)
 {
     const struct event_backup *backup = RECORD_LAST(record, backup);
     const struct event_archive *event = archive->event;
     uint32_t timeline;
 
     if (backup != NULL && backup->error != NULL)
-        return backup->error->message;
+        return give_up(archive, backup->error->message);
     if (event != NULL && event->error != NULL)
-        return event->error->message;
+        return give_up(archive, event->error->message);
     if (backup == NULL)
-        return "the topology has no archive, or no base backup was taken";
+        return give_up(archive, "the topology has no archive, or no base backup was taken");
     if (event == NULL)
-        return "the archive was not read";
+        return give_up(archive, "the archive was not read");
     if (!archive->history->known)
-        return "the timeline history of the final primary was not recorded";
+        return give_up(archive, "the timeline history of the final primary was not recorded");
     archive->segment_bytes = (uint64_t) event->segment_bytes;
     if (event->segment_bytes < WAL_SEGMENT_LEAST ||
         !wal_name_parse(event->first, archive->segment_bytes, &timeline, &archive->first_lsn) ||
         !wal_name_parse(event->last, archive->segment_bytes, &timeline, &archive->last_lsn))
-        return "the journal has no valid range of WAL segments for the archive";
-    return NULL;
+        return give_up(archive, "the journal has no valid range of WAL segments for the archive");
+    return true;
 }
 
-/* An encrypted archive is not damaged. */
+/* An encrypted archive is not damaged. NULL unless that is all there is. */
 static const char *foreign_text(const struct archive *archive)
 {
     const char *problem = NULL;
@@ -317,18 +322,20 @@ static const char *foreign_text(const struct archive *archive)
                : arena_printf(archive->arena, "no file in the archive is readable: %s", problem);
 }
 
-static const char *read_objects(const struct record *record, struct archive *archive)
+static bool read_objects(const struct record *record, struct archive *archive)
 {
     int64_t listed = archive->event->segments + archive->event->histories;
 
     archive->objects = record_archive_load(archive->arena, record);
     if (archive->objects.problem != NULL)
-        return archive->objects.problem;
+        return give_up(archive, archive->objects.problem);
     if ((int64_t) archive->objects.count < listed)
-        return arena_printf(archive->arena,
-                            RECORD_ARCHIVE_FILE " is incomplete: it has %zu of %" PRId64 " lines",
-                            archive->objects.count, listed);
-    return foreign_text(archive);
+        return give_up(archive, arena_printf(archive->arena,
+                                             RECORD_ARCHIVE_FILE
+                                             " is incomplete: it has %zu of %" PRId64 " lines",
+                                             archive->objects.count, listed));
+    const char *foreign = foreign_text(archive);
+    return foreign == NULL || give_up(archive, foreign);
 }
 
 /* Is a complaint about segments that were found intact here? */
@@ -390,16 +397,13 @@ static enum status evaluate(struct analysis *analysis, struct values params,
                               .history = &analysis->history,
                               .bad.arena = analysis->arena,
                               .doubtful.arena = analysis->arena};
-    const char *problem = read_range(record, &archive);
 
     (void) params;
     (void) err;
     result->unit = "objects";
     result->evidence = RECORD_ARCHIVE_FILE;
-    if (problem == NULL)
-        problem = read_objects(record, &archive);
-    if (problem != NULL) {
-        check_conclude(result, VERDICT_INCONCLUSIVE, "%s", problem);
+    if (!read_range(record, &archive) || !read_objects(record, &archive)) {
+        check_conclude(result, VERDICT_INCONCLUSIVE, "%s", reasons_text(&archive.doubtful));
         return STATUS_OK;
     }
     drop_others(&archive);

@@ -64,8 +64,10 @@ static struct opt_real read_rate(struct slru *slru, const char *node, int64_t fr
 
     while (samples_next(&at)) {
         const struct sample_views *views = &at.postgres->views;
-        struct opt_int reads = views->slru == NULL ? (struct opt_int){0} : reads_of(views->slru);
+        struct opt_int reads = {0};
 
+        if (views->slru != NULL)
+            reads = reads_of(views->slru);
         if (!reads.known || views->server.recovery)
             continue;
         extend(&all, at.ns, reads.value);

@@ -43,7 +43,9 @@ static struct sample_holder worst_holder(const struct horizon *horizon,
     EACH (holder, now->holders)
         if (!follows(holder->kind) && holder->age > horizon->next - horizon->next_then)
             return *holder;
-    return now->holders.count == 0 ? (struct sample_holder){0} : now->holders.items[0];
+    if (now->holders.count == 0)
+        return (struct sample_holder){0};
+    return now->holders.items[0];
 }
 
 static void take_sample(struct horizon *horizon, const char *node, int64_t at_ns,

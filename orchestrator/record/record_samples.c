@@ -57,10 +57,9 @@ static void add_line(struct indexer *indexer)
 
     if (stream->count == indexer->line_room) {
         indexer->line_room = 2 * indexer->line_room + 256;
-        struct sample_line *lines = reallocarray(stream->lines, indexer->line_room, sizeof *lines);
-        if (lines == NULL)
+        stream->lines = reallocarray(stream->lines, indexer->line_room, sizeof *stream->lines);
+        if (stream->lines == NULL)
             abort();
-        stream->lines = lines;
     }
     stream->lines[stream->count++] = indexer->line;
 }
@@ -158,7 +157,7 @@ static const char *take_line(struct indexer *indexer, const char *text, size_t l
 static const char *index_file(const struct record *record, struct record_stream *stream,
                               const char *path)
 {
-    OWNED_MEMORY char *block = malloc(READ_BYTES);
+    OWNED_ARENA struct arena *scratch = arena_new();
     OWNED_FILE FILE *file = fopen(path, "re");
     OWNED_MEMORY char *text = NULL;
     struct indexer indexer = {.record = record, .stream = stream};
@@ -168,7 +167,7 @@ static const char *index_file(const struct record *record, struct record_stream 
     stream->fd = file == NULL ? -1 : fcntl(fileno(file), F_DUPFD_CLOEXEC, 0);
     if (stream->fd < 0)
         return arena_printf(stream->arena, "could not open %s: %s", stream->path, strerror(errno));
-    setvbuf(file, block, _IOFBF, READ_BYTES);
+    setvbuf(file, arena_alloc(scratch, READ_BYTES), _IOFBF, READ_BYTES);
     while ((length = getline(&text, &size, file)) > 0 && text[length - 1] == '\n') {
         indexer.line.length = (uint32_t) length;
         indexer.line.number++;

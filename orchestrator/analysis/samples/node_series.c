@@ -99,7 +99,7 @@ static void plot_kernel(struct charts *charts, const struct run_node *node)
 
     for (open_stream(charts, node, "kernel"); samples_next(&charts->at);) {
         const struct kernel_sample *sample = charts->at.kernel;
-        const struct sample_psi psi = sample->psi == NULL ? (struct sample_psi){0} : *sample->psi;
+        const struct sample_psi *psi = sample->psi;
 
         if (sample->mem != NULL)
             plot(charts, node, MEMORY_AVAILABLE, sample->mem->available, 1024);
@@ -107,8 +107,8 @@ static void plot_kernel(struct charts *charts, const struct run_node *node)
             plot(charts, node, POSTGRES_MEMORY, sample->cgroup->current, MIB);
         plot(charts, node, SWAP_USED, sample_node_swap(sample), MIB);
         plot(charts, node, CONNECTIONS, sample_connections(sample), 1);
-        plot_pressure(charts, node, MEMORY_PRESSURE, psi.memory, &memory);
-        plot_pressure(charts, node, IO_PRESSURE, psi.io, &io);
+        plot_pressure(charts, node, MEMORY_PRESSURE, psi == NULL ? NULL : psi->memory, &memory);
+        plot_pressure(charts, node, IO_PRESSURE, psi == NULL ? NULL : psi->io, &io);
     }
 }
 

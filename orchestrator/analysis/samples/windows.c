@@ -6,10 +6,11 @@
 int64_t windows_settled_ns(const struct record *record, int64_t to_ns, int64_t most_ms)
 {
     const struct event_recovered *recovered = RECORD_LAST(record, recovered);
-    struct opt_int at =
-        recovered == NULL ? (struct opt_int){0} : record_time(record, &recovered->head);
     int64_t from_ns = to_ns - most_ms * NS_PER_MS;
 
+    if (recovered == NULL)
+        return from_ns;
+    struct opt_int at = record_time(record, &recovered->head);
     return at.known && at.value < to_ns && at.value > from_ns ? at.value : from_ns;
 }
 
