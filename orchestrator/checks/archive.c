@@ -42,13 +42,17 @@ static void drop_others(struct archive *archive)
     const char *home = NULL;
     size_t kept = 0;
 
-    EACH (object, archive->objects)
-        if (home == NULL && strcmp(object->entry.name, archive->event->first) == 0)
+    EACH (object, archive->objects) {
+        if (strcmp(object->entry.name, archive->event->first) == 0) {
             home = object->entry.path;
+            break;
+        }
+    }
+    if (home == NULL)
+        return;
     EACH (object, archive->objects) {
         const char *path = object->entry.path;
-        if (home == NULL ||
-            (top_folder(path) == top_folder(home) && strncmp(path, home, top_folder(home)) == 0))
+        if (top_folder(path) == top_folder(home) && strncmp(path, home, top_folder(home)) == 0)
             archive->objects.items[kept++] = *object;
     }
     archive->objects.count = kept;

@@ -33,7 +33,7 @@ struct indexer {
     const struct record *record;
     struct record_stream *stream;
     struct sample_line line; /* the current one */
-    size_t line_room, gap_room;
+    size_t gap_room;
     int64_t last_ns;   /* of the previous sample, node's clock */
     int64_t marked_ns; /* end of the last marked gap */
 };
@@ -55,13 +55,9 @@ static void add_line(struct indexer *indexer)
 {
     struct record_stream *stream = indexer->stream;
 
-    if (stream->count == indexer->line_room) {
-        indexer->line_room = 2 * indexer->line_room + 256;
-        stream->lines = reallocarray(stream->lines, indexer->line_room, sizeof *stream->lines);
-        if (stream->lines == NULL)
-            abort();
-    }
-    stream->lines[stream->count++] = indexer->line;
+    buffer_append(&stream->index, &indexer->line, sizeof indexer->line);
+    stream->lines = (void *) stream->index.data;
+    stream->count = stream->index.length / sizeof indexer->line;
 }
 
 static void take_sample(struct indexer *indexer, int64_t t_ns)
@@ -188,7 +184,7 @@ static void close_stream(void *argument)
 
     if (stream->fd >= 0)
         close(stream->fd);
-    free(stream->lines);
+    buffer_done(&stream->index);
     arena_free(stream->scratch);
 }
 
@@ -204,6 +200,7 @@ static void load_stream(struct arena *arena, const struct record *record, const 
     *stream = (struct record_stream){.node = node,
                                      .name = dash == NULL ? "" : dash + 1,
                                      .path = arena_printf(arena, "samples/%s", file),
+                                     .index = BUFFER(SIZE_MAX / 4),
                                      .arena = arena};
     stream->problem =
         index_file(record, stream, arena_printf(arena, "%s/%s", record->folder, stream->path));

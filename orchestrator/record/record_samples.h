@@ -11,6 +11,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_RECORD_SAMPLES_H
 #define ORDEAL_ORCHESTRATOR_RECORD_SAMPLES_H
 
+#include "lib/base/buffer.h"
 #include "orchestrator/record/record.h"
 
 #define SCHEMA_FILE "orchestrator/record/samples.def"
@@ -39,7 +40,8 @@ struct record_stream {
     size_t count; /* of samples */
 
     /* for cursors */
-    struct sample_line *lines;
+    struct sample_line *lines; /* the content of `index` */
+    struct buffer index;
     int fd;
     struct arena *arena, *scratch;
     size_t kept;
