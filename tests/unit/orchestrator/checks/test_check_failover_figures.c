@@ -7,6 +7,7 @@
 
 #include "lib/base/clock.h"
 #include "orchestrator/analysis/outage/primaries.h"
+#include "orchestrator/analysis/outage/service.h"
 #include "orchestrator/analysis/outage/traffic.h"
 #include "tests/support/runs/run_endpoint.h"
 #include "tests/support/runs/run_judge.h"
@@ -161,6 +162,16 @@ START_TEST(traffic_over_time)
 }
 END_TEST
 
+START_TEST(service_has_the_writes_that_were_due_in_its_time)
+{
+    run = run_standard(&(struct run_plan){.no_fault = true});
+    run_outcome(run, 1, 150)->done_ns += 3 * NS_PER_SECOND;
+    evaluate(NULL, VERDICT_PASS, "");
+    const struct outage *outage = outage_of(analysis_new(judged.record, judged.arena));
+    ck_assert_uint_eq(service_measure(outage, run_client_ns(1000), run_client_ns(2000)).count, 400);
+}
+END_TEST
+
 static struct primary_terms terms(void)
 {
     judged = run_judge(run, "failover-time", NULL);
@@ -269,6 +280,7 @@ TEST_MAIN("check failover-time, figures", 60, NULL, teardown, figures_of_a_failo
           jitter_is_no_outage, a_stall_without_a_fault_is_an_outage,
           a_short_gap_with_errors_is_an_outage_and_has_a_limit, a_gap_over_a_low_limit_is_an_outage,
           rejected_connections_do_not_turn_jitter_into_an_outage, traffic_over_time,
-          terms_of_two_primaries_overlap, a_term_ends_when_the_node_is_down_and_not_in_a_stall,
-          a_ledger_was_not_copied, a_cut_ledger_proves_no_outage, the_history_is_missing,
-          the_event_of_a_fault_is_missing, the_run_was_cut_off_before_a_failover_was_due)
+          service_has_the_writes_that_were_due_in_its_time, terms_of_two_primaries_overlap,
+          a_term_ends_when_the_node_is_down_and_not_in_a_stall, a_ledger_was_not_copied,
+          a_cut_ledger_proves_no_outage, the_history_is_missing, the_event_of_a_fault_is_missing,
+          the_run_was_cut_off_before_a_failover_was_due)
