@@ -66,8 +66,6 @@ enum status check_evaluate(const struct check *check, struct analysis *analysis,
     enum status status = parse_texts(check->params, params, err);
     if (status == STATUS_OK)
         status = param_complete(check->params, params, err);
-    if (status == STATUS_OK && check->evaluate == NULL) /* TRANSITION */
-        return check->judge(analysis->record, params, analysis->arena, result, err);
     if (status == STATUS_OK)
         status = check->evaluate(analysis, (struct values){params}, result, err);
     return status;

@@ -41,9 +41,6 @@ struct check {
     /* `params` are valid and complete. Any status but STATUS_OK makes the check inconclusive. */
     enum status (*evaluate)(struct analysis *analysis, struct values params,
                             struct check_result *result, struct error *err);
-    /* TRANSITION */
-    enum status (*judge)(const struct record *record, const json_t *params, struct arena *arena,
-                         struct check_result *ret_result, struct error *err);
 };
 
 const struct check *check_find(const char *name);

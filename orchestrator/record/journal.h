@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Writer of a run directory's journal.ndjson and schedule.txt (docs/formats.md). Each line is given
- * to the kernel before the call returns, so that it survives the death of this process. A line that
- * cannot be written (disk full) is remembered: the run must end, and says why.
+ * Writer of a run directory's journal.ndjson and schedule.txt (docs/run-directory.md). Each line is
+ * given to the kernel before the call returns, so that it survives the death of this process. A
+ * line that cannot be written (disk full) is remembered: the run must end, and says why.
  */
 #ifndef ORDEAL_ORCHESTRATOR_JOURNAL_H
 #define ORDEAL_ORCHESTRATOR_JOURNAL_H

@@ -2,11 +2,8 @@
 #include "orchestrator/record/record.h"
 
 #include <stdarg.h>
-#include <stdio.h>
-#include <string.h>
 
 #include "lib/base/utf8.h"
-#include "lib/data/json.h"
 #include "orchestrator/record/record_loading.h"
 
 enum status record_load(struct arena *arena, const char *folder, struct record **ret_record,
@@ -61,26 +58,4 @@ void record_defect(struct record *record, const char *format, ...)
     if (record->defect_count < RECORD_DEFECTS_KEPT)
         record->defects[record->defect_count] = arena_strdup(record->arena, text);
     record->defect_count++;
-}
-
-const json_t *record_next(const struct record *record, const char *event, size_t *index)
-{
-    size_t count = json_array_size(record->events);
-
-    while (*index < count) {
-        const json_t *candidate = json_array_get(record->events, (*index)++);
-        if (strcmp(json_text(candidate, "event", ""), event) == 0)
-            return candidate;
-    }
-    return NULL;
-}
-
-const json_t *record_last(const struct record *record, const char *event)
-{
-    for (size_t i = json_array_size(record->events); i > 0; i--) {
-        const json_t *candidate = json_array_get(record->events, i - 1);
-        if (strcmp(json_text(candidate, "event", ""), event) == 0)
-            return candidate;
-    }
-    return NULL;
 }

@@ -62,7 +62,7 @@ struct record {
     bool torn;     /* the last line of the journal is cut off */
     size_t defect_count;
     const char *defects[RECORD_DEFECTS_KEPT]; /* the first ones, each with its place */
-    bool events_lost; /* a line is missing or unreadable */
+    bool events_lost;                         /* a line is missing or unreadable */
     bool plan_unknown;   /* a defect in the scenario or the topology: no check can be evaluated */
     bool faults_unknown; /* a defect hides which faults were injected, or when */
 
@@ -88,8 +88,6 @@ struct record {
         struct record_present *items;
     } present_sets;                        /* one for each `present` event, in their order */
     const struct record_present *restored; /* of the last `restore` event; NULL: it names no file */
-
-    json_t *events; /* TRANSITION */
 };
 
 /* NULL when the run has no such event. */
@@ -120,9 +118,5 @@ MUST_CHECK enum status record_client_ns(const struct record *record, const char 
                                         struct error *err);
 /* The time of an event on the client node's clock. */
 struct opt_int record_time(const struct record *record, const struct event *event);
-
-/* TRANSITION */
-const json_t *record_next(const struct record *record, const char *event, size_t *index);
-const json_t *record_last(const struct record *record, const char *event);
 
 #endif

@@ -202,13 +202,11 @@ enum status record_read_journal(struct record *record, struct error *err)
 
     if (file == NULL)
         return error_system(err, "could not open %s", path);
-    record->events = json_own(record->arena, json_array()); /* TRANSITION */
     for (ssize_t length; (length = getline(&line, &size, file)) > 0;) {
         OWNED_JSON json_t *json = parse_line(line, (size_t) length);
 
         if (++reading.line == 1 && accept_start(record, json, err) != STATUS_OK)
             return STATUS_INVALID;
-        json_array_append_new(record->events, json_copy(json)); /* TRANSITION */
         if (json != NULL)
             read_event(&reading, json);
         else

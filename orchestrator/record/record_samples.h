@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The samples of a run (docs/formats.md, "samples"). Loading indexes each file by the timestamps of
- * its lines. A line is parsed when a cursor first reaches it.
+ * The samples of a run (docs/run-directory.md, "samples"). Loading indexes each file by the
+ * timestamps of its lines. A line is parsed when a cursor first reaches it.
  *
  *     struct sample_cursor at = samples_in(stream, range);
  *     while (samples_next(&at))

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The topology as the event run.start records it (docs/formats.md). */
+/* The topology as the event run.start records it (docs/run-directory.md). */
 #ifndef ORDEAL_ORCHESTRATOR_TOPOLOGY_JSON_H
 #define ORDEAL_ORCHESTRATOR_TOPOLOGY_JSON_H
 

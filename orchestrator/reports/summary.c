@@ -18,7 +18,7 @@ static const struct brevity {
 static const char *headline_metrics(const struct text *text, const struct injected *injected)
 {
     const struct fault *fault = fault_find(injected->fault);
-    const char *list = "";
+    const char *list = "", *step = arena_printf(text->arena, "; step %s: ", injected->step);
 
     if (fault == NULL || fault->metrics == NULL)
         return list;
@@ -28,7 +28,7 @@ static const char *headline_metrics(const struct text *text, const struct inject
         bool rate = strcmp(metric->unit, "1/s") == 0;
 
         if (metric->compared_as != NULL && value.known)
-            list = arena_printf(text->arena, "%s%s%s %.*f%s%s", list, list[0] == '\0' ? ": " : ", ",
+            list = arena_printf(text->arena, "%s%s%s %.*f%s%s", list, list[0] == '\0' ? step : ", ",
                                 metric->label, metric->decimals, value.value, rate ? "" : " ",
                                 rate ? "/s" : metric->unit);
     }
@@ -57,14 +57,20 @@ static void put_faults(const struct text *text, size_t most)
 
 /* --- checks ----------------------------------------------------------------------------------- */
 
-/* One is in the headline; those of a run that ended early are inconclusive for that reason alone.
+/*
+ * One is in the headline. In a run that ended early, a check is inconclusive for that reason alone,
+ * and so is an expected failover missing.
  */
 static bool is_shown(const struct result *result, const struct result_check *slot)
 {
-    bool completed = result->verdict != RUN_ABORTED && result->verdict != RUN_NOT_RECOVERED;
+    enum verdict verdict = slot->result.verdict;
 
-    return slot->counts && slot != result->deciding &&
-           (completed || slot->result.verdict != VERDICT_INCONCLUSIVE);
+    if (!slot->counts || slot == result->deciding)
+        return false;
+    if (result->verdict == RUN_ABORTED && verdict == VERDICT_FAIL)
+        return !slot->check->judges_expectations;
+    return verdict != VERDICT_INCONCLUSIVE ||
+           (result->verdict != RUN_ABORTED && result->verdict != RUN_NOT_RECOVERED);
 }
 
 static void put_names(const struct text *text, enum verdict verdict, size_t skip)

@@ -13,7 +13,7 @@
 # The example of the fault's page, which needs a server that writes.
 run_example() {
     local example
-    read -ra example < <(sed -n '/^## Example/,/^## Needs/s/^ordeal //p' docs/faults/archive.command.md)
+    read -ra example < <(sed -n '/^## Example/,/^## Requirements/s/^ordeal //p' docs/faults/archive.command.md)
     on n1 pgbench -U ordeal_admin -i -q postgres >"$work/load" 2>&1
     on n1 pgbench -U ordeal_admin -n -R 50 -T 14 postgres >"$work/load" 2>&1 </dev/null &
     expect 0 "$ordeal" "${example[@]}" -t "$labs/$lab/topology.yaml"

@@ -11,7 +11,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "orchestrator/analysis/evidence.h"
+#include "orchestrator/analysis/analysis.h"
 
 struct span {
     int64_t first_ns, last_ns, error_ns;

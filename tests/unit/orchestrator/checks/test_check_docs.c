@@ -41,8 +41,7 @@ static char *section_of(char *page, const char *check)
 
 START_TEST(every_check_has_its_section)
 {
-    static const char *const parts[] = {"**Means.**", "**Measured.**", "**Cannot see.**",
-                                        "**Negative control.**"};
+    static const char *const parts[] = {"**Meaning.**", "**Method.**", "**Limitations.**"};
     static char page[TEXT_MAX];
 
     for (const struct check *const *list = check_list(); *list != NULL; list++) {
@@ -58,7 +57,6 @@ END_TEST
 
 START_TEST(every_negative_control_is_there)
 {
-    static char page[TEXT_MAX];
     static char source[TEXT_MAX];
 
     for (const struct check *const *list = check_list(); *list != NULL; list++) {
@@ -70,9 +68,23 @@ START_TEST(every_negative_control_is_there)
         read_text(path, source);
         ck_assert_msg(strstr(source, words + 2) != NULL, "%s: no \"%s\" in %s", (*list)->name,
                       words + 2, path);
-        read_text("docs/verdicts.md", page);
-        ck_assert_msg(strstr(section_of(page, (*list)->name), path) != NULL,
-                      "section %s does not name %s", (*list)->name, path);
+    }
+}
+END_TEST
+
+START_TEST(the_checks_that_count_only_by_name_are_listed)
+{
+    static char page[TEXT_MAX];
+    char name[64];
+
+    read_text("docs/verdicts.md", page);
+    char *listed = strstr(page, "all count except");
+    ck_assert_ptr_nonnull(listed);
+    listed[strcspn(listed, ".")] = '\0';
+    for (const struct check *const *list = check_list(); *list != NULL; list++) {
+        snprintf(name, sizeof name, "`%s`", (*list)->name);
+        ck_assert_msg((strstr(listed, name) != NULL) == (*list)->by_name, "%s in: %s", name,
+                      listed);
     }
 }
 END_TEST
@@ -90,4 +102,5 @@ START_TEST(a_missing_section_is_seen)
 END_TEST
 
 TEST_MAIN("check docs", 20, NULL, NULL, every_check_has_its_section,
-          every_negative_control_is_there, a_missing_section_is_seen)
+          every_negative_control_is_there, the_checks_that_count_only_by_name_are_listed,
+          a_missing_section_is_seen)

@@ -19,7 +19,7 @@
 #include "lib/os/process.h"
 #include "lib/rpc/rpc.h"
 #include "lib/rpc/tls.h"
-#include "orchestrator/analysis/evidence.h"
+#include "orchestrator/analysis/analysis.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/scenario/replay.h"
 #include "tests/support/runs/run_parts.h"

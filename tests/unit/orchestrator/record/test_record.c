@@ -221,10 +221,8 @@ START_TEST(clocks)
     ck_assert_int_eq(record_client_ns(record, "c1", 77, &ns, &error_ns, &err), STATUS_OK);
     ck_assert_int_eq(ns, 77);
     ck_assert_int_eq(error_ns, 0);
-    const json_t *detect = record_last(record, "ha.detect");
-    ck_assert_int_eq(
-        record_client_ns(record, NULL, json_number(detect, "t", 0), &ns, &error_ns, &err),
-        STATUS_OK);
+    const struct event *detect = record->last[EVENT_ha_detect];
+    ck_assert_int_eq(record_client_ns(record, NULL, detect->t, &ns, &error_ns, &err), STATUS_OK);
     ck_assert_int_eq(ns, run_client_ns(6000));
     ck_assert_int_eq(error_ns, 200000);
     ck_assert_int_eq(record_client_ns(record, "n9", 1, &ns, &error_ns, &err), STATUS_NOT_FOUND);

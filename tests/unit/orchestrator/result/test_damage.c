@@ -154,7 +154,7 @@ static void damage_lines(void)
 
 /* --- the runs --------------------------------------------------------------------------------- */
 
-/* Without the samples: these verdicts do not depend on them, and reading them takes longest. */
+/* Without the largest samples, on which these verdicts do not depend. */
 static void damage(const char *name, enum run_verdict verdict)
 {
     OWNED_MEMORY char *line = NULL;
@@ -162,8 +162,9 @@ static void damage(const char *name, enum run_verdict verdict)
     size_t size = 0;
 
     OWNED_MEMORY char *fixtures = realpath("tests/fixtures/runs", NULL);
-    must_shell("tar -xJf %s/%s.tar.xz -C %s --strip-components=1 --exclude=samples", fixtures, name,
-               folder);
+    must_shell("tar -xJf %s/%s.tar.xz -C %s --strip-components=1 --exclude='*-kernel.*' "
+               "--exclude='*-memory.*'",
+               fixtures, name, folder);
     OWNED_FILE FILE *file = fopen(arena_printf(arena, "%s/journal.ndjson", folder), "re");
     for (lines.count = 0; getline(&line, &size, file) > 0;)
         lines.items[lines.count++] = arena_strdup(arena, line);
