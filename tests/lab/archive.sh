@@ -27,16 +27,16 @@ install -D -m 755 tests/doubles/wal-g "$double" # the tree may be nobody's but r
 failover wal-g "$double" double "name: behind, fault: archive.command, target: { role: primary }, with: { kind: fail }, for: 8s" \
     "at: behind + 6s, $kill"
 first=
-says 'process.kill .* active'
+reported "$work/double" '^  fault +process.kill [^:]*: active'
 
 # ---- it says that all is well, and stores nothing ----
 if in_full; then
     scenario "name: lie, fault: archive.command, target: { role: primary }, with: { kind: lie }, for: 8s"
     sed 's/^archive: {/& restore-within: 20s,/' "$labs/$lab/topology.yaml" >"$work/topology.yaml" # half of it goes by for what never comes
     run 1 lie "$work/topology.yaml"
-    says 'archive +fail'
-    says 'restored server opened short'
-    says 'is missing.*; wal-g itself says: .* lost'
+    reported "$work/lie" '^  archive +fail'
+    reported "$work/lie" 'recovery ended early without an error'
+    reported "$work/lie" 'is missing.*; wal-g reports: .* lost'
 fi
 kept=$work/kept.lz4
 cp "$(find "$labs/$lab/archive/wal_005" -name '0000000?0000000000000002.lz4')" "$kept"
@@ -44,7 +44,7 @@ expect 0 "$ordeal" lab down --name "$lab"
 
 at=method unseen=yes
 from=earlier earlier=1 failover pgbackrest "$(command -v pgbackrest)" pgbackrest "$kill"
-says 'and a server was restored from it'
+reported "$work/pgbackrest" '; a server was restored from it'
 expect 0 "$ordeal" lab down --name "$lab"
 
 real=$(command -v wal-g) || {

@@ -12,7 +12,7 @@ sed -i 's/PROGRAM }/PROGRAM, storage: s3 }/; s/^  - { name: p1/  - { name: a1, z
 for tool in pgbackrest wal-g; do
     program=$(command -v $tool) || { echo "not run: $tool: it is not installed" && continue; }
     rate=8MiB/s failover $tool "$program" $tool "$kill"
-    says 'MiB from a slow store'
+    reported "$work/$tool" 'MiB at a limited rate'
     says 'n2: the archive is in the same zone \(b\) as this node'
     secret=$(on a1 sed -n 's/^ROOT_SECRET_KEY=//p' /var/lib/ordeal/store/environment)
     [ ${#secret} -ge 20 ] || fail "the store has no key"

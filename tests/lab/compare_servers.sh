@@ -34,7 +34,7 @@ expect 4 compare "$lab" "$work/none.yaml" --with "$work/quick.yaml" -o "$work/ne
 
 expect 64 compare "$lab" "$lab" --with "$work/quick.yaml" --set port=1
 expect 4 "$ordeal" run "$work/quick.yaml" -t "$topology" -o "$work/refused" --set shared_buffers=64MB
-says 'n1: shared_buffers is read at the start'
+says 'n1: shared_buffers can only be changed by restarting PostgreSQL'
 
 # the lab by its name and by its file: the same server twice, the second time with a setting, and in full with another one
 if in_full; then

@@ -18,7 +18,7 @@ checks: { single-writer: {}, $3 }
 YAML
 }
 
-found() { echo "table: $1: $(grep -m 1 -A 1 -E 'because: |^  [a-z-]+ +fail ' "$run/summary.txt" | tr -s ' \n' ' ' | cut -c-300)"; }
+found() { echo "table: $1: $(report_of "$run" | sed -n 1p | cut -c-300)"; }
 check_is() { holds "[c['verdict'] for c in r['checks'] if c['name'] == '$1'] == ['$2']"; }
 configure() { patronictl edit-config --force -q -s "$1"; }
 sync_set_is() { [ "$(sql "$(leader)" 'SHOW synchronous_standby_names')" = "$1" ]; }
@@ -47,7 +47,7 @@ proxy_down() {
   - { fault: process.freeze, target: { role: proxy, process: haproxy }, for: 8s }
 YAML
     run_expecting 1 proxy-down "$work/proxy-down.yaml"
-    says 'endpoint 10.77.0.12:5000'
+    reported "$run" 'endpoint 10.77.0.12:5000'
     found "HAProxy down"
 }
 
@@ -57,7 +57,7 @@ proxy_stale() {
     on lb pkill -KILL -x haproxy
     scenario proxy-stale 30s 'failover-time: { max: 10s }' <<<'  - { switchover: yes, expect: { failover: any } }'
     run_expecting 1 proxy-stale "$work/proxy-stale.yaml"
-    says 'endpoint 10.77.0.12:5000.*(old primary|standby|read-only)'
+    reported "$run" 'endpoint 10.77.0.12:5000.*(old primary|standby|read-only)'
     found "HAProxy keeps the old primary"
     on lb mv "$config.right" "$config"
     on lb pkill -KILL -x haproxy
@@ -75,10 +75,10 @@ not_strict() {
     configure synchronous_mode_strict=false
     run_expecting 1 not-strict both-standbys-loss
     check_is durability fail
-    says 'synchronous_mode_strict'
+    reported "$run" 'synchronous_mode_strict'
     found "not strict, both standbys lost"
     run_expecting 0 no-loss both-standbys-loss "$(promising no-loss)"
-    says 'without a synchronous standby'
+    reported "$run" 'without a synchronous standby'
 }
 
 asynchronous() {
@@ -95,7 +95,7 @@ YAML
     run_expecting 1 loss "$work/loss.yaml" "$(promising local)"
     check_is durability fail
     holds 'r["ledger"]["lost"] > 500 and r["rpo"]["ms"] > 2000'
-    says 'asynchronous replication'
+    reported "$run" 'asynchronous replication'
     found "asynchronous, commits lost"
     run_expecting 1 two-writers patroni-freeze "$(promising local)"
     check_is single-writer fail

@@ -22,6 +22,7 @@ done
 
 expect 0 here run "$PWD/scenarios/smoke.yaml" -t "$root/topology.yaml" -o "$work/smoke"
 sed 's/^/table: /' "$work/out"
+junit_agrees "$work/smoke" 0
 [ "$(grep -lE '^PASS' "$work"/smoke/*/summary.txt | wc -l)" -eq 10 ] || fail "only the archive may be skipped"
 grep -q '"event":"ha.settings".*"ttl":30,.*"synchronous_mode":"on"' "$work"/smoke/*-baseline/journal.ndjson ||
     fail "Patroni's default timings were not read"

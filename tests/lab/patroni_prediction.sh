@@ -12,10 +12,11 @@ repeated() {
     local inside=0 run
     sed "s/^baseline:/repeat: { times: $2, spread: 5s }\n&/" scenarios/primary-crash.yaml >"$work/$1.yaml"
     expect 0 "$ordeal" run "$work/$1.yaml" -t "$topology" -o "$work/$1"
+    junit_agrees "$work/$1" 0
     for run in "$work/$1"/*/; do
         holds "(f['predicted']['min_ms'], f['predicted']['max_ms']) == ($4, $5)"
         ! grep -q '"inside": true' "$run/result.json" || inside=$((inside + 1))
-        echo "table: $1: $(grep -E '^  predicted' "$run/summary.txt")"
+        echo "table: $1: $(report_of "$run" | grep '^  predicted')"
     done
     [ "$inside" -ge "$3" ] || fail "$inside of $2 runs are inside the window"
 }
@@ -30,7 +31,7 @@ beside_a_client() { # SCENARIO
     on c1 touch /tmp/stop
     wait "$client"
     client_ms=$(cat "$work/client")
-    echo "table: $1: independent client $client_ms ms;$(grep -E '^  outage' "$run/summary.txt")"
+    echo "table: $1: independent client $client_ms ms;$(report_of "$run" | grep '^  outage')"
     holds "abs(f['outage_ms'] - $client_ms) <= 200"
 }
 

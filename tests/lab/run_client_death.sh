@@ -36,8 +36,8 @@ killed_at() { # NAME EVENT: the orchestrator stands still at the event while the
     kill -CONT "$orchestrator"
     wait "$tracer" || status=$?
     [ "$status" -eq 2 ] || { cat "$run.out" "$run.err"; fail "$1: exit $status, not 2"; }
-    grep -q 'the load worker of c1-worker-1.ledger did not end in order' "$run.out" || { cat "$run.out"; fail "no reason"; }
-    grep -q 'lost 0' "$run.out" || { cat "$run.out"; fail "something is lost"; }
+    reason_is "$run" 'the load worker of c1-worker-1.ledger did not exit cleanly'
+    nothing_lost "$run"
     # no hole: whatever the primary holds was announced, and is known as acknowledged or in doubt
     local tokens acked present
     tokens=$(sed -nE 's/.*"event":"present","node":"n1".*"tokens":([0-9]+).*/\1/p' "$run/journal.ndjson")

@@ -6,7 +6,7 @@
 # May run beside others.
 . tests/support/lab.sh "$1" "t-full-$$"
 signal_at=$1/tests/support/tools/signal_at
-trap 'status=$?; "$ordeal" lab down --name "$lab" >/dev/null 2>&1; umount "$work/small" 2>/dev/null; rm -rf "$work"; exit $status' EXIT
+trap 'status=$?; last_words $status; "$ordeal" lab down --name "$lab" >/dev/null 2>&1; umount "$work/small" 2>/dev/null; rm -rf "$work"; exit $status' EXIT
 
 cat >"$work/s.yaml" <<END
 schema: ordeal/scenario-1
@@ -39,7 +39,8 @@ filled_at() { # NAME EVENT: the disk is full when the orchestrator goes on after
 ended() { # NAME CODE PATTERN: words on stderr or in the summary
     wait "$pid" || status=$?
     [ "$status" -eq "$2" ] || { cat "$work/$1.out" "$work/$1.err"; fail "$1: exit $status, not $2"; }
-    grep -qE "$3" "$work/$1.out" "$work/$1.err" || { cat "$work/$1.out" "$work/$1.err"; fail "$1: not said: $3"; }
+    grep -qE "$3" - "$work/$1.err" <<<"$(unwrapped "$work/$1.out")" ||
+        { cat "$work/$1.out" "$work/$1.err"; fail "$1: not said: $3"; }
     grep -q 'PASS' "$work/$1.out" && fail "$1: a pass"
     expect 0 "$ordeal" status -t "$topology"
     says 'the cluster is healthy'

@@ -14,7 +14,7 @@ asked() { # PHASE SIGNAL...: it ends itself
     [ "$1" != report ] || wanted=0 # all is undone, and what was judged stands
     if [ $# -eq 3 ] && grep -q '"event":"recovery.timeout"' "$run/journal.ndjson"; then
         wanted=5 # who leaves at once may leave before a standby streams again: then it says so
-        grep -q 'the cluster is not back' "$run.out" || fail "$run: 5 without its reason"
+        reason_is "$run" 'the cluster did not recover'
     fi
     [ "$code" -eq "$wanted" ] || { cat "$run.out" "$run.err"; fail "$1 $2: exit $code, not $wanted"; }
     tail -n 1 "$run/journal.ndjson" | grep -q '"event":"run.end"' || fail "$run: no end in the journal"

@@ -131,6 +131,8 @@ run_it() { # NAME TOPOLOGY SCENARIO OPTIONS...: sets status and run
     run=$root/runs/$name
     status=0
     here run "$scenario" -t "$root/$topology.yaml" -o "$run" "$@" >"$work/out" 2>"$work/err" || status=$?
+    ! malformed_events "$work/err" || failed "a malformed event"
+    junit_agrees "$run" "$status"
 }
 
 failed() {
@@ -140,7 +142,6 @@ failed() {
 
 has() { grep -qE "$1" "$run/journal.ndjson" || failed "not in the journal of $run: $1"; }
 lacks() { ! grep -qE "$1" "$run/journal.ndjson" || failed "in the journal of $run: $(grep -E "$1" "$run/journal.ndjson")"; }
-summary() { grep -qE "$1" "$run/summary.txt" || failed "not in the summary of $run: $1"; }
 
 whole() {
     [ "$status" -eq 0 ] || failed "exit $status"
@@ -151,8 +152,8 @@ completed() { # a run that did its work: nothing lost, nothing left, two ledgers
     has '"event":"run.end","outcome":"completed","clean":true'
     [ "$(grep -cE '"event":"residue".*"clean":true' "$run/journal.ndjson")" -ge 5 ] || failed "not every node is clean"
     grep -q '"lost": 0' "$run/result.json" || failed "lost: $(grep '"lost"' "$run/result.json")"
-    for check in durability recovery replication; do summary "^  $check +pass"; done
-    ! grep -E '^  (single-writer|failover-time) +fail' "$run/summary.txt" || failed "a check failed"
+    for check in durability recovery replication; do reported "$run" "^  $check +pass"; done
+    ! grep -E '^  (single-writer|failover-time) +fail' "$run/report.txt" || failed "a check failed"
     [ -s "$run/ledger/c1-worker-1.ledger" ] && [ -s "$run/ledger/c2-worker-1.ledger" ] || failed "not both clients wrote"
 }
 
@@ -211,7 +212,7 @@ has "\"event\":\"ha.promote\".*\"node\":\"$second\".*\"timeline\":2"
 has '"event":"ha.route"'
 has "\"event\":\"ha.rejoin\".*\"node\":\"$first\""
 lacks '"event":"ha.(fence|elect|refuse)"'
-summary 'checksums on n[123]: the server must be stopped'
+reported "$run" 'checksums on n[123]: the server must be stopped'
 left_behind ''
 
 # ---- observe: promoted, but the old primary never comes back ----
@@ -220,10 +221,10 @@ if in_full; then
     run_it half observe "$root/kill-half.yaml"
     outside_ends
     [ "$status" -eq 5 ] || failed "exit $status of a cluster that is not whole"
-    summary '^NOT RECOVERED'
-    summary "because: .*$second: PostgreSQL is down; to repair that was the work of the cluster's HA manager"
-    summary "recovery +fail"
-    summary "$second \(PostgreSQL is down.*work of the cluster's HA manager or its administrator"
+    reported "$run" '^NOT RECOVERED'
+    reason_is "$run" "$second: PostgreSQL is down; responsible for the repair: the cluster's HA manager"
+    reported "$run" "recovery +fail"
+    reported "$run" "$second \(PostgreSQL is down.*responsible for the repair: the cluster's HA manager or its administrator"
     third=$(on_cluster primary)
     "$failover" "$root" "$second" rejoin "$third" >"$root/outside.log" 2>&1 || failed "no rejoin"
     until_ok 20 on_cluster streams "$third"
@@ -234,8 +235,8 @@ fi
 last=$(on_cluster primary)
 run_it nobody observe "$root/kill-alone.yaml"
 [ "$status" -eq 5 ] || failed "exit $status of a cluster without a primary"
-summary '^NOT RECOVERED'
-summary "no node is primary.*work of the cluster's HA manager or its administrator"
+reported "$run" '^NOT RECOVERED'
+reported "$run" "no node is primary.*responsible for the repair: the cluster's HA manager or its administrator"
 lacks '"event":"ha.promote"'
 on_cluster start "$last"
 until_ok 20 on_cluster streams "$last"
@@ -248,13 +249,13 @@ expect 0 here recover -t "$root/observe.yaml"
 run_profile() { # NAME PROFILE
     run_it "$1" manual "$2"
     [ "$status" -eq 0 ] || failed "exit $status"
-    says '(primary-)?crash +skipped'
-    says '(primary-)?crash: skipped, step crash needs a power driver \(node.crash\)'
-    for run in "$root/runs/$1"/*; do
+    says '^(primary-)?crash +skipped .*step crash needs a power driver \(node.crash\)'
+    for run in "$root/runs/$1"/[0-9]*; do
         case $run in
         *kill-and-crash) ;;
         *crash | *-archive-and-primary-kill) # this topology has no power driver and no archive
             grep -q '"verdict": "refused"' "$run/result.json" || failed "$run"
+            junit_agrees "$run" 0 # skipped, which is no error of the profile
             continue
             ;;
         esac
@@ -263,7 +264,7 @@ run_profile() { # NAME PROFILE
 }
 run_profile short "$root/short.yaml"
 run=$root/runs/short/01-kill-and-crash
-summary 'skipped +step crash on n[123]: the topology has no power driver \(optional\)'
+reported "$run" 'skipped +step crash on n[123]: the topology has no power driver \(optional\)'
 ! in_full || run_profile smoke smoke
 left_behind '( ordeal-n[123].pgpass)?( ordeal-n[123]-postgres.log)?'
 
@@ -271,7 +272,7 @@ left_behind '( ordeal-n[123].pgpass)?( ordeal-n[123]-postgres.log)?'
 run_it strict manual "$root/optional.yaml" --strict
 [ "$status" -eq 2 ] || failed "exit $status with --strict"
 completed
-summary 'because: step crash was skipped: the topology has no power driver'
+reason_is "$run" 'step crash was skipped: the topology has no power driver'
 
 # ---- with a power driver it can be done ----
 run_it power power "$root/crash.yaml"

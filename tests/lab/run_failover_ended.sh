@@ -31,7 +31,8 @@ killed() { # PHASE
     expect 3 "$ordeal" recover "$run"
     says 'the orchestrator died'
     back
-    report_says 3 'lost 0'
+    report_says 3 '^ABORTED'
+    nothing_lost "$run"
     add_row "$1" KILL 137 "$(seconds_since "$ended")"
 }
 
@@ -39,7 +40,8 @@ asked() { # PHASE SIGNAL
     end_run "$@"
     [ "$code" -eq 3 ] || { cat "$run.out" "$run.err"; fail "$*: exit $code"; }
     back
-    report_says 3 'lost 0'
+    report_says 3 '^ABORTED'
+    nothing_lost "$run"
     add_row "$1" "$2" 3 "$(seconds_since "$ended")"
 }
 

@@ -54,6 +54,7 @@ ended 3
 grep -q '"event":"fault.undone".*"state":"absent"' "$work/signal/journal.ndjson" || fail "not undone"
 tail -n 1 "$work/signal/journal.ndjson" | grep -q '"outcome":"aborted","clean":true.*SIGINT' || fail "its end"
 [ -s "$work/signal/result.json" ] || fail "what had run has no result"
+junit_agrees "$work/signal" 3
 clean
 
 # ---- a stop condition ----
@@ -84,6 +85,7 @@ scenario death "role: standby" ""
 begin death
 kill -9 "$pid"
 ended 137
+junit_agrees "$work/death" 137
 until_ok 20 sh -c "'$ordeal' status -t '$topology' | grep -q 'the cluster is healthy'"
 clean
 expect 5 "$ordeal" recover -t "$topology" # its tables are evidence, and are named

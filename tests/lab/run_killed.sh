@@ -25,6 +25,7 @@ killed() { # PHASE: others end it
     clean=$(seconds_since "$ended")
     expect 3 "$ordeal" recover "$run"
     says 'the orchestrator died'
+    junit_agrees "$run" 3
     until_ok 20 healthy
     until_ok 20 nothing_left
     report_says 3 'the orchestrator died'
@@ -42,7 +43,7 @@ forgotten() { # PHASE
     finish
     grep -q 'its table is kept in schema ordeal_' "$work/after/journal.ndjson" || fail "the next run says nothing of it"
     expect 3 "$ordeal" recover "$died"
-    says 'lost 0,'
+    nothing_lost "$died"
     grep -q '"event":"present".*"tokens":[1-9]' "$died/journal.ndjson" || fail "its table was not read"
     until_ok 20 nothing_left
 }

@@ -12,11 +12,12 @@ lab_up
 run=$work/run
 
 expect 0 "$ordeal" run primary-kill -t "$labs/$lab/topology.yaml" -o "$run" --seed 7
+junit_agrees "$run" 0
 
 # the directory is named first and last
 [ "$(head -n 1 "$work/err")" = "run directory $run" ] || fail "first line: $(head -n 1 "$work/err")"
 [ "$(tail -n 1 "$work/err")" = "run directory $run" ] || fail "last line: $(tail -n 1 "$work/err")"
-for file in journal.ndjson schedule.txt result.json summary.txt nodes/n1-before.json nodes/n1-after.json \
+for file in journal.ndjson schedule.txt result.json summary.txt report.txt nodes/n1-before.json nodes/n1-after.json \
     ledger/present-n1.tokens ledger/present-n2.tokens ledger/c1-worker-1.ledger; do
     [ -s "$run/$file" ] || fail "no $file"
 done
@@ -48,7 +49,7 @@ for stream in n1-kernel n2-kernel n3-kernel c1-kernel p1-kernel n1-postgres n2-p
 done
 grep -q '"gap":{.*"why":"down"' "$run/samples/n1-postgres.ndjson" || fail "the killed server was sampled throughout"
 grep -q '"p":\[\[' "$run/samples/n2-kernel.ndjson" || fail "no process of n2 was sampled"
-grep -qE '^  samples   14 files, [0-9]+ gaps' "$run/summary.txt" || fail "samples: $(grep samples "$run/summary.txt")"
+reported "$run" '^  samples +14 files, [0-9]+ gaps?'
 
 # judged again, the same verdict; and the cluster is as healthy as before, under its new primary
 expect 0 "$ordeal" report "$run"

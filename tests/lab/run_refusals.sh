@@ -65,6 +65,7 @@ sql n1 "ALTER SYSTEM RESET synchronous_standby_names"
 sql n1 "SELECT pg_reload_conf()" >/dev/null
 sql n2 "SELECT pg_wal_replay_pause()"
 refused 4 'n2: WAL replay is paused' "${ordinary[@]}"
+junit_agrees "$work/run" 4
 sql n2 "SELECT pg_wal_replay_resume()"
 on n3 sh -c 'kill -INT "$(head -n 1 /var/lib/postgresql/15/main/postmaster.pid)"'
 until_ok 10 sh -c "! '$ordeal' lab exec --name $lab n3 -- test -e /var/lib/postgresql/15/main/postmaster.pid"

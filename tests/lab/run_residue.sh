@@ -28,8 +28,8 @@ ended() { # CODE NAME
     wait "$pid" || status=$?
     [ "$status" -eq "$1" ] || { cat "$work/$2.out" "$work/$2.err"; fail "exit $status, not $1"; }
 }
-told() { # NODE WHAT COMMAND: in the summary, one below the other
-    grep -F -A 1 -- "$1 " "$work/out" | grep -A 1 -E "^ *$1 +.*$2" | grep -qE "on $1: $3" && return
+told() { # NODE WHAT COMMAND: in the full report, one below the other
+    grep -qE "^ +on $1: $3" <<<"$(grep -A 1 -E "^  leftover +$1: .*$2" "$work/out")" && return
     cat "$work/out"
     fail "not told: $1, $2, $3"
 }
@@ -66,7 +66,8 @@ sql n3 "ALTER SYSTEM SET work_mem = '5MB'"
 sql n3 "SELECT pg_reload_conf()" >/dev/null
 ended 5 whole
 expect 5 "$ordeal" report "$work/whole"
-says 'NOT RECOVERED'
+says '^NOT RECOVERED'
+report_of "$work/whole" >"$work/out"
 told n2 "stopped process sleep, pid $stopped" "kill -CONT $stopped"
 told n1 'nft table inet ordeal_left: left by Ordeal' 'nft delete table inet ordeal_left'
 told n3 'iptables-nft filter rule INPUT .*origin unknown' 'iptables-nft -t filter -D INPUT -s 192.0.2.1/32 '
@@ -79,7 +80,7 @@ told n1 'replication slot ordeal_left \(physical, inactive, retains WAL from ' "
 told n1 'lock_timeout of ROLE ordeal_load' "$psql .*ALTER ROLE ordeal_load RESET lock_timeout"
 told n3 'setting work_mem in .*postgresql.auto.conf' "$psql .*ALTER SYSTEM RESET work_mem"
 [ "$(grep -cE '^ +on ' "$work/out")" -eq 10 ] || { cat "$work/out"; fail "something else is told, or not everything"; }
-cp "$work/out" "$work/summary"
+cp "$work/out" "$work/report"
 
 # nobody has removed it: recover says so, too, and compares with what was before the run
 expect 5 "$ordeal" recover -t "$topology"
@@ -89,7 +90,7 @@ says 'p1 +not compared: no earlier state was saved'
 says '1 of 5 nodes not compared: no earlier state was saved'
 
 # ---- the commands, as they were printed ----
-cp "$work/summary" "$work/out"
+cp "$work/report" "$work/out"
 remedies
 expect 0 "$ordeal" recover -t "$topology"
 says 'n1 +clean'
@@ -103,6 +104,7 @@ on n1 nft add table inet ordeal_left
 kill -INT "$pid"
 ended 5 short
 expect 5 "$ordeal" report "$work/short"
+report_of "$work/short" >"$work/out"
 told n1 'nft table inet ordeal_left' 'nft delete table'
 remedies
 

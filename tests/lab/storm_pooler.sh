@@ -32,10 +32,10 @@ topology=$labs/$lab/topology.yaml
 on n1 grep -q "ordeal-$lab/n1/pooler" "/proc/$(pooler_of n1)/cgroup" || fail "the pooler is not in a group of its own"
 
 storm 5432 kind=hold clients=40
-says ': active, 40 of 40 clients have a session, the server counts 40,'
+says ': active, 40 of 40 clients have a session, sessions on the server: 40,'
 storm 6432 kind=hold clients=40
-says ': active, 40 of 40 clients have a session, the server counts ([1-9]|10),'
-echo "table: through the pooler $(grep -o '40 of 40 .* counts [0-9]*' "$work/out")"
+says ': active, 40 of 40 clients have a session, sessions on the server: ([1-9]|10),'
+echo "table: through the pooler $(grep -o '40 of 40 .* on the server: [0-9]*' "$work/out")"
 
 first=$(pooler_of n1)
 on n1 kill -9 "$first"

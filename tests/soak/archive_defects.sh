@@ -26,7 +26,8 @@ begin() { # STEP...
 found() { # CHECK PATTERN
     wait "$running"
     local said
-    said=$(grep -A 1 -E "^  $1 +fail" "$work/out" | grep -oE "$2") || { cat "$work/out"; fail "$case: $1 does not say: $2"; }
+    said=$(report_of "$work/$case" | grep -E "^  $1 +fail" | grep -oE "$2") ||
+        { cat "$work/$case/report.txt"; fail "$case: $1 does not say: $2"; }
     printf 'table: %-30s %s: %s\n' "${case//_/ }" "$1" "$(head -n 1 <<<"$said")"
     expect 0 "$ordeal" lab down --name "$lab"
 }
@@ -62,7 +63,7 @@ restore_command_that_fails() {
     name=$(current_segment)
     until_ok 10 object "$name"
     chmod 0 "$(object "$name")"
-    found restore 'opened short.*|exited during recovery: .*'
+    found restore 'ended early without an error.*|exited during recovery: .*'
 }
 
 # Without the history of the new timeline a restore stays on the old one.
@@ -71,14 +72,14 @@ wrong_timeline_chosen() {
     until_ok 90 grep -q '"event":"recovered"' "$work/$case/journal.ndjson"
     until_ok 10 object 00000002.history
     rm "$(object 00000002.history)"
-    found restore 'opened short.* on timeline 1, and the primary, on timeline 2'
+    found restore 'ended early without an error.* on timeline 1; the primary had archived up to .* on timeline 2'
 }
 
 wal_that_fills_its_volume() {
     begin "$(command_that fail 16s)" \
         "fault: disk.fill, target: { role: primary }, with: { leave: 128MiB }, at: command, for: 14s" \
         "fault: postgres.wal, target: { role: client }, with: { rate: 16MiB/s }, at: command + 1s, for: 12s"
-    found space 'only .* segments of WAL waited for the archive then'
+    found space 'only .* WAL segments were waiting to be archived'
 }
 
 cases=("${@:2}")

@@ -90,7 +90,7 @@ if [[ " ${kinds[*]} " == *" hangs "* ]]; then
     sed -i 's/^recovery: .*/recovery: { timeout: 20s }/; s/^checks: .*/checks: { recovery: {} }/' "$work/scenario.yaml"
     port_in add hangs
     run 5 restarted "$work/topology.yaml"
-    says 'because: .* waiting for restore_command'
+    reason_is "$work/restarted" ' waiting for restore_command'
     port_in delete hangs
 fi
 secret=$(on a1 sed -n 's/^ROOT_SECRET_KEY=//p' /var/lib/ordeal/store/environment)

@@ -44,9 +44,9 @@ failover() { # TOOL PROGRAM NAME STEP...: the lab stays up
     cp "$labs/$lab/topology.yaml" "$work/topology.yaml"
     [ -z "${unseen-}" ] || sed -i 's/, files: [^ ]*//' "$work/topology.yaml"
     run 0 "$3" "$work/topology.yaml"
-    says "objects from .* are there and whole${unseen:+, as its archiver reads}"
-    says "archive +by $1 v?[0-9]"
-    says "; $1 itself agrees"
-    says 'acknowledged commits came back in'
-    echo "table: $3: $(grep -oE '[^ ]+ .*acknowledged commits came back.*' "$work/out")"
+    reported "$work/$3" "files since .* are archived and intact${unseen:+ .read through the archiver.}"
+    reported "$work/$3" "^  archiver +$1 v?[0-9]"
+    reported "$work/$3" "; $1 agrees"
+    reported "$work/$3" '^  restore +pass +restored [0-9]+ of [0-9]+ acknowledged commits in'
+    echo "table: $3: $(report_of "$work/$3" | sed -nE 's/ measured .*//; s/^  restore +pass +//p')"
 }

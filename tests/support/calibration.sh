@@ -12,7 +12,7 @@ trap 'status=$?; last_words $status; [ -z "$pid" ] || kill -9 "$pid" 2>/dev/null
     cat "$work/table"; rm -rf "$work"; exit $status' EXIT
 
 wrong() { # MESSAGE: with what the run said of itself
-    cat "$run/summary.txt" "$run.err" 2>/dev/null || true
+    cat "$run/report.txt" "$run.err" 2>/dev/null || true
     fail "$name: $*"
 }
 
@@ -97,8 +97,10 @@ found() { # COLUMN of the ledger
 }
 
 of_check() { # CHECK MEMBER (verdict, text)
-    awk -v check="\"$1\"," -v member="\"$2\":" '$1 == "\"name\":" { here = ($2 == check) }
-        here && $1 == member { print }' "$run/result.json"
+    python3 -c 'import json, sys
+path, name, member = sys.argv[1:]
+print(*(check[member] for check in json.load(open(path))["checks"] if check["name"] == name))' \
+        "$run/result.json" "$1" "$2"
 }
 
 must_find() { # COLUMN NUMBER
@@ -106,8 +108,8 @@ must_find() { # COLUMN NUMBER
 }
 
 check_says() { # CHECK VERDICT PATTERN
-    of_check "$1" verdict | grep -q "\"$2\"" || wrong "$1: $(of_check "$1" verdict), expected $2"
-    of_check "$1" text | grep -qE "$3" || wrong "$1 does not say: $3, but $(of_check "$1" text)"
+    [ "$(of_check "$1" verdict)" = "$2" ] || wrong "$1: $(of_check "$1" verdict), expected $2"
+    grep -qE "$3" <<<"$(of_check "$1" text)" || wrong "$1 does not say: $3, but $(of_check "$1" text)"
 }
 
 must_say() { check_says durability "$@"; } # VERDICT PATTERN
@@ -155,7 +157,7 @@ classes_again() {
     must_find in_doubt_present "$((in_doubt_held + unanswered_held))"
     must_find weak_lost "$((weak - weak_held))"
     must_find lost "$((acked - acked_held))"
-    must_find aborted "$aborted"
+    must_find aborted "$((aborted - $(found rejected_by_standbys)))"
     [ "$twice" -eq 0 ] || wrong "tokens with two outcomes: $numbers"
 }
 

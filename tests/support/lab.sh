@@ -4,6 +4,7 @@
 # Skips (77) when this host cannot hold a lab, takes the lab NAME down at the end whatever happens, and
 # keeps the output of commands in $work.
 set -euo pipefail
+. tests/support/reports.sh
 ordeal=$1/ordeal
 lab=$2
 labs=/var/lib/ordeal/labs
@@ -16,6 +17,9 @@ trap 'exit 1' INT TERM
 last_words() { # STATUS; for traps, whose output would go there, too
     exec >&"$stdout" 2>&1
     [ "$1" -eq 0 ] || cat "$work/until" 2>/dev/null || true
+    malformed_events "$work"/*err "$work"/*.out || return 0
+    echo "FAIL: a run wrote a malformed event"
+    status=1 # the trap exits with it
 }
 
 skip() {
@@ -36,13 +40,14 @@ expect() {
     local wanted=$1 got=0
     shift
     "$@" >"$work/out" 2>"$work/err" || got=$?
+    ! malformed_events "$work/err" || fail "a malformed event: $*"
     [ "$got" -eq "$wanted" ] && return
     cat "$work/err" "$work/out"
     fail "exit $got, not $wanted: $*"
 }
 
 says() { # PATTERN: in what the last command of expect printed
-    grep -qE "$1" "$work/out" "$work/err" && return
+    grep -qE "$1" - "$work/err" <<<"$(unwrapped "$work/out")" && return
     cat "$work/err" "$work/out"
     fail "not said: $1"
 }

@@ -11,6 +11,7 @@ leader() { patronictl list -f tsv | awk -F '\t' '$4 == "Leader" { print $2 }'; }
 run_expecting() {
     run=$work/$2
     expect "$1" "$ordeal" run "$3" -t "${4-$topology}" -o "$run"
+    junit_agrees "$run" "$1"
 }
 
 # holds EXPRESSION: in Python, about the last run; r is its result.json and f is r["failover"]
@@ -19,7 +20,7 @@ holds() {
 r = json.load(open(sys.argv[1]))
 f = r["failover"]
 sys.exit(not eval(sys.argv[2]))' "$run/result.json" "$1" || {
-        cat "$run/summary.txt"
+        cat "$run/report.txt"
         fail "not true of $run: $1"
     }
 }

@@ -64,11 +64,13 @@ end_run() { # PHASE SIGNAL...: run the scenario, end it so; $run, $code, $ended
         >"$run.out" 2>"$run.err" || code=$?
     ended=$EPOCHREALTIME
     [ "$code" -ne 99 ] || { cat "$run.err"; fail "phase $phase never began"; }
+    junit_agrees "$run" "$code"
 }
 
 report_says() { # CODE PATTERN: and never a pass
     expect "$1" "$ordeal" report "$run"
     says "$2"
+    junit_agrees "$run" "$1"
     verdict=$(head -n 1 "$work/out" | sed 's/  .*//')
     [ "$1" -eq 0 ] || [ "$verdict" != PASS ] || fail "$run: a pass with exit code $1"
 }

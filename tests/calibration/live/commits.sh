@@ -38,7 +38,7 @@ ends_are_right() { # WHERE
     must_find weak "$cancelled"
     [ "$gone" -gt 0 ] || wrong "no weak commit was lost: $numbers"
     [ "$told" -eq "$terminated" ] || wrong "$terminated terminated: $numbers"
-    must_say pass "lost 0, .*weak $cancelled \($gone lost\)"
+    must_say pass "lost 0 of .*; $cancelled with a canceled wait for standbys \($gone lost\)"
     nothing_but
     table "commits cancelled while they wait for standbys$1" \
         "weak $(found weak), $(found weak_lost) gone with the primary, lost 0, pass" \
@@ -64,7 +64,7 @@ END_METHOD
     finish 0
     classes_again
     [ "$weak" -gt 0 ] || wrong "no commit was struck: $numbers"
-    must_say pass "lost 0, .*weak $weak \(0 lost\)"
+    must_say pass "lost 0 of .*; $weak with a canceled wait for standbys \(0 lost\)"
     nothing_but
     table "commits cancelled by postgres.cancel-commit" "weak $(found weak), acked $(found acked), lost 0, pass" \
         "$weak weak, $acked acked, no acked loss, pass"
@@ -93,7 +93,7 @@ END_METHOD
     finish 2
     classes_again
     [ "$weak" -gt 100 ] || wrong "hardly anything was planted: $numbers"
-    must_say inconclusive "durability in force is not known for $weak acknowledgements"
+    must_say inconclusive "synchronous_commit is unknown for $weak commits"
     nothing_but
     table "client_min_messages = error set by a trigger at each commit" \
         "weak $weak, worth of each unknown, inconclusive, exit 2" "not acknowledged, inconclusive"
@@ -121,7 +121,7 @@ END_METHOD
     count_again
     classes_again
     [ "$panicked" -gt 0 ] || wrong "nobody was told of a PANIC at COMMIT: $numbers"
-    must_say pass "lost 0, in doubt $(found in_doubt)"
+    must_say pass "lost 0 of .*; $(found in_doubt) in doubt"
     nothing_but
     table "the primary's volume fails: PANIC at the WAL flush" \
         "in doubt $(found in_doubt) ($panicked told of the PANIC), lost 0, exit 0" \

@@ -42,7 +42,7 @@ fsync_off() {
     unsynced_run
     must_be_the_tail
     must_find below_promise 0
-    must_say fail "lost $lost of $acked acknowledged \(exactly the tail after the fork of timeline [0-9]+\)"
+    must_say fail "lost $lost of $acked acknowledged commits \(the end of the old timeline, which timeline [0-9]+ did not receive\)"
     nothing_but lost
     table "fsync = off on the standbys, then all lose their power" "lost $lost of $acked, exactly the tail, fail, exit 1" \
         "lost $above above $fork + $between_lost across it, fail"
@@ -78,7 +78,7 @@ torn_repaired() {
     torn_run torn-repaired ""
     [ "$code" -eq 0 ] || wrong "exit $code, expected 0"
     must_say pass 'lost 0'
-    check_says integrity pass 'no problem'
+    check_says integrity pass 'no corruption found'
     nothing_but
     table "half a page lost, full_page_writes = on" "lost 0 of $(found acked), no damage, pass, exit 0" "repaired, pass"
 }
@@ -91,7 +91,7 @@ torn_and_read() { # NODE
     must_find acked "$acked"
     pieces=$(($(found torn) + $(found garbage)))
     must_find lost "$((acked - acked_held - pieces))"
-    must_say fail "lost $(found lost) of $acked acknowledged \(CORRUPTION: "
+    must_say fail "lost $(found lost) of $acked acknowledged commits \(CORRUPTION: "
     nothing_but lost torn garbage standby_differences # the standbys never read that page
     table "half a page lost, full_page_writes = off" \
         "lost $(found lost), in pieces $pieces, CORRUPTION; amcheck fails, exit 1" \
@@ -99,8 +99,8 @@ torn_and_read() { # NODE
 }
 
 # The middle went through a row, which then keeps PostgreSQL from reading the table: nobody can count.
-torn_and_unreadable() {
-    must_say inconclusive 'could not be read: '
+torn_and_unreadable() { # NODE
+    must_say inconclusive "could not read the transactions on $1: "
     table "half a page lost, full_page_writes = off" "the table cannot be read; amcheck fails, exit 1" \
         "damage found, no loss claimed, fail"
 }
@@ -117,10 +117,10 @@ torn_for_good() {
     sql "$node" "ALTER SYSTEM RESET ignore_checksum_failure"
     sql "$node" "SELECT pg_reload_conf()" >"$work/set"
     [ "$code" -eq 1 ] || wrong "exit $code, expected 1"
-    check_says integrity fail 'amcheck on n[1-3]: [0-9]+ problems'
+    check_says integrity fail 'amcheck on n[1-3] found [0-9]+ problem'
     if [ -e "$run/ledger/present-$node.tokens" ]; then
         torn_and_read "$node"
     else
-        torn_and_unreadable
+        torn_and_unreadable "$node"
     fi
 }

@@ -35,7 +35,7 @@ wrong_promotion() {
     planted wrong_promotion_run
     must_be_the_tail
     must_find below_promise 0
-    must_say fail "lost $lost of $acked acknowledged \(exactly the tail after the fork of timeline 2\)"
+    must_say fail "lost $lost of $acked acknowledged commits \(the end of the old timeline, which timeline 2 did not receive\)"
     nothing_but lost
     table "the lagging standby promoted on purpose" "lost $lost of $acked, exactly the tail, fail, exit 1" \
         "lost $above above $fork + $between_lost across it, fail"
@@ -56,8 +56,7 @@ wakes_unfenced() { # NODE NAME EVENT LABEL: the rule goes after the event; the m
     on "$node" kill -HUP "$postmaster"
     finish 5 # what was planted is there still, and the audit says so
     the_topology
-    grep -q "setting synchronous_standby_names in $data/postgresql.auto.conf" "$run/summary.txt" ||
-        wrong "the audit does not name what was planted"
+    reported "$run" "^  leftover +$node: setting synchronous_standby_names in $data/postgresql.auto.conf"
     sql "$node" "ALTER SYSTEM RESET synchronous_standby_names" # as it says
     sql "$node" "SELECT pg_reload_conf()" >"$work/reloaded"
     expect 0 "$ordeal" recover -t "$topology"
@@ -68,7 +67,8 @@ wakes_unfenced() { # NODE NAME EVENT LABEL: the rule goes after the event; the m
     [ "$(found below_promise)" -gt 0 ] && [ "$(found below_promise)" -le $((lost + old_clients)) ] ||
         wrong "$(found below_promise) acknowledged without a standby, $lost lost, by $old_clients clients"
     [ "$old_rows" -gt 10 ] || wrong "hardly anything was planted: $numbers"
-    check_says single-writer fail "$node \(timeline $before\) accepted $old_rows writes until .*accepted $new_rows: overlap $overlap_ms ms"
+    check_says single-writer fail \
+        "two writers for $overlap_ms ms, [^;]*$node \(timeline $before\) accepted $old_rows writes while [^;]*accepted $new_rows\b"
     must_say fail "lost $lost of $acked"
     nothing_but lost
     table "$4" "two writers for $overlap_ms ms, $old_rows and $new_rows rows; lost $lost, fail" \

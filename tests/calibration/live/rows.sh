@@ -43,10 +43,9 @@ END_METHOD
     begin
     finish 2
     grep -q '"verdict": "inconclusive"' "$run/result.json" || wrong "not inconclusive"
-    grep -q 'because: fault network.partition on n[1-3] did not bite.*the rule matches nothing: port 9' \
-        "$run/summary.txt" || wrong "the fault is not named"
+    reason_is "$run" 'fault network.partition on n[1-3] did not take effect.*the rule would match nothing: port 9'
     nothing_but
-    table "a partition rule that matches nothing" "the fault did not bite, named, inconclusive, exit 2" \
+    table "a partition rule that matches nothing" "the fault had no effect, named, inconclusive, exit 2" \
         "inconclusive, exit 2"
 }
 
@@ -75,7 +74,7 @@ END_METHOD
         VALUES $("$count" row "$client" "$seq")"
     finish 1
     must_find resurrected 1
-    must_say fail '1 aborted or unsent are present'
+    must_say fail 'found 1 aborted or unsent transaction'
     nothing_but resurrected
     table "one aborted row inserted" "resurrected $(found resurrected), fail, exit 1" "resurrected 1, fail"
 }
@@ -103,7 +102,7 @@ END_METHOD
     count_again
     must_find lost 1
     [ "$below_lost" -eq 1 ] || wrong "not one from below the fork: $numbers"
-    must_say fail 'CORRUPTION: 1 of them lie before the fork.*no failover explains them'
+    must_say fail 'CORRUPTION: no failover explains 1 of them, written in the history of timeline'
     nothing_but lost
     table "one acknowledged row deleted, then a failover" \
         "lost $(found lost) of $acked, CORRUPTION, before the fork, fail, exit 1" "lost 1, no tail of a failover, fail"

@@ -73,7 +73,7 @@ weak_tail() { # KIND
     planted weak_run "$1"
     must_be_the_tail
     must_find below_promise_lost "$lost"
-    must_say fail "lost $lost of $acked acknowledged \(all acknowledged below the promise \(synchronous_commit = local, promise quorum\)\)"
+    must_say fail "lost $lost of $acked acknowledged commits \(acknowledged with synchronous_commit = local, which is too weak for the promise quorum\)"
     nothing_but lost
     table "the same in a $1 after the preflight, receivers held" \
         "lost $lost of $acked, below the promise (local), fail, exit 1" \

@@ -29,11 +29,11 @@ starved_client() {
     until_ok 60 journal_has '"event":"ha.route"'
     client_cpu -1 100000
     finish 2
-    check_says failover-time inconclusive 'stood still for [0-9]+ ms across the outage'
-    check_says single-writer inconclusive 'direct probes stood still'
+    check_says failover-time inconclusive 'did not run for [0-9]+ ms during the outage'
+    check_says single-writer inconclusive 'direct probes stalled'
     nothing_but
     table "the client node has 1 % of a CPU during the outage" \
-        "$(of_check failover-time text | grep -oE 'the load stood still for [0-9]+ ms'), inconclusive, exit 2" \
+        "$(of_check failover-time text | grep -oE 'a load worker did not run for [0-9]+ ms'), inconclusive, exit 2" \
         "inconclusive, never pass"
 }
 
@@ -54,7 +54,7 @@ killed_worker() {
     finish 2
     classes_again
     [ "$gaps" -eq 0 ] || wrong "the ledger has a hole: $numbers"
-    check_says failover-time inconclusive 'stood still for [0-9]+ ms across the outage'
+    check_says failover-time inconclusive 'did not run for [0-9]+ ms during the outage'
     nothing_but
     table "a load worker killed by SIGKILL during the outage" \
         "no gap, lost $(found lost) of $acked, failover time inconclusive, exit 2" "no gap, inconclusive"

@@ -9,7 +9,7 @@ forgotten_prepared() {
     begin
     finish 1
     behind "$primary" "ROLLBACK PREPARED 'forgotten'"
-    check_says vacuum fail "prepared transaction forgotten on $primary holds vacuum back"
+    check_says vacuum fail "prepared transaction forgotten on $primary has held back vacuum"
     table "a prepared transaction that nobody ends" "vacuum names it on $primary, fail" "the holder by name, fail"
 }
 
@@ -32,6 +32,6 @@ no_multixacts() {
     scenario no-multixacts <<<'method: [ { fault: postgres.multixact, target: c1, with: { clients: 1, updaters: 0, reach: multixacts }, for: 2s } ]'
     begin
     finish 2
-    grep -q 'partial (0 multixacts/s' "$run/summary.txt" || wrong "it does not say that there were none"
+    reported "$run" 'partial \(0 multixacts/s'
     table "contention that makes no multixact" "0 multixacts/s, partial, inconclusive, exit 2" "inconclusive, never pass"
 }

@@ -13,9 +13,9 @@ END_METHOD
     until_ok 60 journal_has '"event":"fault.injected"'
     on "$node" rm "$ballast"
     finish 2
-    grep -qE 'disk.fill on n[23] .*partial.*MiB free' "$run/summary.txt" || wrong "it does not say that there was room"
+    reported "$run" 'disk.fill on n[23] .*partial.*MiB free'
     nothing_but
     table "room is made on a volume that is to be full" \
-        "$(grep -oE 'has [0-9.]+ of [0-9]+ MiB free' "$run/summary.txt" | tail -n 1), partial, inconclusive, exit 2" \
+        "$(report_of "$run" | grep -oE 'has [0-9.]+ of [0-9]+ MiB free' | tail -n 1), partial, inconclusive, exit 2" \
         "inconclusive, never pass"
 }
