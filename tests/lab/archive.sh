@@ -36,7 +36,7 @@ if in_full; then
     run 1 lie "$work/topology.yaml"
     reported "$work/lie" '^  archive +fail'
     reported "$work/lie" 'recovery ended early without an error'
-    reported "$work/lie" 'is missing.*; wal-g reports: .* lost'
+    reported "$work/lie" 'is missing.*; wal-g reports: WAL segments .* are missing'
 fi
 kept=$work/kept.lz4
 cp "$(find "$labs/$lab/archive/wal_005" -name '0000000?0000000000000002.lz4')" "$kept"
