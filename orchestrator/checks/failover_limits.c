@@ -54,7 +54,9 @@ static void judge_bound(struct failover *f, const struct incident *incident)
     int64_t error_ns = failover_error_ns(incident);
     bool over = f->max_ns != 0 && value_ns - error_ns > f->max_ns;
 
-    if (over)
+    if (over && incident == f->longest && value_ns == failover_length_ns(incident))
+        reasons_add(&f->wrong, "the outage exceeds the limit%s", cause_text(f, incident));
+    else if (over)
         reasons_add(&f->wrong, "%.3f s \u00b1 %.3f s exceeds the limit%s", in_ms(value_ns) / 1000,
                     in_ms(error_ns) / 1000, cause_text(f, incident));
     else if (incident->gap.open)
@@ -222,9 +224,12 @@ static void judge_connections(struct failover *f, const struct connection_gap *i
 
 void failover_judge_limits(struct failover *f)
 {
-    for (size_t i = 0; i < f->stalls.count; i++)
-        if (f->stalls.items[i].required)
-            stall_judge(&f->stalls.items[i], f->outage, &f->wrong, &f->doubtful, &f->unproven);
+    EACH (stall, f->stalls) {
+        if (stall->damage != NULL)
+            reasons_add(&f->doubtful, "when a standby returned is unknown: %s", stall->damage);
+        else if (stall->required)
+            stall_judge(stall, f->outage, &f->wrong, &f->doubtful, &f->unproven);
+    }
     for (size_t i = 0; i < f->incidents.count; i++) {
         judge_continue(f, &f->incidents.items[i]);
         judge_workload(f, &f->incidents.items[i]);

@@ -49,8 +49,8 @@ const struct topology_node *archive_reader(const struct engine *engine)
     return node != NULL ? node : topology_first(engine->topology, ROLE_CLIENT);
 }
 
-void archive_journal(struct engine *engine, enum event_kind event, const char *node, enum status status,
-                     json_t *result, const struct error *error)
+void archive_journal(struct engine *engine, enum event_kind event, const char *node,
+                     enum status status, json_t *result, const struct error *error)
 {
     json_t *members = json_pack("{s:s}", "node", node);
 
@@ -400,8 +400,11 @@ static void restore(struct engine *engine, const struct archiver *archiver,
             timeout_ms + ARCHIVE_ANSWER_MS, &result, &error);
     if (status != STATUS_OK)
         archive_clean(engine, node->name, data);
-    if (status == STATUS_OK && json_object_get(result, "file") != NULL)
-        status = collect_file(engine, node->name, json_text(result, "file", ""), "ledger", &error);
+    /* STATUS_FAILED would say that the restore failed, not the copy of its result */
+    if (status == STATUS_OK && json_object_get(result, "file") != NULL &&
+        collect_file(engine, node->name, json_text(result, "file", ""), "ledger", &error) !=
+            STATUS_OK)
+        status = error.code = STATUS_UNREACHABLE;
     if (status == STATUS_OK)
         json_object_update(result, server);
     if (status == STATUS_OK && target != NULL)

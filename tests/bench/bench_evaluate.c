@@ -395,6 +395,11 @@ static void build_journal(const struct bench *bench)
                           json_pack("{s:s, s:[s]}", "name", "p1", "roles", "power"));
     json_object_set_new(json_object_get(run_scenario(run), "workload"), "rate",
                         json_real((double) workers[0].per_second));
+    json_array_insert_new(run->journal, 1 + RUN_NODES,
+                          json_pack("{s:s, s:I, s:I, s:I}", "event", "baseline", "t",
+                                    (json_int_t) orchestrator_ns(0), "from",
+                                    (json_int_t) run_client_ns(1000), "to",
+                                    (json_int_t) run_client_ns(bench->fault_ms)));
     json_object_set_new(run_find(run, "load.end"), "workers", json_integer(WORKERS));
     run_event_in_time(run, 11800, "residue",
                       json_pack("{s:s, s:b, s:[]}", "node", "p1", "clean", 1, "differences"));

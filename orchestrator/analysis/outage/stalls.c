@@ -51,6 +51,7 @@ static void end_one_shots(const struct finder *finder, struct stall *stall)
         return;
     struct standby_return seen = standby_return_find(finder->analysis, shots, count);
     bool back = seen.back_ns != INT64_MAX;
+    stall->damage = seen.damage;
     stall->until_ns = back ? seen.back_ns : finder->recovery_ns;
     stall->certain_ns = back || seen.absent_ns > stall->until_ns ? seen.absent_ns : stall->until_ns;
 }

@@ -14,6 +14,7 @@ struct stall {
     int64_t from_ns;    /* 0: not recorded */
     int64_t certain_ns; /* until then its faults were active for certain */
     int64_t until_ns;   /* by then one had ended; INT64_MAX: not recorded */
+    const char *damage; /* an unreadable sample that may hide an earlier end, or NULL */
 };
 
 struct stalls {

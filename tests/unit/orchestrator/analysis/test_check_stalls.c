@@ -5,6 +5,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
+#include "tests/support/commands.h"
 #include "tests/support/runs/run_endpoint.h"
 #include "tests/support/runs/run_judge.h"
 #include "tests/support/suite.h"
@@ -61,6 +62,16 @@ START_TEST(samples_show_that_a_standby_was_back)
 
     run_standbys_away(run, 5000, 6800);
     expect(run, 1000, VERDICT_PASS, "write outage 1.8");
+}
+END_TEST
+
+START_TEST(a_damaged_sample_may_hide_the_return)
+{
+    struct run_builder *run = killed(9000);
+
+    run_standbys_away(run, 5000, 6800);
+    must_shell("sed -i -E 's/\"views\": ?\\{/&{/' %s/samples/*-postgres.ndjson", run->folder);
+    expect(run, 1000, VERDICT_INCONCLUSIVE, "when a standby returned is unknown");
 }
 END_TEST
 
@@ -243,8 +254,8 @@ START_TEST(the_value_of_step_start_takes_precedence)
 END_TEST
 
 TEST_MAIN("check failover-time, stalls", 60, NULL, NULL, samples_show_that_a_standby_was_back,
-          samples_show_commits_without_a_standby, a_standby_that_is_still_listed_is_not_back,
-          member_events_decide_without_samples,
+          a_damaged_sample_may_hide_the_return, samples_show_commits_without_a_standby,
+          a_standby_that_is_still_listed_is_not_back, member_events_decide_without_samples,
           commits_long_before_the_first_evidence_prove_nothing,
           the_limit_counts_from_the_return_of_a_standby, an_attempt_in_flight_observes,
           a_partition_that_spares_the_clients, a_stopped_load_observes_nothing,
