@@ -350,5 +350,9 @@ const struct check check_admin_access = {
         "tests/calibration/test_calibration_state.c: a superuser who is refused for too long",
     .params = params,
     .by_name = true,
+    .limitation = "A lockout between two logins is not seen. Logins through the server's Unix "
+                  "socket are not tried.",
+    .example = "max=3s",
+    .needs = CHECK_NEEDS_LOGINS,
     .evaluate = evaluate,
 };

@@ -444,5 +444,9 @@ const struct check check_archive = {
         "tests/unit/orchestrator/checks/test_check_archive.c: a_segment_that_is_missing",
     .params = params,
     .by_name = true,
+    .limitation = "Base backups are not read; the check restore tests those. A file that WAL-G "
+                  "compressed with brotli and encrypted looks damaged.",
+    .example = "earlier=1",
+    .needs = CHECK_NEEDS_ARCHIVE,
     .evaluate = evaluate,
 };

@@ -33,6 +33,14 @@ const struct check *check_find(const char *name)
     return NULL;
 }
 
+const struct check *check_needing(const json_t *named, enum check_need need)
+{
+    for (size_t i = 0; registry[i] != NULL; i++)
+        if (registry[i]->needs == need && json_object_get(named, registry[i]->name) != NULL)
+            return registry[i];
+    return NULL;
+}
+
 const char *verdict_name(enum verdict verdict)
 {
     static const char *const names[] = {[VERDICT_INCONCLUSIVE] = "inconclusive",

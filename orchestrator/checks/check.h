@@ -29,10 +29,22 @@ struct check_result {
     struct figures *figures; /* set by the caller, and shared by all checks of the run */
 };
 
+/* What a run provides when its scenario names the check. */
+enum check_need {
+    CHECK_NEEDS_NOTHING,
+    CHECK_NEEDS_ARCHIVE,   /* in the topology; without one the run is refused */
+    CHECK_NEEDS_INTEGRITY, /* checksums, amcheck and a verified backup after the recovery */
+    CHECK_NEEDS_LOGINS,    /* samples of administrators' logins */
+    CHECK_NEEDS_LONG_LOAD  /* enough load after the recovery for percentiles */
+};
+
 struct check {
     const char *name, *summary;
     const char *negative_control; /* "FILE: words" of the test in which it must fail */
     const struct param *params;
+    const char *example;    /* of its parameters, "at=time max=10m"; NULL when it has none */
+    const char *limitation; /* what it cannot see, in sentences */
+    enum check_need needs;
     bool judges_expectations; /* counts in every run in which a step has `expect` */
     bool judges_faults;       /* counts in every run in which a fault was injected */
     bool judges_steady_state; /* counts in every run whose scenario declares one */
@@ -45,6 +57,8 @@ struct check {
 
 const struct check *check_find(const char *name);
 const struct check *const *check_list(void); /* ends with NULL */
+/* The first check with that need among those that a scenario names, or NULL. */
+const struct check *check_needing(const json_t *named, enum check_need need);
 const char *verdict_name(enum verdict verdict);
 /* Completes the parameters and evaluates the check. `result->figures` must be set. */
 MUST_CHECK enum status check_evaluate(const struct check *check, struct analysis *analysis,

@@ -565,5 +565,8 @@ const struct check check_durability = {
     .negative_control = "tests/calibration/test_calibration_commits.c: acked row deleted",
     .params = params,
     .guards_data = true,
+    .limitation = "Losses in other tables are not seen, nor is a device that ignores flushes "
+                  "unless power is cut.",
+    .example = "rpo=1s",
     .evaluate = evaluate,
 };

@@ -339,5 +339,8 @@ const struct check check_failover_time = {
     .negative_control = "tests/calibration/test_calibration_writes.c: failover never comes",
     .params = params,
     .judges_expectations = true,
+    .limitation = "Delays that an application's own pool adds are not seen, nor are outages "
+                  "between two attempts.",
+    .example = "max=30s",
     .evaluate = evaluate,
 };

@@ -212,5 +212,9 @@ const struct check check_memory = {
     .summary = "servers release their memory, and a connection uses no more than the limit",
     .negative_control = "tests/calibration/test_calibration_state.c: memory that is not given back",
     .params = params,
+    .limitation = "The figures include the load's connections and any other process in the cgroup. "
+                  "They exclude kernel memory such as sockets and page tables, which the memory "
+                  "samples have. A leak that stays below the limit in one run is not seen.",
+    .example = "excess=64MiB",
     .evaluate = evaluate,
 };

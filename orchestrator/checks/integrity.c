@@ -145,5 +145,9 @@ const struct check check_integrity = {
     .negative_control = "tests/calibration/test_calibration_state.c: a block with a wrong checksum",
     .params = params,
     .guards_data = true,
+    .limitation = "Lost or stale pages are not seen, nor are rows missing from both heap and "
+                  "index; the check durability finds those in the workload.",
+    .example = "amcheck=no",
+    .needs = CHECK_NEEDS_INTEGRITY,
     .evaluate = evaluate,
 };

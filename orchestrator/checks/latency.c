@@ -46,5 +46,9 @@ const struct check check_latency = {
         "tests/calibration/test_calibration_state.c: writes that stay late after the recovery",
     .params = params,
     .by_name = true,
+    .limitation = "Only the workload's acknowledged writes are measured; the check throughput "
+                  "covers those that fail.",
+    .example = "after=200%",
+    .needs = CHECK_NEEDS_LONG_LOAD,
     .evaluate = evaluate,
 };

@@ -187,5 +187,8 @@ const struct check check_recovery = {
     .negative_control = "tests/calibration/test_calibration_state.c: a member does not come back",
     .params = params,
     .judges_faults = true,
+    .limitation = "Only what the HA manager reports is seen. Where the kernel counts swapping only "
+                  "for the whole host, every node of a lab shows whatever else swaps there.",
+    .example = "max=60s",
     .evaluate = evaluate,
 };

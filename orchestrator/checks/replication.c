@@ -268,5 +268,7 @@ const struct check check_replication = {
     .negative_control =
         "tests/calibration/test_calibration_state.c: a receiver that does not stream",
     .params = params,
+    .limitation =
+        "Later failures are not seen, nor is a standby that acknowledges WAL without storing it.",
     .evaluate = evaluate,
 };

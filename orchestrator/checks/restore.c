@@ -478,5 +478,9 @@ const struct check check_restore = {
         "tests/unit/orchestrator/checks/test_check_restore.c: a_commit_that_does_not_come_back",
     .params = params,
     .by_name = true,
+    .limitation = "Only the workload's data is compared; elsewhere only damage that recovery or "
+                  "the integrity checks find is seen.",
+    .example = "at=time max=10m",
+    .needs = CHECK_NEEDS_ARCHIVE,
     .evaluate = evaluate,
 };

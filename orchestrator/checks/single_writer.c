@@ -455,5 +455,8 @@ const struct check check_single_writer = {
     .negative_control = "tests/calibration/test_calibration_writes.c: two writers for 200 ms",
     .params = params,
     .guards_data = true,
+    .limitation = "Writes on a node that no client node can reach are not seen, nor are overlaps "
+                  "below the resolution.",
+    .example = "blind-after=500ms",
     .evaluate = evaluate,
 };

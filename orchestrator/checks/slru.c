@@ -151,5 +151,7 @@ const struct check check_slru = {
         "tests/calibration/test_calibration_state.c: buffers that are read until the end",
     .params = params,
     .by_name = true,
+    .limitation = "Reads on standbys are not counted.",
+    .example = "excess=100/s",
     .evaluate = evaluate,
 };

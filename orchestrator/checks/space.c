@@ -157,5 +157,8 @@ const struct check check_space = {
     .negative_control = "tests/calibration/test_calibration_state.c: a volume that fills",
     .params = params,
     .by_name = true,
+    .limitation = "A volume that was full for less than a second, or while its node was powered "
+                  "off, is not seen.",
+    .example = "room=1GiB",
     .evaluate = evaluate,
 };

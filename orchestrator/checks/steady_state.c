@@ -61,5 +61,6 @@ const struct check check_steady_state = {
     .negative_control = "tests/calibration/test_calibration_state.c: unhealthy after the method",
     .params = params,
     .judges_steady_state = true,
+    .limitation = "Only what the scenario has a probe for is seen.",
     .evaluate = evaluate,
 };

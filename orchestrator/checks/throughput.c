@@ -40,5 +40,7 @@ const struct check check_throughput = {
         "tests/calibration/test_calibration_state.c: fewer writes than in the baseline",
     .params = params,
     .by_name = true,
+    .limitation = "Capacity beyond the workload's rate is not measured.",
+    .example = "after=90%",
     .evaluate = evaluate,
 };

@@ -177,5 +177,7 @@ const struct check check_vacuum = {
     .negative_control = "tests/calibration/test_calibration_state.c: a transaction that stays open",
     .params = params,
     .by_name = true,
+    .limitation =
+        "Dead rows in tables are not counted. Whether autovacuum keeps up takes minutes to show.",
     .evaluate = evaluate,
 };

@@ -14,6 +14,7 @@
 #include "lib/base/units.h"
 #include "lib/data/json.h"
 #include "lib/pg/pg.h"
+#include "orchestrator/checks/check.h"
 #include "orchestrator/engine/engine_state.h"
 
 enum {
@@ -347,6 +348,6 @@ void collect_run(struct engine *engine)
 void collect_integrity(struct engine *engine)
 {
     if (engine_completed(engine) && engine->final_primary[0] != '\0' &&
-        json_object_get(engine->scenario->checks, "integrity") != NULL)
+        check_needing(engine->scenario->checks, CHECK_NEEDS_INTEGRITY) != NULL)
         integrity_run(engine, engine->final_primary);
 }

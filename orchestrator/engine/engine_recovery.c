@@ -8,6 +8,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "orchestrator/checks/check.h"
 #include "orchestrator/engine/engine_state.h"
 
 /* A brownout is over after 10 s of ordinary service: whoever sets it a bound has to see them. */
@@ -208,7 +209,7 @@ int64_t recovery_load_ms(const struct scenario *scenario)
     const json_t *checks = scenario->checks;
     bool percentiles =
         json_object_get(json_object_get(checks, "failover-time"), "brownout-max") != NULL ||
-        json_object_get(checks, "latency") != NULL;
+        check_needing(checks, CHECK_NEEDS_LONG_LOAD) != NULL;
 
     return percentiles ? BROWNOUT_LOAD_MS : AFTER_LOAD_MS;
 }

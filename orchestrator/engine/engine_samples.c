@@ -8,6 +8,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "orchestrator/checks/check.h"
 #include "orchestrator/engine/engine_logs.h"
 #include "orchestrator/engine/engine_state.h"
 
@@ -25,7 +26,7 @@ static json_t *start_params(const struct engine *engine, const struct topology_n
 {
     json_t *params = engine_params(engine);
 
-    if (json_object_get(engine->scenario->checks, "admin-access") != NULL &&
+    if (check_needing(engine->scenario->checks, CHECK_NEEDS_LOGINS) != NULL &&
         node == topology_first(engine->topology, ROLE_CLIENT))
         json_object_set_new(params, "logins_ms", json_integer(LOGINS_MS));
     return params;

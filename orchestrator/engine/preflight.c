@@ -14,6 +14,7 @@
 #include "lib/base/utf8.h"
 #include "lib/data/json.h"
 #include "lib/os/process.h"
+#include "orchestrator/checks/check.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/scenario/plan.h"
 
@@ -210,18 +211,14 @@ static void look_at_power(struct looking *looking)
 /* Without one the checks that are there for it could say nothing. */
 static void look_at_archive(struct looking *looking)
 {
-    static const char *const checks[] = {"archive", "backup", "restore"};
     const struct engine *engine = looking->engine;
+    const struct check *check = check_needing(engine->scenario->checks, CHECK_NEEDS_ARCHIVE);
 
-    for (size_t i = 0; i < sizeof checks / sizeof checks[0]; i++) {
-        if (engine->topology->archive.tool != NULL ||
-            json_object_get(engine->scenario->checks, checks[i]) == NULL)
-            continue;
-        looking->refusals_lack++;
-        preflight_refuse(looking->engine, "no-archive", NULL,
-                         "Add an archive section to the topology.", "the check %s needs an archive",
-                         checks[i]);
-    }
+    if (check == NULL || engine->topology->archive.tool != NULL)
+        return;
+    looking->refusals_lack++;
+    preflight_refuse(looking->engine, "no-archive", NULL, "Add an archive section to the topology.",
+                     "the check %s needs an archive", check->name);
 }
 
 static void look_at_restore(struct looking *looking)

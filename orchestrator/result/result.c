@@ -153,7 +153,7 @@ static struct result_versions versions_of(const struct record *record)
         .archiver_version = archiver == NULL ? NULL : archiver->version};
 }
 
-static void describe_steps(struct result *result)
+static void list_omissions(struct result *result)
 {
     RECORD_EACH (result->analysis->record, step_skipped, step)
         texts_add(result->arena, &result->skipped_steps, "step %s on %s: %s%s", step->step,
@@ -165,6 +165,10 @@ static void describe_steps(struct result *result)
             texts_add(result->arena, &result->limitations, "%s: %s", fault->name,
                       fault->limitation);
     }
+    EACH (slot, result->checks)
+        if (slot->counts)
+            texts_add(result->arena, &result->limitations, "%s: %s", slot->check->name,
+                      slot->check->limitation);
 }
 
 static void chart(struct result *result)
@@ -215,7 +219,7 @@ enum status result_evaluate(struct arena *arena, const char *folder, struct resu
     list_nodes(result);
     result_decide(result);
     result_find_warnings(result);
-    describe_steps(result);
+    list_omissions(result);
     result_list_events(result);
     chart(result);
     result->samples = samples_summary(result->analysis);

@@ -10,6 +10,7 @@
 
 #include "lib/base/owned.h"
 #include "orchestrator/checks/check.h"
+#include "tests/support/runs/run_result.h"
 #include "tests/support/suite.h"
 
 enum { TEXT_MAX = 1 << 20 };
@@ -51,6 +52,7 @@ START_TEST(every_check_has_its_section)
         for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
             ck_assert_msg(strstr(section, parts[i]) != NULL, "section %s lacks %s", (*list)->name,
                           parts[i]);
+        expect_words(section, (*list)->limitation);
     }
 }
 END_TEST
@@ -89,6 +91,26 @@ START_TEST(the_checks_that_count_only_by_name_are_listed)
 }
 END_TEST
 
+START_TEST(every_example_is_valid)
+{
+    for (const struct check *const *list = check_list(); *list != NULL; list++) {
+        char name[32], text[32];
+        int length = 0;
+
+        ck_assert(((*list)->example == NULL) == ((*list)->params->type == PARAM_END));
+        for (const char *at = (*list)->example; at != NULL && *at != '\0'; at += length) {
+            OWNED_JSON json_t *value = NULL;
+            struct error err = {0};
+
+            ck_assert_int_eq(sscanf(at, " %31[^=]=%31s%n", name, text, &length), 2);
+            const struct param *param = param_find((*list)->params, name);
+            ck_assert_msg(param != NULL && param_parse(param, text, &value, &err) == STATUS_OK,
+                          "%s: %s %s", (*list)->name, name, err.message);
+        }
+    }
+}
+END_TEST
+
 /* A page without the section is told apart from one with it. */
 START_TEST(a_missing_section_is_seen)
 {
@@ -102,5 +124,5 @@ START_TEST(a_missing_section_is_seen)
 END_TEST
 
 TEST_MAIN("check docs", 20, NULL, NULL, every_check_has_its_section,
-          every_negative_control_is_there, the_checks_that_count_only_by_name_are_listed,
-          a_missing_section_is_seen)
+          every_negative_control_is_there, every_example_is_valid,
+          the_checks_that_count_only_by_name_are_listed, a_missing_section_is_seen)
