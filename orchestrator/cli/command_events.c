@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "lib/base/owned.h"
-#include "orchestrator/base/wrap.h"
+#include "lib/base/wrap.h"
 #include "orchestrator/cli/command.h"
 #include "orchestrator/record/events.h"
 

@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/wrap.h"
 #include "orchestrator/base/terminal.h"
-#include "orchestrator/base/wrap.h"
 
 enum { HELP_WIDTH_MAX = 100, COMMAND_COLUMN = 19, OPTION_COLUMN = 25, CODE_COLUMN = 6 };
 

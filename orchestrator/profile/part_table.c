@@ -3,8 +3,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "lib/base/wrap.h"
 #include "orchestrator/base/exit_code.h"
-#include "orchestrator/base/wrap.h"
 #include "orchestrator/profile/part.h"
 
 enum { WIDTH = 100, INDENT = 4 };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "orchestrator/base/wrap.h"
+#include "lib/base/wrap.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Text broken into lines at spaces. */
-#ifndef ORDEAL_ORCHESTRATOR_BASE_WRAP_H
-#define ORDEAL_ORCHESTRATOR_BASE_WRAP_H
+#ifndef ORDEAL_LIB_BASE_WRAP_H
+#define ORDEAL_LIB_BASE_WRAP_H
 
 #include "lib/base/buffer.h"
 
