@@ -6,6 +6,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
+#include "lib/base/wrap.h"
 
 static const char *const type_names[] = {
     [PARAM_END] = "none",
@@ -413,14 +414,16 @@ json_t *param_schema(const struct param *params)
 void param_help(const struct param *params, struct buffer *text)
 {
     for (const struct param *param = params; param != NULL && param->type != PARAM_END; param++) {
-        buffer_printf(text, "  %-14s %-11s ", param->name, param_type_name(param->type));
+        OWNED_BUFFER struct buffer words = BUFFER(4096);
+
         if (param->required)
-            buffer_puts(text, "required. ");
+            buffer_puts(&words, "required. ");
         else if (param->fallback != NULL)
-            buffer_printf(text, "default %s. ", param->fallback);
-        buffer_printf(text, "%s", param->help);
+            buffer_printf(&words, "default %s. ", param->fallback);
+        buffer_puts(&words, param->help);
         if (param->type == PARAM_CHOICE)
-            buffer_printf(text, " (%s)", param->choices);
-        buffer_puts(text, "\n");
+            buffer_printf(&words, " (%s)", param->choices);
+        buffer_printf(text, "  %-14s %-11s ", param->name, param_type_name(param->type));
+        wrap_text(text, buffer_text(&words), 29, 100);
     }
 }
