@@ -30,7 +30,7 @@ PACKAGES_VM := qemu-system-x86
 PACKAGES_NEWER := debootstrap patchelf
 PACKAGES_LINT := git clang-format clang-tidy cppcheck universal-ctags python3-clang shellcheck pyflakes3
 
-# PostgreSQL of the release after that, in a folder that outlives the tree; the lab file names it, too.
+# PostgreSQL of the release after that, in a directory that outlives the tree; the lab file names it, too.
 NEWER_RELEASE := trixie
 NEWER_FOLDER := /var/cache/ordeal/debian-13
 

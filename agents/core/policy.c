@@ -180,22 +180,14 @@ enum status policy_allows_change(const struct policy *policy, struct error *err)
     return STATUS_REFUSED;
 }
 
-/* Without links and dots; what is not there is taken as it is written. */
-static const char *real_path(struct arena *arena, const char *path)
-{
-    OWNED_MEMORY char *real = realpath(path, NULL);
-
-    return arena_strdup(arena, real != NULL ? real : path);
-}
-
 static enum status allows_path(const struct policy *policy, const char *fault, const char *path,
                                struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const char *touched = real_path(arena, path);
+    const char *touched = path_resolved(arena, path);
 
     for (size_t i = 0; policy->protected_paths != NULL && policy->protected_paths[i] != NULL; i++) {
-        const char *kept = real_path(arena, policy->protected_paths[i]);
+        const char *kept = path_resolved(arena, policy->protected_paths[i]);
         if (!path_is_within(touched, kept) && !path_is_within(kept, touched))
             continue;
         error_set(err, STATUS_REFUSED, "%s affects %s, but %s is protected", fault, path,

@@ -332,11 +332,6 @@ static enum status make_spool(struct session *session, const char *state_folder,
     return status == STATUS_OK ? make_folder(session->spool, err) : status;
 }
 
-static void release_params(void *params)
-{
-    json_decref(params);
-}
-
 enum status session_new(const char *state_folder, const json_t *params,
                         struct session **ret_session, struct error *err)
 {
@@ -346,7 +341,7 @@ enum status session_new(const char *state_folder, const json_t *params,
     /* the texts of the session are those of a copy that lives as long */
     json_t *copy = json_deep_copy(params);
 
-    arena_adopt(arena, copy, release_params);
+    json_own(arena, copy);
     session->arena = arena;
     enum status status = read_parts(copy, &parts, err);
     if (status != STATUS_OK)

@@ -30,11 +30,6 @@ static enum status find_fault(const char *name, const struct fault **ret_fault, 
     return STATUS_OK;
 }
 
-static void release_json(void *json)
-{
-    json_decref(json);
-}
-
 /* The context of this node and moment, not that of a record. */
 static enum status current_context(struct arena *arena, const struct method_call *call,
                                    const char *uid, struct power *power,
@@ -42,7 +37,7 @@ static enum status current_context(struct arena *arena, const struct method_call
 {
     json_t *json = fault_context_json(call->session);
 
-    arena_adopt(arena, json, release_json);
+    json_own(arena, json);
     return fault_context_read(arena, json, uid, call->deadline_ns, power, ret_context, err);
 }
 
@@ -145,7 +140,7 @@ static enum status recorded(struct arena *arena, const struct method_call *call,
 
     if (status != STATUS_OK)
         return status;
-    arena_adopt(arena, history->json, release_json);
+    json_own(arena, history->json);
     return fault_record_read(arena, history->json, call->deadline_ns, ret_record, err);
 }
 

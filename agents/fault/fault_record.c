@@ -28,16 +28,6 @@ static json_t *peers_json(const struct session *session)
     return peers;
 }
 
-static json_t *argv_json(const char *const *argv)
-{
-    if (argv == NULL)
-        return json_null();
-    json_t *array = json_array();
-    for (; *argv != NULL; argv++)
-        json_array_append_new(array, json_string(*argv));
-    return array;
-}
-
 json_t *fault_context_json(const struct session *session)
 {
     json_t *json = json_pack("{s:s, s:s, s:i, s:o}", "node", session->node, "control_address",
@@ -61,9 +51,9 @@ json_t *fault_context_json(const struct session *session)
         json_object_set(json, "archive", (json_t *) (uintptr_t) session->archive);
     if (session->power_on != NULL)
         json_object_set_new(json, "power",
-                            json_pack("{s:o, s:o, s:o}", "off", argv_json(session->power_off),
-                                      "cut", argv_json(session->power_cut), "on",
-                                      argv_json(session->power_on)));
+                            json_pack("{s:o, s:o, s:o}", "off", json_from_argv(session->power_off),
+                                      "cut", json_from_argv(session->power_cut), "on",
+                                      json_from_argv(session->power_on)));
     return json;
 }
 

@@ -13,6 +13,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/base/owned.h"
+#include "lib/base/path.h"
 #include "lib/data/json.h"
 #include "lib/os/process.h"
 
@@ -168,13 +169,6 @@ static void tell_status(void *argument)
 }
 
 /* --- load.ended ------------------------------------------------------------------------------ */
-
-static const char *base_name(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-
-    return slash != NULL ? slash + 1 : path;
-}
 
 static json_t *ended_worker(const char *name, bool complete, const char *error)
 {
@@ -429,7 +423,7 @@ json_t *load_files(const struct load *load)
     json_t *files = json_array();
 
     for (size_t i = 0; i < load->plan.worker_count; i++)
-        json_array_append_new(files, json_string(base_name(load->plan.workers[i].path)));
+        json_array_append_new(files, json_string(path_base(load->plan.workers[i].path)));
     return files;
 }
 

@@ -59,7 +59,7 @@ static enum status complete(const char *what, const struct param *params, const 
 {
     json_t *values = json_deep_copy(given);
 
-    arena_adopt(arena, values, (void (*)(void *)) json_decref);
+    json_own(arena, values);
     if (param_complete(params, values, err) != STATUS_OK)
         return error_context(err, "%s", what);
     *ret_values = values;

@@ -11,13 +11,6 @@
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 
-static const char *resolved(struct arena *arena, const char *path)
-{
-    OWNED_MEMORY char *real = realpath(path, NULL);
-
-    return arena_strdup(arena, real != NULL ? real : path);
-}
-
 enum status log_access_init(struct arena *arena, const struct session *session,
                             const char *state_folder, const struct tls_files *tls,
                             struct log_access *ret_access, struct error *err)
@@ -43,9 +36,9 @@ enum status log_access_init(struct arena *arena, const struct session *session,
     const char **denied = arena_array(arena, fixed_count + protected_count + 1, sizeof *denied);
     for (size_t i = 0; i < fixed_count; i++)
         if (fixed[i] != NULL)
-            denied[count++] = resolved(arena, fixed[i]);
+            denied[count++] = path_resolved(arena, fixed[i]);
     for (size_t i = 0; i < protected_count; i++)
-        denied[count++] = resolved(arena, policy.protected_paths[i]);
+        denied[count++] = path_resolved(arena, policy.protected_paths[i]);
     const struct passwd *owner = database->owner != NULL ? getpwnam(database->owner) : NULL;
     *ret_access = (struct log_access){
         .arena = arena, .denied = denied, .owner = owner != NULL ? owner->pw_uid : 0};

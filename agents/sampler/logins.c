@@ -3,6 +3,7 @@
 
 #include "agents/core/fault_database.h"
 #include "lib/base/clock.h"
+#include "lib/data/json.h"
 
 enum { LINE_SIZE = 512 };
 
@@ -11,7 +12,7 @@ void logins_open(struct logins *logins, struct arena *arena, const struct sessio
 {
     json_t *database = fault_database_json(session);
 
-    arena_adopt(arena, database, (void (*)(void *)) json_decref);
+    json_own(arena, database);
     *logins = (struct logins){
         .stream = stream,
         .watch = {.database = fault_database_read(arena, database), .replicates = replicates},

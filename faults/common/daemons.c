@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/path.h"
 #include "lib/pg/pg_processes.h"
 
 enum { TEXT_MAX = 4096 };
@@ -23,13 +24,6 @@ static const char *read_proc(struct arena *arena, pid_t pid, const char *name)
     return fd >= 0 && read(fd, text, TEXT_MAX) > 0 ? text : "\0";
 }
 
-static const char *base_name(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-
-    return slash != NULL ? slash + 1 : path;
-}
-
 /* After a package upgrade the link reads "/usr/sbin/haproxy (deleted)". */
 static const char *executable_of(struct arena *arena, pid_t pid)
 {
@@ -40,7 +34,7 @@ static const char *executable_of(struct arena *arena, pid_t pid)
     char *deleted = strstr(target, " (deleted)");
     if (deleted != NULL)
         *deleted = '\0';
-    return base_name(target);
+    return path_base(target);
 }
 
 static const char *next_argument(const char *argument)
@@ -83,7 +77,7 @@ static bool python_runs(const char *command_line, const char *name)
             return *option == 'm' &&
                    is_name_with(option[1] == '\0' ? argument : option + 1, name, ".__main__");
     }
-    return is_name_with(base_name(argument), name, ".py");
+    return is_name_with(path_base(argument), name, ".py");
 }
 
 static bool runs(pid_t pid, const char *name)
@@ -98,7 +92,7 @@ static bool runs(pid_t pid, const char *name)
         return python_runs(command_line, name);
     /* a symbolic link such as haproxy -> haproxy-2.8 shows in argv[0] and comm only */
     return strcmp(executable, name) == 0 ||
-           (strcmp(base_name(command_line), name) == 0 &&
+           (strcmp(path_base(command_line), name) == 0 &&
             is_name_with(read_proc(arena, pid, "comm"), name, "\n"));
 }
 
@@ -138,7 +132,7 @@ enum status daemon_find(struct arena *arena, const char *name, struct daemon_pro
     struct stat namespace;
 
     if (proc == NULL || stat("/proc/self/ns/pid", &namespace) != 0)
-        return error_system(err, "reading /proc");
+        return error_system(err, "could not read /proc");
     for (const struct dirent *entry; (entry = readdir(proc)) != NULL;) {
         pid_t pid = (pid_t) strtol(entry->d_name, NULL, 10);
         struct process_id id;

@@ -41,7 +41,7 @@ enum status needs_capability(int capability, const char *name, struct error *err
     char line[256];
 
     if (file == NULL)
-        return error_system(err, "opening /proc/self/status");
+        return error_system(err, "could not open /proc/self/status");
     while (fgets(line, sizeof line, file) != NULL)
         if (strncmp(line, label, sizeof label - 1) == 0)
             effective = strtoull(line + sizeof label - 1, NULL, 16);

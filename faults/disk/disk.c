@@ -135,7 +135,7 @@ enum status disk_read_mounts(struct arena *arena, struct disk_mount **ret_mounts
     size_t capacity = 0, room = 0, count = 0;
 
     if (file == NULL)
-        return error_system(err, "opening /proc/self/mountinfo");
+        return error_system(err, "could not open /proc/self/mountinfo");
     while (getline(&line, &capacity, file) > 0) {
         if (!parse_mount(arena_strdup(arena, line), &mount))
             continue;

@@ -279,7 +279,7 @@ static enum status find_free_swap(double *ret_bytes, struct error *err)
     OWNED_FD int file = open("/proc/meminfo", O_RDONLY | O_CLOEXEC);
     char text[TEXT_SIZE] = "";
     enum status status =
-        file < 0 ? error_system(err, "opening /proc/meminfo") : read_text(file, text, err);
+        file < 0 ? error_system(err, "could not open /proc/meminfo") : read_text(file, text, err);
 
     if (status == STATUS_OK && !find_number(text, "SwapFree", ret_bytes))
         return error_set(err, STATUS_UNSUPPORTED, "/proc/meminfo has no SwapFree");

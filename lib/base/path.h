@@ -7,8 +7,14 @@
 
 #include <stdbool.h>
 
+#include "lib/base/arena.h"
+
 /* Is that path this folder, or below it? "/" and "" hold every absolute path, and "/a" not "/ab".
  */
 bool path_is_within(const char *path, const char *folder);
+/* What follows the last slash. */
+const char *path_base(const char *path);
+/* Without symbolic links; as it is when it does not exist. */
+const char *path_resolved(struct arena *arena, const char *path);
 
 #endif

@@ -43,7 +43,7 @@ enum status json_read_file(const char *path, json_t **ret_json, struct error *er
     json_error_t problem;
 
     if (file == NULL)
-        return error_system(err, "opening %s", path);
+        return error_system(err, "could not open %s", path);
     json_t *json = json_loadf(file, JSON_REJECT_DUPLICATES, &problem);
     if (json == NULL)
         return error_set(err, STATUS_INVALID, "%s:%d:%d: %s", path, problem.line, problem.column,
@@ -75,7 +75,7 @@ static enum status sync_folder(const char *path, struct error *err)
         buffer_printf(&folder, "%.*s", slash == path ? 1 : (int) (slash - path), path);
     OWNED_FD int fd = open(buffer_text(&folder), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0 || fsync(fd) != 0)
-        return error_system(err, "syncing %s", buffer_text(&folder));
+        return error_system(err, "could not sync %s", buffer_text(&folder));
     return STATUS_OK;
 }
 
@@ -89,10 +89,10 @@ enum status json_write_text(const char *path, const char *text, struct error *er
     const char *name = buffer_text(&temporary);
     OWNED_FILE FILE *file = create(name);
     if (file == NULL)
-        return error_system(err, "creating %s", name);
+        return error_system(err, "could not create %s", name);
     if (fputs(text, file) == EOF || fflush(file) != 0 || fsync(fileno(file)) != 0 ||
         rename(name, path) != 0) {
-        enum status status = error_system(err, "writing %s", path);
+        enum status status = error_system(err, "could not write %s", path);
         unlink(name);
         return status;
     }
@@ -164,6 +164,16 @@ const char *const *json_argv(struct arena *arena, const json_t *array)
     for (size_t i = 0; i < json_array_size(array); i++)
         argv[i] = json_string_value(json_array_get(array, i));
     return argv;
+}
+
+json_t *json_from_argv(const char *const *argv)
+{
+    if (argv == NULL)
+        return json_null();
+    json_t *array = json_array();
+    for (; *argv != NULL; argv++)
+        json_array_append_new(array, json_string(*argv));
+    return array;
 }
 
 json_t *json_from_error(const struct error *err)

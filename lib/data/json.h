@@ -39,6 +39,8 @@ int64_t json_number(const json_t *object, const char *key, int64_t fallback);
 bool json_flag(const json_t *object, const char *key, bool fallback);
 /* An array of texts as an argv, with NULL at its end; the texts stay the array's. */
 const char *const *json_argv(struct arena *arena, const json_t *array);
+/* The reverse; JSON null for NULL. */
+json_t *json_from_argv(const char *const *argv);
 /* {code, message, detail?, hint?} and back; used on the wire and in journals. */
 json_t *json_from_error(const struct error *err);
 enum status json_to_error(const json_t *json, struct error *err);

@@ -139,7 +139,7 @@ static enum status check_header(const char *path, const struct ledger_header *he
         return error_set(err, STATUS_INVALID, "%s is not a ledger", path);
     if (header->version != LEDGER_VERSION || header->record_size != sizeof(struct ledger_record))
         return error_set(err, STATUS_INVALID,
-                         "ledger %s has version %u with records of %u bytes, known is version %d "
+                         "ledger %s has version %u with records of %u bytes, expected version %d "
                          "with %zu",
                          path, header->version, header->record_size, LEDGER_VERSION,
                          sizeof(struct ledger_record));
@@ -151,7 +151,7 @@ static enum status check_header(const char *path, const struct ledger_header *he
     for (uint32_t i = 0; i < header->node_count; i++)
         whole = whole && terminated(header->nodes[i], sizeof(header->nodes[i]));
     if (!whole)
-        return error_set(err, STATUS_INVALID, "ledger %s has a name without an end", path);
+        return error_set(err, STATUS_INVALID, "ledger %s has an unterminated name", path);
     return STATUS_OK;
 }
 

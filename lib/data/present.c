@@ -50,7 +50,7 @@ static const char *next_value(struct parser *parser, const char *name)
 
     if (strncmp(word, name, length) == 0 && word[length] == '=' && word[length + 1] != '\0')
         return word + length + 1;
-    fail(parser, "a member is missing or not in its place");
+    fail(parser, "a field is missing or out of order");
     return "";
 }
 
@@ -109,7 +109,7 @@ static void read_start(struct parser *parser)
     struct present *present = &parser->present;
 
     if (parser->started)
-        fail(parser, "the first line stands twice");
+        fail(parser, "the header is repeated");
     parser->started = true;
     present->run = next_value(parser, "run");
     present->node = next_value(parser, "node");
@@ -141,7 +141,7 @@ static void read_range(struct parser *parser)
     if (present->range_count > 0) {
         const struct present_range *last = &parser->ranges[present->range_count - 1];
         if (!behind(range.client, range.first, last->client, last->last))
-            fail(parser, "a range is not behind the one before it");
+            fail(parser, "the ranges are out of order");
     }
     if (present->range_count == parser->range_room) {
         size_t room = parser->range_room == 0 ? 256 : parser->range_room * 2;
@@ -164,11 +164,11 @@ static void read_odd(struct parser *parser)
     odd.expected = number(parser, next_value(parser, "of"), INT64_MAX);
     odd.bad = number(parser, next_value(parser, "bad"), INT64_MAX);
     if (odd.rows < 1)
-        fail(parser, "an odd token without a row");
+        fail(parser, "an \"odd\" line has no rows");
     if (present->odd_count > 0) {
         const struct present_odd *last = &parser->odd[present->odd_count - 1];
         if (!behind(odd.client, odd.seq, last->client, last->seq))
-            fail(parser, "an odd token is not behind the one before it");
+            fail(parser, "the \"odd\" lines are out of order");
     }
     if (present->odd_count == parser->odd_room) {
         size_t room = parser->odd_room == 0 ? 64 : parser->odd_room * 2;
@@ -184,7 +184,7 @@ static void read_end(struct parser *parser)
 {
     parser->present.tokens = number(parser, next_value(parser, "tokens"), UINT64_MAX);
     if (parser->present.tokens != parser->tokens)
-        fail(parser, "the number of tokens is not that of the lines before");
+        fail(parser, "the total does not match the preceding lines");
     parser->ended = true;
 }
 
@@ -204,7 +204,7 @@ static void read_line(struct parser *parser)
     if (parser->ended)
         fail(parser, "a line follows the end");
     if (!parser->started && strcmp(word, "ordeal-present-1") != 0)
-        fail(parser, "not a present set of a known version");
+        fail(parser, "unknown file format or version");
     for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
         if (strcmp(word, kinds[i].word) != 0)
             continue;
@@ -213,7 +213,7 @@ static void read_line(struct parser *parser)
             fail(parser, "the line is too long");
         return;
     }
-    fail(parser, "an unknown word begins the line");
+    fail(parser, "unknown kind of line");
 }
 
 /* Only whole lines count: text behind the last line end was cut off. */
@@ -235,11 +235,11 @@ static enum status read_lines(struct parser *parser, char *text, size_t length, 
         text = line_end + 1;
     }
     if (parser->wrong != NULL)
-        return error_set(err, STATUS_INVALID, "present set %s, line %zu: %s", parser->path,
-                         parser->number, parser->wrong);
+        return error_set(err, STATUS_INVALID, "%s, line %zu: %s", parser->path, parser->number,
+                         parser->wrong);
     if (!parser->ended || text != end)
-        return error_set(err, STATUS_INVALID, "present set %s was cut off after line %zu",
-                         parser->path, parser->number);
+        return error_set(err, STATUS_INVALID, "%s was cut off after line %zu", parser->path,
+                         parser->number);
     return STATUS_OK;
 }
 
@@ -274,17 +274,17 @@ static enum status read_whole(struct arena *arena, const char *path, char **ret_
     struct stat info;
 
     if (fd < 0 || fstat(fd, &info) != 0)
-        return error_system(err, "opening present set %s", path);
+        return error_system(err, "could not open %s", path);
     if (!S_ISREG(info.st_mode))
-        return error_set(err, STATUS_INVALID, "present set %s is not a file", path);
+        return error_set(err, STATUS_INVALID, "%s is not a file", path);
     size_t length = (size_t) info.st_size;
     char *text = arena_alloc(arena, length + 1);
     for (size_t done = 0; done < length;) {
         ssize_t got = read(fd, text + done, length - done);
         if (got < 0)
-            return error_system(err, "reading present set %s", path);
+            return error_system(err, "could not read %s", path);
         if (got == 0)
-            return error_set(err, STATUS_INVALID, "present set %s became shorter", path);
+            return error_set(err, STATUS_INVALID, "%s became shorter", path);
         done += (size_t) got;
     }
     *ret_text = text;
@@ -309,7 +309,7 @@ enum status present_load(struct arena *arena, const char *path, struct present *
     for (size_t i = 0; i < parser.present.odd_count; i++)
         if (present_has(&parser.present, parser.odd[i].client, parser.odd[i].seq))
             return error_set(err, STATUS_INVALID,
-                             "present set %s has token %u:%llu both whole and odd", path,
+                             "%s lists transaction %u:%llu as both intact and damaged", path,
                              parser.odd[i].client, (unsigned long long) parser.odd[i].seq);
     *ret_present = parser.present;
     return STATUS_OK;

@@ -6,18 +6,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/base/path.h"
 #include "lib/pg/unpack.h"
 
 enum { SEGMENT_NAME = 24, TIMELINE_DIGITS = 8 };
 
 static const char digits[] = "0123456789ABCDEF";
-
-static const char *base_of(const char *name)
-{
-    const char *slash = strrchr(name, '/');
-
-    return slash != NULL ? slash + 1 : name;
-}
 
 /* "000000010000000000000003", also with a sum behind it, as an archiver may add one. */
 static bool is_segment(const char *base)
@@ -46,7 +40,7 @@ static bool is_of_backup(const char *name)
 /* Segments are told apart by their position; backups have it, or their time, in their name. */
 static bool is_newer(const struct newest_object *newest, const char *name, int64_t bytes)
 {
-    const char *base = base_of(name), *before = base_of(newest->name);
+    const char *base = path_base(name), *before = path_base(newest->name);
     bool first = newest->name[0] == '\0';
 
     if (strcmp(newest->kind, "segment") == 0)

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/path.h"
 #include "lib/base/units.h"
 #include "lib/data/json.h"
 #include "lib/pg/pg.h"
@@ -26,14 +27,6 @@ enum {
 };
 
 /* ---- files of the spool ---- */
-
-/* The part of a name after the last slash: the run directory has folders of its own. */
-static const char *base_of(const char *name)
-{
-    const char *slash = strrchr(name, '/');
-
-    return slash != NULL ? slash + 1 : name;
-}
 
 static enum status write_chunk(int fd, const char *text, const char *path, size_t *ret_length,
                                struct error *err)
@@ -85,7 +78,7 @@ enum status collect_file(struct engine *engine, const char *node, const char *na
 {
     OWNED_BUFFER struct buffer path = BUFFER(8192);
 
-    buffer_printf(&path, "%s/%s/%s", engine->options->folder, folder, base_of(name));
+    buffer_printf(&path, "%s/%s/%s", engine->options->folder, folder, path_base(name));
     OWNED_FD int fd = open(buffer_text(&path), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
     if (fd < 0)
         return error_system(err, "could not create %s", buffer_text(&path));
@@ -167,7 +160,7 @@ static void journal_present(struct engine *engine, const struct ha_member *membe
         return;
     }
     const char *file =
-        arena_printf(engine->arena, "ledger/%s", base_of(json_text(result, "file", "")));
+        arena_printf(engine->arena, "ledger/%s", path_base(json_text(result, "file", "")));
     journal_event(engine->journal, EVENT_present,
                   json_pack("{s:s, s:s, s:I, s:s, s:I, s:b}", "node", node, "role", role,
                             "timeline", (json_int_t) member->timeline, "file", file, "tokens",

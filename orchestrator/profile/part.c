@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/profile/part.h"
 
-#include <string.h>
-
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/base/path.h"
 #include "orchestrator/base/directories.h"
 #include "orchestrator/base/exit_code.h"
 
@@ -129,13 +128,10 @@ enum status part_junit(const char *folder, const char *name, const struct part *
         total++;
     struct junit_suite *suites = arena_array(arena, total + 1, sizeof *suites);
     for (size_t i = 0; i < count; i++) {
-        const char *slash = strrchr(parts[i].folder, '/');
-
         suites[i] = parts[i].junit.count > 0
                         ? parts[i].junit
                         : junit_of_exit_code(arena, "", parts[i].exit_code, parts[i].reason);
-        suites[i].name =
-            arena_printf(arena, "%s.%s", name, slash == NULL ? parts[i].folder : slash + 1);
+        suites[i].name = arena_printf(arena, "%s.%s", name, path_base(parts[i].folder));
     }
     for (size_t i = count; i < total; i++)
         suites[i] = junit_skipped(

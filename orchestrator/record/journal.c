@@ -51,7 +51,7 @@ static enum status open_file(const char *folder, const char *name, int flags, in
     buffer_printf(&path, "%s/%s", folder, name);
     int fd = open(buffer_text(&path), flags | O_APPEND | O_CLOEXEC, 0644);
     if (fd < 0)
-        return error_system(err, "%s %s", (flags & O_CREAT) != 0 ? "creating" : "opening",
+        return error_system(err, "could not %s %s", (flags & O_CREAT) != 0 ? "create" : "open",
                             buffer_text(&path));
     *ret_fd = fd;
     return STATUS_OK;
@@ -107,7 +107,7 @@ static enum status drop_torn_line(int fd, struct error *err)
     while (end > 0 && pread(fd, &byte, 1, end - 1) == 1 && byte != '\n')
         end--;
     if (ftruncate(fd, end) != 0)
-        return error_system(err, "cutting journal.ndjson at its last whole line");
+        return error_system(err, "could not truncate journal.ndjson to its last complete line");
     return STATUS_OK;
 }
 
@@ -191,7 +191,7 @@ static void write_line(struct journal *journal, int fd, const char *what, const 
     if (append(fd, line))
         return;
     if (journal->failure.code == STATUS_OK) {
-        error_system(&journal->failure, "writing %s", what);
+        error_system(&journal->failure, "could not write %s", what);
         error_hint(&journal->failure, "Is the disk under the run directory full?");
     }
     if (journal->reserve < 0)
@@ -199,7 +199,7 @@ static void write_line(struct journal *journal, int fd, const char *what, const 
     close(journal->reserve);
     journal->reserve = -1;
     if (!append(fd, line))
-        error_detail(&journal->failure, "the reserve did not help: lines are missing");
+        error_detail(&journal->failure, "the reserved space was not enough: lines are missing");
 }
 
 static void report_mismatch(void *name, enum schema_problem problem, const char *key,
@@ -281,7 +281,7 @@ static enum status copy_amended(const char *path, int fd, const char *member, co
     ssize_t length = file != NULL ? getline(&line, &size, file) : -1;
 
     if (length <= 0)
-        return error_system(err, "reading %s", path);
+        return error_system(err, "could not read %s", path);
     enum status status = json_parse_text(line, (size_t) length, &start, err);
     if (status != STATUS_OK)
         return status;
@@ -291,7 +291,7 @@ static enum status copy_amended(const char *path, int fd, const char *member, co
     while (written && (length = getline(&line, &size, file)) > 0)
         written = write(fd, line, (size_t) length) == length;
     if (!written || ferror(file) || fdatasync(fd) != 0)
-        return error_system(err, "copying %s", path);
+        return error_system(err, "could not copy %s", path);
     return STATUS_OK;
 }
 
@@ -310,7 +310,7 @@ enum status journal_amend_start(struct journal *journal, const char *folder, con
         return status;
     status = copy_amended(path, fd, member, value, err);
     if (status == STATUS_OK && rename(next, path) != 0)
-        status = error_system(err, "renaming %s", next);
+        status = error_system(err, "could not rename %s", next);
     if (status != STATUS_OK) {
         close(fd);
         unlink(next);
@@ -319,7 +319,7 @@ enum status journal_amend_start(struct journal *journal, const char *folder, con
     close(journal->events);
     journal->events = fd;
     return directory >= 0 && fsync(directory) == 0 ? STATUS_OK
-                                                   : error_system(err, "syncing %s", folder);
+                                                   : error_system(err, "could not sync %s", folder);
 }
 
 /* ---- durable ---- */
@@ -363,7 +363,7 @@ static void on_synced(void *argument, short events)
         fail_syncing(journal, &error);
     } else if (!WIFEXITED(wait) || WEXITSTATUS(wait) != 0) {
         errno = WIFEXITED(wait) ? WEXITSTATUS(wait) : EINTR;
-        error_system(&error, "making journal.ndjson durable");
+        error_system(&error, "could not sync journal.ndjson");
         fail_syncing(journal, &error);
     }
     journal->syncing = (struct process){0};

@@ -26,14 +26,9 @@ enum {
 static const char *const scenario_schema = "ordeal/scenario-1";
 static const char *const profile_schema = "ordeal/profile-1";
 
-static void release_json(void *json)
-{
-    json_decref(json);
-}
-
 json_t *scenario_own(struct arena *arena, json_t *json)
 {
-    arena_adopt(arena, json, release_json);
+    json_own(arena, json);
     return json;
 }
 

@@ -54,7 +54,7 @@ topology=$labs/$lab/topology.yaml
 
 # ---- before a fault: it is not injected ----
 filled_at before '"event":"step.start"'
-ended before 3 'writing (journal.ndjson|schedule.txt): No space left on device'
+ended before 3 'could not write (journal.ndjson|schedule.txt): No space left on device'
 grep -q '"event":"fault.injected"' "$run/journal.ndjson" && fail "injected without a durable event"
 if grep -q '"event":"fault.inject",' "$run/journal.ndjson"; then # or the run ended before it came to that
     grep -qE '"event":"fault.failed".*(No space left|the run ended before the request was sent)' "$run/journal.ndjson" ||

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "lib/rpc/rpc.h"
 #include "topologies/archive/archiver.h"
 #include "topologies/ha/ha.h"
@@ -11,16 +12,6 @@
 static json_t *text_or_null(const char *text)
 {
     return text != NULL ? json_string(text) : json_null();
-}
-
-static json_t *argv_or_null(const char *const *argv)
-{
-    if (argv == NULL)
-        return json_null();
-    json_t *array = json_array();
-    for (; *argv != NULL; argv++)
-        json_array_append_new(array, json_string(*argv));
-    return array;
 }
 
 static json_t *node_json(const struct topology_node *node)
@@ -64,7 +55,7 @@ static json_t *ha_json(const struct topology *topology)
 
     return json_pack("{s:b, s:s*, s:o*, s:o, s:I}", "may_restart", ha_may(driver, HA_STOP_SERVER),
                      "process", driver->process, "api", api_json(&topology->ha.api), "dcs",
-                     argv_or_null(topology->ha.dcs), "dcs_port",
+                     json_from_argv(topology->ha.dcs), "dcs_port",
                      (json_int_t) topology->ha.dcs_port);
 }
 
@@ -91,7 +82,7 @@ static json_t *database_json(const struct topology *topology)
         "{s:I, s:I, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:o}", "version",
         (json_int_t) topology->database.version, "port", (json_int_t) topology->database.port,
         "data", topology->database.data, "bin", topology->database.bin, "start",
-        argv_or_null(topology->database.start), "stop", argv_or_null(topology->database.stop),
+        json_from_argv(topology->database.start), "stop", json_from_argv(topology->database.stop),
         "superuser", credential_json(&topology->database.superuser), "workload",
         credential_json(&topology->database.workload), "replication", replication_json(topology),
         "ssl_root", text_or_null(topology->database.ssl_root));
@@ -102,8 +93,8 @@ static json_t *power_json(const struct topology *topology, const struct topology
 {
     if ((node->roles & ROLE_POWER) == 0 || topology->power.off == NULL)
         return json_null();
-    return json_pack("{s:o, s:o, s:o}", "off", argv_or_null(topology->power.off), "cut",
-                     argv_or_null(topology->power.cut), "on", argv_or_null(topology->power.on));
+    return json_pack("{s:o, s:o, s:o}", "off", json_from_argv(topology->power.off), "cut",
+                     json_from_argv(topology->power.cut), "on", json_from_argv(topology->power.on));
 }
 
 static json_t *endpoint_json(const struct topology *topology)

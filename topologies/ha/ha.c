@@ -82,11 +82,6 @@ const char *ha_names_text(void)
     return text;
 }
 
-static void release_json(void *json)
-{
-    json_decref(json);
-}
-
 static uint64_t lsn_of(const json_t *object, const char *key)
 {
     return pg_lsn_parse(json_text(object, key, ""));
@@ -141,7 +136,7 @@ static void take_answer(struct arena *arena, struct cluster_request *request,
                         struct ha_member *member)
 {
     if (request->status == STATUS_OK && json_is_object(request->result)) {
-        arena_adopt(arena, request->result, release_json);
+        json_own(arena, request->result);
         read_member(arena, request->result, member);
         return;
     }

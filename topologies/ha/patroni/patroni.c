@@ -19,11 +19,6 @@ struct patroni {
     struct patroni_lock *lock;
 };
 
-static void release_json(void *json)
-{
-    json_decref(json);
-}
-
 static struct patroni_config config_of(const struct ha *ha)
 {
     return patroni_config_read(ha->settings.values, json_text(ha->settings.values, "version", ""));
@@ -106,7 +101,7 @@ static void keep_settings(struct ha *ha, struct arena *arena, const struct patro
     ha->settings = patroni_settings(arena, config, ha->topology);
     ha->settings.values = patroni_config_json(config);
     json_object_set_new(ha->settings.values, "version", json_string(version));
-    arena_adopt(arena, ha->settings.values, release_json);
+    json_own(arena, ha->settings.values);
 }
 
 static enum status patroni_inspect(struct ha *ha, struct arena *arena, struct error *err)

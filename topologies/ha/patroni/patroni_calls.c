@@ -10,11 +10,6 @@
 enum { GET_MS = 3000, MARGIN_MS = 2000, HTTP_OK = 200 };
 enum { HTTP_UNAUTHORIZED = 401, HTTP_FORBIDDEN = 403, HTTP_SERVER_ERROR = 500 };
 
-static void release_json(void *json)
-{
-    json_decref(json);
-}
-
 static json_t *get_params(const char *path)
 {
     return json_pack("{s:s, s:i}", "path", path, "timeout_ms", GET_MS);
@@ -30,7 +25,7 @@ static const json_t *body_of(const json_t *result)
 static void take_answer(struct arena *arena, const char *path, struct cluster_request *request,
                         struct patroni_reply *answer)
 {
-    arena_adopt(arena, request->result, release_json);
+    json_own(arena, request->result);
     if (request->status != STATUS_OK) {
         answer->problem = arena_strdup(arena, request->error.message);
         return;

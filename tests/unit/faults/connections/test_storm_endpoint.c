@@ -35,7 +35,7 @@ static void use_endpoint(int port)
     json_t *json = fault_database_json(&session);
 
     arena = arena_new();
-    arena_adopt(arena, json, (void (*)(void *)) json_decref);
+    json_own(arena, json);
     snprintf(uid, sizeof uid, "test-storm-%" PRIx64, clock_boot_ns());
     context = (struct fault_context){.node = "c1",
                                      .uid = uid,
