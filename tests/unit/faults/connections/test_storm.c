@@ -245,7 +245,9 @@ START_TEST(as_many_as_before_come_back)
 
     TURN_UNTIL(storm, c->open == PLACES && error_of(storm, "53300") != NULL);
     ck_assert_int_eq(storm_counts(storm)->back_us, 0);
-    query("SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE usename = 'load'",
+    /* waits for each exit, or the first client could be back before the last one is gone */
+    query("SELECT count(pg_terminate_backend(pid, 5000)) FROM pg_stat_activity "
+          "WHERE usename = 'load'",
           text, sizeof text);
     TURN_UNTIL(storm, c->lost >= PLACES && c->back_us > 0);
     ck_assert_uint_eq(storm_counts(storm)->open, PLACES);
