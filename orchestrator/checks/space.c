@@ -73,6 +73,8 @@ static void read_node(struct space *space, const char *node)
         reasons_add(&space->unknown, "%s", at.problem);
     else if (volumes == NULL)
         reasons_add(&space->unknown, "no samples of the volumes of %s", node);
+    else if (at.stream->cut_off)
+        reasons_add(&space->unknown, "%s is cut off before the end of the load", at.stream->path);
 }
 
 /* WAL that is not archived is the usual reason. */

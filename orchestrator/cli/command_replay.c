@@ -8,6 +8,7 @@
 #include "orchestrator/cli/files.h"
 #include "orchestrator/engine/engine.h"
 #include "orchestrator/record/record.h"
+#include "orchestrator/result/result.h"
 #include "orchestrator/scenario/replay.h"
 #include "topologies/ha/ha.h"
 
@@ -39,7 +40,8 @@ static enum status ask_roles(struct replaying *replaying, struct error *err)
 /* The pinned scenario lies in the new run directory: what is done can be read there. */
 static enum status pin(struct replaying *replaying, struct error *err)
 {
-    const char *name = arena_printf(replaying->arena, "%s-replay", replaying->replay.record->scenario->name);
+    const char *name =
+        arena_printf(replaying->arena, "%s-replay", replaying->replay.record->scenario->name);
     struct scenario_file file = {0};
     enum status status =
         files_run_folder(replaying->arena, invocation_option(replaying->invocation, "output"), name,
@@ -66,24 +68,23 @@ static void tell_differences(const struct replay *replay)
 }
 
 /* A replay that did something else says nothing about the run that it repeats. */
-static enum status judge_schedule(const struct replaying *replaying, int *exit_code,
-                                  struct error *err)
+static void compare_schedule(void *argument, struct result *result)
 {
+    const struct replaying *replaying = argument;
     OWNED_BUFFER struct buffer difference = BUFFER(1024 * 1024);
+    struct error err = {0};
     bool same = false;
-    enum status status =
-        replay_compare(&replaying->replay, replaying->folder, &same, &difference, err);
 
-    if (status != STATUS_OK)
-        return status;
-    if (same) {
+    if (replay_compare(&replaying->replay, replaying->folder, &same, &difference, &err) !=
+        STATUS_OK)
+        fprintf(stderr, "schedule: could not be compared: %s\n", err.message);
+    else if (same)
         fputs("schedule: identical to the recorded run\n", stderr);
-        return STATUS_OK;
-    }
-    fprintf(stderr, "schedule: differs from the recorded run\n%s", buffer_text(&difference));
-    if (*exit_code == EXIT_PASS)
-        *exit_code = EXIT_INCONCLUSIVE;
-    return STATUS_OK;
+    else
+        fprintf(stderr, "schedule: differs from the recorded run\n%s", buffer_text(&difference));
+    if (!same && result->verdict == RUN_PASS)
+        result_overrule(result, RUN_INCONCLUSIVE,
+                        "the replay did not follow the recorded run's schedule");
 }
 
 static enum status run_pinned(struct replaying *replaying, int *ret_exit_code, struct error *err)
@@ -100,17 +101,16 @@ static enum status run_pinned(struct replaying *replaying, int *ret_exit_code, s
                                      .production =
                                          invocation_flag(replaying->invocation, "production"),
                                      .replays = replays,
+                                     .take_result = compare_schedule,
+                                     .argument = replaying,
                                      .verbose = invocation_flag(replaying->invocation, "verbose"),
                                      .json = invocation_flag(replaying->invocation, "json")};
     struct engine_result result = {0};
 
     fprintf(stderr, "run directory %s\n", replaying->folder);
     enum status status = engine_run(&options, &result, err);
-    if (status == STATUS_OK) {
+    if (status == STATUS_OK)
         *ret_exit_code = result.exit_code;
-        status = judge_schedule(replaying, ret_exit_code, err);
-    }
-    fprintf(stderr, "run directory %s\n", replaying->folder);
     return status;
 }
 

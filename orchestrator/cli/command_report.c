@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /* `ordeal report RUN` */
 #include <string.h>
+#include <unistd.h>
 
 #include "lib/base/owned.h"
 #include "orchestrator/cli/command.h"
-#include "orchestrator/reports/report.h"
+#include "orchestrator/reports/junit.h"
 
 static enum status choose_format(const struct invocation *invocation,
                                  const struct report_format **ret_format, struct error *err)
@@ -33,12 +34,18 @@ static int run_report(const struct invocation *invocation)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const struct report_format *format = &report_summary;
+    const char *folder = invocation_argument(invocation, 0);
     struct result *result = NULL;
     struct error err = {0};
 
-    if (choose_format(invocation, &format, &err) != STATUS_OK ||
-        result_evaluate(arena, invocation_argument(invocation, 0), &result, &err) != STATUS_OK ||
-        report_deliver(result, format, &err) != STATUS_OK)
+    if (choose_format(invocation, &format, &err) != STATUS_OK)
+        return command_fail(&err);
+    if (result_evaluate(arena, folder, &result, &err) != STATUS_OK) {
+        if (access(arena_printf(arena, "%s/result.json", folder), F_OK) == 0) /* it was a run */
+            junit_write_unfinished(folder, "ordeal", err.message);
+        return command_fail(&err);
+    }
+    if (report_deliver(result, format, &err) != STATUS_OK)
         return command_fail(&err);
     return result->exit_code;
 }

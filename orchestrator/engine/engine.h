@@ -27,8 +27,9 @@ struct engine_options {
     bool json;              /* the report goes to stdout as one object */
     bool verbose;           /* the whole event log goes to stderr */
     size_t position, count; /* among several runs, from 1; count 0: a single run */
-    /* Of a run among several: gets the result, which is then not printed. May be NULL. */
-    void (*take_result)(void *argument, const struct result *result);
+    bool quiet;             /* no report on stdout: a run among several */
+    /* Gets the result before the reports are written, and may overrule it. May be NULL. */
+    void (*take_result)(void *argument, struct result *result);
     void *argument;
 };
 

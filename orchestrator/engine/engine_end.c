@@ -133,13 +133,16 @@ static int code_of(const struct engine *engine)
 static enum status report(const struct engine *engine, struct result *result, struct error *err)
 {
     const struct engine_options *options = engine->options;
-    const struct report_format *format = options->json ? &report_json : options->verbose ? &report_full : &report_summary;
+    const struct report_format *format = options->json      ? &report_json
+                                         : options->verbose ? &report_full
+                                                            : &report_summary;
 
     if (!engine->clean && result->verdict != RUN_NOT_RECOVERED)
-        result_overrule(result, RUN_NOT_RECOVERED, "the run ended without every node confirmed clean");
+        result_overrule(result, RUN_NOT_RECOVERED,
+                        "the run ended without every node confirmed clean");
     if (options->take_result != NULL)
         options->take_result(options->argument, result);
-    return report_deliver(result, options->take_result != NULL ? NULL : format, err);
+    return report_deliver(result, options->quiet ? NULL : format, err);
 }
 
 int engine_report(const struct engine *engine)

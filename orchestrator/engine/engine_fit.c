@@ -114,6 +114,22 @@ static void ask_resets(struct engine *engine)
         owners_ask(engine->arena, engine->cluster, topology, &resets, on_reset_refused, engine);
 }
 
+/* "checks.recovery", "checks.recovery.max" ... */
+static json_t *given_keys(const struct scenario *scenario)
+{
+    const struct values checks = {scenario->checks};
+    json_t *keys =
+        scenario->has_minimum_exposure ? json_pack("[s]", "minimum-exposure") : json_array();
+
+    for (const char *check = NULL; (check = values_next_key(checks, check)) != NULL;) {
+        json_array_append_new(keys, json_sprintf("checks.%s", check));
+        for (const char *key = NULL;
+             (key = values_next_key(values_in(checks, check), key)) != NULL;)
+            json_array_append_new(keys, json_sprintf("checks.%s.%s", check, key));
+    }
+    return keys;
+}
+
 /* Whoever reads the run later finds the resolved values where the scenario is recorded. */
 static enum status record_limits(struct engine *engine, const struct scenario *recorded,
                                  struct error *err)
@@ -121,10 +137,11 @@ static enum status record_limits(struct engine *engine, const struct scenario *r
     OWNED_JSON json_t *before = scenario_json(recorded);
     OWNED_JSON json_t *now = scenario_json(engine->scenario);
 
-    journal_event(engine->journal, EVENT_limits,
-                  json_pack("{s:I, s:I, s:I}", "promise_ms", (json_int_t) engine->limits.promise_ms,
-                            "failover_ms", (json_int_t) engine->limits.failover_ms, "recovery_ms",
-                            (json_int_t) engine->limits.recovery_ms));
+    journal_event(
+        engine->journal, EVENT_limits,
+        json_pack("{s:I, s:I, s:I, s:o}", "promise_ms", (json_int_t) engine->limits.promise_ms,
+                  "failover_ms", (json_int_t) engine->limits.failover_ms, "recovery_ms",
+                  (json_int_t) engine->limits.recovery_ms, "given", given_keys(engine->scenario)));
     if (json_equal(before, now))
         return STATUS_OK;
     return journal_amend_start(engine->journal, engine->options->folder, "scenario", now, err);

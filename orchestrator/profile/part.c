@@ -73,7 +73,7 @@ struct taking {
     struct part *part;
 };
 
-static void take_result(void *argument, const struct result *result)
+static void take_result(void *argument, struct result *result)
 {
     const struct taking *taking = argument;
 
@@ -95,6 +95,7 @@ enum status part_run(struct arena *arena, const struct engine_options *options, 
     part->verdict = "unknown";
     part->reason = "the run could not be evaluated";
     own.folder = part->folder;
+    own.quiet = true;
     own.take_result = take_result;
     own.argument = &taking;
     status = engine_run(&own, ret_result, err);

@@ -8,11 +8,12 @@
 #include "lib/data/ledger_server.h"
 #include "orchestrator/record/record_loading.h"
 
+/* Copying a run on macOS adds a hidden ._NAME beside each file. */
 static int is_ledger(const struct dirent *entry)
 {
     const char *dot = strrchr(entry->d_name, '.');
 
-    return dot != NULL && strcmp(dot, ".ledger") == 0;
+    return entry->d_name[0] != '.' && dot != NULL && strcmp(dot, ".ledger") == 0;
 }
 
 struct first_pass {

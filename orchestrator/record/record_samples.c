@@ -75,8 +75,9 @@ static void take_sample(struct indexer *indexer, int64_t t_ns)
 }
 
 /* This and the next three functions return the problem of the line, or NULL. */
-static const char *take_header(struct record_stream *stream, const char *text)
+static const char *take_header(const struct indexer *indexer, const char *text)
 {
+    struct record_stream *stream = indexer->stream;
     struct stream_header header = {0};
     const char *problem = schema_read_text(stream_header_schema(), text, stream->arena, &header);
 
@@ -86,6 +87,8 @@ static const char *take_header(struct record_stream *stream, const char *text)
         return problem;
     if (strcmp(header.node, stream->node) != 0 || strcmp(header.stream, stream->name) != 0)
         return "the header does not match the file name";
+    if (header.run != NULL && strcmp(header.run, indexer->record->start->run) != 0)
+        return arena_printf(stream->arena, "the samples belong to run %s", header.run);
     if (header.period_ms <= 0 || header.period_ms > LONGEST_PERIOD_MS)
         return "\"period_ms\" is out of range";
     stream->period_ns = header.period_ms * NS_PER_MS;
@@ -134,10 +137,11 @@ static const char *take_line(struct indexer *indexer, const char *text, size_t l
     if (rest == text + strlen(LINE_START) || *rest != ',' || t_ns < 0 || t_ns > LATEST_NS)
         return "invalid timestamp";
     if (starts_with(rest, ",\"samples\""))
-        return take_header(indexer->stream, text);
+        return take_header(indexer, text);
     if (starts_with(rest, ",\"gap\""))
         return take_gap(indexer, text);
-    if (starts_with(rest, ",\"end\""))
+    indexer->stream->cut_off = !starts_with(rest, ",\"end\"");
+    if (!indexer->stream->cut_off)
         return take_end(indexer->stream, text);
     if (starts_with(rest, ",\"down\""))
         return NULL;
@@ -188,6 +192,15 @@ static void close_stream(void *argument)
     arena_free(stream->scratch);
 }
 
+static bool reaches_end_of_load(const struct record *record, const struct record_stream *stream)
+{
+    const struct event *end = record->last[EVENT_load_end];
+
+    return end != NULL && stream->count > 0 &&
+           stream->lines[stream->count - 1].ns + GAP_PERIODS * stream->period_ns >=
+               record_time(record, end).value;
+}
+
 /* `file` is NODE-STREAM.ndjson. */
 static void load_stream(struct arena *arena, const struct record *record, const char *file,
                         struct record_stream *stream)
@@ -205,6 +218,7 @@ static void load_stream(struct arena *arena, const struct record *record, const 
     stream->problem =
         index_file(record, stream, arena_printf(arena, "%s/%s", record->folder, stream->path));
     stream->damaged = stream->problem != NULL;
+    stream->cut_off &= !reaches_end_of_load(record, stream);
     if (!stream->damaged && stream->period_ns == 0)
         stream->problem = arena_printf(arena, "%s is empty", stream->path);
     arena_adopt(arena, stream, close_stream);
@@ -214,7 +228,7 @@ static int is_stream(const struct dirent *entry)
 {
     const char *dot = strrchr(entry->d_name, '.');
 
-    return dot != NULL && strcmp(dot, ".ndjson") == 0;
+    return entry->d_name[0] != '.' && dot != NULL && strcmp(dot, ".ndjson") == 0;
 }
 
 struct record_samples record_samples_load(struct arena *arena, const struct record *record)

@@ -83,6 +83,18 @@ static void check_settings(struct record *record)
             require(record, EVENT_settings_end, "node", node->name);
 }
 
+/* Without its limit, or without its name among the checks, a check could pass or not count. */
+static void check_given(struct record *record)
+{
+    struct values scenario = values_in(record->start->head.source, "scenario");
+
+    RECORD_EACH (record, limits, limits)
+        EACH (key, limits->given)
+            if (!values_has(scenario, *key))
+                record_defect(record,
+                              "journal.ndjson line 1, run.start: \"scenario.%s\" is missing", *key);
+}
+
 static void require_of_restore(struct record *record, const struct event_restore *restore,
                                const char *key)
 {
@@ -119,6 +131,7 @@ void record_check_structure(struct record *record)
     EACH (step, record->scenario->method)
         check_step(record, step);
     check_faults(record);
+    check_given(record);
     check_settings(record);
     check_restore(record);
     if (record->client != NULL && RECORD_LAST(record, load_end) == NULL)

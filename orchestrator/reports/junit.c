@@ -178,7 +178,7 @@ void junit_write_unfinished(const char *folder, const char *name, const char *me
     enum status ignored =
         junit_write(folder, name, &(struct junit_suite){name, 1, &verdict}, 1, NULL);
 
-    (void) ignored; /* the journal is next, and reports a directory that cannot be written */
+    (void) ignored; /* the caller reports a directory that cannot be written */
 }
 
 static void render(const struct result *result, bool color, struct buffer *out)

@@ -27,12 +27,15 @@ struct junit_suite {
 /* All of it is copied into `arena`, so that it outlives the result. */
 struct junit_suite junit_of_result(struct arena *arena, const struct result *result);
 /* A suite of nothing but a verdict, for an exit code. */
-struct junit_suite junit_of_exit_code(struct arena *arena, const char *name, int exit_code, const char *message);
+struct junit_suite junit_of_exit_code(struct arena *arena, const char *name, int exit_code,
+                                      const char *message);
 struct junit_suite junit_skipped(struct arena *arena, const char *name, const char *message);
 /* Writes FOLDER/junit.xml. */
-MUST_CHECK enum status junit_write(const char *folder, const char *name, const struct junit_suite *suites,
-                                   size_t count, struct error *err);
-/* An error that stands until the result replaces it: a run that is killed must not look green. */
+MUST_CHECK enum status junit_write(const char *folder, const char *name,
+                                   const struct junit_suite *suites, size_t count,
+                                   struct error *err);
+/* An error in place of a result: a run that is killed, or cannot be reported, must not look green.
+ */
 void junit_write_unfinished(const char *folder, const char *name, const char *message);
 
 #endif

@@ -7,6 +7,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/base/terminal.h"
+#include "orchestrator/reports/junit.h"
 
 const struct report_format *const *report_formats(void)
 {
@@ -63,5 +64,10 @@ enum status report_deliver(const struct result *result, const struct report_form
     enum status shown =
         printed == NULL ? STATUS_OK : print(result, printed, written == STATUS_OK ? err : NULL);
 
-    return written != STATUS_OK ? written : shown;
+    enum status status = written != STATUS_OK ? written : shown;
+
+    if (status != STATUS_OK)
+        junit_write_unfinished(result->folder, result->run->scenario.name,
+                               "the report could not be written");
+    return status;
 }

@@ -56,13 +56,15 @@ static bool is_asked_for(const struct check *check, const struct analysis *analy
            (check->judges_steady_state && scenario->steady_state.count > 0);
 }
 
-/* Lost data is lost whatever was injected. Other failures depend on the whole record. */
-static bool failure_is_proven(const struct check *check, const struct record *record)
+/* Lost data is lost whatever was injected. Other failures depend on the faults and on the end. */
+static bool failure_is_proven(const struct result_check *slot, const struct record *record)
 {
     bool end_unknown = record->complete && RECORD_LAST(record, run_end) == NULL;
+    bool from_ledgers =
+        slot->result.evidence != NULL && strcmp(slot->result.evidence, "ledger/") == 0;
 
-    return check->guards_data ||
-           (!record->faults_unknown && !record->ledgers_damaged && !end_unknown);
+    return slot->check->guards_data ||
+           !(record->faults_unknown || end_unknown || (from_ledgers && record->ledgers_damaged));
 }
 
 static void evaluate_check(struct result *result, struct result_check *slot)
@@ -81,7 +83,7 @@ static void evaluate_check(struct result *result, struct result_check *slot)
                             values_in(record->scenario->checks, check->name), found,
                             &problem) != STATUS_OK)
         check_conclude(found, VERDICT_INCONCLUSIVE, "%s", problem.message);
-    if (found->verdict == VERDICT_FAIL && !failure_is_proven(check, record))
+    if (found->verdict == VERDICT_FAIL && !failure_is_proven(slot, record))
         check_conclude(found, VERDICT_INCONCLUSIVE, "damaged evidence suggests a failure: %s",
                        arena_strdup(result->arena, found->text));
     slot->counts |= check->guards_data && found->verdict == VERDICT_FAIL;

@@ -6,6 +6,7 @@ usage: recorded_runs.py ORDEAL
 import glob
 import json
 import os
+import shutil
 import subprocess
 import sys
 import tarfile
@@ -14,7 +15,7 @@ import tempfile
 from junitparser import Error, Failure, JUnitXml
 
 WORDING = {"text", "reasons", "weaknesses", "unjudged", "warnings"}
-# Figures that were corrected since; docs/formats.md gives the reasons.
+# Figures that were corrected since; docs/run-directory.md gives the reasons.
 CORRECTED = {"ledger.aborted"}
 
 
@@ -66,6 +67,32 @@ def check_hostile_text(run):
     assert verdict[0].message == '</error>]]> & "q" ??? gr\u00fc\u00df', verdict[0].message
 
 
+def check_cut_samples(run):
+    """These runs have synchronous_standby_names only in their samples."""
+    for path in glob.glob(os.path.join(run, "samples", "*.ndjson")):
+        with open(path) as file:
+            lines = file.readlines()
+        with open(path, "w") as file:
+            file.writelines(lines[:3])
+    result = report(run)
+    assert result["verdict"] == "inconclusive"
+    space, = (check for check in result["checks"] if check["name"] == "space")
+    assert space["verdict"] == "inconclusive" and "cut off" in space["text"], space
+
+
+def check_foreign_samples(run, other):
+    shutil.copytree(os.path.join(other, "samples"), os.path.join(run, "samples"), dirs_exist_ok=True)
+    space, = (check for check in report(run)["checks"] if check["name"] == "space")
+    assert space["verdict"] == "inconclusive" and "belong to run" in space["text"], space
+
+
+def check_unreadable(run):
+    """The JUnit file of the earlier report must not stay green."""
+    open(os.path.join(run, "journal.ndjson"), "w").close()
+    assert subprocess.run([sys.argv[1], "report", run], stderr=subprocess.DEVNULL).returncode == 4
+    assert JUnitXml.fromfile(os.path.join(run, "junit.xml")).errors == 1
+
+
 with tempfile.TemporaryDirectory() as work:
     verdicts, found = set(), []
     for archive in sorted(glob.glob("tests/fixtures/runs/*.tar.xz")):
@@ -82,3 +109,6 @@ with tempfile.TemporaryDirectory() as work:
     assert not found, "\n".join(found)
     assert verdicts == {"pass", "fail", "inconclusive", "aborted"}, verdicts
     check_hostile_text(os.path.join(work, "aborted"))
+    check_cut_samples(os.path.join(work, "pass"))
+    check_foreign_samples(os.path.join(work, "fail"), os.path.join(work, "archive"))
+    check_unreadable(os.path.join(work, "partition"))

@@ -119,7 +119,7 @@ static const char *samples_problem(struct analysis *analysis, const char *node)
         samples_in(stream, (struct sample_range){.from_ns = INT64_MIN, .to_ns = INT64_MAX});
     while (samples_next(&at))
         continue;
-    return at.problem;
+    return at.problem == NULL && stream->cut_off ? "its samples are cut off" : at.problem;
 }
 
 static void report_unsampled(struct findings *all, struct analysis *analysis, const char *node)

@@ -18,8 +18,7 @@ struct judged run_judge(struct run_builder *run, const char *check, json_t *para
     ck_assert_msg(record_load(judged.arena, run->folder, &judged.record, &err) == STATUS_OK, "%s",
                   err.message);
     ck_assert_msg(run->damaged || judged.record->defect_count == 0 ||
-                      !strstr(judged.record->defects[0], " line ") ||
-                      strstr(judged.record->defects[0], "present set"),
+                      !strstr(judged.record->defects[0], "journal.ndjson line "),
                   "the built run is damaged: %s", judged.record->defects[0]);
     judged.result.figures = arena_alloc(judged.arena, sizeof *judged.result.figures);
     ck_assert_msg(check_evaluate(found, analysis_new(judged.record, judged.arena),

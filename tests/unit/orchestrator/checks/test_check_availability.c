@@ -64,13 +64,22 @@ START_TEST(direct_probes_name_the_primaries)
 }
 END_TEST
 
+/* Their worker ran, and wrote nothing but its end. */
+static void drop_direct_probes(struct run_builder *run)
+{
+    struct run_ledger *ledger = &run->ledgers[1];
+
+    ledger->records[0] = ledger->records[ledger->count - 1];
+    ledger->count = 1;
+}
+
 START_TEST(member_events_name_the_primaries)
 {
     struct run_builder *unknown = behind_a_proxy("yes"), *known = behind_a_proxy("yes");
 
-    unknown->ledgers[1].count = 0;
+    drop_direct_probes(unknown);
     expect(unknown, 30000, VERDICT_INCONCLUSIVE, "the primary of timeline 1");
-    known->ledgers[1].count = 0;
+    drop_direct_probes(known);
     run_event_in_time(known, 100, "member",
                       json_pack("{s:s, s:s, s:i}", "node", "n1", "role", "primary", "timeline", 1));
     expect(known, 30000, VERDICT_PASS, "failover 1.804 s");

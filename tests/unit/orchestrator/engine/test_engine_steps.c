@@ -569,6 +569,7 @@ START_TEST(the_record_and_the_policies_see_resolved_limits)
         json_object_get(json_object_get(record->start->head.source.json, "scenario"), "method");
     ck_assert_int_eq(json_number(json_array_get(method, 0), "for", 0), 55000);
     ck_assert_int_eq(json_number(last_event("limits"), "failover_ms", 0), 55000);
+    ck_assert(json_is_array(json_object_get(last_event("limits"), "given")));
     ck_assert_ptr_nonnull(last_event("preflight"));
 }
 END_TEST

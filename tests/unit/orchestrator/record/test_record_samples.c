@@ -311,6 +311,7 @@ START_TEST(an_empty_setting_does_not_last_beyond_a_damaged_line)
         begin_views();
         put_line(1000, NO_STANDBY_NAMES);
         put_line(2000, damaged ? "\"views\":1" : NO_STANDBY_NAMES);
+        put_line(2100, "\"end\":1");
         load();
         ck_assert_int_eq(sync_set_was_sampled(sync_set_of(analysis), "n2"), !damaged);
         ck_assert_int_eq(sync_set_was_empty(sync_set_of(analysis), "n2", run_client_ns(5000)),

@@ -4,6 +4,7 @@
 #include <check.h>
 
 #include "lib/base/owned.h"
+#include "tests/support/commands.h"
 #include "tests/support/runs/run_result.h"
 #include "tests/support/suite.h"
 
@@ -428,6 +429,37 @@ START_TEST(a_misspelled_check)
 }
 END_TEST
 
+START_TEST(a_limit_that_was_lost)
+{
+    struct run_builder *run =
+        run_standard(&(struct run_plan){.checks = json_pack("{s:{}}", "recovery")});
+
+    run_event_in_time(run, 10, "limits",
+                      json_pack("{s:[s, s]}", "given", "checks.recovery", "checks.recovery.max"));
+    expect(run, RUN_INCONCLUSIVE, 2, "\"scenario.checks.recovery.max\" is missing");
+}
+END_TEST
+
+START_TEST(hidden_files_are_no_evidence)
+{
+    struct run_builder *run = standard();
+
+    run_write(run);
+    must_shell(": >%s/ledger/._c1-worker-1.ledger", run->folder);
+    expect(run, RUN_PASS, 0, NULL);
+}
+END_TEST
+
+START_TEST(a_missing_ledger_hides_no_other_failure)
+{
+    struct run_builder *run =
+        run_standard(&(struct run_plan){.checks = json_pack("{s:{s:s}}", "recovery", "max", "3s")});
+
+    run->ledgers[0].missing = true;
+    expect(run, RUN_FAIL, 1, "damaged evidence");
+}
+END_TEST
+
 START_TEST(writes_auto_must_have_been_resolved)
 {
     struct run_builder *run = standard();
@@ -479,5 +511,6 @@ TEST_MAIN("verdict", 60, NULL, NULL, pass, a_failed_check_fails, fail_outranks_i
           aborted_and_not_clean, aborted_before_anything_was_changed,
           aborted_and_the_cluster_is_not_back, sent_and_nothing_more_is_known, a_guardian_that_hung,
           settings_must_be_confirmed_on_every_database_node, an_event_that_was_never_written,
-          a_misspelled_check, writes_auto_must_have_been_resolved, a_proven_failure_stays_one,
-          an_unreadable_audit_is_not_a_leftover)
+          a_misspelled_check, a_limit_that_was_lost, hidden_files_are_no_evidence,
+          a_missing_ledger_hides_no_other_failure, writes_auto_must_have_been_resolved,
+          a_proven_failure_stays_one, an_unreadable_audit_is_not_a_leftover)
