@@ -102,7 +102,7 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
                         : EFFECT_PARTIAL,
                     json,
                     "after %" PRId64 " tables a session uses %.1f MiB; memory contexts: %.1f MiB "
-                                     "allocated, %.1f used, %.1f for the catalog cache",
+                    "allocated, %.1f used, %.1f for the catalog cache",
                     relations, (double) own / 0x1p20, (double) total / 0x1p20,
                     (double) used / 0x1p20, (double) cache / 0x1p20);
 }

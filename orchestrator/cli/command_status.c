@@ -229,11 +229,9 @@ static enum status recover_run(struct arena *arena, const struct invocation *inv
     enum status status = record_load(arena, options.folder, &record, err);
 
     if (status == STATUS_OK)
-        status =
-            files_topology_of(arena, invocation, record->topology->file, &topology, err);
+        status = files_topology_of(arena, invocation, record->topology->file, &topology, err);
     if (status == STATUS_OK)
-        status =
-            want_dead(arena, topology, record->start->run, err);
+        status = want_dead(arena, topology, record->start->run, err);
     options.topology = topology;
     if (status == STATUS_OK)
         status = engine_resume(&options, ret_exit_code, err);

@@ -17,7 +17,7 @@
 
 static bool had_phase(const struct record *record, enum run_phase phase)
 {
-    RECORD_EACH(record, phase, event)
+    RECORD_EACH (record, phase, event)
         if (event->phase == phase)
             return true;
     return false;
@@ -60,10 +60,8 @@ static void be_that_run(struct engine *engine, const struct record *record)
 {
     bool loaded = RECORD_LAST(record, load_start) != NULL;
 
-    snprintf(engine->run, sizeof engine->run, "%s",
-             record->start->run);
-    snprintf(engine->prefix, sizeof engine->prefix, "%s",
-             record->start->prefix);
+    snprintf(engine->run, sizeof engine->run, "%s", record->start->run);
+    snprintf(engine->prefix, sizeof engine->prefix, "%s", record->start->prefix);
     engine->resumed = true;
     engine->changed = engine->prepared = had_phase(record, PHASE_PREPARE);
     for (size_t i = 0; i < engine->load_count; i++)
@@ -75,7 +73,7 @@ static void be_that_run(struct engine *engine, const struct record *record)
 static enum status check_topology(const struct topology *topology, const struct record *record,
                                   struct error *err)
 {
-    EACH(recorded, record->topology->nodes) {
+    EACH (recorded, record->topology->nodes) {
         const char *node = recorded->name;
 
         if (topology_node(topology, node) != NULL)
@@ -92,7 +90,7 @@ static enum status check_topology(const struct topology *topology, const struct 
 
 static bool has_failed(const struct record *record, const char *uid)
 {
-    RECORD_EACH(record, fault_failed, failed)
+    RECORD_EACH (record, fault_failed, failed)
         if (strcmp(failed->uid, uid) == 0)
             return true;
     return false;
@@ -101,7 +99,7 @@ static bool has_failed(const struct record *record, const char *uid)
 /* One that failed may have begun all the same; its undo was asked for after that was journaled. */
 bool engine_may_be_active(const struct record *record, const char *uid)
 {
-    RECORD_EACH(record, fault_undone, undone)
+    RECORD_EACH (record, fault_undone, undone)
         if (strcmp(undone->uid, uid) == 0)
             return false;
     return true;
@@ -120,11 +118,12 @@ static const char *agent_of(const struct engine *engine, const struct event_faul
 
 static json_t *same_fault(const struct event_fault_inject *event)
 {
-    return json_pack("{s:s, s:s, s:s, s:s}", "uid", event->uid, "step", event->step, "fault", event->fault, "node", event->node);
+    return json_pack("{s:s, s:s, s:s, s:s}", "uid", event->uid, "step", event->step, "fault",
+                     event->fault, "node", event->node);
 }
 
-static void journal_undone(struct engine *engine, const struct event_fault_inject *event, const char *agent,
-                           const json_t *result)
+static void journal_undone(struct engine *engine, const struct event_fault_inject *event,
+                           const char *agent, const json_t *result)
 {
     json_t *undone = same_fault(event);
 
@@ -137,7 +136,8 @@ static void journal_undone(struct engine *engine, const struct event_fault_injec
 }
 
 /* It never came to a record: nothing was done. */
-static void journal_failed(struct engine *engine, const struct event_fault_inject *event, const struct error *error)
+static void journal_failed(struct engine *engine, const struct event_fault_inject *event,
+                           const struct error *error)
 {
     json_t *failed = same_fault(event);
 
@@ -145,7 +145,8 @@ static void journal_failed(struct engine *engine, const struct event_fault_injec
     journal_event(engine->journal, EVENT_fault_failed, failed);
 }
 
-static void ask_about(struct engine *engine, const struct record *record, const struct event_fault_inject *event)
+static void ask_about(struct engine *engine, const struct record *record,
+                      const struct event_fault_inject *event)
 {
     const char *uid = event->uid;
     const char *agent = agent_of(engine, event);
@@ -173,7 +174,7 @@ static bool settle_those(struct engine *engine, const struct record *record, jso
 {
     bool others = false;
 
-    RECORD_EACH(record, fault_inject, event) {
+    RECORD_EACH (record, fault_inject, event) {
         const char *uid = event->uid;
 
         if (!engine_may_be_active(record, uid) || json_object_get(asked, uid) != NULL)
@@ -281,8 +282,7 @@ enum status engine_resume(const struct engine_options *options, int *ret_exit_co
     if (status == STATUS_OK)
         status = check_topology(options->topology, record, err);
     if (status == STATUS_OK && record->complete) {
-        status = error_set(err, STATUS_REFUSED, "run %s has already finished",
-                           record->start->run);
+        status = error_set(err, STATUS_REFUSED, "run %s has already finished", record->start->run);
         error_hint(err, "See `ordeal report %s`.", options->folder);
     }
     if (status == STATUS_OK)

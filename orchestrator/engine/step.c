@@ -133,7 +133,8 @@ void step_ended(struct step_run *run)
         return;
     run->state = STEP_ENDED;
     run->ended_ns = clock_boot_ns();
-    journal_event(run->engine->journal, EVENT_step_end, json_pack("{s:s}", "step", run->step->name));
+    journal_event(run->engine->journal, EVENT_step_end,
+                  json_pack("{s:s}", "step", run->step->name));
     if (run->engine->failed.code == STATUS_OK) /* else nothing more is begun */
         steps_advance(run->engine);
 }

@@ -11,8 +11,9 @@ static void put_versions(const struct text *text)
     const struct result *result = text->result;
     const struct result_versions *versions = &result->versions;
 
-    text_entry(text, "cluster", "%s: PostgreSQL %" PRId64 ", HA manager %s%s%s", result->run->topology.name,
-               versions->postgresql, versions->manager, versions->manager_version == NULL ? "" : " ",
+    text_entry(text, "cluster", "%s: PostgreSQL %" PRId64 ", HA manager %s%s%s",
+               result->run->topology.name, versions->postgresql, versions->manager,
+               versions->manager_version == NULL ? "" : " ",
                versions->manager_version == NULL ? "" : versions->manager_version);
     if (versions->archiver != NULL)
         text_entry(text, "archiver", "%s %s", versions->archiver, versions->archiver_version);
@@ -22,15 +23,18 @@ static void put_fault(const struct text *text, const struct injected *fault)
 {
     const struct event_fault_heartbeats *heartbeats = fault->heartbeats;
 
-    text_entry(text, "fault", "%s %s %s %s: %s (%s)", fault->fault, fault->switchover ? "from" : "on", fault->node,
-               text_fault_time(text, fault), effect_state_words[fault->effect->state], fault->effect->text);
+    text_entry(text, "fault", "%s %s %s %s: %s (%s)", fault->fault,
+               fault->switchover ? "from" : "on", fault->node, text_fault_time(text, fault),
+               effect_state_words[fault->effect->state], fault->effect->text);
     for (size_t i = 0; i < fault->witness_count; i++)
         text_entry(text, "", "observed from %s: %s (%s)", fault->witnesses[i].node,
                    effect_state_words[fault->witnesses[i].state], fault->witnesses[i].text);
     if (heartbeats != NULL && heartbeats->answered > 0)
-        text_entry(text, "", "slowest heartbeat of %" PRId64 ": agent %.1f ms, guardian %.1f ms, limit %.0f ms",
-                   heartbeats->answered, in_ms(heartbeats->slowest_ns), in_ms(heartbeats->guardian_slowest_ns),
-                   in_ms(heartbeats->bound_ns));
+        text_entry(text, "",
+                   "slowest heartbeat of %" PRId64
+                   ": agent %.1f ms, guardian %.1f ms, limit %.0f ms",
+                   heartbeats->answered, in_ms(heartbeats->slowest_ns),
+                   in_ms(heartbeats->guardian_slowest_ns), in_ms(heartbeats->bound_ns));
 }
 
 /* --- availability ----------------------------------------------------------------------------- */
@@ -39,9 +43,9 @@ static void put_phases(const struct text *text, const struct availability *write
 {
     const char *list = NULL;
 
-    EACH(phase, writes->phases)
-        list = arena_printf(text->arena, "%s%s%s %.0f ms", list == NULL ? "" : list, list == NULL ? "" : ", ",
-                            phase->name, in_ms(phase->ns));
+    EACH (phase, writes->phases)
+        list = arena_printf(text->arena, "%s%s%s %.0f ms", list == NULL ? "" : list,
+                            list == NULL ? "" : ", ", phase->name, in_ms(phase->ns));
     if (list != NULL)
         text_entry(text, "phases", "%s", list);
 }
@@ -57,11 +61,13 @@ static void put_prediction(const struct text *text, const struct availability *w
         outcome = arena_printf(text->arena, "measured %s, %s the window",
                                text_seconds(text, writes->predicted_measure_ns.value),
                                writes->prediction_met ? "inside" : "outside");
-    text_entry(text, "predicted", "%.1f to %.1f s (failure: %s); %s", (double) prediction->min_ms / 1000,
-               (double) prediction->max_ms / 1000, prediction->failure, outcome);
-    EACH(phase, prediction->phases)
-        list = arena_printf(text->arena, "%s%s%s %.1f to %.1f s", list == NULL ? "" : list, list == NULL ? "" : ", ",
-                            phase->name, (double) phase->min_ms / 1000, (double) phase->max_ms / 1000);
+    text_entry(text, "predicted", "%.1f to %.1f s (failure: %s); %s",
+               (double) prediction->min_ms / 1000, (double) prediction->max_ms / 1000,
+               prediction->failure, outcome);
+    EACH (phase, prediction->phases)
+        list = arena_printf(text->arena, "%s%s%s %.1f to %.1f s", list == NULL ? "" : list,
+                            list == NULL ? "" : ", ", phase->name, (double) phase->min_ms / 1000,
+                            (double) phase->max_ms / 1000);
     if (list != NULL)
         text_entry(text, "", "%s", list);
 }
@@ -109,11 +115,12 @@ static void put_check(const struct text *text, const struct result_check *slot)
     if (found->value == NULL)
         text_entry(text, "", "evidence: %s", evidence);
     else
-        text_entry(text, "", "%s %s%s%s; evidence: %s", number_text(text, "measured ", found->value),
-                   found->unit == NULL ? "" : found->unit, number_text(text, ", limit ", found->bound),
-                   number_text(text, ", resolution ", found->resolution), evidence);
+        text_entry(
+            text, "", "%s %s%s%s; evidence: %s", number_text(text, "measured ", found->value),
+            found->unit == NULL ? "" : found->unit, number_text(text, ", limit ", found->bound),
+            number_text(text, ", resolution ", found->resolution), evidence);
     struct texts unjudged = check_texts(text->arena, found->unjudged);
-    EACH(one, unjudged)
+    EACH (one, unjudged)
         text_entry(text, "", "not evaluated: %s", *one);
 }
 
@@ -124,7 +131,7 @@ static void put_body(const struct text *text)
     const struct result *result = text->result;
 
     put_versions(text);
-    EACH(fault, result->faults)
+    EACH (fault, result->faults)
         put_fault(text, fault);
     text_list(text, "skipped", result->skipped_steps, TEXT_UNLIMITED);
     text_figures(text);
@@ -133,7 +140,7 @@ static void put_body(const struct text *text)
         text_entry(text, "samples", "%s", result->samples);
     text_metric_tables(text);
     buffer_puts(text->out, "\n");
-    EACH(slot, result->checks)
+    EACH (slot, result->checks)
         if (slot->counts)
             put_check(text, slot);
     text_leftovers(text, TEXT_UNLIMITED);

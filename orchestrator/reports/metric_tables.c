@@ -16,7 +16,8 @@ struct table {
     bool ratio; /* the kind was used exactly twice: a last column compares the two */
 };
 
-static const char *cell_text(const struct text *text, const struct fault_metric *metric, struct values numbers)
+static const char *cell_text(const struct text *text, const struct fault_metric *metric,
+                             struct values numbers)
 {
     struct opt_real value = result_metric(metric, numbers);
 
@@ -26,7 +27,9 @@ static const char *cell_text(const struct text *text, const struct fault_metric 
 static void put_label(const struct text *text, const struct fault_metric *metric)
 {
     buffer_printf(text->out, "  %-*s", LABEL,
-                  metric->unit[0] == '\0' ? metric->label : arena_printf(text->arena, "%s (%s)", metric->label, metric->unit));
+                  metric->unit[0] == '\0'
+                      ? metric->label
+                      : arena_printf(text->arena, "%s (%s)", metric->label, metric->unit));
 }
 
 /* --- totals ----------------------------------------------------------------------------------- */
@@ -35,13 +38,14 @@ static void put_label(const struct text *text, const struct fault_metric *metric
 static void put_param(const struct table *table, const char *name)
 {
     buffer_printf(table->text->out, "  %-*s", LABEL, name);
-    EACH(injected, *table) {
+    EACH (injected, *table) {
         OWNED_BUFFER struct buffer value = BUFFER(64);
         OWNED_JSON json_t *given = values_member_json((*injected)->params, name);
 
         if (values_has((*injected)->params, name))
             param_text(param_find(table->fault->params, name), given, &value);
-        buffer_printf(table->text->out, " %*s", CELL, value.length == 0 ? "-" : buffer_text(&value));
+        buffer_printf(table->text->out, " %*s", CELL,
+                      value.length == 0 ? "-" : buffer_text(&value));
     }
     buffer_puts(table->text->out, "\n");
 }
@@ -52,20 +56,22 @@ static void put_ratio(const struct table *table, const struct fault_metric *metr
     struct opt_real second = result_metric(metric, table->items[1]->effect->numbers);
 
     if (first.value > 0 && second.value > 0)
-        buffer_printf(table->text->out, " %*.*f", CELL, second.value < 10 * first.value ? 2 : 0, second.value / first.value);
+        buffer_printf(table->text->out, " %*.*f", CELL, second.value < 10 * first.value ? 2 : 0,
+                      second.value / first.value);
 }
 
 static void put_metric(const struct table *table, const struct fault_metric *metric)
 {
     bool known = false;
 
-    EACH(injected, *table)
+    EACH (injected, *table)
         known |= result_metric(metric, (*injected)->effect->numbers).known;
     if (!known)
         return;
     put_label(table->text, metric);
-    EACH(injected, *table)
-        buffer_printf(table->text->out, " %*s", CELL, cell_text(table->text, metric, (*injected)->effect->numbers));
+    EACH (injected, *table)
+        buffer_printf(table->text->out, " %*s", CELL,
+                      cell_text(table->text, metric, (*injected)->effect->numbers));
     if (table->ratio)
         put_ratio(table, metric);
     buffer_puts(table->text->out, "\n");
@@ -76,13 +82,14 @@ static void put_errors(const struct text *text, const struct injected *injected)
     struct values errors = values_in(injected->effect->numbers, "errors");
 
     for (const char *error = NULL; (error = values_next_key(errors, error)) != NULL;)
-        text_entry(text, "error", "step %s: %s, %" PRId64 " times", injected->step, error, values_int(errors, error).value);
+        text_entry(text, "error", "step %s: %s, %" PRId64 " times", injected->step, error,
+                   values_int(errors, error).value);
 }
 
 /* --- series ----------------------------------------------------------------------------------- */
 
-static void put_series_part(const struct text *text, const struct fault_metrics *metrics, struct values series,
-                            size_t first, size_t end)
+static void put_series_part(const struct text *text, const struct fault_metrics *metrics,
+                            struct values series, size_t first, size_t end)
 {
     enum { NARROW = 8 };
 
@@ -100,15 +107,18 @@ static void put_series_part(const struct text *text, const struct fault_metrics 
     buffer_puts(text->out, "\n");
 }
 
-static void put_series(const struct text *text, const struct fault_metrics *metrics, const struct injected *injected)
+static void put_series(const struct text *text, const struct fault_metrics *metrics,
+                       const struct injected *injected)
 {
     enum { POINTS = 6 }; /* side by side */
     struct values series = values_in(injected->effect->numbers, metrics->series);
     size_t count = values_count(series);
 
     for (size_t first = 0; first < count; first += POINTS) {
-        buffer_printf(text->out, "\nstep %s on %s%s\n", injected->step, injected->node, first == 0 ? "" : ", continued");
-        put_series_part(text, metrics, series, first, first + POINTS < count ? first + POINTS : count);
+        buffer_printf(text->out, "\nstep %s on %s%s\n", injected->step, injected->node,
+                      first == 0 ? "" : ", continued");
+        put_series_part(text, metrics, series, first,
+                        first + POINTS < count ? first + POINTS : count);
     }
 }
 
@@ -120,16 +130,16 @@ static void put_table(const struct table *table)
     const struct fault_metrics *metrics = table->fault->metrics;
 
     buffer_printf(text->out, "\n%-*s", LABEL + 2, table->fault->name);
-    EACH(injected, *table)
+    EACH (injected, *table)
         buffer_printf(text->out, " %*.*s", CELL, CELL, (*injected)->step);
     buffer_printf(text->out, "%s\n", table->ratio ? "      2nd/1st" : "");
     for (const char *const *name = metrics->params; name != NULL && *name != NULL; name++)
         put_param(table, *name);
     for (const struct fault_metric *metric = metrics->totals; metric->key != NULL; metric++)
         put_metric(table, metric);
-    EACH(injected, *table)
+    EACH (injected, *table)
         put_errors(text, *injected);
-    EACH(injected, *table)
+    EACH (injected, *table)
         if (metrics->series != NULL)
             put_series(text, metrics, *injected);
 }
@@ -139,8 +149,9 @@ static void put_kind(const struct text *text, const struct fault *fault)
     struct table table = {.text = text, .fault = fault};
     size_t total = 0;
 
-    EACH(injected, text->result->faults) {
-        if (strcmp(injected->fault, fault->name) != 0 || values_count(injected->effect->numbers) == 0)
+    EACH (injected, text->result->faults) {
+        if (strcmp(injected->fault, fault->name) != 0 ||
+            values_count(injected->effect->numbers) == 0)
             continue;
         if (table.count == COLUMNS) {
             put_table(&table);

@@ -22,7 +22,7 @@ static json_t *texts_json(struct texts texts)
 {
     json_t *list = json_array();
 
-    EACH(text, texts)
+    EACH (text, texts)
         json_array_append_new(list, text_json(*text));
     return list;
 }
@@ -30,7 +30,8 @@ static json_t *texts_json(struct texts texts)
 /* Milliseconds since the start of the run, or null. */
 static json_t *time_json(const struct result *result, int64_t client_ns)
 {
-    return result_ms(result, client_ns).known ? ms_json(client_ns - result->start_ns.value) : json_null();
+    return result_ms(result, client_ns).known ? ms_json(client_ns - result->start_ns.value)
+                                              : json_null();
 }
 
 /* --- checks ----------------------------------------------------------------------------------- */
@@ -39,16 +40,18 @@ static json_t *checks_json(const struct result *result)
 {
     json_t *list = json_array();
 
-    EACH(slot, result->checks) {
+    EACH (slot, result->checks) {
         const struct check_result *found = &slot->result;
 
-        json_array_append_new(list, json_pack(
-            "{s:s, s:s, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "name", slot->check->name,
-            "verdict", verdict_name(found->verdict), "counts", slot->counts, "text", text_json(found->text),
-            "value", copy_of(found->value), "bound", copy_of(found->bound), "unit", text_json(found->unit),
-            "resolution", copy_of(found->resolution), "evidence", text_json(found->evidence), "details",
-            found->details == NULL ? json_object() : copy_of(found->details), "unjudged",
-            texts_json(check_texts(result->arena, found->unjudged))));
+        json_array_append_new(
+            list,
+            json_pack("{s:s, s:s, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "name",
+                      slot->check->name, "verdict", verdict_name(found->verdict), "counts",
+                      slot->counts, "text", text_json(found->text), "value", copy_of(found->value),
+                      "bound", copy_of(found->bound), "unit", text_json(found->unit), "resolution",
+                      copy_of(found->resolution), "evidence", text_json(found->evidence), "details",
+                      found->details == NULL ? json_object() : copy_of(found->details), "unjudged",
+                      texts_json(check_texts(result->arena, found->unjudged))));
     }
     return list;
 }
@@ -70,13 +73,25 @@ static json_t *ledger_json(const struct result *result)
 /* Always with these members; null where nothing was measured. */
 static json_t *failover_json(const struct result *result)
 {
-    static const char *const members[] = {"outage_ms", "outage_union_ms", "time_ms", "phases", "resolution_ms",
-        "clock_error_ms", "clients", "happened", "incidents", "brownout", "established_outage_ms",
-        "new_connections", "endpoint_cause", "predicted"};
+    static const char *const members[] = {"outage_ms",
+                                          "outage_union_ms",
+                                          "time_ms",
+                                          "phases",
+                                          "resolution_ms",
+                                          "clock_error_ms",
+                                          "clients",
+                                          "happened",
+                                          "incidents",
+                                          "brownout",
+                                          "established_outage_ms",
+                                          "new_connections",
+                                          "endpoint_cause",
+                                          "predicted"};
     json_t *failover = json_object();
 
     for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)
-        json_object_set_new(failover, members[i], values_member_json(details_of(result, "failover-time"), members[i]));
+        json_object_set_new(failover, members[i],
+                            values_member_json(details_of(result, "failover-time"), members[i]));
     return failover;
 }
 
@@ -86,9 +101,10 @@ static json_t *heartbeats_json(const struct event_fault_heartbeats *heartbeats)
 {
     if (heartbeats == NULL || heartbeats->answered == 0)
         return json_null();
-    return json_pack("{s:I, s:o, s:o, s:o}", "answered", (json_int_t) heartbeats->answered, "slowest_ms",
-                     ms_json(heartbeats->slowest_ns), "guardian_slowest_ms", ms_json(heartbeats->guardian_slowest_ns),
-                     "bound_ms", ms_json(heartbeats->bound_ns));
+    return json_pack("{s:I, s:o, s:o, s:o}", "answered", (json_int_t) heartbeats->answered,
+                     "slowest_ms", ms_json(heartbeats->slowest_ns), "guardian_slowest_ms",
+                     ms_json(heartbeats->guardian_slowest_ns), "bound_ms",
+                     ms_json(heartbeats->bound_ns));
 }
 
 static json_t *effect_json(const struct injected *fault)
@@ -98,11 +114,13 @@ static json_t *effect_json(const struct injected *fault)
     for (size_t i = 0; i < fault->witness_count; i++) {
         const struct run_witness *witness = &fault->witnesses[i];
 
-        json_array_append_new(witnesses, json_pack("{s:s, s:s, s:s}", "node", witness->node, "state",
-                                                   effect_state_words[witness->state], "text", witness->text));
+        json_array_append_new(witnesses,
+                              json_pack("{s:s, s:s, s:s}", "node", witness->node, "state",
+                                        effect_state_words[witness->state], "text", witness->text));
     }
-    return json_pack("{s:s, s:s, s:b, s:o}", "state", effect_state_words[fault->effect->state], "text",
-                     fault->effect->text, "accepted", fault->effective, "witness", witnesses);
+    return json_pack("{s:s, s:s, s:b, s:o}", "state", effect_state_words[fault->effect->state],
+                     "text", fault->effect->text, "accepted", fault->effective, "witness",
+                     witnesses);
 }
 
 static json_t *metrics_json(const struct injected *injected)
@@ -112,12 +130,14 @@ static json_t *metrics_json(const struct injected *injected)
 
     if (fault == NULL || fault->metrics == NULL)
         return list;
-    for (const struct fault_metric *metric = fault->metrics->totals; metric->key != NULL; metric++) {
+    for (const struct fault_metric *metric = fault->metrics->totals; metric->key != NULL;
+         metric++) {
         struct opt_real value = result_metric(metric, injected->effect->numbers);
 
         if (value.known)
-            json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:f}", "key", metric->key, "label", metric->label,
-                                                  "unit", metric->unit, "value", value.value));
+            json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:f}", "key", metric->key,
+                                                  "label", metric->label, "unit", metric->unit,
+                                                  "value", value.value));
     }
     return list;
 }
@@ -126,13 +146,16 @@ static json_t *faults_json(const struct result *result)
 {
     json_t *list = json_array();
 
-    EACH(fault, result->faults)
-        json_array_append_new(list, json_pack(
-            "{s:s, s:s, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:o}", "uid", fault->uid, "fault", fault->fault, "step",
-            fault->step, "target", fault->node, "injected_at", time_json(result, fault->placed ? fault->f0_ns : 0),
-            "interval_ms", fault->placed ? ms_json(fault->f1_ns - fault->f0_ns) : json_null(), "effect",
-            effect_json(fault), "undone_at", time_json(result, fault->undone_ns), "heartbeats",
-            heartbeats_json(fault->heartbeats), "metrics", metrics_json(fault)));
+    EACH (fault, result->faults)
+        json_array_append_new(
+            list, json_pack("{s:s, s:s, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:o}", "uid", fault->uid,
+                            "fault", fault->fault, "step", fault->step, "target", fault->node,
+                            "injected_at", time_json(result, fault->placed ? fault->f0_ns : 0),
+                            "interval_ms",
+                            fault->placed ? ms_json(fault->f1_ns - fault->f0_ns) : json_null(),
+                            "effect", effect_json(fault), "undone_at",
+                            time_json(result, fault->undone_ns), "heartbeats",
+                            heartbeats_json(fault->heartbeats), "metrics", metrics_json(fault)));
     return list;
 }
 
@@ -142,12 +165,14 @@ static json_t *leftovers_json(const struct result_node *node)
 {
     json_t *list = json_array();
 
-    EACH(leftover, *node) {
+    EACH (leftover, *node) {
         const struct run_difference *one = leftover->difference;
 
-        json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s, s:s?, s:s?, s:b, s:s?}", "text", leftover->text,
-            "class", one->section, "change", one->change, "what", one->what, "before", one->before, "after",
-            one->after, "ours", one->ours, "remedy", one->remedy));
+        json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s, s:s?, s:s?, s:b, s:s?}", "text",
+                                              leftover->text, "class", one->section, "change",
+                                              one->change, "what", one->what, "before", one->before,
+                                              "after", one->after, "ours", one->ours, "remedy",
+                                              one->remedy));
     }
     return list;
 }
@@ -156,10 +181,11 @@ static json_t *residue_json(const struct result *result)
 {
     json_t *list = json_array();
 
-    EACH(node, result->nodes)
+    EACH (node, result->nodes)
         if (node->audited)
-            json_array_append_new(list, json_pack("{s:s, s:b, s:o}", "node", node->node->name, "clean", node->clean,
-                                                  "differences", leftovers_json(node)));
+            json_array_append_new(list,
+                                  json_pack("{s:s, s:b, s:o}", "node", node->node->name, "clean",
+                                            node->clean, "differences", leftovers_json(node)));
     return list;
 }
 
@@ -167,15 +193,15 @@ static json_t *nodes_json(const struct result *result)
 {
     json_t *list = json_array();
 
-    EACH(item, result->nodes) {
+    EACH (item, result->nodes) {
         const struct run_node *node = item->node;
         json_t *roles = json_array();
 
         for (unsigned role = 1; node_role_words[role] != NULL; role++)
             if ((node->roles & 1U << role) != 0)
                 json_array_append_new(roles, json_string(node_role_words[role]));
-        json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:o}", "name", node->name, "address", node->address,
-                                              "zone", node->zone, "roles", roles));
+        json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:o}", "name", node->name, "address",
+                                              node->address, "zone", node->zone, "roles", roles));
     }
     return list;
 }
@@ -183,9 +209,9 @@ static json_t *nodes_json(const struct result *result)
 static json_t *versions_json(const struct result_versions *versions)
 {
     return json_pack("{s:s, s:I, s:s, s:s?, s:s?, s:s?}", "ordeal", versions->ordeal, "postgresql",
-                     (json_int_t) versions->postgresql, "manager", versions->manager, "manager_version",
-                     versions->manager_version, "archiver", versions->archiver, "archiver_version",
-                     versions->archiver_version);
+                     (json_int_t) versions->postgresql, "manager", versions->manager,
+                     "manager_version", versions->manager_version, "archiver", versions->archiver,
+                     "archiver_version", versions->archiver_version);
 }
 
 /* --- over time -------------------------------------------------------------------------------- */
@@ -194,9 +220,10 @@ static json_t *events_json(const struct result *result)
 {
     json_t *list = json_array();
 
-    EACH(event, result->events)
-        json_array_append_new(list, json_pack("{s:o, s:s, s:s?, s:s}", "at", ms_json(event->since_start_ns), "event",
-                                              event->name, "node", event->node, "text", event->text));
+    EACH (event, result->events)
+        json_array_append_new(list, json_pack("{s:o, s:s, s:s?, s:s}", "at",
+                                              ms_json(event->since_start_ns), "event", event->name,
+                                              "node", event->node, "text", event->text));
     return list;
 }
 
@@ -204,9 +231,11 @@ static json_t *primaries_json(const struct result *result)
 {
     json_t *list = json_array();
 
-    EACH(term, result->primaries)
-        json_array_append_new(list, json_pack("{s:o, s:I, s:o, s:o}", "node", text_json(term->node), "timeline",
-            (json_int_t) term->timeline, "from", time_json(result, term->from_ns), "to", time_json(result, term->to_ns)));
+    EACH (term, result->primaries)
+        json_array_append_new(list, json_pack("{s:o, s:I, s:o, s:o}", "node", text_json(term->node),
+                                              "timeline", (json_int_t) term->timeline, "from",
+                                              time_json(result, term->from_ns), "to",
+                                              time_json(result, term->to_ns)));
     return list;
 }
 
@@ -214,9 +243,10 @@ static json_t *outages_json(const struct result *result)
 {
     json_t *list = json_array();
 
-    EACH(outage, result->figures.availability.outages)
-        json_array_append_new(list, json_pack("{s:o, s:o}", "from", time_json(result, outage->begin_ns), "to",
-                                              time_json(result, outage->end_ns)));
+    EACH (outage, result->figures.availability.outages)
+        json_array_append_new(list,
+                              json_pack("{s:o, s:o}", "from", time_json(result, outage->begin_ns),
+                                        "to", time_json(result, outage->end_ns)));
     return list;
 }
 
@@ -231,13 +261,15 @@ static json_t *series_json(const struct result *result)
         json_t *values = json_array();
 
         for (size_t i = 0; i < grid->count; i++)
-            json_array_append_new(values, isfinite(series->values[i]) ? json_real(round(series->values[i] * 1000) / 1000)
-                                                                      : json_null());
+            json_array_append_new(values, isfinite(series->values[i])
+                                              ? json_real(round(series->values[i] * 1000) / 1000)
+                                              : json_null());
         json_array_append_new(list, json_pack("{s:s, s:o, s:s, s:o}", "name", series->name, "node",
-                                              text_json(series->node), "unit", series->unit, "values", values));
+                                              text_json(series->node), "unit", series->unit,
+                                              "values", values));
     }
-    return json_pack("{s:o, s:o, s:o}", "from", time_json(result, grid->from_ns), "step_ms", ms_json(grid->step_ns),
-                     "series", list);
+    return json_pack("{s:o, s:o, s:o}", "from", time_json(result, grid->from_ns), "step_ms",
+                     ms_json(grid->step_ns), "series", list);
 }
 
 /* --- all of it -------------------------------------------------------------------------------- */

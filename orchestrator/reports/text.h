@@ -16,7 +16,8 @@ struct text {
 };
 
 /* "  label          words", wrapped. Control characters are replaced. */
-void text_entry(const struct text *text, const char *label, const char *format, ...) PRINTF_LIKE(3, 4);
+void text_entry(const struct text *text, const char *label, const char *format, ...)
+    PRINTF_LIKE(3, 4);
 /* An entry for each of the first `most` texts, and the number of the others. */
 void text_list(const struct text *text, const char *label, struct texts texts, size_t most);
 /* The verdict and its reason. */

@@ -248,7 +248,8 @@ const char *residue_describe(struct arena *arena, const char *change, const char
         return arena_strdup(arena, what);
     if (strcmp(change, "added") == 0)
         return arena_printf(arena, "%s: %s", what,
-                            ours ? "left by Ordeal" : "new since the start of the run, origin unknown");
+                            ours ? "left by Ordeal"
+                                 : "new since the start of the run, origin unknown");
     if (strcmp(change, "removed") == 0)
         return arena_printf(arena, "%s: removed (was %s)", what, before == NULL ? "?" : before);
     return arena_printf(arena, "%s: changed from %s to %s", what, before == NULL ? "?" : before,
@@ -257,7 +258,8 @@ const char *residue_describe(struct arena *arena, const char *change, const char
 
 const char *residue_text(struct arena *arena, const json_t *difference)
 {
-    return residue_describe(arena, json_text(difference, "change", "changed"), json_text(difference, "what", "?"),
-                            json_text(difference, "before", NULL), json_text(difference, "after", NULL),
-                            json_flag(difference, "ours", false));
+    return residue_describe(
+        arena, json_text(difference, "change", "changed"), json_text(difference, "what", "?"),
+        json_text(difference, "before", NULL), json_text(difference, "after", NULL),
+        json_flag(difference, "ours", false));
 }

@@ -8,8 +8,9 @@ static const char *member_text(struct arena *arena, const struct event_member *m
 {
     if (member->role == MEMBER_DOWN || member->role == MEMBER_UNKNOWN)
         return member_role_words[member->role];
-    return arena_printf(arena, "%s on timeline %" PRId64 "%s%s", member_role_words[member->role], member->timeline,
-                        member->streaming ? ", streaming" : "", member->sync ? ", synchronous" : "");
+    return arena_printf(arena, "%s on timeline %" PRId64 "%s%s", member_role_words[member->role],
+                        member->timeline, member->streaming ? ", streaming" : "",
+                        member->sync ? ", synchronous" : "");
 }
 
 /* NULL for an event that is only evidence. */
@@ -50,17 +51,17 @@ void result_list_events(struct result *result)
     const struct record *record = result->analysis->record;
     size_t most = 0;
 
-    RECORD_EVENTS(record, event)
+    RECORD_EVENTS (record, event)
         most += event->kind != EVENT_clock;
     result->events.items = arena_array(result->arena, most, sizeof *result->events.items);
-    RECORD_EVENTS(record, event) {
+    RECORD_EVENTS (record, event) {
         const char *text = text_of(result->arena, event);
         int64_t since_start_ns = event->t - record->start->head.t;
 
         if (since_start_ns > result->duration_ns)
             result->duration_ns = since_start_ns;
         if (text != NULL)
-            result->events.items[result->events.count++] =
-                (struct result_event){since_start_ns, event_types[event->kind].name, event->node, text};
+            result->events.items[result->events.count++] = (struct result_event){
+                since_start_ns, event_types[event->kind].name, event->node, text};
     }
 }

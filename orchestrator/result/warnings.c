@@ -15,11 +15,12 @@ static bool demotes_itself(const struct record *record)
 
 static void add_preflight(struct result *result, const struct record *record)
 {
-    RECORD_EACH(record, preflight, finding)
+    RECORD_EACH (record, preflight, finding)
         if (finding->level == FINDING_WARN &&
             !(strcmp(finding->finding, "no-fence") == 0 && demotes_itself(record)))
-            texts_add(result->arena, &result->warnings, "%s%s%s", finding->node == NULL ? "" : finding->node,
-                      finding->node == NULL ? "" : ": ", finding->text);
+            texts_add(result->arena, &result->warnings, "%s%s%s",
+                      finding->node == NULL ? "" : finding->node, finding->node == NULL ? "" : ": ",
+                      finding->text);
 }
 
 static bool fenced_then_or_later(const struct event_ha_fence *attempt, const char *node)
@@ -32,26 +33,28 @@ static bool fenced_then_or_later(const struct event_ha_fence *attempt, const cha
 
 static void add_failovers(struct result *result, const struct record *record)
 {
-    RECORD_EACH(record, ha_fence, fence)
-        if (!demotes_itself(record) && fence->node != NULL && !fenced_then_or_later(fence, fence->node))
-            texts_add(result->arena, &result->warnings, "the former primary %s was not fenced: %s", fence->node,
-                      fence->text);
-    RECORD_EACH(record, ha_promote, promotion)
+    RECORD_EACH (record, ha_fence, fence)
+        if (!demotes_itself(record) && fence->node != NULL &&
+            !fenced_then_or_later(fence, fence->node))
+            texts_add(result->arena, &result->warnings, "the former primary %s was not fenced: %s",
+                      fence->node, fence->text);
+    RECORD_EACH (record, ha_promote, promotion)
         if (promotion->allow_loss && promotion->node != NULL)
-            texts_add(result->arena, &result->warnings,
-                      "%s was promoted although acknowledged commits might be lost (promote: allow-loss)",
-                      promotion->node);
+            texts_add(
+                result->arena, &result->warnings,
+                "%s was promoted although acknowledged commits might be lost (promote: allow-loss)",
+                promotion->node);
 }
 
 void result_find_warnings(struct result *result)
 {
     add_preflight(result, result->analysis->record);
     add_failovers(result, result->analysis->record);
-    EACH(slot, result->checks) {
+    EACH (slot, result->checks) {
         struct texts warnings = check_texts(result->arena, slot->result.warnings);
 
         if (slot->counts || slot->check->guards_data)
-            EACH(warning, warnings)
+            EACH (warning, warnings)
                 texts_add(result->arena, &result->warnings, "%s: %s", slot->check->name, *warning);
     }
 }
