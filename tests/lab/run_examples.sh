@@ -34,6 +34,10 @@ run_example() { # FAULT TARGET DURATION_MS NEEDS ARGUMENT...
     elif [[ $needs == *,memory-cgroup,* ]] && grep -q __asan_init "$ordeal"; then
         echo "not run: $fault: the sanitizer's memory does not fit"
     elif in_full || [ "$duration_ms" -lt 5000 ]; then
+        if [[ $needs == *,cpu-load,* ]]; then # pgbench's share of a CPU depends on the host
+            sql "$target" "SET statement_timeout = $((duration_ms + 2000)); DO 'BEGIN LOOP END LOOP; END'" \
+                >/dev/null 2>&1 </dev/null &
+        fi
         expect 0 "$ordeal" "$@" -t "$topology"
         says "^$target: $fault: active"
     fi

@@ -44,7 +44,7 @@ declare -A begins=(
     [route]='"event":"ha.route"'
 )
 phases=(preflight prepare baseline inject hold undo recovery collect checks audit report)
-table=()
+table=() ended_runs=0
 
 no_fault() { "$ordeal" status -t "$topology" | grep -q 'no fault is active'; }
 healthy() { "$ordeal" status -t "$topology" | grep -q 'the cluster is healthy'; }
@@ -59,7 +59,7 @@ end_run() { # PHASE SIGNAL...: run the scenario, end it so; $run, $code, $ended
     local phase=$1 pairs=()
     shift
     for signal; do pairs+=("${begins[$phase]}=$signal"); done
-    run=$work/$phase-$(tr ' ' - <<<"$*") code=0
+    run=$work/$((++ended_runs))-$phase-$(tr ' ' - <<<"$*") code=0
     "$signal_at" "${pairs[@]}" -- "$ordeal" run "$scenario" -t "$topology" -o "$run" \
         >"$run.out" 2>"$run.err" || code=$?
     ended=$EPOCHREALTIME
