@@ -21,8 +21,7 @@
              "PostgreSQL 17 and later"},                                                           \
     {                                                                                              \
         .name = "port", .type = PARAM_INTEGER, .minimum = 1, .maximum = UINT16_MAX,                \
-        .help =                                                                                    \
-            "port on the database hosts, such as a pooler's; by default clients use the endpoint"  \
+        .help = "port on the database hosts; by default clients use the endpoint"                  \
     }
 
 /*

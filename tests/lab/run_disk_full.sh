@@ -66,7 +66,7 @@ records_of() { # RUN: nodes whose agent has a record of a fault of it
     local uid
     uid=$(sed -nE 's/.*"event":"run.start".*"run":"[^"]*-([0-9a-f]{6})".*/\1/p' "$1/journal.ndjson")
     [ -n "$uid" ] || fail "no run id in $1"
-    for node in n2 n3; do on "$node" grep -rlsE "$uid[0-9a-f]{6}-s1-" /var/lib/ordeal/agent || true; done | wc -l
+    for node in n2 n3; do on "$node" grep -rlsE "${uid}[0-9a-f]{6}-s1-" /var/lib/ordeal/agent || true; done | wc -l
 }
 [ "$(records_of "$run")" -eq 0 ] || fail "a node has a record of a fault of $run"
 free

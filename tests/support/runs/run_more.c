@@ -168,7 +168,7 @@ void run_views(struct run_builder *run, const struct run_views *views)
             (long long) run_node_ns(views->node, at_ms), views->standby ? "true" : "false",
             (long long) (between(at_ms, RUN_FAULT_MS, views->reads_until_ms) *
                          views->reads_per_second / 1000),
-            (long long) at_ms * 100, (long long) (1000 + worked_ms / 10),
+            (long long) at_ms * 100, 1000 + (long long) worked_ms / 10,
             views->autovacuum_off ? "off" : "on",
             views->slot ? "[\"slot\",\"orders\",5000,null]," : "",
             views->holder != NULL ? views->holder : "somebody, pid 7", (long long) (held_ms / 10),

@@ -26,7 +26,7 @@ START_TEST(an_error_is_valid_wherever_it_is_cut)
     char text[2 * sizeof err.message + 1] = "";
 
     for (size_t i = 0; i + 3 < sizeof text; i += 3)
-        memcpy(text + i, "\xE2\x82\xAC", 3);
+        memcpy(text + i, "\xE2\x82\xAC", 4);
     for (int shift = 0; shift < 3; shift++) {
         error_set(&err, STATUS_FAILED, "%*s%s", shift, "", text);
         json_t *json = json_string(err.message);
