@@ -24,7 +24,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/analysis/room.h"
-#include "orchestrator/record/schema.h"
+#include "orchestrator/schema/schema.h"
 #include "tests/support/runs/run_endpoint.h"
 #include "tests/support/runs/run_parts.h"
 #include "tests/support/suite.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "orchestrator/record/values.h"
+#include "orchestrator/schema/values.h"
 
 #include <string.h>
 

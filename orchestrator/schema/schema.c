@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "orchestrator/record/schema.h"
+#include "orchestrator/schema/schema.h"
 
 #include <string.h>
 

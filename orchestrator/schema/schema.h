@@ -25,13 +25,13 @@
  * null. ON_SUCCESS: required, unless the object has `error` or `skipped`; test those first.
  * FIELD(presence, type, member, key, help) is for a key that is no C name.
  */
-#ifndef ORDEAL_ORCHESTRATOR_RECORD_SCHEMA_H
-#define ORDEAL_ORCHESTRATOR_RECORD_SCHEMA_H
+#ifndef ORDEAL_ORCHESTRATOR_SCHEMA_SCHEMA_H
+#define ORDEAL_ORCHESTRATOR_SCHEMA_SCHEMA_H
 
 #include <stddef.h>
 
 #include "lib/base/arena.h"
-#include "orchestrator/record/values.h"
+#include "orchestrator/schema/values.h"
 
 struct texts {
     size_t count;
