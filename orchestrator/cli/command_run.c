@@ -62,6 +62,7 @@ static enum status run_single(const struct running *running, const struct scenar
     status = engine_run(&options, &result, err);
     if (status == STATUS_OK)
         *ret_exit_code = result.exit_code;
+    fprintf(stderr, "run directory %s\n", options.folder);
     return status;
 }
 

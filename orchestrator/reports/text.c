@@ -15,15 +15,17 @@ static const char green[] = "\033[1;32m", red[] = "\033[1;31m", yellow[] = "\033
 
 /* --- lines ------------------------------------------------------------------------------------ */
 
+/* `lines` end in a newline. */
 static void shorten(struct buffer *lines, size_t most)
 {
-    char *start = lines->data, *end = strchr(start, '\n');
+    char *start = lines->data, *end = strchrnul(start, '\n');
+    const char *last = lines->data + lines->length - 1;
 
-    for (size_t i = 1; i < most && end[1] != '\0'; i++) {
+    for (size_t i = 1; i < most && end < last; i++) {
         start = end + 1;
-        end = strchr(start, '\n');
+        end = strchrnul(start, '\n');
     }
-    if (end[1] == '\0')
+    if (end >= last)
         return;
     while (end - start > TEXT_WIDTH - 4 || (*end != ' ' && *end != '\n'))
         end--;
