@@ -183,7 +183,7 @@ const struct fault fault_postgres_update = {
     .excludes = "postgres-update",
     .settles_ms = settles_ms,
     .metrics = &metrics,
-    .example = {.target = "c1", .with = "size=128MiB clients=4", .hold_ms = 8000},
+    .example = {.target = "c1", .with = "size=256MiB clients=4", .hold_ms = 8000},
     .tests = {.quick = "clients=1 size=128MiB",
               .single_server = "clients=1 size=32MiB",
               .minimal = "clients=1 size=1MiB"},
