@@ -12,10 +12,10 @@ struct fault_metric {
     const char *label; /* "member reads" */
     const char *unit;  /* "1/s", "MiB", "ms"; "" for a count */
     double scale;      /* the observed number times this is the value in that unit */
-    int decimals;
-    bool zero_is_unknown;
     /* Its name in `ordeal compare-servers`, or NULL. The summary of a run shows these metrics. */
     const char *compared_as;
+    int decimals;
+    bool zero_is_unknown;
     bool higher_is_better;
 };
 

@@ -41,8 +41,8 @@ expect() { # CODE TEXT ARGUMENT...: exit code of ordeal and a text in its output
     says "$text"
 }
 
-says() {
-    grep -qF -- "$1" out || { cat out; echo "the output lacks: $1"; exit 1; }
+says() { # TEXT: wherever the output is wrapped
+    [[ $(tr -s ' \n' ' ' <out) == *"$1"* ]] || { cat out; echo "the output lacks: $1"; exit 1; }
 }
 
 set_up_host() {
@@ -126,7 +126,7 @@ start_agent "$client" app
 
 expect 0 'agent answers' status -t topology.yaml
 expect 0 "not checked: checksums on $primary" run "$scenario" -t topology.yaml -o run
-says 'data_checksums is off'
+says 'data checksums are off'
 
 expect 0 typo.yaml validate typo.yaml
 expect 0 'not resolve host name typo.test' status -t typo.yaml

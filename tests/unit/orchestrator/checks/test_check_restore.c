@@ -21,6 +21,7 @@ static bool torn; /* half of one more transaction has come back */
 static void setup(void)
 {
     run = run_standard(&(struct run_plan){0});
+    torn = false;
 }
 
 /* The archive ends at the position that the server had then. */
