@@ -21,10 +21,11 @@
 # Everything that comes from outside, in one place: packages of Debian 12 (bookworm), by name.
 DEBIAN_RELEASE := bookworm
 PACKAGES_RUN := postgresql-15 libpq5 libjansson4 libyaml-0-2 openssl ca-certificates iproute2 nftables xfsprogs \
-	e2fsprogs util-linux procps kmod libcurl4 pgbouncer pgbackrest liblz4-1 libzstd1 libbrotli1 zlib1g libxml2
+	e2fsprogs util-linux procps kmod libcurl4 pgbouncer pgbackrest liblz4-1 libzstd1 libbrotli1 zlib1g libxml2 \
+	libssh2-1 openssh-client
 PACKAGES_BUILD := build-essential pkg-config libpq-dev libjansson-dev libyaml-dev libssl-dev \
-	libcurl4-openssl-dev liblz4-dev libzstd-dev libbrotli-dev zlib1g-dev libxml2-dev check
-PACKAGES_TEST := curl iptables lz4 python3 python3-junitparser systemd xz-utils
+	libcurl4-openssl-dev liblz4-dev libzstd-dev libbrotli-dev zlib1g-dev libxml2-dev libssh2-1-dev check
+PACKAGES_TEST := curl iptables lz4 python3 python3-junitparser openssh-server sudo systemd xz-utils
 PACKAGES_PATRONI := etcd-server haproxy python3-venv
 PACKAGES_VM := qemu-system-x86
 PACKAGES_NEWER := debootstrap patchelf
@@ -78,7 +79,7 @@ objects = $(patsubst %.c,$(BUILD)/%.o,$(call below,$(1),%.c))
 
 # Every source of the product is in the archive, except those of a single program.
 MAINS := orchestrator/ordeal.c agents/ordeald.c
-PROGRAM_FOLDERS := agents/guardian agents/http topologies/archive/s3 topologies/power
+PROGRAM_FOLDERS := agents/guardian agents/http topologies/archive/s3 topologies/power topologies/ssh/client
 GUARDIAN_SOURCES := $(call below,agents/guardian,%.c) lib/base/error.c lib/base/clock.c lib/base/crc32c.c lib/base/file.c \
 	lib/base/kill_point.c lib/base/utf8.c lib/os/own_process.c
 SOURCES := $(filter-out $(MAINS) $(PROGRAM_FOLDERS:=/%),$(call below,lib faults agents topologies orchestrator,%.c)) \
@@ -88,7 +89,8 @@ ARCHIVE := $(BUILD)/libordeal.a
 S3_OBJECTS := $(call objects,topologies/archive/s3)
 REDFISH_OBJECTS := $(call objects,topologies/power)
 HTTP_OBJECTS := $(call objects,agents/http)
-HELPERS := ordeal-redfish ordeal-s3 $(if $(HTTP_OBJECTS),ordeal-http)
+SSH_OBJECTS := $(call objects,topologies/ssh/client)
+HELPERS := ordeal-redfish ordeal-s3 ordeal-http $(if $(SSH_OBJECTS),ordeal-ssh)
 PROGRAMS := $(addprefix $(BUILD)/,ordeal ordeald ordeal-guardian $(HELPERS))
 UNIT_SOURCES := $(foreach source,$(call below,tests,%.c),$(if $(filter test_%,$(notdir $(source))),$(source)))
 UNIT_TESTS := $(UNIT_SOURCES:%.c=$(BUILD)/%)
@@ -108,7 +110,12 @@ kill_objects = $(foreach source,$(1),$(if $(filter $(source),$(KILL_SOURCES)),$(
 
 all: $(PROGRAMS)
 
-$(BUILD)/%.o: %.c
+# `ordeal deploy` puts libraries into lib/ beside the agent. Unlike RUNPATH, RPATH also applies to theirs.
+$(PROGRAMS): private LDFLAGS += -Wl,--disable-new-dtags,-rpath,'$$ORIGIN/lib' -Wl,--as-needed
+
+# Scripts beside a source may be part of it; see lib/base/embed.h.
+.SECONDEXPANSION:
+$(BUILD)/%.o: %.c $$(if $$(findstring tests/,$$*),,$$(wildcard $$(*D)/*.sh $$(*D)/*.py))
 	@mkdir -p $(@D)
 	$(call step,CC,$<)$(CC) $(CPPFLAGS) $(MODULE_CFLAGS) $(CFLAGS) -MMD -MP -c $< -o $@
 
@@ -131,6 +138,9 @@ $(BUILD)/ordeal-redfish: $(REDFISH_OBJECTS) $(ARCHIVE)
 
 $(BUILD)/ordeal-http: $(HTTP_OBJECTS) $(ARCHIVE)
 	$(LINK) $^ $(MODULE_LIBS) $(shell pkg-config --libs libcurl) -o $@
+
+$(BUILD)/ordeal-ssh: $(SSH_OBJECTS) $(ARCHIVE)
+	$(LINK) $^ $(MODULE_LIBS) $(shell pkg-config --libs libssh2) -o $@
 
 $(BUILD)/topologies/archive/s3/%.o: CPPFLAGS += $(shell pkg-config --cflags libxml-2.0)
 

@@ -36,6 +36,7 @@ struct topology_node {
     size_t volume_count;
     const struct topology_volume *volumes;
     const char *cgroup; /* group in which its PostgreSQL is started, or NULL */
+    const char *ssh;    /* "[USER@]HOST[:PORT]" for SSH logins; its address unless given */
 };
 
 struct topology_credential {
@@ -49,6 +50,15 @@ struct topology_api {
     bool tls;
     const char *ca, *certificate, *key;
     const char *user, *password_file;
+};
+
+/* How to log in to the nodes. Files are on the orchestrator's host; NULL or 0: SSH's default. */
+struct topology_ssh {
+    bool given;       /* the file has the section `ssh` */
+    const char *user; /* `user` and `port` apply where a node's `ssh` names none */
+    int64_t port;
+    const char *key, *known_hosts, *config;
+    const char *jump; /* as for ssh -J */
 };
 
 struct topology {
@@ -93,7 +103,9 @@ struct topology {
     struct {
         const char *network_namespace;      /* file to enter before dialling agents, or NULL */
         const char *ca, *certificate, *key; /* the orchestrator's, on its host */
+        const char *via;                    /* auto | direct | ssh */
     } control;
+    struct topology_ssh ssh;
     struct { /* power driver: argv arrays in which "{node}" is replaced; NULL: none */
         const char *const *off, *const *cut, *const *on;
     } power;

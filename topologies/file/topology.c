@@ -2,6 +2,7 @@
 #include "topologies/topology.h"
 
 #include <stddef.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "topologies/archive/archiver.h"
@@ -17,7 +18,7 @@ static const char *const schema_name = "ordeal/topology-1";
 struct sections {
     const char *schema, *name, *kind;
     const struct yaml_node *promise, *ha, *control, *database, *endpoint, *power, *archive, *logs,
-        *nodes;
+        *ssh, *nodes;
 };
 
 #define SECTION(key, kind, ...)                                                                    \
@@ -32,6 +33,7 @@ static const struct yaml_field section_fields[] = {
     SECTION(promise, YAML_NODE),
     SECTION(ha, YAML_NODE),
     SECTION(control, YAML_NODE, .required = true),
+    SECTION(ssh, YAML_NODE),
     SECTION(database, YAML_NODE),
     SECTION(endpoint, YAML_NODE),
     SECTION(power, YAML_NODE),
@@ -52,6 +54,17 @@ static const struct yaml_field control_fields[] = {
     MEMBER("ca", YAML_TEXT, control.ca, .required = true),
     MEMBER("certificate", YAML_TEXT, control.certificate, .required = true),
     MEMBER("key", YAML_TEXT, control.key, .required = true),
+    MEMBER("via", YAML_CHOICE, control.via, .choices = "auto|direct|ssh"),
+    {.type = YAML_END},
+};
+
+static const struct yaml_field ssh_fields[] = {
+    MEMBER("user", YAML_TEXT, ssh.user),
+    MEMBER("port", YAML_INTEGER, ssh.port, .minimum = 1, .maximum = 65535),
+    MEMBER("key", YAML_TEXT, ssh.key),
+    MEMBER("known-hosts", YAML_TEXT, ssh.known_hosts),
+    MEMBER("config", YAML_TEXT, ssh.config),
+    MEMBER("jump", YAML_TEXT, ssh.jump),
     {.type = YAML_END},
 };
 
@@ -96,11 +109,13 @@ void topology_want_absolute(struct loading *loading, const struct yaml_node *sec
                       key, path);
 }
 
-/* A path on the orchestrator's host may be relative to the topology file. */
+/* A path on the orchestrator's host may be relative to the topology file, or to "~/". */
 static const char *local_path(const struct loading *loading, const char *path)
 {
     if (path == NULL || path[0] == '/')
         return path;
+    if (strncmp(path, "~/", 2) == 0 && getenv("HOME") != NULL)
+        return arena_printf(loading->arena, "%s%s", getenv("HOME"), path + 1);
     return arena_printf(loading->arena, "%s/%s", loading->folder, path);
 }
 
@@ -126,6 +141,7 @@ static void read_control(struct loading *loading, const struct yaml_node *sectio
 {
     struct topology *topology = loading->topology;
 
+    topology->control.via = "auto";
     if (section == NULL)
         return;
     yaml_read(section, control_fields, topology, loading->errors);
@@ -133,6 +149,17 @@ static void read_control(struct loading *loading, const struct yaml_node *sectio
     topology->control.certificate = local_path(loading, topology->control.certificate);
     topology->control.key = local_path(loading, topology->control.key);
     topology->control.network_namespace = local_path(loading, topology->control.network_namespace);
+}
+
+static void read_ssh(struct loading *loading, const struct yaml_node *section)
+{
+    struct topology_ssh *ssh = &loading->topology->ssh;
+
+    ssh->given = true;
+    yaml_read(section, ssh_fields, loading->topology, loading->errors);
+    ssh->key = local_path(loading, ssh->key);
+    ssh->known_hosts = local_path(loading, ssh->known_hosts);
+    ssh->config = local_path(loading, ssh->config);
 }
 
 struct database_section {
@@ -349,6 +376,8 @@ static void read_root(struct loading *loading, const struct yaml_node *root)
     read_promise(loading, sections.promise);
     topology_read_ha(loading, sections.ha);
     read_control(loading, sections.control);
+    if (sections.ssh != NULL)
+        read_ssh(loading, sections.ssh);
     read_database(loading, sections.database);
     if (sections.archive != NULL)
         read_archive(loading, sections.archive);

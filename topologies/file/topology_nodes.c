@@ -26,6 +26,7 @@ static const struct yaml_field node_fields[] = {
     NODE_MEMBER("address", YAML_TEXT, node.address, .required = true),
     NODE_MEMBER("application-name", YAML_TEXT, node.application_name),
     NODE_MEMBER("agent-port", YAML_INTEGER, node.agent_port, .minimum = 1, .maximum = 65535),
+    NODE_MEMBER("ssh", YAML_TEXT, node.ssh),
     NODE_MEMBER("zone", YAML_TEXT, node.zone),
     NODE_MEMBER("cgroup", YAML_TEXT, node.cgroup),
     NODE_MEMBER("roles", YAML_TEXTS, roles, .required = true),
@@ -120,6 +121,8 @@ static struct topology_node read_node(struct loading *loading, const struct yaml
         section.node.name = "";
     if (section.node.address == NULL)
         section.node.address = "";
+    if (section.node.ssh == NULL)
+        section.node.ssh = section.node.address;
     if (section.node.application_name == NULL)
         section.node.application_name = section.node.name;
     return section.node;

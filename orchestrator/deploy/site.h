@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: MIT */
+/* The hosts of a topology while `deploy` or `undeploy` is logged in to them. */
+#ifndef ORDEAL_ORCHESTRATOR_SITE_H
+#define ORDEAL_ORCHESTRATOR_SITE_H
+
+#include <stdbool.h>
+
+#include "topologies/ssh/remote.h"
+#include "topologies/topology.h"
+
+/* Where things are on a node. */
+#define SITE_PROGRAMS "/opt/ordeal"         /* ordeald, its helpers, and lib/ */
+#define SITE_CONFIG "/etc/ordeal"           /* certificates and password files */
+#define SITE_STATE "/var/lib/ordeal"        /* the agent's state directory */
+#define SITE_RECORDS SITE_STATE "/deployed" /* what deploy added; written before each change */
+
+struct site_host {
+    const struct topology_node *node;
+    struct remote *remote;
+    /* Its first failure. A host that has one is left out of later steps; the others go on. */
+    struct error error;
+};
+
+struct site {
+    struct arena *arena;
+    const struct topology *topology;
+    size_t count;
+    struct site_host *hosts; /* in the order of the topology's nodes */
+};
+
+static inline bool site_host_ok(const struct site_host *host)
+{
+    return host->error.code == STATUS_OK;
+}
+
+#endif
