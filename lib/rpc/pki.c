@@ -376,6 +376,34 @@ enum status pki_issue_server(const char *folder, const char *name, const char *a
     return status;
 }
 
+enum status pki_days_left(const char *path, int64_t *ret_days, struct error *err)
+{
+    OWNED_X509 X509 *certificate = NULL;
+    int days, seconds;
+    enum status status = pem_read_certificate(path, &certificate, err);
+
+    if (status != STATUS_OK)
+        return status;
+    if (ASN1_TIME_diff(&days, &seconds, NULL, X509_get0_notAfter(certificate)) != 1)
+        return tls_error(NULL, 0, err, "could not read the certificate's expiry date");
+    *ret_days = seconds < 0 ? days - 1 : days;
+    return STATUS_OK;
+}
+
+bool pki_matches(const struct tls_files *files)
+{
+    OWNED_X509 X509 *ca = NULL;
+    OWNED_PAIR struct pair pair = {0};
+    bool matches = pem_read_certificate(files->ca, &ca, NULL) == STATUS_OK &&
+                   pem_read_certificate(files->certificate, &pair.certificate, NULL) == STATUS_OK &&
+                   pem_read_key(files->key, &pair.key, NULL) == STATUS_OK &&
+                   X509_verify(pair.certificate, X509_get0_pubkey(ca)) == 1 &&
+                   X509_check_private_key(pair.certificate, pair.key) == 1;
+
+    ERR_clear_error();
+    return matches;
+}
+
 static void show_bio(BIO *bio, const char *label, struct buffer *text)
 {
     char *data;

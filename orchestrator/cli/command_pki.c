@@ -7,7 +7,7 @@
 #include "lib/rpc/tls.h"
 #include "orchestrator/cli/files.h"
 
-enum { CA_DAYS = 3650, LEAF_DAYS = 825, DAYS_MAX = 36500, TEXT_MAX = 16 * 1024 };
+enum { DAYS_MAX = 36500, TEXT_MAX = 16 * 1024 };
 
 static enum status issue_one(const char *folder, const char *name, enum tls_role role, int64_t days,
                              struct error *err)
@@ -22,10 +22,11 @@ static enum status issue_one(const char *folder, const char *name, enum tls_role
 /* Of the orchestrator and of every node. */
 static enum status issue_all(const char *folder, const struct topology *topology, struct error *err)
 {
-    enum status status = issue_one(folder, "orchestrator", TLS_ORCHESTRATOR, LEAF_DAYS, err);
+    enum status status =
+        issue_one(folder, "orchestrator", TLS_ORCHESTRATOR, PKI_CERTIFICATE_DAYS, err);
 
     for (size_t i = 0; i < topology->node_count && status == STATUS_OK; i++)
-        status = issue_one(folder, topology->nodes[i].name, TLS_AGENT, LEAF_DAYS, err);
+        status = issue_one(folder, topology->nodes[i].name, TLS_AGENT, PKI_CERTIFICATE_DAYS, err);
     return status;
 }
 
@@ -36,7 +37,7 @@ static int init(const struct invocation *invocation)
     const char *file = invocation_option(invocation, "topology");
     struct topology *topology = NULL;
     struct error err;
-    int64_t days = CA_DAYS;
+    int64_t days = PKI_CA_DAYS;
     enum status status = files_number(invocation, "days", 1, DAYS_MAX, &days, &err);
 
     if (status == STATUS_OK && file != NULL) /* a file with errors makes no CA */
@@ -76,7 +77,7 @@ static int issue(const struct invocation *invocation)
     const char *name = invocation_argument(invocation, 1);
     enum tls_role role = TLS_AGENT;
     struct error err;
-    int64_t days = LEAF_DAYS;
+    int64_t days = PKI_CERTIFICATE_DAYS;
     enum status status = read_role(invocation, &role, &err);
 
     if (status == STATUS_OK)
