@@ -1,0 +1,204 @@
+# SPDX-License-Identifier: MIT
+"""Reads a running Patroni's configuration with Patroni's own code, and calls its REST API.
+
+patroni.sh starts it with the arguments PID DATA ACTION [ARGUMENT...] and the process's environment
+on descriptor 3. It exits with 10 if DATA is not empty and not that Patroni's data directory.
+"""
+import base64
+import http.client
+import json
+import logging
+import os
+import pwd
+import re
+import socket
+import ssl
+import sys
+from typing import Any, Dict, Iterator, List, Optional, Tuple
+
+REMOVED = "[removed]"
+SECRET_KEY = re.compile(r"(passw(or)?d|secret|secret_?\w*key|token|^auth|^auth_data|_headers)$", re.I)
+SECRET_VALUE = re.compile(r"""((?:passw(?:or)?d|_pass|secret|token|_key)\w*\s*=\s*)('[^']*'|"[^"]*"|\S+)""",
+                          re.I)
+URL_PASSWORD = re.compile(r"(://[^/:@\s]*:)[^@\s]+(?=@)")
+TIMEOUT_S = 20
+
+
+def without_secrets(value: Any, key: str = "") -> Any:
+    if value and SECRET_KEY.search(key):
+        return REMOVED
+    if hasattr(value, "items"):
+        return {str(name): without_secrets(item, str(name)) for name, item in value.items()}
+    if isinstance(value, (list, tuple)):
+        return [without_secrets(item) for item in value]
+    if isinstance(value, str):
+        return URL_PASSWORD.sub(r"\1" + REMOVED, SECRET_VALUE.sub(r"\1" + REMOVED, value))
+    return value
+
+
+def split_at_nul(data: bytes) -> List[str]:
+    return [os.fsdecode(word) for word in data.split(b"\0") if word]
+
+
+class Patroni:
+    """Takes over the process's environment, directory and module path, and loads its configuration."""
+
+    def __init__(self, pid: int) -> None:
+        self.pid = pid
+        with open(3, "rb") as environment, open(f"/proc/{pid}/cmdline", "rb") as command:
+            os.environ.update(word.split("=", 1) for word in split_at_nul(environment.read())
+                              if "=" in word[1:])
+            words = split_at_nul(command.read())
+        try:
+            os.chdir(f"/proc/{pid}/cwd")
+        except OSError:
+            pass  # started in a directory that its user cannot enter, so its paths are absolute
+        program, *paths = [word for word in words[1:] if not word.startswith("-")]
+        self.program = None if "-m" in words else os.path.abspath(program)
+        self.path = os.path.abspath(paths[0]) if paths else None
+        sys.path[0] = os.path.dirname(os.path.realpath(self.program)) if self.program else ""
+        from patroni.config import Config
+        self.config = Config(self.path or "")
+
+    def manages(self, data: str) -> bool:
+        return os.path.realpath(data) == os.path.realpath(self.config["postgresql"]["data_dir"])
+
+    def files(self) -> List[str]:
+        if not self.path or not os.path.isdir(self.path):
+            return [self.path] if self.path else []
+        paths = [os.path.join(self.path, name) for name in sorted(os.listdir(self.path))]
+        return [path for path in paths if path.endswith((".yml", ".yaml")) and os.path.isfile(path)]
+
+
+def sets_hba(path: str) -> bool:
+    import yaml
+    with open(path) as file:
+        return "pg_hba" in (yaml.safe_load(file).get("postgresql") or {})
+
+
+def is_local(family: int, address: str) -> bool:
+    try:
+        with socket.socket(family) as probe:
+            probe.bind((address, 0))
+        return True
+    except OSError:
+        return False
+
+
+def local_addresses(hosts: List[str]) -> List[Tuple[int, str]]:
+    found = []
+    for host in hosts:
+        try:
+            found += [(entry[0], entry[4][0]) for entry in socket.getaddrinfo(host.strip("[]"), None)]
+        except OSError:
+            continue
+    return [entry for entry in dict.fromkeys(found) if is_local(*entry)]
+
+
+def routes(api: Dict[str, Any]) -> Iterator[Tuple[str, str]]:
+    """Pairs of this host's addresses, to and from. An allowlist may admit only some sources."""
+    listen = api["listen"].rpartition(":")[0]
+    own = [api.get("connect_address", "").rpartition(":")[0], "127.0.0.1", "::1"]
+    allowed = [str(entry).partition("/")[0] for entry in api.get("allowlist") or []]
+    wildcard = listen in ("", "*", "0.0.0.0", "::", "[::]")
+    for family, target in local_addresses(own if wildcard else [listen]):
+        yield target, target
+        yield from ((target, source) for other, source in local_addresses(own + allowed)
+                    if other == family and source != target)
+
+
+def tls_context(config: Any) -> ssl.SSLContext:
+    """The connection stays on this host, whose certificate need not name the address used."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname = False
+    context.verify_mode = ssl.CERT_NONE
+    if config["restapi"].get("verify_client") in ("optional", "required"):
+        section = config["ctl"] if (config.get("ctl") or {}).get("certfile") else config["restapi"]
+        context.load_cert_chain(section["certfile"], section.get("keyfile"),
+                                section.get("keyfile_password") or "")
+    return context
+
+
+def exchange(config: Any, route: Tuple[str, str], method: str, path: str,
+             body: Optional[str]) -> Tuple[int, str]:
+    api = config["restapi"]
+    options = {"port": int(api["listen"].rpartition(":")[2]), "timeout": TIMEOUT_S,
+               "source_address": (route[1], 0)}
+    connection = (http.client.HTTPSConnection(route[0], context=tls_context(config), **options)
+                  if api.get("certfile") else http.client.HTTPConnection(route[0], **options))
+    headers = {"Authorization": b"Basic " + base64.b64encode(api["auth"].encode())} \
+        if api.get("auth") else {}
+    connection.request(method, path, body, headers)
+    response = connection.getresponse()
+    return response.status, response.read().decode(errors="replace")
+
+
+def call(patroni: Patroni, method: str, path: str, body: Optional[str]) -> Tuple[int, Any]:
+    answer, failure = None, "it listens on no address of this host"
+    for route in routes(patroni.config["restapi"]):
+        try:
+            answer = exchange(patroni.config, route, method, path, body)
+        except socket.timeout:
+            sys.exit(f"Patroni's REST API did not answer {method} {path} within {TIMEOUT_S} s")
+        except (OSError, http.client.HTTPException) as error:
+            failure = str(error)
+        if answer and answer[0] != 403:
+            break
+    if not answer:
+        sys.exit(f"could not reach Patroni's REST API: {failure}")
+    try:
+        return answer[0], json.loads(answer[1])
+    except ValueError:
+        return answer
+
+
+def show(value: Any) -> None:
+    print(json.dumps(without_secrets(value), default=str))
+
+
+def describe(patroni: Patroni) -> None:
+    from patroni.version import __version__
+    files = patroni.files()
+    show({"pid": patroni.pid, "user": pwd.getpwuid(os.getuid()).pw_name, "version": __version__,
+          "program": patroni.program, "python": sys.executable, "config_path": patroni.path,
+          "config_files": files, "hba_config_file": next(filter(sets_hba, reversed(files)), None),
+          "local": patroni.config._local_configuration, "config": patroni.config.copy()})
+
+
+def request(patroni: Patroni, method: str, path: str) -> None:
+    status, body = call(patroni, method, path, sys.stdin.read() or None)
+    show({"status": status, "body": body})
+
+
+def superuser(patroni: Patroni) -> None:
+    """For local_sql.sh, which keeps these lines to itself."""
+    login = patroni.config["postgresql"]["authentication"].get("superuser", {})
+    print(login.get("username") or pwd.getpwuid(os.getuid()).pw_name)
+    for key in ("password", "sslcert", "sslkey", "sslrootcert"):
+        print(login.get(key) or "")
+
+
+ACTIONS = {"describe": describe, "request": request, "superuser": superuser}
+
+
+def load(pid: int) -> Patroni:
+    """A parser's message may quote a line with a password, so only its position is reported."""
+    try:
+        return Patroni(pid)
+    except (OSError, ImportError) as error:
+        reason = str(error)
+    except Exception as error:
+        mark = getattr(error, "problem_mark", None)
+        reason = f"invalid YAML in {mark.name}, line {mark.line + 1}" if mark else type(error).__name__
+    sys.exit(f"could not read the configuration of Patroni (pid {pid}): {reason}")
+
+
+def main(pid: str, data: str, action: str, *arguments: str) -> None:
+    logging.disable(logging.CRITICAL)
+    patroni = load(int(pid))
+    if data and not patroni.manages(data):
+        sys.exit(10)
+    ACTIONS[action](patroni, *arguments)
+
+
+main(*sys.argv[1:])
