@@ -28,7 +28,10 @@ address_of() {
 # shellcheck source=tests/support/external/hosts.sh
 . "$here/hosts.sh"
 
-at_boot() { [[ $1 == c* ]] || consent "$1"; }
+at_boot() {
+    [[ $1 == c* ]] || consent "$1"
+    start_agent "$1"
+}
 
 # ---- PostgreSQL ----
 

@@ -1,18 +1,20 @@
 # SPDX-License-Identifier: MIT
 # shellcheck shell=bash disable=SC2154
-# Hosts in namespaces, each with an agent. Sourced by a script that sets here, root, gateway,
-# databases and clients, and defines address_of NODE and at_boot NODE.
+# Hosts in namespaces. Sourced by a script that sets here, root, gateway, databases and clients,
+# and defines address_of NODE and at_boot NODE. It may replace node_mounts and node_main.
 
 pid_of() { cat "$root/$1/pid" 2>/dev/null; } # its init, as this host knows it
 alive() { local pid; pid=$(pid_of "$1") && [ -d "/proc/$pid" ]; }
 in_switch() { nsenter -t "$(pid_of switch)" -n "$@"; }
 among_hosts() { nsenter -t "$(pid_of switch)" -m -- "$@"; }
 
-wait_for() { # WHAT COMMAND...
-    local what=$1 end=$((SECONDS + 20))
-    shift
+wait_for() { wait_seconds 20 "$@"; } # WHAT COMMAND...
+
+wait_seconds() { # SECONDS WHAT COMMAND...
+    local limit=$1 what=$2 end=$((SECONDS + $1))
+    shift 2
     until "$@" >/dev/null 2>&1; do
-        [ "$SECONDS" -lt "$end" ] || { echo "$what: still not after 20 s" >&2; return 1; }
+        [ "$SECONDS" -lt "$end" ] || { echo "$what: still not after $limit s" >&2; return 1; }
         sleep 0.02
     done
 }
@@ -52,20 +54,36 @@ switch_up() {
     in_switch ip link set br0 up
 }
 
-# What runs as init of a node: it waits for its cable, and bash reaps what loses its parent.
-node_init='
+# Names come from a hosts file alone, in the mounts that all hosts inherit.
+name_hosts() { # LINE...
+    printf '%s\n' '127.0.0.1 localhost' "$@" >"$root/hosts"
+    printf '%s: files\n' passwd group shadow hosts services protocols >"$root/nsswitch.conf"
+    chmod 644 "$root/hosts" "$root/nsswitch.conf"
+    among_hosts mount --bind "$root/hosts" /etc/hosts
+    among_hosts mount --bind "$root/nsswitch.conf" /etc/nsswitch.conf
+}
+
+# The three parts of a node's init: it mounts, waits for its cable, and reaps what loses its parent.
+# shellcheck disable=SC2016
+node_mounts='
 mount --bind "$1/data" /var/lib/postgresql
 mount -t tmpfs none /sys/fs/cgroup # what others of this host make there
 cd "$5"
 mount -t tmpfs none /tmp
 [ -d "$5" ] || mount --mkdir --no-canonicalize --bind . "$5" # the tree may lie there
 mount --bind "$1/boot-id" /proc/sys/kernel/random/boot_id
+'
+# shellcheck disable=SC2016
+node_network='
 hostname "$2"
 echo "$4" >/proc/sys/kernel/ns_last_pid # a process id of the boot before must not name another process now
 until ip link set eth0 name eth0 2>/dev/null; do sleep 0.02; done
 ip link set lo up
 ip addr add "$3/24" dev eth0
 ip link set eth0 up
+'
+# shellcheck disable=SC2016
+node_main='
 touch "$1/up"
 while :; do sleep 3600 & wait $!; done
 '
@@ -85,7 +103,7 @@ boot() {
     rm -f "$folder/up"
     cat /proc/sys/kernel/random/uuid >"$folder/boot-id"
     setsid nsenter -t "$(pid_of switch)" -m -- unshare --net --mount --uts --ipc --pid --fork --kill-child --mount-proc \
-        bash -c "$node_init" node-init "$folder" "$node" "$(address_of "$node")" $((RANDOM % 20 * 1000 + 1000)) "${here%/tests/*}" \
+        bash -c "$node_mounts$node_network$node_main" node-init "$folder" "$node" "$(address_of "$node")" $((RANDOM % 20 * 1000 + 1000)) "${here%/tests/*}" \
         </dev/null >"$folder/log" 2>&1 &
     launcher=$!
     echo "$launcher" >"$folder/launcher"
@@ -96,7 +114,6 @@ boot() {
     in_switch ip link set "v-$node" master br0 up
     wait_for "$node" test -e "$folder/up"
     at_boot "$node"
-    start_agent "$node"
 }
 
 consent() { printf 'schema: ordeal/policy-1\ntarget: yes\n' >"$root/$1/state/policy.yaml"; }

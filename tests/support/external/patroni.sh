@@ -9,8 +9,6 @@
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 root=$(cd "$1" && pwd)
-venv=/var/cache/ordeal/patroni
-home=/var/lib/postgresql
 databases=(Db_1.east Db_2.west Db_3.north)
 clients=(App.1)
 gateway=10.92.0.254
@@ -20,6 +18,8 @@ address_of() { [[ $1 == Db_* ]] && echo "10.92.0.$(number_of "$1")" || echo 10.9
 
 # shellcheck source=tests/support/external/hosts.sh
 . "$here/hosts.sh"
+# shellcheck source=tests/support/external/patroni_parts.sh
+. "$here/patroni_parts.sh"
 
 patroni_yml() { # NUMBER
     cat <<YAML
@@ -53,28 +53,6 @@ postgresql:
     superuser: { username: postgres, password: super-secret }
     replication: { username: replicator, password: copy-secret }
 YAML
-}
-
-haproxy_cfg() {
-    cat <<CFG
-global
-    maxconn 500
-defaults
-    mode tcp
-    retries 2
-    timeout client 30m
-    timeout connect 4s
-    timeout server 30m
-    timeout check 5s
-listen orders
-    bind *:6000
-    option httpchk
-    http-check expect status 200
-    default-server inter 3s fall 3 rise 2 on-marked-down shutdown-sessions
-    server one 10.92.0.1:5433 check port 8018
-    server two 10.92.0.2:5433 check port 8018
-    server three 10.92.0.3:5433 check port 8018
-CFG
 }
 
 topology() {
@@ -115,10 +93,8 @@ start_member() { # NODE
     number=$(number_of "$1")
     patroni_yml "$number" >"$folder/patroni.yml"
     chown postgres: "$folder" "$folder/patroni.yml"
-    keep_running "$1" etcd etcd --name "e$number" --data-dir "$root/$1/etcd" \
-        --listen-client-urls http://0.0.0.0:2379 --advertise-client-urls "http://10.92.0.$number:2379" \
-        --listen-peer-urls http://0.0.0.0:2380 --initial-advertise-peer-urls "http://10.92.0.$number:2380" \
-        --initial-cluster e1=http://10.92.0.1:2380,e2=http://10.92.0.2:2380,e3=http://10.92.0.3:2380
+    # shellcheck disable=SC2046
+    keep_running "$1" etcd etcd --data-dir "$root/$1/etcd" $(etcd_options "$number")
     keep_running "$1" patroni setpriv --reuid postgres --regid postgres --init-groups --reset-env \
         "$venv/bin/patroni" "$home/patroni.yml"
 }
@@ -128,19 +104,10 @@ at_boot() {
     if [[ $1 == Db_* ]]; then
         start_member "$1"
     else
-        haproxy_cfg >"$root/$1/haproxy.cfg"
+        haproxy_cfg 6000 5433 8018 'inter 3s fall 3 rise 2' >"$root/$1/haproxy.cfg"
         keep_running "$1" haproxy haproxy -db -f "$root/$1/haproxy.cfg"
     fi
-}
-
-# Names come from a hosts file alone, in the mounts that all hosts inherit.
-name_hosts() {
-    printf '%s\n' '127.0.0.1 localhost' '10.92.0.1 db1.test' '10.92.0.2 db2.test' '10.92.0.3 db3.test' \
-        '10.92.0.9 app.test orders.test' >"$root/hosts"
-    printf '%s: files\n' passwd group hosts >"$root/nsswitch.conf"
-    chmod 644 "$root/hosts" "$root/nsswitch.conf"
-    among_hosts mount --bind "$root/hosts" /etc/hosts
-    among_hosts mount --bind "$root/nsswitch.conf" /etc/nsswitch.conf
+    start_agent "$1"
 }
 
 is_ready() {
@@ -158,7 +125,7 @@ up() {
     local name node end=$((SECONDS + 120))
     for name in api super shop copy; do (umask 077 && echo "$name-secret" >"$root/$name.pass"); done
     switch_up
-    name_hosts
+    name_hosts '10.92.0.1 db1.test' '10.92.0.2 db2.test' '10.92.0.3 db3.test' '10.92.0.9 app.test orders.test'
     for node in "${databases[@]}" "${clients[@]}"; do boot "$node"; done
     start_power_agent
     until is_ready 2>/dev/null; do
