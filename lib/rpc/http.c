@@ -4,6 +4,7 @@
 #include <curl/curl.h>
 
 #include "lib/base/owned.h"
+#include "lib/rpc/curl_protocols.h"
 
 static void close_curl(CURL **curl)
 {
@@ -41,7 +42,7 @@ static void set_tls(CURL *curl, const struct http_call *call)
 static void set_transfer(CURL *curl, const struct http_call *call, struct buffer *body)
 {
     curl_easy_setopt(curl, CURLOPT_URL, call->url);
-    curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, call->tls ? "https" : "http");
+    http_allow_only(curl, call->tls);
     curl_easy_setopt(curl, CURLOPT_PROXY, "");
     curl_easy_setopt(curl, CURLOPT_FOLLOWLOCATION, 0L);
     curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);

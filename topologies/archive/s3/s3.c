@@ -11,6 +11,8 @@
 
 #include "lib/base/buffer.h"
 #include "lib/base/owned.h"
+#include "lib/rpc/curl_protocols.h"
+#include "topologies/archive/s3/s3_sign.h"
 
 /* https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListObjectsV2.html: 1000 keys an answer */
 enum { ANSWER_MAX = 4 * 1024 * 1024, REQUEST_S = 60, CONNECT_S = 10, SLOWEST = 1024 };
@@ -64,11 +66,6 @@ static xmlDoc *parse(const struct buffer *answer)
 
 /* ---- one request ---- */
 
-/* S3 wants the SHA-256 of what a request carries, and libcurl 7.88 does not say it of nothing. */
-static const char no_content[] =
-    "x-amz-content-sha256: e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
-static const char unsigned_content[] = "x-amz-content-sha256: UNSIGNED-PAYLOAD";
-
 static size_t take_part(char *data, size_t size, size_t count, void *argument)
 {
     struct buffer *answer = argument;
@@ -104,7 +101,7 @@ struct request {
     FILE *to;                 /* where an object goes, or else: */
     struct buffer *answer;    /* with what the server says when it refuses, too */
     FILE *from;               /* makes it a PUT of that file, which is at its begin */
-    const char *header;       /* one more, or NULL */
+    const char *copy_source;  /* "/BUCKET/KEY" of the object to copy, or NULL */
 };
 
 static curl_off_t size_of(FILE *file)
@@ -147,29 +144,45 @@ static int close_socket(void *argument, curl_socket_t fd)
     return setsockopt(fd, SOL_SOCKET, SO_LINGER, &as_usual, sizeof as_usual) | close(fd);
 }
 
+/* NULL on failure. */
+static struct curl_slist *signed_headers(const struct s3_place *place,
+                                         const struct request *request)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *method = request->from != NULL ? "PUT" : request->method;
+    const struct s3_message message = {.method = method != NULL ? method : "GET",
+                                       .url = request->url,
+                                       .copy_source = request->copy_source,
+                                       .has_body = request->from != NULL,
+                                       .time = time(NULL)};
+    const char *const *lines = s3_sign(arena, place, &message);
+    struct curl_slist *headers = lines != NULL ? curl_slist_append(NULL, lines[0]) : NULL;
+
+    for (size_t i = 1; headers != NULL && lines[i] != NULL; i++)
+        if (curl_slist_append(headers, lines[i]) == NULL) {
+            curl_slist_free_all(headers);
+            return NULL;
+        }
+    return headers;
+}
+
 static enum status ask(const struct s3_place *place, const struct request *request,
                        struct error *err)
 {
     OWNED_CURL CURL *curl = curl_easy_init();
-    OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_LIST struct curl_slist *headers =
-        curl_slist_append(NULL, request->from != NULL ? unsigned_content : no_content);
+    OWNED_LIST struct curl_slist *headers = signed_headers(place, request);
     const char *url = request->url;
     FILE *file = request->to;
     char problem[CURL_ERROR_SIZE] = "";
     long code = 0;
 
-    if (request->header != NULL && headers != NULL)
-        curl_slist_append(headers, request->header);
     if (curl == NULL || headers == NULL)
-        return error_set(err, STATUS_INTERNAL, "out of memory for an S3 request");
+        return error_set(err, STATUS_INTERNAL, "could not prepare and sign an S3 request");
     set_method(curl, request);
     curl_easy_setopt(curl, CURLOPT_SOCKOPTFUNCTION, take_socket);
     curl_easy_setopt(curl, CURLOPT_CLOSESOCKETFUNCTION, close_socket);
-    curl_easy_setopt(curl, CURLOPT_AWS_SIGV4, arena_printf(arena, "aws:amz:%s:s3", place->region));
-    curl_easy_setopt(curl, CURLOPT_USERNAME, place->key);
-    curl_easy_setopt(curl, CURLOPT_PASSWORD, place->secret);
-    curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "https,http");
+    http_allow_only(curl, place->tls);
+    curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L); /* as it was signed */
     curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, (long) CONNECT_S);
     curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, (long) SLOWEST);
@@ -332,11 +345,11 @@ enum status s3_duplicate(const struct s3_place *place, const char *from, const c
     OWNED_BUFFER struct buffer answer = BUFFER(ANSWER_MAX);
     const char *key = escape(arena, arena_printf(arena, "%s%s", place->prefix, from));
     const char *url = url_of(arena, place, to);
-    const struct request request = {
-        .method = "PUT",
-        .url = url,
-        .answer = &answer,
-        .header = arena_printf(arena, "x-amz-copy-source: /%s%s", place->bucket, key)};
+    const struct request request = {.method = "PUT",
+                                    .url = url,
+                                    .answer = &answer,
+                                    .copy_source =
+                                        arena_printf(arena, "/%s%s", place->bucket, key)};
     enum status status = ask(place, &request, err);
 
     if (status == STATUS_OK && strstr(buffer_text(&answer), "<Error>") != NULL)

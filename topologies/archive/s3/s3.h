@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/*
- * What lies in a bucket, read without the archiver that wrote it. Requests are signed by libcurl
- * (AWS Signature Version 4).
- */
+/* What lies in a bucket, read without the archiver that wrote it. */
 #ifndef ORDEAL_TOPOLOGIES_ARCHIVE_S3_S3_H
 #define ORDEAL_TOPOLOGIES_ARCHIVE_S3_S3_H
 

@@ -12,6 +12,7 @@
 
 #include "lib/base/log.h"
 #include "lib/base/owned.h"
+#include "topologies/lab/node/mount_api.h"
 #include "topologies/lab/node/volume.h"
 #include "topologies/lab/state.h"
 
@@ -35,7 +36,7 @@ static enum status hold_archive(const struct node_boot *boot, struct held *held,
     if (boot->spec->archive.s3)
         return STATUS_OK;
     const char *files = lab_path(arena, boot->spec->name, "archive");
-    held->archive = open_tree(AT_FDCWD, files, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+    held->archive = mount_clone(files, false);
     return held->archive >= 0 ? STATUS_OK
                               : error_system(err, "could not open the archive %s", files);
 }
@@ -62,8 +63,7 @@ static enum status hold(const struct node_boot *boot, struct held *held, struct 
         (status = hold_archive(boot, held, err)) != STATUS_OK)
         return status;
     /* A copy of these mounts stays writable: the agent works with control groups. */
-    held->cgroups =
-        open_tree(AT_FDCWD, "/sys/fs/cgroup", OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_RECURSIVE);
+    held->cgroups = mount_clone("/sys/fs/cgroup", true);
     return held->cgroups >= 0 ? STATUS_OK
                               : error_system(err, "could not clone the mount /sys/fs/cgroup");
 }
@@ -74,9 +74,7 @@ static enum status hold(const struct node_boot *boot, struct held *held, struct 
  */
 static enum status root_read_only(struct error *err)
 {
-    struct mount_attr read_only = {.attr_set = MOUNT_ATTR_RDONLY};
-
-    if (mount_setattr(AT_FDCWD, "/", AT_RECURSIVE, &read_only, sizeof(read_only)) == 0)
+    if (mount_tree_read_only("/") == 0)
         return STATUS_OK;
     if (errno != ENOSYS || mount(NULL, "/", NULL, MS_REMOUNT | MS_BIND | MS_RDONLY, NULL) < 0)
         return error_system(err, "could not make the root file system read-only");
@@ -130,8 +128,7 @@ static enum status bind_folder(int folder, const char *where, struct error *err)
 
 static enum status mount_archive(const struct held *held, struct error *err)
 {
-    if (held->archive >= 0 &&
-        move_mount(held->archive, "", AT_FDCWD, NODE_ARCHIVE, MOVE_MOUNT_F_EMPTY_PATH) < 0)
+    if (held->archive >= 0 && mount_attach(held->archive, NODE_ARCHIVE) < 0)
         return error_system(err, "could not mount the archive on " NODE_ARCHIVE);
     if (held->archiver < 0)
         return STATUS_OK;
@@ -169,7 +166,7 @@ static enum status fresh_boot_id(struct error *err)
 
 static enum status mount_cgroups(int cgroups, struct error *err)
 {
-    if (move_mount(cgroups, "", AT_FDCWD, "/sys/fs/cgroup", MOVE_MOUNT_F_EMPTY_PATH) < 0)
+    if (mount_attach(cgroups, "/sys/fs/cgroup") < 0)
         return error_system(err, "could not mount /sys/fs/cgroup");
     return STATUS_OK;
 }

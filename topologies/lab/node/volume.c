@@ -17,6 +17,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 #include "lib/os/process.h"
+#include "topologies/lab/node/mount_api.h"
 
 enum { MKFS_TIMEOUT_MS = 60000, ATTACH_TRIES = 64 };
 
@@ -148,12 +149,8 @@ static bool is_below(const char *device, const char *folder)
 /* A mount that nobody sees: the kernel gives the file system that the device holds already. */
 static int open_hidden(const char *device)
 {
-    OWNED_FD int context = fsopen("xfs", FSOPEN_CLOEXEC);
+    OWNED_FD int mount = mount_open_device("xfs", device);
 
-    if (context < 0 || fsconfig(context, FSCONFIG_SET_STRING, "source", device, 0) != 0 ||
-        fsconfig(context, FSCONFIG_CMD_CREATE, NULL, NULL, 0) != 0)
-        return -1;
-    OWNED_FD int mount = fsmount(context, FSMOUNT_CLOEXEC, 0);
     return mount < 0 ? -1 : openat(mount, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 }
 
