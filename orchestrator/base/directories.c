@@ -3,10 +3,12 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <glob.h>
 #include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -22,6 +24,53 @@ const char *program_folder(void)
     if (length > 1 && folder[length - 1] == '/')
         folder[length - 1] = '\0';
     return folder;
+}
+
+/* From the program's directory: installed; in a source tree; copied to PREFIX/bin by hand. */
+static const char *const shipped_roots[] = {"", "../", "../share/ordeal/", NULL};
+
+bool is_readable_file(const char *path)
+{
+    struct stat about;
+
+    return access(path, R_OK) == 0 && stat(path, &about) == 0 && !S_ISDIR(about.st_mode);
+}
+
+const char *shipped_file(struct arena *arena, const char *kind, const char *name)
+{
+    for (const char *const *root = shipped_roots; *root != NULL; root++) {
+        const char *path =
+            arena_printf(arena, "%s/%s%s%s.yaml", program_folder(), *root, kind, name);
+
+        if (is_readable_file(path))
+            return path;
+    }
+    return NULL;
+}
+
+static const char *names_after(struct arena *arena, const char *start, const char *separator)
+{
+    const char *names = "";
+    glob_t found = {0};
+
+    if (glob(arena_printf(arena, "%s*.yaml", start), 0, NULL, &found) == 0)
+        for (size_t i = 0; i < found.gl_pathc; i++) {
+            const char *name = found.gl_pathv[i] + strnlen(found.gl_pathv[i], strlen(start));
+            names = arena_printf(arena, "%s%s%.*s", names, i > 0 ? separator : "",
+                                 (int) strcspn(name, "."), name);
+        }
+    globfree(&found);
+    return names;
+}
+
+const char *shipped_names(struct arena *arena, const char *kind, const char *separator)
+{
+    const char *names = "";
+
+    for (const char *const *root = shipped_roots; *root != NULL && names[0] == '\0'; root++)
+        names = names_after(arena, arena_printf(arena, "%s/%s%s", program_folder(), *root, kind),
+                            separator);
+    return names;
 }
 
 static enum status make_parents(struct arena *arena, const char *path, struct error *err)

@@ -3,11 +3,25 @@
 #ifndef ORDEAL_ORCHESTRATOR_BASE_DIRECTORIES_H
 #define ORDEAL_ORCHESTRATOR_BASE_DIRECTORIES_H
 
+#include <stdbool.h>
+
 #include "lib/base/arena.h"
 #include "lib/base/error.h"
 
-/* The directory of this program; ordeald, topologies and scenarios are found from there. */
+/* The directory of this program, without symbolic links; the other programs are there too. */
 const char *program_folder(void);
+
+/* The files that come with Ordeal, in a source tree or installed. */
+#define SHIPPED_SCENARIOS "scenarios/"
+#define SHIPPED_LABS "topologies/lab-"
+
+/* The path of the shipped file KIND NAME ".yaml"; NULL if there is none. */
+const char *shipped_file(struct arena *arena, const char *kind, const char *name);
+/* The names of all shipped files of a kind, sorted and joined by `separator`. */
+const char *shipped_names(struct arena *arena, const char *kind, const char *separator);
+/* Whether an argument is the path of a file rather than a name. A directory does not count. */
+bool is_readable_file(const char *path);
+
 /*
  * Make a run directory with its folders: `wanted` (refused when it is not empty), or
  * runs/TIME-NAME. A part of a profile or of repeats lies in the `wanted` of the whole.

@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -17,7 +16,8 @@
 #define OPTION_FILE                                                                                \
     {                                                                                              \
         .name = "topology", .letter = 't', .value = "FILE",                                        \
-        .help = "lab file; it also names the lab, unless --name is given"                          \
+        .help = "lab file, or a shipped lab such as patroni; it also names the lab, unless "       \
+                "--name is given"                                                                  \
     }
 #define OPTION_NAME                                                                                \
     {                                                                                              \
@@ -29,14 +29,34 @@ static const struct command_option lab_options[] = {OPTION_FILE, OPTION_NAME, {.
 static const struct command_option status_options[] = {
     OPTION_FILE, OPTION_NAME, {.name = "json", .help = "print one JSON object"}, {.name = NULL}};
 
-/* Beside the program when installed, above build/ in a source tree. */
-static const char *default_file(struct arena *arena)
+static const char *without_prefix(const char *text, const char *prefix)
 {
-    const char *installed = arena_printf(arena, "%s/topologies/lab-quorum.yaml", program_folder());
+    return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : text;
+}
 
-    if (access(installed, R_OK) == 0)
-        return installed;
-    return arena_printf(arena, "%s/../topologies/lab-quorum.yaml", program_folder());
+/* A path, or a shipped lab: "node", "lab-node.yaml" and "topologies/lab-node.yaml" are the same. */
+static enum status find_file(struct arena *arena, const char *given, const char **ret_file,
+                             struct error *err)
+{
+    const char *wanted = given != NULL ? given : "quorum";
+    char *name = arena_strdup(arena, without_prefix(without_prefix(wanted, "topologies/"), "lab-"));
+    char *suffix = strrchr(name, '.');
+
+    *ret_file = given;
+    if (given != NULL && (is_readable_file(given) || strchr(name, '/') != NULL))
+        return STATUS_OK;
+    if (suffix != NULL && strcmp(suffix, ".yaml") == 0)
+        *suffix = '\0';
+    *ret_file = shipped_file(arena, SHIPPED_LABS, name);
+    if (*ret_file != NULL)
+        return STATUS_OK;
+    const char *names = shipped_names(arena, SHIPPED_LABS, ", ");
+    error_set(err, STATUS_NOT_FOUND, "%s is neither a readable file nor a shipped lab", wanted);
+    if (names[0] != '\0')
+        error_hint(err, "The shipped labs are %s.", names);
+    else
+        error_hint(err, "No lab files are installed with %s/ordeal.", program_folder());
+    return STATUS_NOT_FOUND;
 }
 
 static enum status load_spec(struct arena *arena, const struct invocation *invocation,
@@ -44,11 +64,13 @@ static enum status load_spec(struct arena *arena, const struct invocation *invoc
 {
     const struct lab_choice choice = {.name = invocation_option(invocation, "name"),
                                       .manager = manager};
-    const char *given = invocation_option(invocation, "topology");
-    const char *file = given != NULL ? given : default_file(arena);
-    struct yaml_errors errors = {.arena = arena, .file = file};
-    enum status status = lab_spec_load(arena, file, choice, ret_spec, &errors, err);
+    const char *file = NULL;
+    enum status status = find_file(arena, invocation_option(invocation, "topology"), &file, err);
 
+    if (status != STATUS_OK)
+        return status;
+    struct yaml_errors errors = {.arena = arena, .file = file};
+    status = lab_spec_load(arena, file, choice, ret_spec, &errors, err);
     files_complain(&errors);
     return status;
 }

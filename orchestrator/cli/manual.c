@@ -8,6 +8,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/base/wrap.h"
+#include "orchestrator/base/directories.h"
 #include "orchestrator/base/terminal.h"
 
 enum { HELP_WIDTH_MAX = 100, COMMAND_COLUMN = 19, OPTION_COLUMN = 25, CODE_COLUMN = 6 };
@@ -171,23 +172,56 @@ void manual_page(const struct command *const *commands, struct buffer *text)
         roff(text, exit_codes[i].meaning);
         buffer_puts(text, "\n");
     }
+    buffer_puts(text, ".SH SEE ALSO\n.BR ordeald (8)\n.PP\nThe guides and the reference are in\n"
+                      ".I share/doc/ordeal\nbelow the installation prefix, and the shipped "
+                      "scenarios and labs in\n.IR share/ordeal .\n");
 }
+
+static void complete_options(const struct command *command, struct buffer *text)
+{
+    buffer_printf(text, "    \"%s \"*)\n        options=\"", command->name);
+    for (const struct command_option *option = command->options;
+         option != NULL && option->name != NULL; option++)
+        buffer_printf(text, "--%s ", option->name);
+    buffer_puts(text, "--help\"\n");
+    if (strstr(command->arguments, "SCENARIO") != NULL)
+        buffer_puts(text, "        [[ $3 == -[to] || $3 == --topology ]] || words=$scenarios\n");
+    if (strncmp(command->name, "lab ", 4) == 0)
+        buffer_puts(text, "        [[ $3 != -t && $3 != --topology ]] || words=$labs\n");
+    buffer_puts(text, "        ;;\n");
+}
+
+/* For a line without a whole command: the next word of each command that starts with the line. */
+static const char complete_command[] =
+    "    *)\n"
+    "        options=\"--help --manual --completion --version\" files=\n"
+    "        for name in \"${commands[@]}\"; do\n"
+    "            [[ $name == \"${line# }\"* ]] || continue\n"
+    "            name=${name#\"${line# }\"}\n"
+    "            words+=\" ${name%% *}\"\n"
+    "        done\n"
+    "        ;;\n"
+    "    esac\n"
+    "    [[ $2 != -* ]] || words=$options\n"
+    "    mapfile -t COMPREPLY < <(compgen -W \"$words\" $files -- \"$2\" | sort -u)\n"
+    "    [ -z \"$files\" ] || compopt -o filenames 2>/dev/null\n"
+    "}\n"
+    "complete -F _ordeal ordeal\n";
 
 void manual_completion(const struct command *const *commands, struct buffer *text)
 {
-    buffer_puts(text, "# bash completion for ordeal\n_ordeal()\n{\n    local words=\"");
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    buffer_printf(
+        text,
+        "# bash completion for ordeal\n_ordeal()\n{\n"
+        "    local line=\"${COMP_WORDS[*]:1:COMP_CWORD-1} \" words= options= files=-f name\n"
+        "    local scenarios=\"%s\"\n    local labs=\"%s\"\n    local commands=(",
+        shipped_names(arena, SHIPPED_SCENARIOS, " "), shipped_names(arena, SHIPPED_LABS, " "));
     for (const struct command *const *command = commands; *command != NULL; command++)
-        buffer_printf(text, "%s%s", command == commands ? "" : " ", (*command)->name);
-    buffer_puts(text, "\"\n    case \"${COMP_WORDS[1]} ${COMP_WORDS[2]}\" in\n");
-    for (; *commands != NULL; commands++) {
-        const struct command_option *option = (*commands)->options;
-        if (option == NULL || option->name == NULL)
-            continue;
-        buffer_printf(text, "    \"%s\"*) words=\"", (*commands)->name);
-        for (; option->name != NULL; option++)
-            buffer_printf(text, "--%s ", option->name);
-        buffer_puts(text, "\" ;;\n");
-    }
-    buffer_puts(text, "    esac\n    mapfile -t COMPREPLY < <(compgen -W \"$words\" -f -- "
-                      "\"${COMP_WORDS[COMP_CWORD]}\")\n}\ncomplete -F _ordeal ordeal\n");
+        buffer_printf(text, " \"%s\"", (*command)->name);
+    buffer_puts(text, " )\n    case $line in\n");
+    for (; *commands != NULL; commands++)
+        complete_options(*commands, text);
+    buffer_puts(text, complete_command);
 }

@@ -5,7 +5,6 @@
 #include <limits.h>
 #include <stddef.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
@@ -629,22 +628,10 @@ enum status scenario_load(struct arena *arena, const char *path, const struct to
     return status;
 }
 
-static bool readable(const char *path)
-{
-    return access(path, R_OK) == 0;
-}
-
 const char *scenario_find(struct arena *arena, const char *name)
 {
-    static const char *const shares[] = {"../scenarios", "../share/ordeal/scenarios"};
-
-    if (readable(name) || strchr(name, '/') != NULL)
+    if (is_readable_file(name) || strchr(name, '/') != NULL)
         return name;
-    for (size_t i = 0; i < sizeof shares / sizeof shares[0]; i++) {
-        const char *path = arena_printf(arena, "%s/%s/%s.yaml", program_folder(), shares[i], name);
-
-        if (readable(path))
-            return path;
-    }
-    return name;
+    const char *shipped = shipped_file(arena, SHIPPED_SCENARIOS, name);
+    return shipped != NULL ? shipped : name;
 }

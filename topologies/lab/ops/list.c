@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "lib/base/owned.h"
 #include "topologies/lab/lab.h"
@@ -45,6 +46,18 @@ enum status lab_list(struct arena *arena, bool only_up, const char ***ret_names,
     return STATUS_OK;
 }
 
+static enum status none_found(struct error *err)
+{
+    if (geteuid() == 0) {
+        error_set(err, STATUS_NOT_FOUND, "no lab is up");
+        error_hint(err, "Start one with \"ordeal lab up\", or specify a topology with -t.");
+    } else {
+        error_set(err, STATUS_NOT_FOUND, "no lab is up that this user can reach");
+        error_hint(err, "Specify a topology with -t. To start or use a lab, run Ordeal as root.");
+    }
+    return STATUS_NOT_FOUND;
+}
+
 enum status lab_find_name(struct arena *arena, bool only_up, const char **ret_name,
                           struct error *err)
 {
@@ -58,11 +71,8 @@ enum status lab_find_name(struct arena *arena, bool only_up, const char **ret_na
         *ret_name = names[0];
         return STATUS_OK;
     }
-    if (count == 0) {
-        error_set(err, STATUS_NOT_FOUND, "no lab is up");
-        error_hint(err, "Start one with \"ordeal lab up\", or specify a topology with -t.");
-        return STATUS_NOT_FOUND;
-    }
+    if (count == 0)
+        return none_found(err);
     error_set(err, STATUS_CONFLICT, "%zu labs exist: %s, %s%s", count, names[0], names[1],
               count > 2 ? " ..." : "");
     error_hint(err, "Select one with --name, or its topology with -t.");

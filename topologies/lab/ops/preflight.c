@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <pwd.h>
 #include <sched.h>
 #include <stdio.h>
@@ -15,6 +16,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/os/cgroup.h"
+#include "lib/os/own_process.h"
 #include "lib/os/process.h"
 #include "topologies/archive/archiver.h"
 #include "topologies/lab/node/switch.h"
@@ -92,12 +94,24 @@ static const char *find_program(struct arena *arena, const char *name)
     return find_in(arena, getenv("PATH"), name);
 }
 
+/* What installs a lab's software: a script of the installation, or make in a source tree. */
+static const char *installer(void)
+{
+    static char script[PATH_MAX];
+    bool installed =
+        own_program_beside(script, sizeof script, "setup/lab-setup", NULL) == STATUS_OK &&
+        access(script, X_OK) == 0;
+
+    return installed ? script : "make";
+}
+
 static enum status want_patroni(const struct question *question, struct error *err)
 {
     if (!question->spec->ha.patroni || access(PATRONI_PROGRAM, X_OK) == 0)
         return STATUS_OK;
-    return refuse(err, "program " PATRONI_PROGRAM " is missing",
-                  "\"make patroni\" installs Patroni, etcd and HAProxy.");
+    error_set(err, STATUS_REFUSED, "program " PATRONI_PROGRAM " is missing");
+    error_hint(err, "\"%s patroni\" installs Patroni, etcd and HAProxy.", installer());
+    return STATUS_REFUSED;
 }
 
 static enum status want_programs(const struct question *question, struct error *err)
@@ -117,8 +131,8 @@ static enum status want_programs(const struct question *question, struct error *
         if (programs[i].needed && find_in(arena, LAB_SEARCH_PATH, programs[i].program) == NULL) {
             error_set(err, STATUS_REFUSED, "program %s is missing", programs[i].program);
             error_hint(err,
-                       "Install the package %s, or run \"make deps\" to install all dependencies.",
-                       programs[i].package);
+                       "Install the package %s, or run \"%s deps\" to install all dependencies.",
+                       programs[i].package, installer());
             return STATUS_REFUSED;
         }
     return STATUS_OK;
@@ -165,7 +179,7 @@ static enum status want_store(const struct question *question, struct error *err
     if (!question->spec->archive.s3 || question->spec->archive.store != NULL)
         return STATUS_OK;
     error_set(err, STATUS_REFUSED, "program " STORE_PROGRAM ", the lab's S3 server, is missing");
-    error_hint(err, "Build it with \"make s3\", which needs Go.");
+    error_hint(err, "Build it with \"%s s3\", which needs Go.", installer());
     return STATUS_REFUSED;
 }
 
@@ -182,8 +196,10 @@ static enum status want_postgres(const struct question *question, struct error *
             continue;
         error_set(err, STATUS_REFUSED, "%s is missing", path);
         if (question->spec->bin != NULL)
-            error_hint(err, "Check database.bin in the lab file. \"make postgresql-17\" installs "
-                            "the directory that lab-quorum-17.yaml uses.");
+            error_hint(err,
+                       "Check database.bin in the lab file. \"%s postgresql-17\" installs "
+                       "the directory that lab-quorum-17.yaml uses.",
+                       installer());
         else
             error_hint(err, "Install the package postgresql-%d.", version);
         return STATUS_REFUSED;
