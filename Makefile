@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: MIT
 #
 # make                build/ordeal, build/ordeald, build/ordeal-guardian and the helpers build/ordeal-*
+# make install        install missing packages, build, and install into PREFIX; make uninstall removes it
+# make deb            build the Debian packages ordeal and ordeal-agent in build/; make lintian checks them
 # make demo           install missing packages, build, start a lab, run the smoke profile, show the report
 # make check          install missing packages, build, run the fast tests, lint the changed files
 # make check-full     run every test with all of its cases, lint all files
@@ -9,6 +11,8 @@
 # make mutate         run the mutation tests: every mutant of the checks must fail a test
 # make vm             test cgroups and disk removal in a virtual machine with cgroup v2
 # make soak N=20      test healthy clusters N times, and run every calibration on a live cluster
+# make arm64          cross-compile into build-arm64/
+# make oldest         build into build-oldest/ with the oldest supported compiler and libraries
 # make deps           install the packages listed below and, if Go is installed, the S3 server
 # make patroni        install Patroni, etcd and HAProxy for the Patroni lab
 # make postgresql-17  download PostgreSQL 17 for topologies/lab-quorum-17.yaml
@@ -16,19 +20,27 @@
 #
 # T=PATTERN               with check or check-full: run only the matching tests, fast or not
 # SAN=address,undefined   build with these sanitizers, in a separate build directory
+# PREFIX=/usr/local       with install and uninstall, as is DESTDIR; DEPS=no installs no packages
 # V=1                     print the full build commands; make -s prints nothing
 
 # Everything that comes from outside, in one place: packages of Debian 12 (bookworm), by name.
 DEBIAN_RELEASE := bookworm
-PACKAGES_RUN := postgresql-15 libpq5 libjansson4 libyaml-0-2 openssl ca-certificates iproute2 nftables xfsprogs \
-	e2fsprogs util-linux procps kmod libcurl4 pgbouncer pgbackrest liblz4-1 libzstd1 libbrotli1 zlib1g libxml2 \
-	libssh2-1 openssh-client
+PACKAGES_LIBRARIES := libpq5 libjansson4 libyaml-0-2 libcurl4 liblz4-1 libzstd1 libbrotli1 zlib1g libxml2 libssh2-1
+PACKAGES_AGENT := iproute2 nftables
+PACKAGES_AGENT_OPTIONAL := ca-certificates e2fsprogs xfsprogs
+PACKAGES_ORCHESTRATOR := openssh-client
+PACKAGES_LAB := postgresql-15 xfsprogs kmod openssl procps pgbouncer pgbackrest
+PACKAGES_RUN := $(sort $(PACKAGES_LIBRARIES) $(PACKAGES_AGENT) $(PACKAGES_AGENT_OPTIONAL) $(PACKAGES_ORCHESTRATOR) \
+	$(PACKAGES_LAB) util-linux)
 PACKAGES_BUILD := build-essential pkg-config libpq-dev libjansson-dev libyaml-dev libssl-dev \
 	libcurl4-openssl-dev liblz4-dev libzstd-dev libbrotli-dev zlib1g-dev libxml2-dev libssh2-1-dev check
 PACKAGES_TEST := curl iptables lz4 python3 python3-junitparser openssh-server sudo systemd xz-utils
 PACKAGES_PATRONI := etcd-server haproxy python3-venv
 PACKAGES_VM := qemu-system-x86
 PACKAGES_NEWER := debootstrap patchelf
+PACKAGES_DEB := debhelper
+PACKAGES_LINTIAN := lintian
+PACKAGES_ARM64 := gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user
 PACKAGES_LINT := git clang-format clang-tidy cppcheck universal-ctags python3-clang shellcheck pyflakes3
 
 # PostgreSQL of the release after that, in a directory that outlives the tree; the lab file names it, too.
@@ -43,6 +55,11 @@ STORE_FOLDER := /var/cache/ordeal/bin
 PATRONI := patroni[etcd3,psycopg3]==4.1.5
 PATRONI_FOLDER := /var/cache/ordeal/patroni
 
+# No newer than in Ubuntu 22.04 and RHEL 9: the compiler, the C library with the kernel's headers, and
+# OpenSSL from conda-forge; the other libraries from Debian 11.
+OLDEST_TOOLS := gcc_impl_linux-64=11 sysroot_linux-64=2.34 openssl=3.0.0
+OLDEST_RELEASE := bullseye
+
 # Programs are built on all CPUs.
 JOBS := -j$(shell nproc)
 
@@ -51,22 +68,25 @@ T :=
 comma := ,
 BUILD := build$(if $(SAN),-$(subst $(comma),-,$(SAN)))
 MODULES := libpq jansson yaml-0.1 openssl liblz4 libzstd libbrotlidec zlib
+HELPER_MODULES := libcurl libxml-2.0 libssh2
 
 CC ?= gcc
+PKG_CONFIG ?= pkg-config
 OPTIMISE := $(if $(SAN),-O1,-O2)
 # the sanitizers' own checks for NULL make these see paths that are not there
 NOISE := -Wno-format-truncation -Wno-format-overflow -Wno-maybe-uninitialized
 WARNINGS := -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wold-style-definition \
 	-Wpointer-arith -Wcast-qual -Wwrite-strings -Wformat=2 -Wundef -Wvla -Wimplicit-fallthrough \
 	-Wdouble-promotion $(if $(SAN),$(NOISE),-Wnull-dereference)
-HARDENING := -fstack-protector-strong -fPIE $(if $(SAN),,-D_FORTIFY_SOURCE=2)
-CPPFLAGS += -I. -D_GNU_SOURCE
-CFLAGS += -std=gnu11 -g $(OPTIMISE) $(WARNINGS) $(HARDENING) $(if $(CI),-Werror) \
+HARDENING := -fstack-protector-strong -fPIE $(if $(SAN),,-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
+# Flags from the command line or the environment come before these, and do not replace them.
+override CPPFLAGS += -I. -D_GNU_SOURCE
+override CFLAGS += -std=gnu11 -g $(OPTIMISE) $(WARNINGS) $(HARDENING) $(if $(CI),-Werror) \
 	$(if $(SAN),-fsanitize=$(SAN) -fno-omit-frame-pointer)
-LDFLAGS += -pie -Wl,-z,relro,-z,now $(if $(SAN),-fsanitize=$(SAN))
-MODULE_CFLAGS = $(shell pkg-config --cflags $(MODULES) 2>/dev/null)
-MODULE_LIBS = $(shell pkg-config --libs $(MODULES)) -lm
-CHECK_LIBS = $(shell pkg-config --libs check)
+override LDFLAGS += -pie -Wl,-z,relro,-z,now $(if $(SAN),-fsanitize=$(SAN))
+MODULE_CFLAGS = $(shell $(PKG_CONFIG) --cflags $(MODULES) 2>/dev/null)
+MODULE_LIBS = $(shell $(PKG_CONFIG) --libs $(MODULES)) -lm
+CHECK_LIBS = $(shell $(PKG_CONFIG) --libs check)
 
 # $(call step,TOOL,FILE) in front of a command prints "TOOL FILE" instead of the command.
 SILENT := $(findstring s,$(firstword -$(MAKEFLAGS)))
@@ -111,7 +131,7 @@ kill_objects = $(foreach source,$(1),$(if $(filter $(source),$(KILL_SOURCES)),$(
 all: $(PROGRAMS)
 
 # `ordeal deploy` puts libraries into lib/ beside the agent. Unlike RUNPATH, RPATH also applies to theirs.
-$(PROGRAMS): private LDFLAGS += -Wl,--disable-new-dtags,-rpath,'$$ORIGIN/lib' -Wl,--as-needed
+$(PROGRAMS): private override LDFLAGS += -Wl,--disable-new-dtags,-rpath,'$$ORIGIN/lib' -Wl,--as-needed
 
 # Scripts beside a source may be part of it; see lib/base/embed.h.
 .SECONDEXPANSION:
@@ -134,18 +154,18 @@ $(BUILD)/ordeal-guardian: $(GUARDIAN_SOURCES:%.c=$(BUILD)/%.o)
 
 # the only ones that speak HTTP, and so the only ones with libcurl and all that it needs
 $(BUILD)/ordeal-redfish: $(REDFISH_OBJECTS) $(ARCHIVE)
-	$(LINK) $^ $(MODULE_LIBS) $(shell pkg-config --libs libcurl) -o $@
+	$(LINK) $^ $(MODULE_LIBS) $(shell $(PKG_CONFIG) --libs libcurl) -o $@
 
 $(BUILD)/ordeal-http: $(HTTP_OBJECTS) $(ARCHIVE)
-	$(LINK) $^ $(MODULE_LIBS) $(shell pkg-config --libs libcurl) -o $@
+	$(LINK) $^ $(MODULE_LIBS) $(shell $(PKG_CONFIG) --libs libcurl) -o $@
 
 $(BUILD)/ordeal-ssh: $(SSH_OBJECTS) $(ARCHIVE)
-	$(LINK) $^ $(MODULE_LIBS) $(shell pkg-config --libs libssh2) -o $@
+	$(LINK) $^ $(MODULE_LIBS) $(shell $(PKG_CONFIG) --libs libssh2) -o $@
 
-$(BUILD)/topologies/archive/s3/%.o: CPPFLAGS += $(shell pkg-config --cflags libxml-2.0)
+$(BUILD)/topologies/archive/s3/%.o: override CPPFLAGS += $(shell $(PKG_CONFIG) --cflags libxml-2.0)
 
 $(BUILD)/ordeal-s3: $(S3_OBJECTS) $(ARCHIVE)
-	$(LINK) $^ $(MODULE_LIBS) $(shell pkg-config --libs libcurl libxml-2.0) -o $@
+	$(LINK) $^ $(MODULE_LIBS) $(shell $(PKG_CONFIG) --libs libcurl libxml-2.0) -o $@
 
 $(KILL)/%.o: %.c
 	@mkdir -p $(@D)
@@ -168,11 +188,13 @@ $(addprefix $(KILL)/,ordeal $(HELPERS)): $(KILL)/%: $(BUILD)/%
 
 # Test programs are many and compute little: optimising and linking them would be most of the build.
 $(UNIT_TESTS:=.o): OPTIMISE := -Og
-$(UNIT_TESTS): private LDFLAGS += $(if $(shell command -v ld.gold),-fuse-ld=gold)
+$(UNIT_TESTS): private override LDFLAGS += $(if $(shell command -v ld.gold),-fuse-ld=gold)
 
 $(BUILD)/tests/%: $(BUILD)/tests/%.o $(TEST_HELPERS) $(ARCHIVE)
 	@mkdir -p $(@D)
 	$(LINK) $^ $(CHECK_LIBS) $(MODULE_LIBS) -o $@
+
+$(BUILD)/tests/unit/topologies/archive/test_s3_sign: $(BUILD)/topologies/archive/s3/s3_sign.o
 
 $(BUILD)/tests/kill/kill_table: $(call objects,tests/kill) $(ARCHIVE)
 	$(LINK) $^ $(MODULE_LIBS) -o $@
@@ -251,6 +273,8 @@ mutate: deps
 	@$(MAKE) --no-print-directory $(ARCHIVE) test-programs
 	@COMPILE="$(CC) $(CPPFLAGS) $(MODULE_CFLAGS) $(CFLAGS) -O0 -U_FORTIFY_SOURCE" LINK_FLAGS="$(LDFLAGS)" \
 		LINK_LIBS="$(CHECK_LIBS) $(MODULE_LIBS)" tests/mutation/run $(BUILD)
+
+include packaging/install.mk tests/portability/builds.mk
 
 clean:
 	rm -rf build build-*

@@ -1,0 +1,42 @@
+# SPDX-License-Identifier: MIT
+# Installation and Debian packages. The Makefile includes this file and has the lists of packages.
+
+PREFIX ?= /usr/local
+DEPS := yes
+# What runs the programs of a cross build, which print their own manual pages.
+EMULATOR :=
+
+.PHONY: install uninstall libraries deb lintian
+
+# $(call pass,NAME...) in front of a command puts these variables into its environment.
+pass = $(foreach name,$(1),$(name)='$(subst ','\'',$($(name)))')
+
+FILES = $(call pass,BUILD PROGRAMS PREFIX DESTDIR EMULATOR PACKAGES_RUN PACKAGES_PATRONI PACKAGES_NEWER \
+	PATRONI PATRONI_FOLDER STORE STORE_FOLDER NEWER_RELEASE NEWER_FOLDER) packaging/files
+
+# The names of the packages are those of one release, and only root can install them.
+CAN_INSTALL_PACKAGES = $(shell [ "$$(id -u)" = 0 ] && grep -sx VERSION_CODENAME=$(DEBIAN_RELEASE) /etc/os-release)
+
+libraries:
+	@$(call pass,CC PKG_CONFIG PACKAGES_BUILD) packaging/check-libraries $(MODULES) $(HELPER_MODULES)
+
+install:
+	@$(FILES) check
+	@$(if $(DESTDIR)$(filter no,$(DEPS)),,$(if $(CAN_INSTALL_PACKAGES), \
+		PACKAGES="$(PACKAGES_RUN) $(PACKAGES_BUILD)" tests/install-packages))
+	@$(MAKE) --no-print-directory libraries
+	@$(MAKE) $(JOBS) --no-print-directory all
+	@$(FILES) install
+
+uninstall:
+	@$(FILES) uninstall
+
+deb:
+	@PACKAGES="$(PACKAGES_BUILD) $(PACKAGES_DEB)" tests/install-packages
+	@$(MAKE) $(JOBS) --no-print-directory all
+	@$(call pass,BUILD PACKAGES_BUILD PACKAGES_AGENT PACKAGES_AGENT_OPTIONAL PACKAGES_ORCHESTRATOR PACKAGES_LAB \
+		PACKAGES_PATRONI) packaging/build-deb
+
+lintian: deb
+	@PACKAGES="$(PACKAGES_LINTIAN)" tests/install-packages
+	lintian --fail-on error,warning --tag-display-limit 0 $(BUILD)/*.deb
