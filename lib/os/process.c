@@ -242,6 +242,14 @@ enum status process_start(const struct process_spec *spec, struct process *ret_p
     return start_child(&plan, ret_process, err);
 }
 
+enum status process_start_on(const struct process_spec *spec, const int fds[3],
+                             struct process *ret_process, struct error *err)
+{
+    struct child_plan plan = {.spec = spec, .input = fds[0], .output = fds[1], .errors = fds[2]};
+
+    return start_child(&plan, ret_process, err);
+}
+
 /* --- process_run() --------------------------------------------------------------------------- */
 
 struct run {

@@ -61,6 +61,9 @@ struct process {
 /* Start and return at once; the caller waits on pidfd and reaps with process_reap(). */
 MUST_CHECK enum status process_start(const struct process_spec *spec, struct process *ret_process,
                                      struct error *err);
+/* The same, with these descriptors as its stdin, stdout and stderr. The caller keeps them. */
+MUST_CHECK enum status process_start_on(const struct process_spec *spec, const int fds[3],
+                                        struct process *ret_process, struct error *err);
 /*
  * Fork a child of this program that runs `run(argument)` and exits with its value; it dies with
  * its parent and has a process group of its own. Descriptors are inherited.

@@ -2,6 +2,7 @@
 #include "orchestrator/cli/files.h"
 
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -195,6 +196,35 @@ enum status files_number(const struct invocation *invocation, const char *option
                          option, text, least, most);
     *value = given;
     return STATUS_OK;
+}
+
+static void override_path(const char *given, char room[2 * PATH_MAX], const char **path)
+{
+    char directory[PATH_MAX];
+
+    if (given == NULL)
+        return;
+    *path = given;
+    if (given[0] != '/' && getcwd(directory, sizeof directory) != NULL &&
+        snprintf(room, 2 * (size_t) PATH_MAX, "%s/%s", directory, given) < 2 * PATH_MAX)
+        *path = room;
+}
+
+enum status files_ssh_options(const struct invocation *invocation, struct topology_ssh *ssh,
+                              struct error *err)
+{
+    static const struct command_option options[] = {SSH_OPTIONS};
+    static char key[2 * PATH_MAX], config[2 * PATH_MAX], known_hosts[2 * PATH_MAX];
+    const char *jump = invocation_option(invocation, "jump");
+
+    for (size_t i = 0; i < sizeof options / sizeof options[0]; i++)
+        ssh->given |= invocation_option(invocation, options[i].name) != NULL;
+    override_path(invocation_option(invocation, "identity"), key, &ssh->key);
+    override_path(invocation_option(invocation, "ssh-config"), config, &ssh->config);
+    override_path(invocation_option(invocation, "known-hosts"), known_hosts, &ssh->known_hosts);
+    if (jump != NULL)
+        ssh->jump = jump;
+    return files_number(invocation, "ssh-port", 1, UINT16_MAX, &ssh->port, err);
 }
 
 enum status files_members(struct arena *arena, const struct topology *topology,

@@ -35,7 +35,22 @@
     {                                                                                              \
         .name = "verbose", .letter = 'v', .help = "print the full event log and more detail"       \
     }
+/* Five entries; files_ssh_options() reads them. */
+/* clang-format off */
+#define SSH_OPTIONS                                                                                \
+    {.name = "identity", .letter = 'i', .value = "FILE",                                           \
+     .help = "private key for SSH (default: ssh-agent and the keys in ~/.ssh)"},                   \
+    {.name = "ssh-config", .value = "FILE",                                                        \
+     .help = "configuration file for ssh (default: ~/.ssh/config)"},                               \
+    {.name = "jump", .letter = 'J', .value = "HOST", .help = "jump host, as for ssh -J"},          \
+    {.name = "known-hosts", .value = "FILE",                                                       \
+     .help = "known SSH host keys (default: ~/.ssh/known_hosts)"},                                 \
+    {.name = "ssh-port", .value = "N", .help = "SSH port of hosts that name none (default: 22)"}
+/* clang-format on */
 
+/* Overrides `ssh` with the SSH_OPTIONS that were given. Paths become absolute. */
+MUST_CHECK enum status files_ssh_options(const struct invocation *invocation,
+                                         struct topology_ssh *ssh, struct error *err);
 /* Print every error to stderr. */
 void files_complain(const struct yaml_errors *errors);
 /* -t, or the lab that is up if there is exactly one. Errors of the file are printed here. */

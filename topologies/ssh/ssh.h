@@ -21,10 +21,14 @@ struct ssh_client;
 MUST_CHECK enum status ssh_client_new(struct arena *arena, const struct topology_ssh *options,
                                       struct ssh_client **ret_client, struct error *err);
 
+enum { SSH_DESTINATION_SIZE = 512 };
+
 struct ssh_stream {
     int fd;        /* non-blocking stream socket: the command's stdin and stdout */
-    int errors_fd; /* for ssh_failure() */
+    int errors_fd; /* for ssh_failure(); a file in memory, which needs no polling */
     struct process process;
+    struct ssh_client *client;
+    char destination[SSH_DESTINATION_SIZE];
 };
 
 /*
@@ -36,6 +40,11 @@ MUST_CHECK enum status ssh_start(struct ssh_client *client, const char *destinat
                                  struct error *err);
 /* Why the stream was closed, with a hint: an unknown host key, a refused login, no route. */
 enum status ssh_failure(struct ssh_stream *stream, struct error *err);
+/*
+ * If the stream was closed for want of a passphrase that ssh_client_new() could not foresee, asks
+ * for it on the terminal. True if the login is worth starting again.
+ */
+bool ssh_ask_passphrase(struct ssh_stream *stream);
 /* Ends the child and closes the descriptors that are not -1. */
 void ssh_close(struct ssh_stream *stream);
 

@@ -1,0 +1,93 @@
+# SPDX-License-Identifier: MIT
+# shellcheck shell=bash
+# For tests of topologies/ssh. Sourcing this file restarts the script in its own mount, network and
+# PID namespaces, where /etc is a copy, so that accounts, sudoers and servers vanish with it.
+build=$(realpath "$1")
+if [ $$ != 1 ]; then
+    [ "$(id -u)" = 0 ] || { echo "needs root" && exit 77; }
+    [ -x /usr/sbin/sshd ] && [ -x /usr/bin/sudo ] || { echo "needs sshd and sudo" && exit 77; }
+    exec setsid --wait unshare --mount --net --uts --pid --fork --mount-proc --kill-child "$0" "$build"
+fi
+set -euo pipefail
+unset SSH_AUTH_SOCK ORDEAL_SSH_PASSPHRASE ORDEAL_SUDO_PASSWORD
+work=/run/test
+mount -t tmpfs -o mode=755 none /run
+mount -t tmpfs none /var/log
+[ ! -d /var/lib/sudo ] || mount -t tmpfs none /var/lib/sudo
+mkdir -p $work/{etc,overlay,homes} /run/sshd
+mount -t overlay -o lowerdir=/etc,upperdir=$work/etc,workdir=$work/overlay none /etc
+ip link set lo up
+hostname localhost
+printf '127.0.0.1 localhost\n127.0.0.2 inner\n' >/etc/hosts.new && mount --bind /etc/hosts.new /etc/hosts
+echo 'Defaults !lecture' >/etc/sudoers
+: >/etc/ssh/ssh_config
+rm -f /etc/ssh/ssh_known_hosts
+cd $work
+export HOME=$work/client
+remote_run=$build/tests/support/tools/remote_run
+cases=0 failures=0 next_id=61000
+
+keygen() { ssh-keygen -q -N '' -C '' "$@"; }
+
+# account NAME SHELL [SUDOERS_RULE]; the password is $password.
+password='pa$$ `touch /run/test/executed` "word\'
+password_hash=$(openssl passwd -6 -stdin <<<"$password")
+account() {
+    next_id=$((next_id + 1))
+    echo "$1:x:$next_id:$next_id::$work/homes/$1:$2" >>/etc/passwd
+    echo "$1:x:$next_id:" >>/etc/group
+    echo "$1:$password_hash:20000:0:99999:7:::" >>/etc/shadow
+    install -d -o $next_id "$work/homes/$1"
+    [ -z "${3-}" ] || echo "$1 $3" >>/etc/sudoers
+}
+
+# server ADDRESS:PORT [SSHD_OPTION...]; accepts the keys in $work/authorized, logs to $work/sshd.log.
+server() {
+    local address=$1
+    shift
+    /usr/sbin/sshd -f /dev/null -E $work/sshd.log -o "ListenAddress $address" -o PidFile=none \
+        -o AuthorizedKeysFile=$work/authorized -o StrictModes=no -o UsePAM=no -o AcceptEnv='*' "$@"
+    until ss -Hltn | grep -qF " $address "; do sleep 0.01; done
+}
+
+# fresh_home [KEY NAME]: a ~/.ssh with $work/known and, as NAME, that key.
+fresh_home() {
+    rm -rf "$HOME" && mkdir -p "$HOME/.ssh"
+    cp known "$HOME/.ssh/known_hosts"
+    [ $# = 0 ] || cp -p "$1" "$HOME/.ssh/$2"
+}
+
+# check NAME COMMAND...: one case.
+check() {
+    local name=$1
+    shift
+    cases=$((cases + 1))
+    : >out
+    "$@" || { failures=$((failures + 1)) && echo "FAIL: $name" && head -c 2000 out; }
+}
+
+# says CODE PATTERN COMMAND...: it exits with that code, and its output matches the glob *PATTERN*.
+says() {
+    local expected=$1 pattern=$2 code=0
+    shift 2
+    "$@" >out 2>&1 </dev/null || code=$?
+    # shellcheck disable=SC2053 # a glob
+    [ $code = "$expected" ] && [[ $(<out) == *$pattern* ]]
+}
+
+logs_in() { says 0 'uid=0(root)' "$remote_run" "$@" id; }
+
+# refuses PATTERN ARGUMENT...
+refuses() { says 255 "$1" "$remote_run" "${@:2}" id; }
+
+finish() {
+    echo "$((100 * (cases - failures) / cases))%: Checks: $cases, Failures: $failures, Errors: 0"
+    [ $failures = 0 ]
+}
+
+keygen -t ed25519 -f host_ed25519
+keygen -t ed25519 -f ed25519
+cp ed25519.pub authorized
+echo "127.0.0.1,127.0.0.2,inner,::1 $(<host_ed25519.pub)" >known
+account deploy /bin/bash 'ALL=(ALL) NOPASSWD: ALL'
+fresh_home ed25519 id_ed25519
