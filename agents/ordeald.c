@@ -13,6 +13,8 @@
 
 #include "agents/fault/fault_record.h"
 #include "agents/server.h"
+#include "agents/service/manager.h"
+#include "agents/service/supervisor.h"
 #include "lib/base/arena.h"
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
@@ -27,10 +29,15 @@ enum { EXIT_USAGE = 64, EXIT_BROKEN = 70, LOOKUP_MS = 6000 };
 static const char usage_text[] =
     "usage: ordeald --node NAME --listen HOST:PORT --ca FILE --certificate FILE --key FILE\n"
     "               --state DIR [--protect PATH]...\n"
+    "       ordeald --supervise OPTION...\n"
+    "       ordeald --stop --state DIR\n"
     "       ordeald --version\n"
     "\n"
     "Runs Ordeal's agent on this node.\n"
     "\n"
+    "  --supervise         as the first option: run in the background, restart after a\n"
+    "                      crash and log to DIR/ordeald.log; for hosts without systemd\n"
+    "  --stop              as the first option: stop an agent started with --supervise\n"
     "  --node NAME         name of this node in the topology\n"
     "  --listen HOST:PORT  IP address or host name, and port; if the name has several\n"
     "                      addresses, the first IPv4 address is used\n"
@@ -94,11 +101,8 @@ static const char **option_target(struct agent_options *options, int letter)
     }
 }
 
-static enum status check_complete(const struct agent_options *options, int argc, char **argv,
-                                  struct error *err)
+static enum status check_complete(const struct agent_options *options, struct error *err)
 {
-    if (optind < argc)
-        return error_set(err, STATUS_USAGE, "unexpected argument '%s'", argv[optind]);
     if (options->node == NULL || options->address == NULL || options->files.ca == NULL ||
         options->files.certificate == NULL || options->files.key == NULL || options->state == NULL)
         return error_set(err, STATUS_USAGE,
@@ -107,8 +111,8 @@ static enum status check_complete(const struct agent_options *options, int argc,
 }
 
 /* `argv[optind]` is where to begin. */
-static enum status parse_options(struct arena *arena, int argc, char **argv,
-                                 struct agent_options *options, struct error *err)
+static enum status read_options(struct arena *arena, int argc, char **argv,
+                                struct agent_options *options, struct error *err)
 {
     const char **protect = arena_array(arena, (size_t) argc + 1, sizeof *protect);
     size_t protect_count = 0;
@@ -129,7 +133,17 @@ static enum status parse_options(struct arena *arena, int argc, char **argv,
             return error_set(err, STATUS_USAGE, "see 'ordeald --help'");
         }
     }
-    return check_complete(options, argc, argv, err);
+    if (optind < argc)
+        return error_set(err, STATUS_USAGE, "unexpected argument '%s'", argv[optind]);
+    return STATUS_OK;
+}
+
+static enum status parse_options(struct arena *arena, int argc, char **argv,
+                                 struct agent_options *options, struct error *err)
+{
+    enum status status = read_options(arena, argc, argv, options, err);
+
+    return status == STATUS_OK ? check_complete(options, err) : status;
 }
 
 static int fail(const struct error *err)
@@ -181,11 +195,53 @@ static int run_agent(struct arena *arena, int argc, char **argv)
     enum status status = parse_options(arena, argc, argv, &options, &err);
     if (status == STATUS_OK)
         status = resolve_listen(arena, &options, &err);
-    if (status != STATUS_OK)
-        return fail(&err);
-    snprintf(who, sizeof who, "ordeald %s", options.node);
-    log_init(who, LOG_INFO);
-    return agent_run(&options, &err) == STATUS_OK ? EXIT_SUCCESS : fail(&err);
+    if (status == STATUS_OK) {
+        snprintf(who, sizeof who, "ordeald %s", options.node);
+        log_init(who, LOG_INFO);
+        status = agent_run(&options, &err);
+    }
+    if (status == STATUS_OK)
+        return EXIT_SUCCESS;
+    int code = fail(&err);
+    manager_notify(err.message);
+    return code;
+}
+
+static int run_undo(void)
+{
+    manager_forget();
+    return fault_undo_main();
+}
+
+/* `argv[0]` is the mode; the guardian's command has this program in its place. */
+static int run_supervisor(struct arena *arena, int argc, char **argv)
+{
+    struct agent_options options = {0};
+    struct error err = {0};
+    char self[PATH_MAX];
+    char **command = arena_array(arena, (size_t) argc + 1, sizeof *command);
+    enum status status = parse_options(arena, argc, argv, &options, &err);
+
+    for (int i = 0; i < argc; i++)
+        command[i] = i == 0 ? self : argv[i];
+    if (status == STATUS_OK)
+        status = own_program_beside(self, sizeof self, "ordeald", &err);
+    if (status == STATUS_OK)
+        status = supervisor_launch(options.state, command, &err);
+    return status == STATUS_OK ? EXIT_SUCCESS : fail(&err);
+}
+
+/* It accepts the options of --supervise, so that both can be read from one file. */
+static int run_stop(struct arena *arena, int argc, char **argv)
+{
+    struct agent_options options = {0};
+    struct error err = {0};
+    enum status status = read_options(arena, argc, argv, &options, &err);
+
+    if (status == STATUS_OK)
+        status = options.state != NULL ? supervisor_terminate(options.state, &err)
+                                       : error_set(&err, STATUS_USAGE, "--stop needs --state DIR");
+    return status == STATUS_OK ? EXIT_SUCCESS : fail(&err);
 }
 
 int main(int argc, char **argv)
@@ -200,7 +256,11 @@ int main(int argc, char **argv)
     if (argc == 2 && strcmp(argv[1], "--version") == 0)
         return puts("ordeald " ORDEAL_VERSION) < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
     if (argc == 2 && strcmp(argv[1], "--undo") == 0)
-        return fault_undo_main();
+        return run_undo();
+    if (argc > 1 && strcmp(argv[1], "--supervise") == 0)
+        return run_supervisor(arena, argc - 1, argv + 1);
+    if (argc > 1 && strcmp(argv[1], "--stop") == 0)
+        return run_stop(arena, argc - 1, argv + 1);
     if (argc > 1 && strcmp(argv[1], "--agent") == 0)
         return run_agent(arena, argc - 1, argv + 1);
     enum status status = parse_options(arena, argc, argv, &options, &err);

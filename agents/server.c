@@ -12,7 +12,6 @@
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "agents/core/agent.h"
@@ -20,6 +19,7 @@
 #include "agents/core/method_table.h"
 #include "agents/core/permission.h"
 #include "agents/fingerprint/fingerprint.h"
+#include "agents/service/manager.h"
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/base/owned.h"
@@ -488,28 +488,14 @@ static void release(struct agent *agent)
     json_decref(agent->halted);
 }
 
-/*
- * sd_notify(3), of whatever started us: what must not run before open faults are undone, PostgreSQL
- * above all, waits for it. Nobody asked when there is no NOTIFY_SOCKET.
- */
-static void tell_ready(void)
+static void announce(const struct agent_options *options)
 {
-    static const char ready[] = "READY=1";
-    const char *path = getenv("NOTIFY_SOCKET");
-    struct sockaddr_un address = {.sun_family = AF_UNIX};
-    size_t length = path != NULL ? strlen(path) : 0;
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *text =
+        arena_printf(arena, MANAGER_LISTENING " on %s port %d", options->address, options->port);
 
-    if (length == 0 || length >= sizeof address.sun_path)
-        return;
-    memcpy(address.sun_path, path, length);
-    unsetenv("NOTIFY_SOCKET");      /* PostgreSQL knows it, too, and would speak for us */
-    if (address.sun_path[0] == '@') /* an abstract one */
-        address.sun_path[0] = '\0';
-    OWNED_FD int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    if (fd < 0 || sendto(fd, ready, sizeof ready - 1, MSG_NOSIGNAL, (struct sockaddr *) &address,
-                         (socklen_t) (offsetof(struct sockaddr_un, sun_path) + length)) < 0)
-        log_line(LOG_WARNING, "could not notify the service manager of readiness: %s",
-                 strerror(errno));
+    log_line(LOG_INFO, "%s", text);
+    manager_notify(text);
 }
 
 enum status agent_run(const struct agent_options *options, struct error *err)
@@ -520,8 +506,7 @@ enum status agent_run(const struct agent_options *options, struct error *err)
     if (status == STATUS_OK) {
         fingerprint_tidy(options->state);
         protect_self();
-        log_line(LOG_INFO, "listening on %s port %d", options->address, options->port);
-        tell_ready();
+        announce(options);
         status = loop_run(agent.loop, err);
     }
     if (status == STATUS_OK && agent.fatal.code != STATUS_OK) {

@@ -62,6 +62,17 @@ static bool belongs_to_agent(struct arena *arena, struct seen_process process)
     return false;
 }
 
+/* Nor is the supervisor, which is above the agent. */
+static bool is_above_agent(struct arena *arena, pid_t pid)
+{
+    struct seen_process process = {.parent = getppid()};
+
+    for (int i = 0; i < ANCESTORS_MAX && process.parent != pid; i++)
+        if (!read_process(arena, process.parent, &process))
+            return false;
+    return process.parent == pid;
+}
+
 static const char *tracer(struct arena *arena, pid_t pid)
 {
     const char *text = fingerprint_text(arena, arena_printf(arena, "/proc/%d/status", (int) pid));
@@ -95,7 +106,7 @@ static void look_at(struct arena *arena, pid_t pid, json_t *found)
     else if (process.state == 't')
         add(found, &process, "traced", tracer(arena, pid));
     else if (process.state != 'Z' && process.parent == 1 && same_link(arena, pid, "exe") &&
-             !belongs_to_agent(arena, process))
+             !belongs_to_agent(arena, process) && !is_above_agent(arena, pid))
         add(found, &process, "orphan", "");
 }
 

@@ -20,6 +20,7 @@
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/postgres_methods.h"
 #include "agents/postgres/postgres_restart.h"
+#include "agents/service/manager.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
@@ -158,6 +159,7 @@ static enum status run_start(const struct session *session, const char *log, int
     };
     enum status status = STATUS_OK;
 
+    manager_leave_unit(arena, "PostgreSQL, started by Ordeal", &spec);
     if (database->start == NULL)
         status = prepare_log(session, log, err);
     return status == STATUS_OK ? process_run(&spec, NULL, err) : status;

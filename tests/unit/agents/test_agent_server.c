@@ -52,7 +52,7 @@ START_TEST(the_service_manager_is_told_when_the_agent_is_ready)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     struct pollfd manager = {.fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0), .events = POLLIN};
-    char text[32] = "";
+    char text[64] = "";
 
     snprintf(address.sun_path, sizeof address.sun_path, "%s/notify", agent_fixture_state());
     ck_assert_int_eq(bind(manager.fd, (struct sockaddr *) &address, sizeof address), 0);
@@ -60,8 +60,8 @@ START_TEST(the_service_manager_is_told_when_the_agent_is_ready)
     agent_fixture_restart();
     unsetenv("NOTIFY_SOCKET");
     ck_assert_int_eq(poll(&manager, 1, 10000), 1);
-    ck_assert_int_eq(recv(manager.fd, text, sizeof text - 1, 0), 7);
-    ck_assert_str_eq(text, "READY=1");
+    ck_assert_int_eq(recv(manager.fd, text, 27, 0), 27);
+    ck_assert_str_eq(text, "READY=1\nSTATUS=listening on");
     close(manager.fd);
 }
 END_TEST
