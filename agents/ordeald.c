@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "agents/fault/fault_record.h"
+#include "agents/postgres/check_login.h"
 #include "agents/server.h"
 #include "agents/service/manager.h"
 #include "agents/service/supervisor.h"
@@ -31,6 +32,7 @@ static const char usage_text[] =
     "               --state DIR [--protect PATH]...\n"
     "       ordeald --supervise OPTION...\n"
     "       ordeald --stop --state DIR\n"
+    "       ordeald --check-login\n"
     "       ordeald --version\n"
     "\n"
     "Runs Ordeal's agent on this node.\n"
@@ -257,6 +259,8 @@ int main(int argc, char **argv)
         return puts("ordeald " ORDEAL_VERSION) < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
     if (argc == 2 && strcmp(argv[1], "--undo") == 0)
         return run_undo();
+    if (argc == 2 && strcmp(argv[1], "--check-login") == 0)
+        return check_logins(stdin, stdout, &err) == STATUS_OK ? EXIT_SUCCESS : fail(&err);
     if (argc > 1 && strcmp(argv[1], "--supervise") == 0)
         return run_supervisor(arena, argc - 1, argv + 1);
     if (argc > 1 && strcmp(argv[1], "--stop") == 0)

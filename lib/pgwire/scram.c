@@ -188,6 +188,24 @@ enum status scram_secret(const char *password, int iterations, char ret_secret[S
     return STATUS_OK;
 }
 
+bool scram_secret_matches(const char *secret, const char *password)
+{
+    char count[8], salt[128], stored[64];
+    uint8_t key[SCRAM_HASH_SIZE];
+    size_t length = 0;
+    struct challenge challenge = {0};
+    struct scram_entry keys;
+    bool matches =
+        sscanf(secret, "SCRAM-SHA-256$%7[0-9]:%127[^$]$%63[^:]", count, salt, stored) == 3 &&
+        read_count(count, strlen(count), &challenge.iterations) &&
+        decode(salt, strlen(salt), challenge.salt, sizeof challenge.salt, &challenge.salt_length) &&
+        decode(stored, strlen(stored), key, sizeof key, &length) && length == sizeof key &&
+        derive(password, &challenge, &keys) && CRYPTO_memcmp(key, keys.stored_key, length) == 0;
+
+    OPENSSL_cleanse(&keys, sizeof keys);
+    return matches;
+}
+
 /* --- the final messages ---------------------------------------------------------------------- */
 
 /* "c=" and the header of the first message with the binding behind it, "r=" and the whole nonce. */

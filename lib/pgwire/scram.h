@@ -73,6 +73,8 @@ MUST_CHECK enum status scram_verify(const struct scram *exchange, const char *te
 enum { SCRAM_SECRET_SIZE = 160 };
 MUST_CHECK enum status scram_secret(const char *password, int iterations,
                                     char ret_secret[SCRAM_SECRET_SIZE], struct error *err);
+/* Whether `secret` has that form and was made from this password. */
+bool scram_secret_matches(const char *secret, const char *password);
 
 /* The answer to a request for MD5, "md5" and 32 digits. */
 enum { MD5_ANSWER_SIZE = 36 };

@@ -60,6 +60,13 @@ struct remote_command node_patroni_request_command(struct arena *arena, struct r
     return patroni_action(arena, remote, data, (const char *[3]){"request", method, path}, body);
 }
 
+struct remote_command node_patroni_action_command(struct arena *arena, struct remote *remote,
+                                                  const char *data, const char *action,
+                                                  const json_t *input)
+{
+    return patroni_action(arena, remote, data, (const char *[3]){action}, input);
+}
+
 static enum status sql_error(const char *message, struct error *err)
 {
     const char *text = strstr(message, "ERROR:  ");

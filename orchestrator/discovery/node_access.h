@@ -30,6 +30,8 @@ struct remote_command node_sql_command(struct arena *arena, struct remote *remot
  *     config_path          the file or directory that it was started with, or null
  *     config_files         the files read from there, in order
  *     hba_config_file      the last of them that sets postgresql.pg_hba, or null
+ *     hba_source           where the rules in force are kept: "dcs", "local" (that file),
+ *                          "environment", or "file" if Patroni does not write pg_hba.conf
  *     local                those files merged with its PATRONI_* variables
  *     config               the effective configuration: `local` over the cached dynamic one
  *
@@ -44,6 +46,13 @@ struct remote_command node_patroni_command(struct arena *arena, struct remote *r
 struct remote_command node_patroni_request_command(struct arena *arena, struct remote *remote,
                                                    const char *data, const char *method,
                                                    const char *path, const json_t *body);
+/*
+ * For deploy: another action of patroni.py, with `input` (or NULL) as JSON on stdin. Unlike the
+ * commands above, these may change Patroni or print a secret.
+ */
+struct remote_command node_patroni_action_command(struct arena *arena, struct remote *remote,
+                                                  const char *data, const char *action,
+                                                  const json_t *input);
 
 /*
  * STATUS_NOT_FOUND: PostgreSQL or Patroni does not run there. STATUS_REFUSED: no superuser login

@@ -5,12 +5,14 @@ patroni.sh starts it with the arguments PID DATA ACTION [ARGUMENT...] and the pr
 on descriptor 3. It exits with 10 if DATA is not empty and not that Patroni's data directory.
 """
 import base64
+import contextlib
 import http.client
 import json
 import logging
 import os
 import pwd
 import re
+import signal
 import socket
 import ssl
 import sys
@@ -22,6 +24,8 @@ SECRET_VALUE = re.compile(r"""((?:passw(?:or)?d|_pass|secret|token|_key)\w*\s*=\
                           re.I)
 URL_PASSWORD = re.compile(r"(://[^/:@\s]*:)[^@\s]+(?=@)")
 TIMEOUT_S = 20
+# As a patch, it writes nothing, but reads the DCS instead of a cache and starts Patroni's next cycle.
+NO_CHANGE = {"ordeal_no_such_key": None}
 
 
 def without_secrets(value: Any, key: str = "") -> Any:
@@ -156,13 +160,25 @@ def show(value: Any) -> None:
     print(json.dumps(without_secrets(value), default=str))
 
 
+def hba_source(patroni: Patroni) -> str:
+    section = patroni.config["postgresql"]
+    directory = os.path.abspath(section.get("config_dir") or section["data_dir"])
+    hba_file = os.path.join(directory, section["parameters"].get("hba_file") or "pg_hba.conf")
+    if not section.get("pg_hba") or hba_file != os.path.join(directory, "pg_hba.conf"):
+        return "file"
+    if "pg_hba" not in patroni.config._local_configuration.get("postgresql", {}):
+        return "dcs"
+    return "local" if patroni.path else "environment"
+
+
 def describe(patroni: Patroni) -> None:
     from patroni.version import __version__
     files = patroni.files()
     show({"pid": patroni.pid, "user": pwd.getpwuid(os.getuid()).pw_name, "version": __version__,
           "program": patroni.program, "python": sys.executable, "config_path": patroni.path,
           "config_files": files, "hba_config_file": next(filter(sets_hba, reversed(files)), None),
-          "local": patroni.config._local_configuration, "config": patroni.config.copy()})
+          "hba_source": hba_source(patroni), "local": patroni.config._local_configuration,
+          "config": patroni.config.copy()})
 
 
 def request(patroni: Patroni, method: str, path: str) -> None:
@@ -178,7 +194,43 @@ def superuser(patroni: Patroni) -> None:
         print(login.get(key) or "")
 
 
-ACTIONS = {"describe": describe, "request": request, "superuser": superuser}
+def api_password(patroni: Patroni) -> None:
+    password = patroni.config["restapi"].get("auth", "").partition(":")[2]
+    if not password:
+        sys.exit("Patroni's configuration has no password for its REST API")
+    print(password, end="")
+
+
+def patch_config(patroni: Patroni, change: Dict[str, Any]) -> Dict[str, Any]:
+    status, body = call(patroni, "PATCH", "/config", json.dumps(change))
+    if status != 200:
+        sys.exit(f"Patroni's REST API answered PATCH /config with {status} {http.client.responses.get(status, '')}")
+    return body
+
+
+def set_hba(patroni: Patroni) -> None:
+    """Replaces the marked rules of the dynamic configuration. It never creates the list."""
+    wanted = json.load(sys.stdin)
+    present = (patch_config(patroni, NO_CHANGE).get("postgresql") or {}).get("pg_hba") or []
+    if wanted["rules"] and not present:
+        sys.exit("it has no postgresql.pg_hba")
+    rules = wanted["rules"] + [rule for rule in present if not str(rule).rstrip().endswith(wanted["mark"])]
+    if rules != present:
+        patch_config(patroni, {"postgresql": {"pg_hba": rules}})
+
+
+def wake(patroni: Patroni) -> None:
+    with contextlib.suppress(SystemExit):  # the next cycle starts after loop_wait anyway
+        patch_config(patroni, NO_CHANGE)
+
+
+def reload(patroni: Patroni) -> None:
+    os.kill(patroni.pid, signal.SIGHUP)
+    wake(patroni)
+
+
+ACTIONS = {"describe": describe, "request": request, "superuser": superuser, "api-password": api_password,
+           "set-hba": set_hba, "wake": wake, "reload": reload}
 
 
 def load(pid: int) -> Patroni:

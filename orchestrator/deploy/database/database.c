@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/deploy/database.h"
+
+#include "orchestrator/deploy/database/plan.h"
+
+static bool has_database(const struct database_plan *plan)
+{
+    return topology_first(plan->topology, ROLE_DATABASE) != NULL;
+}
+
+static void describe(const struct database_plan *plan, struct buffer *text)
+{
+    size_t start = text->length;
+
+    roles_describe(plan, text);
+    passwords_describe(plan, text);
+    hba_describe(plan, text);
+    if (text->length > start)
+        buffer_puts(text,
+                    "log in from each node, and add a pg_hba rule for a login that needs one\n");
+}
+
+enum status database_plan_deploy(struct site *site, struct database_plan **ret_plan,
+                                 struct buffer *text, struct error *err)
+{
+    struct database_plan *plan = survey_cluster(site, true);
+
+    *ret_plan = plan;
+    if (!has_database(plan))
+        return STATUS_OK;
+    enum status status = survey_primary(plan, err);
+    if (status == STATUS_OK)
+        status = roles_plan(plan, err);
+    if (status == STATUS_OK)
+        status = passwords_plan(plan, err);
+    if (status != STATUS_OK)
+        return status;
+    survey_addresses(plan);
+    hba_read(plan);
+    logins_plan(plan);
+    hba_locate(plan);
+    describe(plan, text);
+    return STATUS_OK;
+}
+
+enum status database_deploy(struct site *site, struct database_plan *plan, struct error *err)
+{
+    (void) site;
+    if (!has_database(plan))
+        return STATUS_OK;
+    passwords_write(plan);
+    enum status status = roles_create(plan, err);
+    if (status != STATUS_OK)
+        return status;
+    hba_apply(plan);
+    logins_confirm(plan);
+    return STATUS_OK;
+}
+
+/* A host that failed may have records, too. */
+static bool may_have_records(const struct database_plan *plan)
+{
+    FOR_EACH_HOST (plan, host)
+        if (json_array_size(host->records) > 0 || !site_host_ok(host->site))
+            return has_database(plan);
+    return false;
+}
+
+enum status database_plan_undeploy(struct site *site, struct database_plan **ret_plan,
+                                   struct buffer *text, struct error *err)
+{
+    struct database_plan *plan = survey_cluster(site, false);
+    enum status status = survey_primary(plan, err);
+
+    *ret_plan = plan;
+    if (status == STATUS_NOT_FOUND && !may_have_records(plan)) {
+        error_clear(err);
+        return STATUS_OK;
+    }
+    if (status == STATUS_OK)
+        status = roles_plan_drop(plan, text, err);
+    if (status != STATUS_OK)
+        return status;
+    hba_plan_removal(plan, text);
+    passwords_describe_removal(plan, text);
+    return STATUS_OK;
+}
+
+enum status database_undeploy(struct site *site, struct database_plan *plan, struct error *err)
+{
+    struct remote_command *commands = hosts_commands(plan);
+
+    if (plan->primary == NULL)
+        return STATUS_OK;
+    enum status status = roles_drop(plan, err);
+    if (status != STATUS_OK)
+        return status;
+    hba_remove(plan);
+    for (size_t i = 0; i < site->count; i++)
+        commands[i] = host_files(plan, "clean_up", NULL, NULL);
+    hosts_run(plan, commands, "could not remove the password files");
+    return STATUS_OK;
+}

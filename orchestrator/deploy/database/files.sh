@@ -1,0 +1,116 @@
+# SPDX-License-Identifier: MIT
+# shellcheck shell=sh
+# The password and configuration files of a node. $1 is the record file, and $2 names the function.
+#
+# A line is added to the record file before the change that it names:
+#   password PATH    a file that deploy created
+#   directory PATH   a directory that it created for one
+#   hba PATH         a pg_hba.conf that gets its rules
+#   patroni PATH     a configuration file of Patroni that does
+#   dcs -            Patroni's dynamic configuration does
+records=$1
+shift
+
+exists() { [ -e "$1" ] || [ -L "$1" ]; }
+fail() { echo "$1" >&2 && exit 1; }
+recorded() { [ ! -f "$records" ] || sed -n "s/^$1 //p" "$records"; }
+
+# install_file PATH SIZE: replaces the file with stdin, at once or not at all. The new file gets the
+# owner, mode, ACL and label of the old one, and is for root alone if there was none.
+install_file() (
+    new=$1.ordeal-new
+    trap 'rm -f "$new"' EXIT
+    rm -f "$new"
+    umask 077
+    set -C
+    exec 3>"$new"
+    [ ! -f "$1" ] || cp --attributes-only --preserve=all "$1" /proc/self/fd/3
+    cat >&3
+    [ "$(stat -Lc %s /proc/self/fd/3)" = "$2" ] || fail "the new $1 is incomplete"
+    sync "$new"
+    mv -fT "$new" "$1"
+    sync "$(dirname "$1")"
+)
+
+record() { # KIND PATH
+    ! grep -sqxF "$1 $2" "$records" || return 0
+    lines=$([ ! -f "$records" ] || cat "$records" && printf '%s %s' "$1" "$2")
+    printf '%s\n' "$lines" | install_file "$records" "$(printf '%s\n' "$lines" | wc -c)"
+}
+
+# Prints the records, and "file NUMBER FIRST-LINE" for each path on stdin that exists.
+inspect() {
+    [ ! -f "$records" ] || sed 's/^/record /' "$records"
+    number=0
+    while IFS= read -r path; do
+        ! exists "$path" || printf 'file %s %s\n' "$number" "$(head -n 1 "$path" | tr -d '\r')"
+        number=$((number + 1))
+    done
+}
+
+# Prints a line for each host name on stdin: its address, or nothing. As for the agent, IPv4 comes
+# first and loopback last.
+resolve() {
+    while IFS= read -r name; do
+        getent ahosts "$name" | awk '
+            { rank = ($1 ~ /^(127\.|::1$)/) * 2 + ($1 ~ /:/); if (NR == 1 || rank < best) { best = rank; address = $1 } }
+            END { print address }'
+    done
+}
+
+make_directory() {
+    [ ! -d "$1" ] || return 0
+    make_directory "$(dirname "$1")"
+    record directory "$1"
+    mkdir "$1"
+}
+
+put_password() { # PATH SIZE
+    ! exists "$1" || grep -sqxF "password $1" "$records" || fail "$1 was created meanwhile"
+    make_directory "$(dirname "$1")"
+    record password "$1"
+    install_file "$1" "$2"
+}
+
+# Prints the file's checksum on one line, and then the file.
+get() { # PATH
+    [ -f "$1" ] || fail "$1 does not exist"
+    sha256sum <"$1"
+    cat "$1"
+}
+
+# Reads what `get` printed, with the new text. KIND is "-" for a change that needs no record.
+replace() { # PATH SIZE KIND
+    IFS= read -r checksum
+    target=$(readlink -f "$1")
+    # Root must not write where a link of another user leads, unless that user could.
+    case $(stat -c %u "$1") in
+    0 | "$(stat -c %u "$target")") ;;
+    *) fail "$1 is a link to a file of another user" ;;
+    esac
+    [ "$(sha256sum <"$target")" = "$checksum" ] || fail "$1 was changed meanwhile"
+    [ "$3" = - ] || record "$3" "$1"
+    install_file "$target" "$2"
+}
+
+# Prints those of the lines "KIND PATH" on stdin whose file contains the mark.
+marked() { # MARK
+    while read -r kind path; do
+        ! grep -sqF "$1" "$path" || printf '%s %s\n' "$kind" "$path"
+    done
+}
+
+clean_up() {
+    { recorded hba && recorded patroni; } | while IFS= read -r path; do
+        ! exists "$path" || rm -f "$(readlink -f "$path").ordeal-new"
+    done
+    recorded password | while IFS= read -r path; do
+        rm -f "$path" "$path.ordeal-new"
+    done
+    recorded directory | tac | while IFS= read -r path; do
+        [ ! -d "$path" ] || rmdir --ignore-fail-on-non-empty "$path"
+    done
+    rm -f "$records.ordeal-new" "$records"
+}
+
+"$@"

@@ -1,0 +1,504 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Puts Ordeal's rules where each node keeps its own, and takes them out again. Patroni writes
+ * pg_hba.conf from postgresql.pg_hba if that is set: in its file, or else in the DCS.
+ */
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/data/json.h"
+#include "orchestrator/deploy/database/hba_text.h"
+#include "orchestrator/deploy/database/plan.h"
+#include "orchestrator/discovery/node_access.h"
+
+/* Beyond two cycles of Patroni, which applies a change in the next one if it cannot be woken. */
+enum { APPLY_MARGIN_MS = 10000 };
+
+static const char *hba_file(const struct database_host *host)
+{
+    return json_text(host->server, "hba_file", "");
+}
+
+static bool changes(const struct database_host *host)
+{
+    return site_host_ok(host->site) && host->hba.change;
+}
+
+static bool changes_in(const struct database_host *host, enum hba_place place)
+{
+    return changes(host) && host->hba.place == place;
+}
+
+static struct remote_command patroni_action(const struct database_plan *plan, const char *action,
+                                            const json_t *input)
+{
+    return node_patroni_action_command(plan->arena, NULL, plan->topology->database.data, action,
+                                       input);
+}
+
+/* ---- files ---- */
+
+static struct remote_command get_command(const struct database_plan *plan, const char *path)
+{
+    return host_files(plan, "get", (const char *[3]){path}, NULL);
+}
+
+/* The output of `get` without its first line, the checksum. */
+static const char *file_text(const struct remote_command *get)
+{
+    const char *end = strchr(get->output, '\n');
+
+    return end != NULL ? end + 1 : "";
+}
+
+static void suggest_rules(const struct database_plan *plan, struct error *error)
+{
+    if (json_array_size(plan->rules) == 0) {
+        error_hint(error, "Remove the rules that end in \"" HBA_MARK "\" yourself, and run "
+                          "undeploy again.");
+        return;
+    }
+    error_detail(error, "the rules are:\n%s", list_text(plan->arena, plan->rules, "\n"));
+    error_hint(error, "Add such rules yourself, before those that would refuse the logins, and "
+                      "run deploy again.");
+}
+
+/* `kind` is that of a record: "hba" or "patroni". */
+static enum status edit_text(const struct database_plan *plan, const char *kind,
+                             const struct remote_command *get, const char **ret_text,
+                             struct error *err)
+{
+    if (strlen(get->output) != get->output_size)
+        return error_set(err, STATUS_UNSUPPORTED, "it contains a NUL byte");
+    if (strcmp(kind, "hba") != 0)
+        return hba_yaml_edit(plan->arena, file_text(get), plan->rules, ret_text, err);
+    *ret_text = hba_conf_edit(plan->arena, file_text(get), plan->rules);
+    return STATUS_OK;
+}
+
+/* The command that gives the file plan->rules; it has no script if there is nothing to write. */
+static struct remote_command prepare_edit(const struct database_plan *plan,
+                                          struct database_host *host, const char *kind,
+                                          const char *path)
+{
+    const char *doing = arena_printf(plan->arena, "cannot edit %s", path), *text = "";
+    struct remote_command get = get_command(plan, path), none = {0};
+    struct error error = {0};
+
+    if (!host_run(plan, host, &get, doing))
+        return none;
+    if (edit_text(plan, kind, &get, &text, &error) != STATUS_OK) {
+        suggest_rules(plan, &error);
+        host_fail(host, &error, doing);
+    }
+    if (!site_host_ok(host->site) || strcmp(text, file_text(&get)) == 0)
+        return none;
+    const char *arguments[3] = {path, arena_printf(plan->arena, "%zu", strlen(text)),
+                                json_array_size(plan->rules) > 0 ? kind : "-"};
+    int checksum_length = (int) (file_text(&get) - get.output);
+    return host_files(plan, "replace", arguments,
+                      arena_printf(plan->arena, "%.*s%s", checksum_length, get.output, text));
+}
+
+static void edit_file(const struct database_plan *plan, struct database_host *host,
+                      const char *kind, const char *path)
+{
+    struct remote_command replace = prepare_edit(plan, host, kind, path);
+
+    if (replace.script != NULL)
+        host_run(plan, host, &replace, arena_printf(plan->arena, "could not write %s", path));
+}
+
+void hba_read(struct database_plan *plan)
+{
+    struct remote_command *commands = hosts_commands(plan);
+
+    for (size_t i = 0; i < plan->count; i++)
+        if (host_serves(&plan->hosts[i]))
+            commands[i] = get_command(plan, hba_file(&plan->hosts[i]));
+    hosts_run(plan, commands, "could not read pg_hba.conf");
+    for (size_t i = 0; i < plan->count; i++) {
+        if (!host_serves(&plan->hosts[i]))
+            continue;
+        const json_t *rules = hba_conf_rules(plan->arena, file_text(&commands[i]));
+        for (size_t j = 0; j < json_array_size(rules); j++)
+            list_add(plan->rules, json_string_value(json_array_get(rules, j)));
+    }
+}
+
+/* ---- where the rules are kept ---- */
+
+static enum status read_place(struct database_host *host, const json_t *patroni, struct error *err)
+{
+    const char *source = json_text(patroni, "hba_source", "file");
+
+    host->hba.patroni_file = json_text(patroni, "hba_config_file", NULL);
+    host->hba.loop_wait_s = json_number(json_object_get(patroni, "config"), "loop_wait", 0);
+    if (strcmp(source, "environment") == 0)
+        return error_set(err, STATUS_UNSUPPORTED,
+                         "Patroni has its pg_hba rules from the variable PATRONI_CONFIGURATION");
+    if (strcmp(source, "file") != 0)
+        host->hba.place = strcmp(source, "dcs") == 0 ? HBA_IN_DCS : HBA_IN_PATRONI_FILE;
+    return STATUS_OK;
+}
+
+/* Patroni's process may be gone while its server runs on; it would undo a change to the file. */
+static enum status without_patroni(const struct database_plan *plan, struct error *err)
+{
+    if (plan->topology->ha.api.port == 0 || json_array_size(plan->rules) == 0)
+        return STATUS_OK;
+    error_hint(err, "Start Patroni, and run deploy again.");
+    return STATUS_NOT_FOUND;
+}
+
+static void locate(const struct database_plan *plan, struct database_host *host,
+                   const struct remote_command *command)
+{
+    struct error error = {0};
+    json_t *patroni = NULL;
+    enum status status = node_json(plan->arena, command, &patroni, &error);
+
+    host->hba.located = true;
+    host->hba.has_patroni = status == STATUS_OK;
+    if (status == STATUS_OK)
+        status = read_place(host, patroni, &error);
+    else if (status == STATUS_NOT_FOUND)
+        status = without_patroni(plan, &error);
+    if (status != STATUS_OK && error.hint[0] == '\0')
+        suggest_rules(plan, &error);
+    if (status != STATUS_OK)
+        host_fail(host, &error, "cannot change the pg_hba rules");
+}
+
+static void locate_all(struct database_plan *plan)
+{
+    struct remote_command *commands = hosts_commands(plan);
+
+    for (size_t i = 0; i < plan->count; i++)
+        if (changes(&plan->hosts[i]) && !plan->hosts[i].hba.located)
+            commands[i] = patroni_action(plan, "describe", NULL);
+    hosts_run(plan, commands, NULL);
+    for (size_t i = 0; i < plan->count; i++)
+        if (commands[i].script != NULL && changes(&plan->hosts[i]))
+            locate(plan, &plan->hosts[i], &commands[i]);
+}
+
+/* A server ignores the whole file if one line is wrong. */
+static void check_valid(struct database_host *host, long long line)
+{
+    struct error error = {0};
+
+    if (line == 0)
+        return;
+    error_set(&error, STATUS_INVALID, "PostgreSQL cannot load %s: line %lld has an error",
+              hba_file(host), line);
+    error_hint(&error, "The view pg_hba_file_rules shows it. Correct it, and run deploy again.");
+    host_fail(host, &error, NULL);
+}
+
+void hba_locate(struct database_plan *plan)
+{
+    locate_all(plan);
+    FOR_EACH_HOST (plan, host) {
+        if (changes(host))
+            check_valid(host, json_number(host->server, "hba_error", 0));
+        if (changes_in(host, HBA_IN_PATRONI_FILE))
+            prepare_edit(plan, host, "patroni", host->hba.patroni_file);
+    }
+}
+
+/* ---- the plan's text ---- */
+
+static void add_place(json_t *places, const char *place, const struct database_host *host)
+{
+    if (json_object_get(places, place) == NULL)
+        json_object_set_new_nocheck(places, place, json_array());
+    list_add(json_object_get(places, place), host->name);
+}
+
+static void describe_places(const struct database_plan *plan, const char *change, json_t *places,
+                            bool in_dcs, struct buffer *text)
+{
+    const char *place;
+    json_t *names;
+
+    if (in_dcs)
+        buffer_printf(text, "%s Patroni's dynamic configuration\n", change);
+    json_object_foreach(places, place, names)
+    {
+        buffer_printf(text, "%s %s on %s, and reload\n", change, place,
+                      list_text(plan->arena, names, ", "));
+    }
+}
+
+void hba_describe(const struct database_plan *plan, struct buffer *text)
+{
+    json_t *places = json_own(plan->arena, json_object());
+    size_t count = json_array_size(plan->rules);
+    bool in_dcs = false;
+
+    FOR_EACH_HOST (plan, host) {
+        in_dcs |= changes_in(host, HBA_IN_DCS);
+        if (changes_in(host, HBA_IN_FILE))
+            add_place(places, hba_file(host), host);
+        if (changes_in(host, HBA_IN_PATRONI_FILE))
+            add_place(places, host->hba.patroni_file, host);
+    }
+    describe_places(plan,
+                    arena_printf(plan->arena, "put %zu pg_hba rule%s for Ordeal's roles first in",
+                                 count, count == 1 ? "" : "s"),
+                    places, in_dcs, text);
+}
+
+/* ---- changes ---- */
+
+static bool is_recorded_in_dcs(const struct database_host *host)
+{
+    return changes_in(host, HBA_IN_DCS) ||
+           (changes(host) && host->hba.has_patroni && list_has(host->records, "dcs -"));
+}
+
+/* One member is enough, but an allowlist may keep some from using their own API. */
+static void edit_dcs(struct database_plan *plan, bool (*is_concerned)(const struct database_host *))
+{
+    json_t *input =
+        json_own(plan->arena, json_pack("{s:s, s:O}", "mark", HBA_MARK, "rules", plan->rules));
+    struct error error = {0};
+
+    FOR_EACH_HOST (plan, host) {
+        struct remote_command command = patroni_action(plan, "set-hba", input);
+
+        if (is_concerned(host) &&
+            (host_run(plan, host, &command, NULL) || node_result(&command, &error) == STATUS_OK))
+            return;
+    }
+    suggest_rules(plan, &error);
+    FOR_EACH_HOST (plan, host)
+        if (is_concerned(host))
+            host_fail(host, &error, "could not change Patroni's dynamic configuration");
+}
+
+static bool is_managed(const struct database_host *host)
+{
+    return changes(host) && host->hba.place != HBA_IN_FILE;
+}
+
+static void wake_patroni(struct database_plan *plan)
+{
+    struct remote_command *commands = hosts_commands(plan);
+
+    for (size_t i = 0; i < plan->count; i++)
+        if (is_managed(&plan->hosts[i]))
+            commands[i] = patroni_action(
+                plan, plan->hosts[i].hba.place == HBA_IN_DCS ? "wake" : "reload", NULL);
+    hosts_run(plan, commands, "could not reload Patroni");
+}
+
+static void fail_unapplied(struct database_host *host, int64_t waited_ms)
+{
+    struct error error = {0};
+
+    error_set(&error, STATUS_TIMEOUT,
+              "Patroni has not written the changed rules to %s after %lld s", hba_file(host),
+              (long long) (waited_ms / 1000));
+    error_hint(&error, "Patroni's log should say why. Then run the command again.");
+    host_fail(host, &error, NULL);
+}
+
+/* Clears the commands of the hosts that are done, and returns whether any is left. */
+static bool still_waiting(const struct database_plan *plan, struct remote_command *commands)
+{
+    bool waiting = false;
+
+    hosts_run(plan, commands, "could not read pg_hba.conf");
+    for (size_t i = 0; i < plan->count; i++) {
+        if (commands[i].script == NULL)
+            continue;
+        const char *text = changes(&plan->hosts[i]) ? file_text(&commands[i]) : NULL;
+        /* Patroni empties the file before it writes it. */
+        if (text == NULL || (text[0] != '\0' && hba_conf_has(plan->arena, text, plan->rules)))
+            commands[i].script = NULL;
+        waiting |= commands[i].script != NULL;
+    }
+    return waiting;
+}
+
+static void wait_for_patroni(struct database_plan *plan)
+{
+    struct remote_command *commands = hosts_commands(plan);
+    int64_t start_ns = clock_boot_ns(), limit_ms = 0;
+
+    for (size_t i = 0; i < plan->count; i++) {
+        const struct database_host *host = &plan->hosts[i];
+        int64_t own_ms = 2000 * host->hba.loop_wait_s + APPLY_MARGIN_MS;
+
+        if (is_managed(host) && host_serves(host))
+            commands[i] = get_command(plan, hba_file(host));
+        limit_ms = own_ms > limit_ms ? own_ms : limit_ms;
+    }
+    while (still_waiting(plan, commands) && hosts_pause(start_ns + limit_ms * NS_PER_MS))
+        continue;
+    for (size_t i = 0; i < plan->count; i++)
+        if (commands[i].script != NULL)
+            fail_unapplied(&plan->hosts[i], limit_ms);
+}
+
+/* Also where Patroni does it, since the file alone does not show that it has. */
+static void reload_servers(struct database_plan *plan)
+{
+    struct remote_command *commands = hosts_commands(plan);
+
+    for (size_t i = 0; i < plan->count; i++)
+        if (changes(&plan->hosts[i]) && host_serves(&plan->hosts[i]))
+            commands[i] = host_sql(plan, NULL,
+                                   "SELECT coalesce(min(line_number), 0), pg_reload_conf()"
+                                   " FROM pg_hba_file_rules WHERE error IS NOT NULL");
+    hosts_run(plan, commands, "could not reload PostgreSQL");
+    for (size_t i = 0; i < plan->count; i++) {
+        if (commands[i].script != NULL && changes(&plan->hosts[i]) &&
+            json_array_size(plan->rules) > 0)
+            check_valid(&plan->hosts[i], strtoll(commands[i].output, NULL, 10));
+        plan->hosts[i].hba.change = false;
+    }
+}
+
+static bool changes_in_dcs(const struct database_host *host)
+{
+    return changes_in(host, HBA_IN_DCS);
+}
+
+void hba_apply(struct database_plan *plan)
+{
+    FOR_EACH_HOST (plan, host) {
+        struct remote_command record =
+            host_files(plan, "record", (const char *[3]){"dcs", "-"}, "");
+
+        if (changes_in(host, HBA_IN_FILE))
+            edit_file(plan, host, "hba", hba_file(host));
+        if (changes_in(host, HBA_IN_PATRONI_FILE))
+            edit_file(plan, host, "patroni", host->hba.patroni_file);
+        if (changes_in(host, HBA_IN_DCS))
+            host_run(plan, host, &record, "could not write the record of changes");
+    }
+    edit_dcs(plan, changes_in_dcs);
+    wake_patroni(plan);
+    wait_for_patroni(plan);
+    reload_servers(plan);
+}
+
+/* ---- undeploy ---- */
+
+/* pg_rewind and pg_basebackup carry the data directory's files, and Patroni keeps a backup. */
+static const char *candidate_files(const struct database_plan *plan,
+                                   const struct database_host *host)
+{
+    const char *data = plan->topology->database.data;
+    json_t *lines = json_own(plan->arena, json_array());
+
+    for (size_t i = 0; i < json_array_size(host->records); i++) {
+        const char *line = json_string_value(json_array_get(host->records, i));
+        if (value_after(line, "hba") != NULL || value_after(line, "patroni") != NULL)
+            list_add(lines, line);
+    }
+    if (host->server != NULL)
+        list_add(lines, arena_printf(plan->arena, "hba %s", hba_file(host)));
+    if (host->hba.patroni_file != NULL)
+        list_add(lines, arena_printf(plan->arena, "patroni %s", host->hba.patroni_file));
+    list_add(lines, arena_printf(plan->arena, "hba %s/pg_hba.conf", data));
+    list_add(lines, arena_printf(plan->arena, "hba %s/pg_hba.conf.backup", data));
+    return arena_printf(plan->arena, "%s\n", list_text(plan->arena, lines, "\n"));
+}
+
+static void find_marked_files(struct database_plan *plan)
+{
+    struct remote_command *commands = hosts_commands(plan);
+
+    for (size_t i = 0; i < plan->count; i++)
+        if (host_is(&plan->hosts[i], ROLE_DATABASE))
+            commands[i] = host_files(plan, "marked", (const char *[3]){HBA_MARK},
+                                     candidate_files(plan, &plan->hosts[i]));
+    hosts_run(plan, commands, "could not search for Ordeal's pg_hba rules");
+    for (size_t i = 0; i < plan->count; i++) {
+        char *rest = host_is(&plan->hosts[i], ROLE_DATABASE)
+                         ? arena_strdup(plan->arena, commands[i].output)
+                         : NULL;
+
+        plan->hosts[i].hba.marked = json_own(plan->arena, json_array());
+        while (rest != NULL && *rest != '\0')
+            list_add(plan->hosts[i].hba.marked, strsep(&rest, "\n"));
+    }
+}
+
+/* The rules may be gone from the files and still be loaded, if an undeploy was interrupted. */
+static bool has_hba_records(const struct database_host *host)
+{
+    for (size_t i = 0; i < json_array_size(host->records); i++) {
+        const char *line = json_string_value(json_array_get(host->records, i));
+        if (value_after(line, "password") == NULL && value_after(line, "directory") == NULL)
+            return true;
+    }
+    return false;
+}
+
+static const char *marked_line(const struct database_host *host, size_t index)
+{
+    return json_string_value(json_array_get(host->hba.marked, index));
+}
+
+/* The DCS can only be changed through a running Patroni. */
+static void check_dcs_reachable(struct database_plan *plan)
+{
+    struct error error = {0};
+
+    FOR_EACH_HOST (plan, host)
+        if (is_recorded_in_dcs(host))
+            return;
+    error_set(&error, STATUS_NOT_FOUND,
+              "cannot remove the pg_hba rules from the DCS: Patroni is not running");
+    error_hint(&error, "Start Patroni, and run undeploy again.");
+    FOR_EACH_HOST (plan, host)
+        if (list_has(host->records, "dcs -"))
+            host_fail(host, &error, NULL);
+}
+
+void hba_plan_removal(struct database_plan *plan, struct buffer *text)
+{
+    json_t *places = json_own(plan->arena, json_object());
+    bool in_dcs = false;
+
+    find_marked_files(plan);
+    FOR_EACH_HOST (plan, host)
+        host->hba.change = json_array_size(host->hba.marked) > 0 || has_hba_records(host);
+    locate_all(plan);
+    find_marked_files(plan);
+    check_dcs_reachable(plan);
+    FOR_EACH_HOST (plan, host) {
+        in_dcs |= is_recorded_in_dcs(host);
+        for (size_t i = 0; changes(host) && i < json_array_size(host->hba.marked); i++)
+            if (!is_managed(host) || value_after(marked_line(host, i), "patroni") != NULL)
+                add_place(places, strchrnul(marked_line(host, i), ' ') + 1, host);
+    }
+    describe_places(plan, "remove Ordeal's pg_hba rules from", places, in_dcs, text);
+}
+
+static void edit_marked_files(struct database_plan *plan, const char *kind)
+{
+    FOR_EACH_HOST (plan, host)
+        for (size_t i = 0; i < json_array_size(host->hba.marked); i++) {
+            const char *path = value_after(marked_line(host, i), kind);
+            if (path != NULL)
+                edit_file(plan, host, kind, path);
+        }
+}
+
+/* What is still marked after Patroni has written its files is a file or a copy that it leaves. */
+void hba_remove(struct database_plan *plan)
+{
+    edit_marked_files(plan, "patroni");
+    edit_dcs(plan, is_recorded_in_dcs);
+    wake_patroni(plan);
+    wait_for_patroni(plan);
+    find_marked_files(plan);
+    edit_marked_files(plan, "hba");
+    reload_servers(plan);
+}

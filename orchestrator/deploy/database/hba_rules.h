@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: MIT */
+/* Whether a server's pg_hba rules admit a login with a password, and the rule that would. */
+#ifndef ORDEAL_ORCHESTRATOR_DEPLOY_DATABASE_HBA_RULES_H
+#define ORDEAL_ORCHESTRATOR_DEPLOY_DATABASE_HBA_RULES_H
+
+#include <jansson.h>
+
+#include "lib/base/arena.h"
+
+struct hba_login {
+    const char *user;
+    const char *database; /* NULL: physical replication */
+    bool any_database;    /* the rule is for all databases */
+    const char *address;  /* numeric; NULL: the Unix socket */
+    bool tls;
+};
+
+/*
+ * `rules` has the rows of pg_hba_file_rules, with "clientcert": true in place of the options. A
+ * rule that only the server can match, as by host name, counts if it admits; logging in decides.
+ */
+bool hba_admits(const json_t *rules, const struct hba_login *login);
+/* Whether some rule depends on TLS. */
+bool hba_mentions_tls(const json_t *rules);
+/* A marked line of pg_hba.conf. */
+const char *hba_rule(struct arena *arena, const struct hba_login *login);
+/* Whether a rule can name this role or database. */
+bool hba_can_name(const char *name);
+/* The client's address in a refusal with SQLSTATE 28000, in any language, or NULL. */
+const char *hba_refused_address(struct arena *arena, const char *message);
+
+#endif

@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: MIT */
+/* Running commands on the hosts of a plan, and lists of strings. */
+#include <poll.h>
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/embed.h"
+#include "lib/base/owned.h"
+#include "orchestrator/deploy/database/plan.h"
+#include "orchestrator/discovery/node_access.h"
+
+enum { PAUSE_MS = 100, LIST_MAX = 1 << 20 };
+
+EMBED_TEXT(database_files_sh, "orchestrator/deploy/database/files.sh");
+
+bool host_is(const struct database_host *host, unsigned roles)
+{
+    return site_host_ok(host->site) && (host->site->node->roles & roles) != 0;
+}
+
+bool host_serves(const struct database_host *host)
+{
+    return site_host_ok(host->site) && host->server != NULL;
+}
+
+void host_fail(struct database_host *host, const struct error *error, const char *doing)
+{
+    if (!site_host_ok(host->site))
+        return;
+    host->site->error = *error;
+    if (doing != NULL)
+        error_context(&host->site->error, "%s", doing);
+}
+
+struct remote_command host_files(const struct database_plan *plan, const char *function,
+                                 const char *const arguments[3], const char *input)
+{
+    const char **words = arena_array(plan->arena, 6, sizeof *words);
+
+    words[0] = SITE_RECORDS "/database";
+    words[1] = function;
+    for (size_t i = 0; arguments != NULL && i < 3; i++)
+        words[2 + i] = arguments[i];
+    return (struct remote_command){.script = database_files_sh,
+                                   .arguments = words,
+                                   .input = input,
+                                   .input_size = input != NULL ? strlen(input) : 0};
+}
+
+struct remote_command host_sql(const struct database_plan *plan, const char *database,
+                               const char *sql)
+{
+    return node_sql_command(plan->arena, NULL, plan->topology->database.data, database, sql);
+}
+
+struct remote_command *hosts_commands(const struct database_plan *plan)
+{
+    return arena_array(plan->arena, plan->count, sizeof(struct remote_command));
+}
+
+static void take_result(struct database_host *host, const struct remote_command *command,
+                        const char *doing)
+{
+    struct error error = {0};
+
+    if (node_result(command, &error) != STATUS_OK &&
+        (doing != NULL || command->error.code != STATUS_FAILED))
+        host_fail(host, &error, doing);
+}
+
+void hosts_run(const struct database_plan *plan, struct remote_command *commands, const char *doing)
+{
+    struct remote_command *chosen = hosts_commands(plan);
+    size_t *hosts = arena_array(plan->arena, plan->count, sizeof *hosts), count = 0;
+
+    for (size_t i = 0; i < plan->count; i++) {
+        if (commands[i].script == NULL || !site_host_ok(plan->hosts[i].site))
+            continue;
+        commands[i].remote = plan->hosts[i].site->remote;
+        chosen[count] = commands[i];
+        hosts[count++] = i;
+    }
+    remote_run_all(plan->arena, chosen, count);
+    for (size_t i = 0; i < count; i++) {
+        commands[hosts[i]] = chosen[i];
+        take_result(&plan->hosts[hosts[i]], &chosen[i], doing);
+    }
+}
+
+bool host_run(const struct database_plan *plan, struct database_host *host,
+              struct remote_command *command, const char *doing)
+{
+    if (!site_host_ok(host->site))
+        return false;
+    command->remote = host->site->remote;
+    remote_run_all(plan->arena, command, 1);
+    take_result(host, command, doing);
+    return command->error.code == STATUS_OK;
+}
+
+bool hosts_pause(int64_t deadline_ns)
+{
+    if (deadline_passed(deadline_ns))
+        return false;
+    poll(NULL, 0, PAUSE_MS);
+    return true;
+}
+
+bool list_has(const json_t *list, const char *text)
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (strcmp(json_string_value(json_array_get(list, i)), text) == 0)
+            return true;
+    return false;
+}
+
+bool list_add(json_t *list, const char *text)
+{
+    return !list_has(list, text) && json_array_append_new(list, json_string_nocheck(text)) == 0;
+}
+
+const char *list_text(struct arena *arena, const json_t *list, const char *separator)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(LIST_MAX);
+
+    for (size_t i = 0; i < json_array_size(list); i++)
+        buffer_printf(&text, "%s%s", i > 0 ? separator : "",
+                      json_string_value(json_array_get(list, i)));
+    return arena_strdup(arena, buffer_text(&text));
+}
+
+const char *value_after(const char *line, const char *key)
+{
+    size_t length = strlen(key);
+
+    return strncmp(line, key, length) == 0 && line[length] == ' ' ? line + length + 1 : NULL;
+}

@@ -1,0 +1,292 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The logins that the agents need. The plan can only predict from the rules which are admitted,
+ * since the nodes have no agent yet; deploy then tries them all with `ordeald --check-login`.
+ */
+#include <string.h>
+
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "orchestrator/deploy/database/plan.h"
+#include "orchestrator/discovery/node_access.h"
+
+/* A second correction is for a proxy that uses another source address for each server or try. */
+enum { CORRECTIONS_MAX = 3, LOGINS_FOR_EACH_SERVER = 6 };
+
+enum route { ROUTE_DIRECT, ROUTE_SOCKET, ROUTE_ENDPOINT };
+
+struct login {
+    enum account_kind account;
+    const char *database; /* NULL: replication */
+    enum route route;
+    struct database_host *server; /* NULL through the endpoint */
+};
+
+struct logins {
+    size_t count;
+    struct login *items;
+};
+
+static void add(const struct database_plan *plan, struct logins *logins, struct login login)
+{
+    if (plan->accounts[login.account].user != NULL)
+        logins->items[logins->count++] = login;
+}
+
+/* Without a replication user, a standby that Ordeal rebuilds uses the superuser. */
+static void add_direct(const struct database_plan *plan, struct logins *logins,
+                       const struct database_host *from, struct database_host *to)
+{
+    add(plan, logins, (struct login){ACCOUNT_SUPERUSER, "postgres", ROUTE_DIRECT, to});
+    add(plan, logins, (struct login){ACCOUNT_SUPERUSER, plan->database, ROUTE_DIRECT, to});
+    add(plan, logins, (struct login){ACCOUNT_WORKLOAD, plan->database, ROUTE_DIRECT, to});
+    add(plan, logins, (struct login){ACCOUNT_REPLICATION, NULL, ROUTE_DIRECT, to});
+    if (plan->accounts[ACCOUNT_SUPERUSER].origin == ORIGIN_OTHER)
+        return; /* the agent can do without the next two, and deploy could not admit them */
+    if (plan->accounts[ACCOUNT_REPLICATION].user == NULL &&
+        (from->site->node->roles & ROLE_DATABASE) != 0)
+        add(plan, logins, (struct login){ACCOUNT_SUPERUSER, NULL, ROUTE_DIRECT, to});
+    if (from == to && json_text(to->server, "socket", "")[0] == '/')
+        add(plan, logins, (struct login){ACCOUNT_SUPERUSER, "postgres", ROUTE_SOCKET, to});
+}
+
+static struct logins logins_of(const struct database_plan *plan, const struct database_host *from)
+{
+    unsigned roles = from->site->node->roles;
+    struct logins logins = {.items =
+                                arena_array(plan->arena, plan->count * LOGINS_FOR_EACH_SERVER + 1,
+                                            sizeof *logins.items)};
+
+    FOR_EACH_HOST (plan, to)
+        if ((roles & (ROLE_DATABASE | ROLE_CLIENT)) != 0 && host_serves(to))
+            add_direct(plan, &logins, from, to);
+    if ((roles & ROLE_CLIENT) != 0 && plan->topology->endpoint.address != NULL)
+        add(plan, &logins, (struct login){ACCOUNT_WORKLOAD, plan->database, ROUTE_ENDPOINT, NULL});
+    return logins;
+}
+
+/* A rule placed first could lock out the present users of a role that deploy did not create. */
+static bool may_add_rule(const struct database_plan *plan, const struct login *login)
+{
+    const struct account *account = &plan->accounts[login->account];
+
+    return account->origin != ORIGIN_OTHER && account->file != NULL;
+}
+
+/* New rules require TLS if the cluster's own rules care about it, and every server offers it. */
+static bool requires_tls(const struct database_plan *plan)
+{
+    bool offered = true, mentioned = false;
+
+    FOR_EACH_HOST (plan, host) {
+        offered &= !host_serves(host) || json_flag(host->server, "tls", false);
+        mentioned |= hba_mentions_tls(json_object_get(host->server, "hba"));
+    }
+    return offered && mentioned;
+}
+
+static struct hba_login seen_by_server(const struct database_plan *plan, const struct login *login,
+                                       const char *address)
+{
+    bool is_tcp = login->route != ROUTE_SOCKET;
+
+    return (struct hba_login){.user = plan->accounts[login->account].user,
+                              .database = login->database,
+                              /* pg_amcheck visits every database */
+                              .any_database = is_tcp && login->account == ACCOUNT_SUPERUSER &&
+                                              login->database != NULL,
+                              .address = is_tcp ? address : NULL,
+                              .tls = is_tcp && requires_tls(plan)};
+}
+
+/* ---- prediction ---- */
+
+/* With sslmode=prefer, libpq tries again without TLS. */
+static bool is_admitted(const struct database_plan *plan, const json_t *server,
+                        struct hba_login login)
+{
+    const json_t *rules = json_object_get(server, "hba");
+
+    login.tls = json_flag(server, "tls", false);
+    if (hba_admits(rules, &login))
+        return true;
+    login.tls = false;
+    return plan->topology->database.ssl_root == NULL && hba_admits(rules, &login);
+}
+
+static void predict(struct database_plan *plan, const struct login *login, const char *address)
+{
+    struct hba_login seen = seen_by_server(plan, login, address);
+
+    if (address == NULL || !may_add_rule(plan, login) ||
+        is_admitted(plan, login->server->server, seen))
+        return;
+    list_add(plan->rules, hba_rule(plan->arena, &seen));
+    login->server->hba.change = true;
+}
+
+void logins_plan(struct database_plan *plan)
+{
+    bool has_workload = plan->accounts[ACCOUNT_WORKLOAD].user != NULL;
+
+    FOR_EACH_HOST (plan, from) {
+        struct logins logins = logins_of(plan, from);
+
+        for (size_t i = 0; i < logins.count; i++)
+            if (logins.items[i].server != NULL)
+                predict(plan, &logins.items[i], from->address);
+        FOR_EACH_HOST (plan, to)
+            if (has_workload && (from->site->node->roles & ROLE_PROXY) != 0 && host_serves(to))
+                predict(plan, &(struct login){ACCOUNT_WORKLOAD, plan->database, ROUTE_DIRECT, to},
+                        from->address);
+    }
+}
+
+/* ---- confirmation ---- */
+
+static const char *host_of(const struct database_plan *plan, const struct login *login)
+{
+    const struct database_host *server = login->server;
+
+    if (server == NULL)
+        return plan->topology->endpoint.address;
+    if (login->route == ROUTE_SOCKET)
+        return json_text(server->server, "socket", "");
+    return server->address != NULL ? server->address : server->site->node->address;
+}
+
+static json_t *target_json(const struct database_plan *plan, const struct login *login)
+{
+    const struct topology *topology = plan->topology;
+    const struct account *account = &plan->accounts[login->account];
+    bool pooled = login->route == ROUTE_ENDPOINT;
+    json_int_t port =
+        pooled && topology->endpoint.port != 0 ? topology->endpoint.port : topology->database.port;
+
+    return json_pack("{s:s, s:I, s:s, s:s*, s:s*, s:s*, s:b, s:b}", "host", host_of(plan, login),
+                     "port", port, "user", account->user, "password_file", account->file,
+                     "database", login->database, "ssl_root", topology->database.ssl_root,
+                     "replication", login->database == NULL, "pooled", pooled);
+}
+
+static struct remote_command check_command(const struct database_plan *plan,
+                                           const struct logins *logins)
+{
+    OWNED_JSON json_t *targets = json_array();
+
+    for (size_t i = 0; i < logins->count; i++)
+        json_array_append_new(targets, target_json(plan, &logins->items[i]));
+    OWNED_MEMORY char *text = json_dumps(targets, JSON_COMPACT);
+    const char *input = arena_strdup(plan->arena, text != NULL ? text : "");
+    return (struct remote_command){.script = "exec " SITE_PROGRAMS "/ordeald --check-login",
+                                   .input = input,
+                                   .input_size = strlen(input)};
+}
+
+static bool has_sqlstate(const struct error *error, const char *sqlstate)
+{
+    return error->code == STATUS_DATABASE && strcmp(error->detail, sqlstate) == 0;
+}
+
+/* The refusal names the client's address, except after a failed ident, certificate or LDAP check.
+ */
+static bool correct(struct database_plan *plan, const struct database_host *from,
+                    const struct login *login, const struct error *refusal)
+{
+    const char *address = hba_refused_address(plan->arena, refusal->message);
+    struct hba_login seen = seen_by_server(plan, login, address != NULL ? address : from->address);
+
+    if (!may_add_rule(plan, login) || !has_sqlstate(refusal, "28000") ||
+        (login->route == ROUTE_ENDPOINT && address == NULL) ||
+        (login->route == ROUTE_DIRECT && seen.address == NULL))
+        return false;
+    /* A pooler that is refused despite a rule for TLS connects without it. */
+    if (login->route == ROUTE_ENDPOINT && list_has(plan->rules, hba_rule(plan->arena, &seen)))
+        seen.tls = false;
+    list_add(plan->rules, hba_rule(plan->arena, &seen));
+    FOR_EACH_HOST (plan, host)
+        host->hba.change |= host_serves(host) && (login->server == NULL || login->server == host);
+    return true;
+}
+
+static void explain(const struct database_plan *plan, const struct database_host *from,
+                    const struct login *login, struct error *error)
+{
+    const struct account *account = &plan->accounts[login->account];
+
+    if (login->route == ROUTE_ENDPOINT && error->code == STATUS_UNREACHABLE &&
+        strstr(error->message, "FATAL") == NULL)
+        error_hint(error, "Check the topology's endpoint, and that it leads to the primary.");
+    else if (login->route == ROUTE_ENDPOINT)
+        error_hint(error,
+                   "Direct logins work. If the endpoint is a pooler with its own lists, add "
+                   "database %s and user %s, whose password is in %s. If it is a proxy, admit its "
+                   "address in pg_hba.conf. Then run deploy again.",
+                   plan->database, account->user,
+                   account->file != NULL ? account->file : "no file");
+    else if (error->code == STATUS_UNREACHABLE && strstr(error->message, "password") == NULL)
+        error_hint(error, "Every node must reach PostgreSQL on every database node. Check "
+                          "listen_addresses, database.port and the firewall.");
+    else if (has_sqlstate(error, "28P01") && from->files[login->account].origin == ORIGIN_OTHER)
+        error_hint(error, "Deploy did not create %s and leaves it alone. Correct or remove it.",
+                   account->file);
+    else if (account->origin == ORIGIN_OTHER && error->hint[0] == '\0')
+        error_hint(error, "Deploy changes nothing for a role that it did not create. Correct its "
+                          "password or pg_hba rules, or name a new role in the topology.");
+    error_detail(error, "%s", "");
+}
+
+/* Returns whether the logins have to be tried again. */
+static bool judge(struct database_plan *plan, struct database_host *from,
+                  const struct logins *logins, const json_t *results, bool may_correct)
+{
+    bool corrected = false;
+
+    for (size_t i = 0; i < logins->count && site_host_ok(from->site); i++) {
+        const struct login *login = &logins->items[i];
+        const json_t *result = json_array_get(results, i);
+        struct error error = {0};
+
+        if (json_is_null(result) || (login->server != NULL && !host_serves(login->server)))
+            continue;
+        json_to_error(result, &error);
+        if (may_correct && correct(plan, from, login, &error)) {
+            corrected = true;
+        } else if (!corrected) {
+            explain(plan, from, login, &error);
+            host_fail(from, &error, NULL);
+        }
+    }
+    return corrected;
+}
+
+static bool try_logins(struct database_plan *plan, bool may_correct)
+{
+    struct remote_command *commands = hosts_commands(plan);
+    struct logins *logins = arena_array(plan->arena, plan->count, sizeof *logins);
+    bool again = false;
+
+    for (size_t i = 0; i < plan->count; i++) {
+        logins[i] = logins_of(plan, &plan->hosts[i]);
+        if (logins[i].count > 0)
+            commands[i] = check_command(plan, &logins[i]);
+    }
+    hosts_run(plan, commands, "could not test the logins");
+    for (size_t i = 0; i < plan->count; i++) {
+        struct database_host *host = &plan->hosts[i];
+        json_t *results = NULL;
+
+        if (commands[i].script != NULL && site_host_ok(host->site) &&
+            node_json(plan->arena, &commands[i], &results, &host->site->error) == STATUS_OK)
+            again |= judge(plan, host, &logins[i], results, may_correct);
+    }
+    return again;
+}
+
+void logins_confirm(struct database_plan *plan)
+{
+    for (int round = 0; try_logins(plan, round < CORRECTIONS_MAX); round++) {
+        hba_locate(plan);
+        hba_apply(plan);
+    }
+}

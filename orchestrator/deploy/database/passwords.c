@@ -1,0 +1,221 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Chooses each account's password and writes its file. The files are written before the roles, so
+ * that a later deploy finds the password of every role that an earlier one created.
+ */
+#include <openssl/rand.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/data/json.h"
+#include "lib/pgwire/scram.h"
+#include "orchestrator/deploy/database/plan.h"
+#include "orchestrator/discovery/node_access.h"
+
+enum { RANDOM_BYTES = 24 };
+
+static bool needs_file(const struct database_host *host, enum account_kind kind)
+{
+    return host_is(host, kind == ACCOUNT_API ? ROLE_DATABASE : ROLE_DATABASE | ROLE_CLIENT);
+}
+
+static const char *verifier_of(const struct database_plan *plan, const struct account *account)
+{
+    const json_t *roles = json_object_get(plan->primary->server, "roles");
+
+    return json_text(json_object_get(roles, account->user), "verifier", "");
+}
+
+/* The best that a host has: one that works, then one from the user's file, then one of deploy. */
+static const char *existing_password(const struct database_plan *plan, enum account_kind kind)
+{
+    const char *best = NULL;
+
+    FOR_EACH_HOST (plan, host) {
+        const struct password_file *file = &host->files[kind];
+
+        if (file->origin == ORIGIN_MISSING || file->found[0] == '\0')
+            continue;
+        if (scram_secret_matches(verifier_of(plan, &plan->accounts[kind]), file->found))
+            return file->found;
+        if (best == NULL || file->origin == ORIGIN_OTHER)
+            best = file->found;
+    }
+    return best;
+}
+
+static enum status random_password(struct arena *arena, const char **ret_password,
+                                   struct error *err)
+{
+    unsigned char bytes[RANDOM_BYTES];
+    char *text = arena_alloc(arena, 2 * sizeof bytes + 1);
+
+    if (RAND_bytes(bytes, sizeof bytes) != 1)
+        return error_set(err, STATUS_SYSTEM, "could not generate a random password");
+    for (size_t i = 0; i < sizeof bytes; i++)
+        snprintf(text + 2 * i, 3, "%02x", bytes[i]);
+    *ret_password = text;
+    return STATUS_OK;
+}
+
+static bool same(const char *a, const char *b)
+{
+    return a != NULL && b != NULL && strcmp(a, b) == 0;
+}
+
+static enum status no_password(const struct account *account, struct error *err)
+{
+    error_set(err, STATUS_REFUSED,
+              "role %s was not created by deploy, and no node has its password in %s",
+              account->user, account->file);
+    error_hint(err, "Write the password into that file on one node, with mode 600, or name a new "
+                    "role in the topology.");
+    return STATUS_REFUSED;
+}
+
+static enum status no_file(const struct account *account, struct error *err)
+{
+    error_set(err, STATUS_INVALID,
+              "role %s does not exist, and the topology gives it no "
+              "password-file",
+              account->user);
+    error_hint(err, "Add a password-file, such as " SITE_CONFIG "/%s.pass.", account->user);
+    return STATUS_INVALID;
+}
+
+/* Accounts that share a role or a file share the password, and the first of a role sets it. */
+static enum status choose(struct database_plan *plan, enum account_kind kind, struct error *err)
+{
+    struct account *account = &plan->accounts[kind];
+    bool sets = account->origin != ORIGIN_OTHER;
+
+    if (account->file == NULL)
+        return account->origin == ORIGIN_MISSING ? no_file(account, err) : STATUS_OK;
+    account->password = existing_password(plan, kind);
+    for (const struct account *earlier = plan->accounts; earlier < account; earlier++) {
+        if (earlier->password != NULL &&
+            (same(earlier->user, account->user) || same(earlier->file, account->file)))
+            account->password = earlier->password;
+        sets &= earlier->password == NULL || !same(earlier->user, account->user);
+    }
+    if (account->password == NULL && account->origin == ORIGIN_OTHER)
+        return no_password(account, err);
+    if (account->password == NULL &&
+        random_password(plan->arena, &account->password, err) != STATUS_OK)
+        return STATUS_SYSTEM;
+    account->set_password =
+        sets && !scram_secret_matches(verifier_of(plan, account), account->password);
+    return STATUS_OK;
+}
+
+static void want(struct password_file *file, const char *password)
+{
+    if (file->origin != ORIGIN_OTHER && !same(file->found, password))
+        file->wanted = password;
+}
+
+static void take_api_password(const struct database_plan *plan, struct database_host *host,
+                              const struct remote_command *command)
+{
+    const char *path = plan->accounts[ACCOUNT_API].file;
+    struct error error = {0};
+
+    if (node_result(command, &error) == STATUS_OK) {
+        want(&host->files[ACCOUNT_API], command->output);
+    } else if (host->files[ACCOUNT_API].origin == ORIGIN_MISSING) {
+        error_hint(&error, "Write the password of Patroni's REST API into that file, with mode "
+                           "600, or remove ha.user and ha.password-file from the topology.");
+        host_fail(host, &error, arena_printf(plan->arena, "could not fill %s", path));
+    }
+}
+
+/* Each node's Patroni may have a password of its own. */
+static void plan_api(struct database_plan *plan)
+{
+    struct remote_command *commands = hosts_commands(plan);
+
+    for (size_t i = 0; i < plan->count; i++)
+        if (needs_file(&plan->hosts[i], ACCOUNT_API) &&
+            plan->hosts[i].files[ACCOUNT_API].origin != ORIGIN_OTHER)
+            commands[i] = node_patroni_action_command(
+                plan->arena, NULL, plan->topology->database.data, "api-password", NULL);
+    hosts_run(plan, commands, NULL);
+    for (size_t i = 0; i < plan->count; i++)
+        if (commands[i].script != NULL && site_host_ok(plan->hosts[i].site))
+            take_api_password(plan, &plan->hosts[i], &commands[i]);
+}
+
+enum status passwords_plan(struct database_plan *plan, struct error *err)
+{
+    for (enum account_kind kind = 0; kind < ACCOUNT_API; kind++) {
+        const struct account *account = &plan->accounts[kind];
+        enum status status = account->user != NULL ? choose(plan, kind, err) : STATUS_OK;
+
+        if (status != STATUS_OK)
+            return status;
+        FOR_EACH_HOST (plan, host)
+            if (account->password != NULL && needs_file(host, kind))
+                want(&host->files[kind], account->password);
+    }
+    if (plan->accounts[ACCOUNT_API].file != NULL)
+        plan_api(plan);
+    return STATUS_OK;
+}
+
+void passwords_describe(const struct database_plan *plan, struct buffer *text)
+{
+    for (enum account_kind kind = 0; kind <= ACCOUNT_API; kind++) {
+        json_t *names = json_own(plan->arena, json_array());
+
+        FOR_EACH_HOST (plan, host)
+            if (site_host_ok(host->site) && host->files[kind].wanted != NULL)
+                list_add(names, host->name);
+        if (json_array_size(names) > 0)
+            buffer_printf(text, "write the password of %s to %s on %s\n",
+                          kind == ACCOUNT_API ? "Patroni's REST API" : plan->accounts[kind].user,
+                          plan->accounts[kind].file, list_text(plan->arena, names, ", "));
+    }
+}
+
+static struct remote_command write_command(const struct database_plan *plan, const char *path,
+                                           const char *password)
+{
+    const char *line = arena_printf(plan->arena, "%s\n", password);
+    const char *size = arena_printf(plan->arena, "%zu", strlen(line));
+
+    return host_files(plan, "put_password", (const char *[3]){path, size}, line);
+}
+
+void passwords_write(struct database_plan *plan)
+{
+    for (enum account_kind kind = 0; kind <= ACCOUNT_API; kind++) {
+        struct remote_command *commands = hosts_commands(plan);
+        const char *path = plan->accounts[kind].file;
+
+        if (path == NULL)
+            continue;
+        for (size_t i = 0; i < plan->count; i++)
+            if (plan->hosts[i].files[kind].wanted != NULL)
+                commands[i] = write_command(plan, path, plan->hosts[i].files[kind].wanted);
+        hosts_run(plan, commands, arena_printf(plan->arena, "could not write %s", path));
+    }
+}
+
+void passwords_describe_removal(const struct database_plan *plan, struct buffer *text)
+{
+    json_t *paths = json_own(plan->arena, json_object()), *names;
+    const char *path;
+
+    FOR_EACH_HOST (plan, host)
+        for (size_t i = 0; site_host_ok(host->site) && i < json_array_size(host->records); i++) {
+            path = value_after(json_string_value(json_array_get(host->records, i)), "password");
+            if (path != NULL && json_object_get(paths, path) == NULL)
+                json_object_set_new_nocheck(paths, path, json_array());
+            if (path != NULL)
+                list_add(json_object_get(paths, path), host->name);
+        }
+    json_object_foreach(paths, path, names)
+    {
+        buffer_printf(text, "remove %s on %s\n", path, list_text(plan->arena, names, ", "));
+    }
+}

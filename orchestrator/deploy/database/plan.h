@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: MIT */
+/* What the files of this directory share: the cluster as it was found, and what is to change. */
+#ifndef ORDEAL_ORCHESTRATOR_DEPLOY_DATABASE_PLAN_H
+#define ORDEAL_ORCHESTRATOR_DEPLOY_DATABASE_PLAN_H
+
+#include <jansson.h>
+
+#include "orchestrator/deploy/database.h"
+#include "orchestrator/deploy/database/hba_rules.h"
+
+/* The comment on the roles and the database that deploy creates. */
+#define DATABASE_MARK "created by ordeal deploy"
+/* CREATE DATABASE and COMMENT cannot share a transaction, so a database starts with this name. */
+#define DATABASE_UNFINISHED "ordeal_deploy_unfinished"
+
+/* The accounts before ACCOUNT_API are roles. */
+enum account_kind { ACCOUNT_SUPERUSER, ACCOUNT_WORKLOAD, ACCOUNT_REPLICATION, ACCOUNT_API };
+enum { ACCOUNT_COUNT = ACCOUNT_API + 1 };
+
+enum origin { ORIGIN_MISSING, ORIGIN_DEPLOY, ORIGIN_OTHER };
+
+struct account {
+    const char *user, *file; /* NULL: not in the topology */
+    enum origin origin;      /* of the role */
+    const char *password;
+    bool set_password; /* the role is missing, or has another one */
+};
+
+struct password_file {
+    enum origin origin;
+    const char *found;  /* its first line */
+    const char *wanted; /* NULL: leave the file alone */
+};
+
+enum hba_place { HBA_IN_FILE, HBA_IN_PATRONI_FILE, HBA_IN_DCS };
+
+struct database_host {
+    struct site_host *site;
+    const char *name;
+    const char *address; /* numeric, or NULL if no database node can resolve it */
+    json_t *records;     /* lines "KIND PATH" of its record file */
+    struct password_file files[ACCOUNT_COUNT];
+    json_t *server; /* the result of the query in survey.c; NULL without a running server */
+    struct error server_error; /* undeploy: why `server` is NULL */
+    struct {
+        bool change;
+        json_t *marked; /* undeploy: lines "KIND PATH" of the files that have Ordeal's rules */
+        bool located;   /* the rest is known */
+        enum hba_place place;
+        bool has_patroni;
+        const char *patroni_file; /* the one that sets postgresql.pg_hba, or NULL */
+        int64_t loop_wait_s;
+    } hba;
+};
+
+struct database_plan {
+    struct arena *arena;
+    const struct topology *topology;
+    size_t count;
+    struct database_host *hosts;
+    struct database_host *primary; /* undeploy: NULL if none runs and none is needed */
+    struct account accounts[ACCOUNT_COUNT];
+    const char *database; /* the workload's */
+    bool create_database;
+    json_t *rules; /* the marked rules that a changed place gets */
+};
+
+#define FOR_EACH_HOST(plan, host)                                                                  \
+    for (struct database_host *host = (plan)->hosts; (host) < (plan)->hosts + (plan)->count;       \
+         (host)++)
+
+/* ---- hosts.c ---- */
+
+/* Whether the host has no error and one of these roles. */
+bool host_is(const struct database_host *host, unsigned roles);
+/* Whether it has no error and a running server. */
+bool host_serves(const struct database_host *host);
+void host_fail(struct database_host *host, const struct error *error, const char *doing);
+/* A function of files.sh with up to three arguments. */
+struct remote_command host_files(const struct database_plan *plan, const char *function,
+                                 const char *const arguments[3], const char *input);
+struct remote_command host_sql(const struct database_plan *plan, const char *database,
+                               const char *sql);
+/* Runs a command; a failure is the host's, with `doing` as its context. */
+bool host_run(const struct database_plan *plan, struct database_host *host,
+              struct remote_command *command, const char *doing);
+/* Room for one command for each host. */
+struct remote_command *hosts_commands(const struct database_plan *plan);
+/*
+ * Runs those that have a script, at the same time, on the hosts without an error. With `doing`
+ * NULL, only a lost connection becomes a host's error.
+ */
+void hosts_run(const struct database_plan *plan, struct remote_command *commands,
+               const char *doing);
+/* Waits a moment; false once the deadline has passed. */
+bool hosts_pause(int64_t deadline_ns);
+
+bool list_has(const json_t *list, const char *text);
+/* Adds a string unless the array has it; true if it did. */
+bool list_add(json_t *list, const char *text);
+/* "a, b" */
+const char *list_text(struct arena *arena, const json_t *list, const char *separator);
+/* The text after "KEY " in `line`, or NULL. */
+const char *value_after(const char *line, const char *key);
+
+/* ---- survey.c ---- */
+
+/* Reads every host's records, password files and server. */
+struct database_plan *survey_cluster(struct site *site, bool needs_servers);
+MUST_CHECK enum status survey_primary(struct database_plan *plan, struct error *err);
+void survey_addresses(struct database_plan *plan);
+
+/* ---- roles.c ---- */
+
+MUST_CHECK enum status roles_plan(struct database_plan *plan, struct error *err);
+void roles_describe(const struct database_plan *plan, struct buffer *text);
+/* Returns when the standbys have replayed the change. */
+MUST_CHECK enum status roles_create(struct database_plan *plan, struct error *err);
+MUST_CHECK enum status roles_plan_drop(const struct database_plan *plan, struct buffer *text,
+                                       struct error *err);
+MUST_CHECK enum status roles_drop(struct database_plan *plan, struct error *err);
+
+/* ---- passwords.c ---- */
+
+MUST_CHECK enum status passwords_plan(struct database_plan *plan, struct error *err);
+void passwords_describe(const struct database_plan *plan, struct buffer *text);
+void passwords_write(struct database_plan *plan);
+void passwords_describe_removal(const struct database_plan *plan, struct buffer *text);
+
+/* ---- hba.c ---- */
+
+/* Reads the marked rules that the servers have into plan->rules. */
+void hba_read(struct database_plan *plan);
+/* Finds where the hosts with hba.change keep their rules. */
+void hba_locate(struct database_plan *plan);
+void hba_describe(const struct database_plan *plan, struct buffer *text);
+/* Gives those hosts plan->rules, and returns when their servers use them. */
+void hba_apply(struct database_plan *plan);
+void hba_plan_removal(struct database_plan *plan, struct buffer *text);
+void hba_remove(struct database_plan *plan);
+
+/* ---- logins.c ---- */
+
+/* Adds to plan->rules what the servers' rules do not admit, and sets hba.change. */
+void logins_plan(struct database_plan *plan);
+/* Logs in from every node, and adds the rules that turn out to be missing. */
+void logins_confirm(struct database_plan *plan);
+
+#endif
