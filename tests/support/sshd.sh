@@ -9,6 +9,7 @@ if [ $$ != 1 ]; then
     exec setsid --wait unshare --mount --net --uts --pid --fork --mount-proc --kill-child "$0" "$build"
 fi
 set -euo pipefail
+support=$(realpath "$(dirname "${BASH_SOURCE[0]}")")
 unset SSH_AUTH_SOCK ORDEAL_SSH_PASSPHRASE ORDEAL_SUDO_PASSWORD
 work=/run/test
 mount -t tmpfs -o mode=755 none /run
@@ -24,10 +25,17 @@ echo 'Defaults !lecture' >/etc/sudoers
 rm -f /etc/ssh/ssh_known_hosts
 cd $work
 export HOME=$work/client
-remote_run=$build/tests/support/tools/remote_run
+# Programs look for ordeal-ssh in their own directory.
+mkdir bin
+cp "$build"/ordeal-ssh "$build"/tests/support/tools/remote_run bin
+ln -s "$(command -v ssh)" bin/ssh
+remote_run=$work/bin/with_own_path
+printf '#!/bin/sh\nPATH=%s exec remote_run "$@"\n' $work/bin >$remote_run && chmod +x $remote_run
 cases=0 failures=0 next_id=61000
 
 keygen() { ssh-keygen -q -N '' -C '' "$@"; }
+
+fingerprint() { ssh-keygen -lf "$1.pub" | cut -d' ' -f2; }
 
 # account NAME SHELL [SUDOERS_RULE]; the password is $password.
 password='pa$$ `touch /run/test/executed` "word\'
@@ -79,6 +87,33 @@ logs_in() { says 0 'uid=0(root)' "$remote_run" "$@" id; }
 
 # refuses PATTERN ARGUMENT...
 refuses() { says 255 "$1" "$remote_run" "${@:2}" id; }
+
+# without_ssh COMMAND...: only libssh2 can log in.
+without_ssh() {
+    local code=0
+    mv bin/ssh bin/no-ssh
+    "$@" || code=$?
+    mv bin/no-ssh bin/ssh
+    return $code
+}
+
+# without_helper COMMAND...: only the system's ssh can log in.
+without_helper() {
+    local code=0
+    mv bin/ordeal-ssh bin/hidden
+    "$@" || code=$?
+    mv bin/hidden bin/ordeal-ssh
+    return $code
+}
+
+# check_both NAME COMMAND...: one case for each backend.
+check_both() {
+    check "$1, libssh2" without_ssh "${@:2}"
+    check "$1, ssh" without_helper "${@:2}"
+}
+
+# on_terminal ANSWER... -- COMMAND...: types the answers at the prompts, and prints what is shown.
+on_terminal() { python3 "$support/terminal.py" "$@"; }
 
 finish() {
     echo "$((100 * (cases - failures) / cases))%: Checks: $cases, Failures: $failures, Errors: 0"

@@ -22,9 +22,10 @@ enum { SSH_CONNECT_SECONDS = 10, SSH_KEEPALIVE_SECONDS = 15, SSH_KEEPALIVE_COUNT
 #define SSH_LOG_UNKNOWN "host key is known for "
 #define SSH_LOG_CHANGED " has changed and you have requested strict checking"
 #define SSH_LOG_REVOKED " revoked "
-#define SSH_LOG_OFFENDING " key in " /* follows "Offending TYPE"; FILE:LINE */
+#define SSH_LOG_OFFENDING "Offending " /* TYPE key in FILE:LINE */
 #define SSH_LOG_ACCEPTED "debug1: Server accepts key: "
 #define SSH_LOG_DENIED "Permission denied ("
+#define SSH_LOG_AUTHENTICATED "Authenticated to "
 #define SSH_LOG_UNRESOLVED "ssh: Could not resolve hostname "
 #define SSH_LOG_UNCONNECTED "ssh: connect to host "
 #define SSH_LOG_COMMAND "debug1: Sending command: "

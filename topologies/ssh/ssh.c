@@ -10,14 +10,14 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 
-#include "lib/base/file.h"
 #include "lib/base/owned.h"
 #include "lib/os/own_process.h"
 #include "topologies/ssh/backend.h"
 #include "topologies/ssh/destination.h"
+#include "topologies/ssh/passphrases.h"
 #include "topologies/ssh/ssh_client.h"
 
-enum { ARGUMENTS_MAX = 40, PROBE_MS = 10000 };
+enum { ARGUMENTS_MAX = 40, PROBE_MS = 10000, DEFAULT_PORT = 22 };
 
 struct arguments {
     const char *items[ARGUMENTS_MAX];
@@ -35,59 +35,6 @@ static void add_option(struct arguments *arguments, const char *name, const char
         return;
     add(arguments, name);
     add(arguments, value);
-}
-
-/* ---- passphrases ---- */
-
-static bool store_passphrase(struct ssh_client *client, const char *key, const char *passphrase)
-{
-    return file_write_all(client->passphrases->fd, key, strlen(key) + 1) &&
-           file_write_all(client->passphrases->fd, passphrase, strlen(passphrase) + 1);
-}
-
-/* Asks once for each key. True if the key has a passphrase now. */
-static bool ask_passphrase(struct ssh_client *client, const char *key)
-{
-    char passphrase[SECRET_SIZE];
-    struct asked_key *asked = client->asked;
-
-    while (asked != NULL && strcmp(asked->path, key) != 0)
-        asked = asked->next;
-    if (asked != NULL)
-        return asked->answered;
-    asked = arena_alloc(client->arena, sizeof *asked);
-    *asked = (struct asked_key){.path = arena_strdup(client->arena, key), .next = client->asked};
-    client->asked = asked;
-    asked->answered =
-        secret_ask(arena_printf(client->arena, "Passphrase for %s: ", key), passphrase) &&
-        store_passphrase(client, key, passphrase);
-    explicit_bzero(passphrase, sizeof passphrase);
-    return asked->answered;
-}
-
-bool ssh_ask_passphrase(struct ssh_stream *stream)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-    const char *key = ssh_locked_key(arena, stream);
-
-    return key != NULL && ask_passphrase(stream->client, key);
-}
-
-static enum status prepare_passphrases(struct ssh_client *client, const char *locked_key,
-                                       struct error *err)
-{
-    const char *given = secret_from_environment(SECRET_PASSPHRASE);
-    enum status status = memory_file_new(client->arena, "", &client->passphrases, err);
-
-    if (status != STATUS_OK)
-        return status;
-    if (given != NULL && !store_passphrase(client, "", given))
-        return error_system(err, "could not keep the passphrase");
-    /* A configuration file may name other keys than the default ones. */
-    if (given == NULL && locked_key != NULL &&
-        (client->options.key != NULL || client->user_config == NULL))
-        ask_passphrase(client, locked_key);
-    return STATUS_OK;
 }
 
 /* ---- the client ---- */
@@ -167,10 +114,22 @@ enum status ssh_client_new(struct arena *arena, const struct topology_ssh *optio
     const char *locked_key = probe_helper(client);
     status = openssh_configure(client, err);
     if (status == STATUS_OK)
-        status = prepare_passphrases(client, locked_key, err);
-    if (status == STATUS_OK)
-        *ret_client = client;
-    return status;
+        status = passphrases_open(&client->passphrases, err);
+    if (status != STATUS_OK)
+        return status;
+    /* A configuration file may name other keys than the default ones. */
+    if (locked_key != NULL && (options->key != NULL || client->user_config == NULL))
+        passphrases_ask(locked_key);
+    *ret_client = client;
+    return STATUS_OK;
+}
+
+bool ssh_ask_passphrase(struct ssh_stream *stream)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *key = ssh_locked_key(arena, stream);
+
+    return key != NULL && passphrases_ask(key) > stream->passphrase_count;
 }
 
 /* ---- streams ---- */
@@ -186,6 +145,24 @@ static const char *needs_openssh(struct arena *arena, const struct ssh_client *c
         return arena_printf(arena, "all logins, because ordeal-ssh does not run (%s)",
                             client->helper_problem);
     return NULL;
+}
+
+/* The jump hosts before `host`, which may be one of them itself; ssh would call that a loop. */
+static const char *jumps_before(struct arena *arena, const char *jump, const char *host,
+                                int64_t port)
+{
+    char *list = jump != NULL ? arena_strdup(arena, jump) : NULL;
+    struct ssh_destination hop;
+
+    for (char *rest = list; rest != NULL;) {
+        const char *text = strsep(&rest, ",");
+
+        if (ssh_destination_parse(arena, text, &hop, NULL) == STATUS_OK &&
+            strcasecmp(hop.host, host) == 0 &&
+            (hop.port != 0 ? hop.port : DEFAULT_PORT) == (port != 0 ? port : DEFAULT_PORT))
+            return text == list ? NULL : arena_strndup(arena, jump, (size_t) (text - list) - 1);
+    }
+    return jump;
 }
 
 /* ordeal-ssh is followed by the command line of ssh, which it executes if it cannot log in. */
@@ -208,7 +185,7 @@ static void build_arguments(struct arena *arena, const struct ssh_client *client
     add_option(arguments, "-F", client->config->path);
     add_option(arguments, "-l", user);
     add_option(arguments, "-p", port);
-    add_option(arguments, "-J", client->options.jump);
+    add_option(arguments, "-J", jumps_before(arena, client->options.jump, to->host, number));
     add_option(arguments, "-o", client->options.key != NULL ? "IdentitiesOnly=yes" : NULL);
     add_option(arguments, "--", to->host);
 }
@@ -218,7 +195,7 @@ static enum status start_backend(struct arena *arena, struct ssh_stream *stream,
 {
     const struct ssh_client *client = stream->client;
     const char *env[] = {
-        arena_printf(arena, SSH_PASSPHRASES_VARIABLE "=%s", client->passphrases->path),
+        arena_printf(arena, SSH_PASSPHRASES_VARIABLE "=%s", client->passphrases),
         arena_printf(arena, "SSH_ASKPASS=%s", client->helper != NULL ? client->helper : "false"),
         "SSH_ASKPASS_REQUIRE=force", NULL};
     struct process_spec spec = {.argv = argv, .env = env, .directory = "."};
@@ -259,6 +236,7 @@ enum status ssh_start(struct ssh_client *client, const char *destination, const 
 
     if (status != STATUS_OK)
         return status;
+    stream.passphrase_count = passphrases_count();
     snprintf(stream.destination, sizeof stream.destination, "%s", destination);
     build_arguments(arena, client, &to, &arguments);
     add(&arguments, command);

@@ -28,6 +28,7 @@ struct ssh_stream {
     int errors_fd; /* for ssh_failure(); a file in memory, which needs no polling */
     struct process process;
     struct ssh_client *client;
+    size_t passphrase_count; /* that were known at the start */
     char destination[SSH_DESTINATION_SIZE];
 };
 

@@ -7,12 +7,6 @@
 #include "topologies/ssh/secret.h"
 #include "topologies/ssh/ssh.h"
 
-struct asked_key {
-    const char *path;
-    bool answered;
-    struct asked_key *next;
-};
-
 struct ssh_client {
     struct arena *arena;
     struct topology_ssh options;
@@ -21,8 +15,7 @@ struct ssh_client {
     const char *user_config;               /* `config` or ~/.ssh/config; NULL if missing or empty */
     const struct memory_file *config_copy; /* of `config`, or NULL */
     const struct memory_file *config;      /* for ssh -F */
-    const struct memory_file *passphrases;
-    struct asked_key *asked;
+    const char *passphrases;               /* the path of their file */
     struct {
         enum { SUDO_UNASKED, SUDO_MISSING, SUDO_UNTRIED, SUDO_ACCEPTED, SUDO_REJECTED } state;
         char password[SECRET_SIZE];

@@ -60,8 +60,8 @@ static bool starts_with(const char *text, const char *start)
 static bool is_routine(const char *line)
 {
     static const char *const starts[] = {
-        "debug",   "Authenticated to ", "Transferred: ",  "Bytes per second",
-        "OpenSSH", "no such identity",  "Killed by sign", "Connection closed by UNKNOWN"};
+        "debug",   SSH_LOG_AUTHENTICATED, "Transferred: ",  "Bytes per second",
+        "OpenSSH", "no such identity",    "Killed by sign", "Connection closed by UNKNOWN"};
 
     for (size_t i = 0; i < sizeof starts / sizeof starts[0]; i++)
         if (starts_with(line, starts[i]))
@@ -104,7 +104,7 @@ static void read_line(struct hop *hop, char *line)
         return;
     if (starts_with(line, SSH_LOG_HOP))
         begin_hop(hop, line + strlen(SSH_LOG_HOP));
-    else if (starts_with(line, "Authenticated to "))
+    else if (starts_with(line, SSH_LOG_AUTHENTICATED))
         *hop = (struct hop){.host = hop->host, .port = hop->port, .user = hop->user};
     else
         match_phrases(hop, line);
@@ -157,6 +157,19 @@ static const char *listed_name(struct arena *arena, const struct hop *hop)
     return arena_printf(arena, "[%s]:%s", hop->host, hop->port);
 }
 
+/* "TYPE FINGERPRINT". A certificate is logged with the fingerprint of its key, and more. */
+static const char *plain_key(struct arena *arena, const char *logged)
+{
+    static const char suffix[] = "-cert-v01@openssh.com";
+    const char *found = strstr(logged, suffix);
+
+    if (found == NULL)
+        return logged;
+    const char *rest = found + strlen(suffix);
+    return arena_printf(arena, "%.*s%.*s", (int) (found - logged), logged, (int) strcspn(rest, ","),
+                        rest);
+}
+
 static void hint_at_adding(struct arena *arena, const struct ssh_client *client,
                            const struct hop *hop, const char *first, struct error *err)
 {
@@ -178,10 +191,10 @@ static enum status host_key_error(struct arena *arena, const struct ssh_client *
                         : hop->unknown != NULL ? "is unknown"
                                                : "is revoked";
 
-    error_set(err, STATUS_REFUSED, "the SSH host key of %s %s: %.*s", listed_name(arena, hop),
-              state, (int) strcspn(hop->host_key, ","), hop->host_key);
+    error_set(err, STATUS_REFUSED, "the SSH host key of %s %s: %s", listed_name(arena, hop), state,
+              plain_key(arena, hop->host_key));
     if (hop->changed != NULL && hop->offending != NULL)
-        error_detail(err, "The known key is in %s.", hop->offending);
+        error_detail(err, "It was known by the %s.", hop->offending);
     if (hop->changed != NULL)
         hint_at_adding(arena, client, hop, "remove the old key with `ssh-keygen -R` and ", err);
     else if (hop->unknown != NULL)
@@ -264,7 +277,7 @@ enum status ssh_failure(struct ssh_stream *stream, struct error *err)
         return error_set(err, STATUS_UNREACHABLE, "the SSH connection to %s was closed%s%s",
                          stream->destination, hop.last != NULL ? ": " : "",
                          hop.last != NULL ? hop.last : "");
-    if (hop.needs_openssh != NULL)
+    if (hop.needs_openssh != NULL && hop.no_passphrase == NULL && hop.passphrase == NULL)
         return ssh_openssh_missing(hop.needs_openssh, err);
     if (hop.host == NULL && hop.misconfigured != NULL)
         return config_error(stream->client, hop.misconfigured, err);

@@ -10,7 +10,7 @@ server 127.0.0.1:22 -h $work/host_ed25519
 host=deploy@127.0.0.1
 head -c 3000000 /dev/urandom >data
 
-returns_input() { "$remote_run" "$@" -n 2 -f data $host cat 2>out | cmp - <(cat data data); }
+returns_input() { "$remote_run" -n 2 -f data $host cat 2>out | cmp - <(cat data data); }
 
 passes_arguments() {
     local words=('' "it's" $'two\nlines\n' '\n\\ \0101' '$(id) `id` "*"' $'\xff\xc3\xa4' -n)
@@ -20,12 +20,11 @@ passes_arguments() {
 check "the environment" says 0 '0 / C 0022 /usr/local/sbin:' \
     "$remote_run" $host 'echo "$(id -u) $PWD $LC_ALL $(umask) $PATH"'
 check "arguments" passes_arguments
-check "bytes" returns_input
-echo 'Host *' >config
-check "bytes through ssh" returns_input -F config
+check_both "bytes" returns_input
 check "unread input" says 0 $'one\none' "$remote_run" -n 2 -f data $host 'echo one'
 check "a failure" says 3 $'first\nlast\n*failed: last' \
     "$remote_run" $host 'echo first >&2; echo last >&2; (exit 3); exit 0'
 check "a daemon" says 0 $'started\nstarted' \
     "$remote_run" -n 2 -t 5000 $host 'setsid sleep 60 </dev/null >/dev/null 2>&1 & echo started'
+check "an unknown host key" refuses "is unknown: ssh-ed25519 $(fingerprint host_ed25519)" -k /dev/null $host
 finish
