@@ -1,7 +1,20 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/schema/values.h"
 
+#include <stdio.h>
 #include <string.h>
+
+enum { NAME_SIZE = 256 };
+
+/* json_object_getn() needs Jansson 2.14, and Ubuntu 22.04 has 2.13. */
+static const json_t *member(const json_t *object, const char *key, int length)
+{
+    char name[NAME_SIZE];
+
+    if (snprintf(name, sizeof name, "%.*s", length, key) >= NAME_SIZE)
+        return NULL;
+    return json_object_get(object, name);
+}
 
 /* A name may contain a dot itself. */
 static const json_t *find(const json_t *object, const char *key)
@@ -12,7 +25,7 @@ static const json_t *find(const json_t *object, const char *key)
 
         if (value != NULL || dot == NULL)
             return value;
-        object = json_object_getn(object, key, (size_t) (dot - key));
+        object = member(object, key, (int) (dot - key));
         key = dot + 1;
     }
 }

@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <linux/fs.h>
 #include <poll.h>
 #include <pwd.h>
 #include <stdio.h>
@@ -15,6 +14,8 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#include <linux/fs.h> /* before glibc 2.36, it must follow <sys/mount.h> */
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"

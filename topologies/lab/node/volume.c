@@ -5,13 +5,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <linux/fs.h>
 #include <linux/loop.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <unistd.h>
+
+#include <linux/fs.h> /* before glibc 2.36, it must follow <sys/mount.h> */
 
 #include "faults/disk/disk.h"
 #include "lib/base/owned.h"
