@@ -1,0 +1,35 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: MIT
+# tier: full
+# limit: 1800 s
+# On a bare Debian root with only make, `make install` is enough to run the main job without the
+# source tree.
+#
+# EXTENT=full: with the optimiser, and the profile smoke, too.
+. tests/support/lab.sh "$1" "t-clone-$$"
+. tests/support/bare_host.sh
+
+in_clone() { in_host make -C /root/clone "$@"; }
+clone() { # what a clone would have if all changes were committed
+    mkdir "$host/root/clone"
+    git ls-files -z --cached --others --exclude-standard |
+        tar --null --files-from=- --ignore-failed-read -c | tar -x -C "$host/root/clone"
+}
+
+host_up
+expect 0 in_host apt-get install -y --no-install-recommends make
+clone
+
+# A staged installation changes nothing on the host, and names what is missing.
+expect 2 in_clone install DESTDIR=/root/stage
+says 'cannot be built without .* libpq'
+expect 2 in_clone install DEPS=no
+[ ! -e "$host/usr/bin/gcc" ] || fail "packages were installed"
+
+expect 0 in_clone install "OPTIMISE=$(in_full && echo -O2 || echo -O0)"
+rm -r "$host/root/clone"
+main_job
+
+clone
+expect 0 in_clone uninstall
+[ -z "$(left_in_host usr/local)" ] || fail "left: $(left_in_host usr/local)"
