@@ -163,6 +163,7 @@ $(BUILD)/ordeal-ssh: $(SSH_OBJECTS) $(ARCHIVE)
 	$(LINK) $^ $(MODULE_LIBS) $(shell $(PKG_CONFIG) --libs libssh2) -o $@
 
 $(BUILD)/topologies/archive/s3/%.o: override CPPFLAGS += $(shell $(PKG_CONFIG) --cflags libxml-2.0)
+$(BUILD)/orchestrator/deploy/agents.o: packaging/ordeald.service
 
 $(BUILD)/ordeal-s3: $(S3_OBJECTS) $(ARCHIVE)
 	$(LINK) $^ $(MODULE_LIBS) $(shell $(PKG_CONFIG) --libs libcurl libxml-2.0) -o $@

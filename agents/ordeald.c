@@ -188,6 +188,18 @@ static enum status become_guardian(struct arena *arena, struct agent_options *op
     return STATUS_SYSTEM;
 }
 
+/* `ordeal deploy` brings programs that the node may lack. The node's own come first. */
+static void add_tools_to_path(struct arena *arena)
+{
+    const char *path = getenv("PATH");
+    char tools[PATH_MAX];
+
+    if (own_program_beside(tools, sizeof tools, "tools", NULL) != STATUS_OK ||
+        access(tools, X_OK) != 0 || (path != NULL && strstr(path, tools) != NULL))
+        return;
+    setenv("PATH", arena_printf(arena, "%s:/usr/sbin:/sbin:%s", path != NULL ? path : "/usr/bin:/bin", tools), 1);
+}
+
 static int run_agent(struct arena *arena, int argc, char **argv)
 {
     struct agent_options options = {0};
@@ -257,6 +269,7 @@ int main(int argc, char **argv)
         return fputs(usage_text, stdout) < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
     if (argc == 2 && strcmp(argv[1], "--version") == 0)
         return puts("ordeald " ORDEAL_VERSION) < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
+    add_tools_to_path(arena);
     if (argc == 2 && strcmp(argv[1], "--undo") == 0)
         return run_undo();
     if (argc == 2 && strcmp(argv[1], "--check-login") == 0)

@@ -14,6 +14,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
 #include "lib/data/json.h"
+#include "orchestrator/deploy/certificates.h"
 #include "topologies/lab/lab.h"
 
 enum { CONNECT_MS = 10000, CONNECT_SOME_MS = 4000, LIST_MS = 5000 };
@@ -35,6 +36,8 @@ static enum status load_topology(struct arena *arena, const char *path,
     if (status == STATUS_OK)
         status = topology_load(arena, path, ret_topology, &errors, err);
     files_complain(&errors);
+    if (status == STATUS_OK)
+        certificates_warn(arena, *ret_topology);
     return status;
 }
 

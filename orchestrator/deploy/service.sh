@@ -7,6 +7,7 @@
 #   stop                returns when it has stopped
 #   running             exits with 0 or 1
 #   kind                prints systemd or supervisor
+#   status              prints that, and running or stopped
 #   remove              stops the agent and removes what install added
 #
 # Each action can be repeated, also after an interruption. Only install needs free disk space.
@@ -209,5 +210,6 @@ restart:1)
     ;;
 running:1) "${kind}_running" || exit 1 ;;
 kind:1) echo "$kind" ;;
-*) fail "usage: service.sh install ORDEALD DATA_DIRECTORY [VOLUME...] | start | restart | stop | running | kind | remove" ;;
+status:1) if "${kind}_running"; then echo "$kind running"; else echo "$kind stopped"; fi ;;
+*) fail "usage: service.sh install ORDEALD DATA_DIRECTORY [VOLUME...] | start | restart | stop | running | kind | status | remove" ;;
 esac

@@ -28,6 +28,27 @@ struct site {
     struct site_host *hosts; /* in the order of the topology's nodes */
 };
 
+/* Logs in to every node. A failed login is that host's error. */
+MUST_CHECK enum status site_open(struct arena *arena, const struct topology *topology,
+                                 struct site **ret_site, struct error *err);
+
+/*
+ * Runs commands[i] on hosts[i], all at the same time, unless it has no script or the host has an
+ * error. A failure becomes the host's error, with `doing` as its context.
+ */
+void site_run(struct site *site, struct remote_command *commands, const char *doing);
+/* One zeroed command for each host. */
+struct remote_command *site_commands(const struct site *site);
+
+/*
+ * Print each host's error to stderr, and return `status` or else an error if a host has one. The
+ * first says that nothing was changed, the second that the command can be repeated.
+ */
+MUST_CHECK enum status site_report_unchanged(const struct site *site, enum status status,
+                                             struct error *err);
+MUST_CHECK enum status site_report_unfinished(const struct site *site, enum status status,
+                                              struct error *err);
+
 static inline bool site_host_ok(const struct site_host *host)
 {
     return host->error.code == STATUS_OK;

@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: MIT */
+/* `ordeal deploy` and `ordeal undeploy`. */
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/base/owned.h"
+#include "orchestrator/cli/files.h"
+#include "orchestrator/deploy/deploy.h"
+
+static enum status load(struct arena *arena, const struct invocation *invocation,
+                        struct topology **ret_topology, struct error *err)
+{
+    if (invocation_option(invocation, "topology") == NULL) {
+        error_set(err, STATUS_USAGE, "no topology file is given");
+        error_hint(err, "Name it with -t; `ordeal init` writes one.");
+        return STATUS_USAGE;
+    }
+    enum status status = files_topology(arena, invocation, ret_topology, err);
+    if (status == STATUS_OK && strcmp((*ret_topology)->kind, "lab") == 0)
+        return error_set(err, STATUS_REFUSED, "%s is a lab, which has its own agents",
+                         (*ret_topology)->name);
+    return status == STATUS_OK ? files_ssh_options(invocation, &(*ret_topology)->ssh, err) : status;
+}
+
+static int run_deploy(const struct invocation *invocation)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct deploy_options options = {.yes = invocation_flag(invocation, "yes"),
+                                           .renew = invocation_flag(invocation, "renew"),
+                                           .agent = invocation_option(invocation, "agent")};
+    struct topology *topology = NULL;
+    struct error err = {0};
+
+    if (load(arena, invocation, &topology, &err) != STATUS_OK ||
+        deploy(arena, topology, &options, &err) != STATUS_OK)
+        return command_fail(&err);
+    printf("\nNext: ordeal doctor -t %s\n", topology->file);
+    return EXIT_PASS;
+}
+
+static int run_undeploy(const struct invocation *invocation)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct topology *topology = NULL;
+    struct error err = {0};
+
+    if (load(arena, invocation, &topology, &err) != STATUS_OK ||
+        undeploy(arena, topology, invocation_flag(invocation, "yes"), &err) != STATUS_OK)
+        return command_fail(&err);
+    return EXIT_PASS;
+}
+
+static const struct command_option deploy_options[] = {
+    {"topology", 't', "FILE", "topology file"},
+    {"yes", 'y', NULL, "do not ask; this is your consent to faults on the nodes"},
+    {"renew", 0, NULL, "issue new certificates even if the old ones do not expire soon"},
+    {"agent", 0, "DIR", "directory of the agent to install (default: that of this program)"},
+    SSH_OPTIONS,
+    {.name = NULL},
+};
+
+static const struct command_option undeploy_options[] = {
+    {"topology", 't', "FILE", "topology file"},
+    {"yes", 'y', NULL, "do not ask"},
+    SSH_OPTIONS,
+    {.name = NULL},
+};
+
+const struct command command_deploy = {
+    .name = "deploy",
+    .arguments = "",
+    .summary = "install or upgrade the agents over SSH, and prepare PostgreSQL",
+    .text =
+        "Inspects the nodes, shows what it will do and asks. It then creates a CA and "
+        "certificates, copies and starts the agents, and adds database roles and missing pg_hba "
+        "rules. A node without a policy gets one that allows all faults; an existing policy is "
+        "never changed.\n\n"
+        "Run it again to finish after a failure, to upgrade the agents, or to renew certificates "
+        "that expire within 30 days. It refuses while a fault is active.",
+    .options = deploy_options,
+    .run = run_deploy,
+};
+
+const struct command command_undeploy = {
+    .name = "undeploy",
+    .arguments = "",
+    .summary = "remove what deploy added",
+    .text =
+        "Shows what it will remove and asks. It works from records on the nodes, so any copy of "
+        "the topology file will do. The CA and the certificates on this host stay. It refuses "
+        "while a fault is active.",
+    .options = undeploy_options,
+    .run = run_undeploy,
+};

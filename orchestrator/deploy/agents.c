@@ -1,0 +1,249 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/deploy/agents.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/embed.h"
+#include "lib/os/host_lookup.h"
+#include "orchestrator/deploy/certificates.h"
+#include "topologies/cluster/cluster.h"
+
+EMBED_TEXT(deploy_unit_template, "packaging/ordeald.service");
+
+enum { CONFIRM_MS = 20000, MIB = 1024 * 1024 };
+
+#define ORDEALD SITE_PROGRAMS "/ordeald"
+#define CA SITE_CONFIG "/agent/ca.crt"
+#define CERTIFICATE SITE_CONFIG "/agent/agent.crt"
+#define KEY SITE_CONFIG "/agent/agent.key"
+
+/* Debian maps a host's own name to 127.0.1.1, where nobody else could reach the agent. */
+static const char *listen_address(struct arena *arena, const struct topology_node *node,
+                                  const struct inspection *inspection)
+{
+    enum { LOOKUP_MS = 6000 };
+    const char *there = inspection_fact(arena, inspection, "address", NULL);
+    struct host_lookup here = {.host = node->address};
+
+    if (host_is_numeric(node->address) || (there != NULL && !host_is_loopback(there)))
+        return node->address;
+    host_lookup_all(arena, &here, 1, deadline_in_ms(LOOKUP_MS));
+    return here.count > 0 ? here.addresses[0] : node->address;
+}
+
+/* The topology's loader admits no character in a name or an address that would need quoting. */
+static const char *options_file(struct arena *arena, const struct topology_node *node,
+                                const struct inspection *inspection)
+{
+    const char *address = listen_address(arena, node, inspection);
+
+    if (strchr(address, ':') != NULL)
+        address = arena_printf(arena, "[%s]", address);
+    return arena_printf(arena,
+                        "# Written by `ordeal deploy`, which replaces this file.\n"
+                        "ORDEALD_OPTIONS=\"--node %s --listen=%s:%" PRId64 " --ca " CA
+                        " --certificate " CERTIFICATE " --key " KEY " --state " SITE_STATE "\"\n",
+                        node->name, address, node->agent_port);
+}
+
+enum status agent_files(const struct site *site, const struct topology_node *node,
+                        const struct inspection *inspection, const struct bundle *bundle,
+                        struct payloads *ret_files, struct error *err)
+{
+    struct arena *arena = site->arena;
+    struct tls_files tls = certificates_of_node(arena, site->topology, node);
+    const char *options = options_file(arena, node, inspection);
+    struct payloads files = bundle->files; /* adding to it makes a copy */
+    enum status status = STATUS_OK;
+
+    payloads_add(arena, &files, SITE_CONFIG "/ordeald.conf", "644", options, strlen(options));
+    if (pki_matches(&tls)) {
+        status = payloads_add_file(arena, &files, CA, "644", tls.ca, err);
+        if (status == STATUS_OK)
+            status = payloads_add_file(arena, &files, CERTIFICATE, "644", tls.certificate, err);
+        if (status == STATUS_OK)
+            status = payloads_add_file(arena, &files, KEY, "600", tls.key, err);
+    }
+    if (status == STATUS_OK)
+        *ret_files = files;
+    return status;
+}
+
+int64_t agent_bytes_missing(struct arena *arena, const struct inspection *inspection,
+                            const struct payloads *files)
+{
+    int64_t bytes = 0;
+
+    for (size_t i = 0; i < files->count; i++)
+        if (!inspection_has_file(arena, inspection, &files->items[i]))
+            bytes += (int64_t) files->items[i].size;
+    return bytes;
+}
+
+static const char *digest_of(struct arena *arena, const struct payloads *files)
+{
+    const char *all = deploy_unit_template;
+
+    for (size_t i = 0; i < files->count; i++)
+        all = arena_printf(arena, "%s%s", payload_sha256(arena, all, strlen(all)),
+                           files->items[i].sha256);
+    return payload_sha256(arena, all, strlen(all));
+}
+
+bool agent_is_current(struct arena *arena, const struct inspection *inspection,
+                      const struct payloads *files)
+{
+    return inspection->running && agent_bytes_missing(arena, inspection, files) == 0 &&
+           strcmp(inspection_fact(arena, inspection, "started", ""), digest_of(arena, files)) == 0;
+}
+
+/* ---- copying ---- */
+
+/* A terminal gets one line that is rewritten, and a pipe one line at the start. */
+static void show_progress(int64_t done, int64_t total, bool first, bool last)
+{
+    if (total > 0 && isatty(STDERR_FILENO))
+        fprintf(stderr, "\rcopying %.1f MiB: %d %%%s", (double) total / MIB,
+                (int) (100 * done / total), last ? "\n" : "");
+    else if (total > 0 && first)
+        fprintf(stderr, "copying %.1f MiB\n", (double) total / MIB);
+}
+
+/* Every host has the same paths in the same order. Returns the bytes that were sent. */
+static int64_t copy_one(struct site *site, const struct inspection *inspections,
+                        const struct payloads *files, size_t index)
+{
+    struct remote_command *commands = site_commands(site);
+    int64_t bytes = 0;
+
+    for (size_t i = 0; i < site->count; i++) {
+        const struct payload *file = &files[i].items[index];
+
+        if (inspection_has_file(site->arena, &inspections[i], file))
+            continue;
+        commands[i] = node_command(site->arena, "put", file->path, file->mode, file->sha256, NULL);
+        commands[i].input = file->data;
+        commands[i].input_size = file->size;
+        bytes += (int64_t) file->size;
+    }
+    site_run(site, commands,
+             arena_printf(site->arena, "could not write %s", files[0].items[index].path));
+    return bytes;
+}
+
+static struct remote_command activation(struct arena *arena, const struct payloads *files)
+{
+    struct remote_command command = node_command(arena, "activate", NULL);
+    const char **arguments =
+        arena_grow(arena, command.arguments, 1, files->count + 2, sizeof *arguments);
+
+    for (size_t i = 0; i < files->count; i++)
+        arguments[i + 1] = files->items[i].path;
+    command.arguments = arguments;
+    return command;
+}
+
+/* An old agent is stopped first: it starts its helpers by their paths. */
+static void activate(struct site *site, const struct inspection *inspections,
+                     const struct payloads *files)
+{
+    struct remote_command *stops = site_commands(site), *moves = site_commands(site);
+
+    for (size_t i = 0; i < site->count; i++) {
+        if (agent_is_current(site->arena, &inspections[i], &files[i]))
+            continue;
+        if (inspections[i].running)
+            stops[i] = service_command(site->arena, "stop", NULL);
+        moves[i] = activation(site->arena, &files[i]);
+    }
+    site_run(site, stops, "could not stop the old agent");
+    site_run(site, moves, "could not install the agent");
+}
+
+void agents_copy(struct site *site, const struct inspection *inspections,
+                 const struct payloads *files)
+{
+    struct remote_command *commands = site_commands(site);
+    int64_t done = 0, total = 0;
+
+    for (size_t i = 0; i < site->count; i++) {
+        commands[i] = node_command(site->arena, "prepare", NULL);
+        total += agent_bytes_missing(site->arena, &inspections[i], &files[i]);
+    }
+    show_progress(0, total, true, false);
+    site_run(site, commands, "could not create the agent's directories");
+    for (size_t i = 0; i < files[0].count; i++) {
+        done += copy_one(site, inspections, files, i);
+        show_progress(done, total, false, i + 1 == files[0].count);
+    }
+    activate(site, inspections, files);
+}
+
+/* ---- starting ---- */
+
+static const char *unit_text(struct arena *arena)
+{
+    static const char mark[] = "@ORDEALD@";
+    const char *text = deploy_unit_template, *at;
+
+    while ((at = strstr(text, mark)) != NULL)
+        text = arena_printf(arena, "%.*s" ORDEALD "%s", (int) (at - text), text, at + strlen(mark));
+    return text;
+}
+
+static struct remote_command installation(const struct site *site, const struct topology_node *node)
+{
+    const char *data = (node->roles & ROLE_DATABASE) != 0 ? site->topology->database.data : "";
+    struct remote_command command = service_command(site->arena, "install", ORDEALD, data, NULL);
+    const char **arguments =
+        arena_grow(site->arena, command.arguments, 3, node->volume_count + 4, sizeof *arguments);
+
+    for (size_t i = 0; i < node->volume_count; i++)
+        arguments[3 + i] = node->volumes[i].path;
+    command.arguments = arguments;
+    command.input = unit_text(site->arena);
+    command.input_size = strlen(command.input);
+    return command;
+}
+
+void agents_start(struct site *site, const struct inspection *inspections,
+                  const struct payloads *files)
+{
+    struct remote_command *installs = site_commands(site), *starts = site_commands(site),
+                          *records = site_commands(site);
+
+    for (size_t i = 0; i < site->count; i++) {
+        installs[i] = installation(site, site->hosts[i].node);
+        if (agent_is_current(site->arena, &inspections[i], &files[i]))
+            continue;
+        starts[i] = service_command(site->arena, "restart", NULL);
+        records[i] = node_command(site->arena, "started", digest_of(site->arena, &files[i]), NULL);
+    }
+    site_run(site, installs, "could not install the agent's service");
+    site_run(site, starts, "could not start the agent");
+    site_run(site, records, "could not record the agent's version");
+}
+
+enum status agents_confirm(struct site *site, struct error *err)
+{
+    const struct cluster_options options = {.run = "deploy", .no_session = true};
+    struct cluster *cluster;
+    enum status status = cluster_new(site->topology, &options, &cluster, err);
+
+    if (status != STATUS_OK)
+        return status;
+    int64_t deadline_ns = deadline_in_ms(CONFIRM_MS);
+    for (size_t i = 0; i < site->count; i++) {
+        struct site_host *host = &site->hosts[i];
+
+        if (site_host_ok(host) && cluster_wait_connected(cluster, host->node->name, deadline_ns,
+                                                         &host->error) != STATUS_OK)
+            error_context(&host->error, "the agent is running, but cannot be reached");
+    }
+    cluster_free(cluster);
+    return STATUS_OK;
+}

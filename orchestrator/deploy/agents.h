@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: MIT */
+/* Installs, upgrades and starts the agents. Failures go into the hosts' errors. */
+#ifndef ORDEAL_ORCHESTRATOR_DEPLOY_AGENTS_H
+#define ORDEAL_ORCHESTRATOR_DEPLOY_AGENTS_H
+
+#include "orchestrator/deploy/bundle.h"
+#include "orchestrator/deploy/inspection.h"
+
+/* The bundle, ordeald.conf and, if they exist yet, the certificates of one host. */
+MUST_CHECK enum status agent_files(const struct site *site, const struct topology_node *node,
+                                   const struct inspection *inspection, const struct bundle *bundle,
+                                   struct payloads *ret_files, struct error *err);
+/* The size of those that the host does not have. */
+int64_t agent_bytes_missing(struct arena *arena, const struct inspection *inspection,
+                            const struct payloads *files);
+/* Is it running with exactly these files? */
+bool agent_is_current(struct arena *arena, const struct inspection *inspection,
+                      const struct payloads *files);
+
+/* `inspections` and `files` have an entry for each host. */
+void agents_copy(struct site *site, const struct inspection *inspections,
+                 const struct payloads *files);
+void agents_start(struct site *site, const struct inspection *inspections,
+                  const struct payloads *files);
+/* Connects to each agent as a run would. */
+MUST_CHECK enum status agents_confirm(struct site *site, struct error *err);
+
+#endif

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: MIT */
+/* The agent's programs with every library that they need, except the C library. */
+#ifndef ORDEAL_ORCHESTRATOR_DEPLOY_BUNDLE_H
+#define ORDEAL_ORCHESTRATOR_DEPLOY_BUNDLE_H
+
+#include "orchestrator/deploy/payload.h"
+#include "topologies/topology.h"
+
+struct bundle {
+    struct payloads files;
+    const char *machine; /* as uname -m prints it */
+    int glibc_minor;     /* the files need glibc 2.N or later */
+    const char *glibc_needed_by;
+};
+
+/*
+ * Takes the programs that this topology needs from `directory`, or from beside this program if that
+ * is NULL. Their libraries are those in its subdirectory lib if it has one, or else this host's.
+ */
+MUST_CHECK enum status bundle_collect(struct arena *arena, const struct topology *topology,
+                                      const char *directory, struct bundle *ret_bundle,
+                                      struct error *err);
+/* Can it run on a host with this `uname -m` and `getconf GNU_LIBC_VERSION` ("": not glibc)? */
+MUST_CHECK enum status bundle_check_host(const struct bundle *bundle, const char *machine,
+                                         const char *libc, struct error *err);
+
+#endif

@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/deploy/consent.h"
+
+#include <ctype.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+#include <time.h>
+#include <unistd.h>
+
+struct change {
+    const char *where, *what;
+};
+
+void changes_add(struct arena *arena, struct changes *changes, const char *where, const char *what)
+{
+    for (size_t i = 0; i < changes->count; i++) {
+        struct change *change = &changes->items[i];
+
+        if (strcmp(change->what, what) == 0) {
+            change->where = arena_printf(arena, "%s, %s", change->where, where);
+            return;
+        }
+    }
+    changes->items = arena_grow(arena, changes->items, changes->count, changes->count + 1,
+                                sizeof *changes->items);
+    changes->items[changes->count++] = (struct change){.where = where, .what = what};
+}
+
+void changes_add_lines(struct arena *arena, struct changes *changes, const char *where,
+                       const char *text)
+{
+    for (char *rest = arena_strdup(arena, text); rest != NULL;) {
+        const char *line = strsep(&rest, "\n");
+
+        if (*line != '\0')
+            changes_add(arena, changes, where, line);
+    }
+}
+
+static bool is_first_of_its_place(const struct changes *changes, size_t index)
+{
+    for (size_t i = 0; i < index; i++)
+        if (strcmp(changes->items[i].where, changes->items[index].where) == 0)
+            return false;
+    return true;
+}
+
+void changes_print(const struct changes *changes)
+{
+    for (size_t i = 0; i < changes->count; i++) {
+        if (!is_first_of_its_place(changes, i))
+            continue;
+        printf("%s:\n", changes->items[i].where);
+        for (size_t j = i; j < changes->count; j++)
+            if (strcmp(changes->items[j].where, changes->items[i].where) == 0)
+                printf("  %s\n", changes->items[j].what);
+    }
+    fflush(stdout);
+}
+
+enum status consent_ask(const char *question, bool yes, struct error *err)
+{
+    char answer[64];
+
+    if (yes)
+        return STATUS_OK;
+    fprintf(stderr, "\n%s [y/N] ", question);
+    if (fgets(answer, sizeof answer, stdin) == NULL) {
+        fputc('\n', stderr);
+        error_set(err, STATUS_REFUSED, "no answer; nothing was changed");
+        error_hint(err, "Use --yes where nobody can answer, as in CI.");
+        return STATUS_REFUSED;
+    }
+    answer[strcspn(answer, " \r\n")] = '\0';
+    if (strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0)
+        return STATUS_OK;
+    return error_set(err, STATUS_REFUSED, "cancelled; nothing was changed");
+}
+
+static const char *who(struct arena *arena)
+{
+    const struct passwd *account = getpwuid(getuid());
+    char host[256] = "";
+
+    if (gethostname(host, sizeof host - 1) != 0)
+        host[0] = '\0';
+    char *text = arena_printf(arena, "%s@%s", account != NULL ? account->pw_name : "?", host);
+    for (char *at = text; *at != '\0'; at++)
+        if (!isgraph((unsigned char) *at))
+            *at = '?';
+    return text;
+}
+
+const char *consent_policy(struct arena *arena, bool yes)
+{
+    time_t now = time(NULL);
+    struct tm utc;
+    char when[32];
+
+    strftime(when, sizeof when, "%F %R UTC", gmtime_r(&now, &utc));
+    return arena_printf(arena,
+                        "# Consent given by %s on %s, %s.\n"
+                        "# `ordeal deploy` never changes this file. Edit it to restrict faults.\n"
+                        "schema: ordeal/policy-1\n"
+                        "target: yes\n",
+                        who(arena), when,
+                        yes ? "with `ordeal deploy --yes`" : "at the prompt of `ordeal deploy`");
+}

@@ -1,0 +1,253 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/deploy/deploy.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/owned.h"
+#include "orchestrator/deploy/agents.h"
+#include "orchestrator/deploy/certificates.h"
+#include "orchestrator/deploy/consent.h"
+#include "orchestrator/deploy/database.h"
+
+enum { KIB = 1024, MIB = 1024 * KIB, TEXT_MAX = 64 * KIB, SPARE_BYTES = 2 * MIB };
+
+struct deployment {
+    const struct deploy_options *options;
+    struct site *site;
+    struct bundle bundle;
+    struct inspection *inspections; /* for each host */
+    struct payloads *files;         /* for each host */
+    struct certificate_plan certificates;
+    struct database_plan *database;
+};
+
+/* ---- before anything changes ---- */
+
+static enum status check_space(struct arena *arena, const struct inspection *inspection,
+                               const char *key, const char *path, int64_t bytes, struct error *err)
+{
+    const char *text =
+        inspection_fact(arena, inspection, arena_printf(arena, "%s-free", key), NULL);
+    int64_t available = text != NULL ? strtoll(text, NULL, 10) * KIB : INT64_MAX;
+
+    if (available >= bytes + SPARE_BYTES)
+        return STATUS_OK;
+    error_set(err, STATUS_REFUSED, "not enough disk space for %s: %.1f MiB free, %.1f MiB needed",
+              path, (double) available / MIB, (double) (bytes + SPARE_BYTES) / MIB);
+    error_hint(err, "Free some space on that file system.");
+    return STATUS_REFUSED;
+}
+
+static enum status check_vacant(struct arena *arena, const struct topology_node *node,
+                                const struct inspection *inspection, struct error *err)
+{
+    const char *foreign = inspection_fact(arena, inspection, "foreign", NULL);
+
+    if (foreign != NULL)
+        error_set(err, STATUS_EXISTS, "%s exists, and deploy did not create it", foreign);
+    else if (inspection->running && !inspection_has(inspection, "deployed"))
+        error_set(err, STATUS_EXISTS, "an agent is running that deploy did not install");
+    else if (inspection_has(inspection, "listening") && !inspection->running)
+        error_set(err, STATUS_EXISTS, "another program listens on the agent's port %" PRId64,
+                  node->agent_port);
+    else
+        return STATUS_OK;
+    error_hint(err, "Stop and remove an agent that was installed by hand; its policy can stay. "
+                    "For another program on the port, set the node's agent-port.");
+    return STATUS_EXISTS;
+}
+
+static enum status check_host(const struct deployment *deployment, size_t index, struct error *err)
+{
+    struct arena *arena = deployment->site->arena;
+    const struct inspection *inspection = &deployment->inspections[index];
+    const char *noexec = inspection_fact(arena, inspection, "programs-noexec", NULL);
+    int64_t bytes = agent_bytes_missing(arena, inspection, &deployment->bundle.files);
+    enum status status = bundle_check_host(&deployment->bundle,
+                                           inspection_fact(arena, inspection, "machine", "unknown"),
+                                           inspection_fact(arena, inspection, "libc", ""), err);
+
+    if (status == STATUS_OK && noexec != NULL)
+        status = error_set(err, STATUS_UNSUPPORTED,
+                           "programs in " SITE_PROGRAMS " cannot run: %s is mounted with noexec",
+                           noexec);
+    if (status == STATUS_OK)
+        status = check_vacant(arena, deployment->site->hosts[index].node, inspection, err);
+    if (status == STATUS_OK)
+        status = check_space(arena, inspection, "programs", SITE_PROGRAMS, bytes, err);
+    if (status == STATUS_OK)
+        status = check_space(arena, inspection, "config", SITE_CONFIG, 0, err);
+    return status == STATUS_OK ? check_space(arena, inspection, "state", SITE_STATE, 0, err)
+                               : status;
+}
+
+static enum status inspect(struct deployment *deployment, struct error *err)
+{
+    struct site *site = deployment->site;
+
+    deployment->inspections = inspection_of_all(site);
+    for (size_t i = 0; i < site->count; i++) {
+        struct error error = {0};
+
+        if (site_host_ok(&site->hosts[i]) && check_host(deployment, i, &error) != STATUS_OK)
+            site->hosts[i].error = error;
+    }
+    return site_report_unchanged(site, STATUS_OK, err);
+}
+
+static enum status list_files(struct deployment *deployment, struct error *err)
+{
+    struct site *site = deployment->site;
+    enum status status = STATUS_OK;
+
+    deployment->files = arena_array(site->arena, site->count, sizeof *deployment->files);
+    for (size_t i = 0; status == STATUS_OK && i < site->count; i++)
+        status = agent_files(site, site->hosts[i].node, &deployment->inspections[i],
+                             &deployment->bundle, &deployment->files[i], err);
+    return status;
+}
+
+/* No fault acts on a node that only drives the others' power. */
+static bool needs_policy(const struct topology_node *node, const struct inspection *inspection)
+{
+    return node->roles != ROLE_POWER && !inspection_has(inspection, "policy");
+}
+
+static void plan_host(const struct deployment *deployment, size_t index, struct changes *changes)
+{
+    struct arena *arena = deployment->site->arena;
+    const struct topology_node *node = deployment->site->hosts[index].node;
+    const struct inspection *inspection = &deployment->inspections[index];
+    const struct payloads *files = &deployment->files[index];
+    int64_t programs = agent_bytes_missing(arena, inspection, &deployment->bundle.files);
+    bool renewed = deployment->certificates.new_nodes[index];
+
+    if (programs > 0)
+        changes_add(arena, changes, node->name,
+                    arena_printf(arena, "%s the agent in " SITE_PROGRAMS " (%.1f MiB)",
+                                 inspection_has(inspection, "started") ? "upgrade" : "install",
+                                 (double) programs / MIB));
+    if (renewed || agent_bytes_missing(arena, inspection, files) > programs)
+        changes_add(arena, changes, node->name,
+                    "write its certificate and options to " SITE_CONFIG);
+    if (renewed || !agent_is_current(arena, inspection, files))
+        changes_add(
+            arena, changes, node->name,
+            arena_printf(arena, "%s it as root on port %" PRId64 ", %s",
+                         inspection->running ? "restart" : "start", node->agent_port,
+                         inspection->systemd ? "as ordeald.service" : "under its own supervisor"));
+    if (needs_policy(node, inspection))
+        changes_add(arena, changes, node->name,
+                    "allow ALL FAULTS, including reboots and erasing volumes, in " SITE_STATE
+                    "/policy.yaml");
+}
+
+static enum status plan(struct deployment *deployment, struct changes *changes, struct error *err)
+{
+    struct site *site = deployment->site;
+    OWNED_BUFFER struct buffer local = BUFFER(TEXT_MAX);
+    OWNED_BUFFER struct buffer database = BUFFER(TEXT_MAX);
+    enum status status = certificates_plan(site->arena, site->topology, deployment->options->renew,
+                                           &deployment->certificates, &local, err);
+
+    if (status == STATUS_OK)
+        status = list_files(deployment, err);
+    if (status == STATUS_OK)
+        status = database_plan_deploy(site, &deployment->database, &database, err);
+    status = site_report_unchanged(site, status, err);
+    if (status != STATUS_OK)
+        return status;
+    changes_add_lines(site->arena, changes, "This host", buffer_text(&local));
+    for (size_t i = 0; i < site->count; i++)
+        plan_host(deployment, i, changes);
+    changes_add_lines(site->arena, changes, "PostgreSQL", buffer_text(&database));
+    return STATUS_OK;
+}
+
+/* The hosts are inspected again after a question: a run may have started in the meantime. */
+static enum status agree(struct deployment *deployment, struct error *err)
+{
+    struct changes changes = {0};
+    enum status status = plan(deployment, &changes, err);
+
+    if (status != STATUS_OK || changes.count == 0)
+        return status;
+    changes_print(&changes);
+    status = consent_ask("Deploy?", deployment->options->yes, err);
+    return status != STATUS_OK || deployment->options->yes ? status : inspect(deployment, err);
+}
+
+/* ---- the changes ---- */
+
+static void record_consent(const struct deployment *deployment)
+{
+    struct site *site = deployment->site;
+    struct remote_command *commands = site_commands(site);
+    const char *policy = consent_policy(site->arena, deployment->options->yes);
+
+    for (size_t i = 0; i < site->count; i++) {
+        if (!needs_policy(site->hosts[i].node, &deployment->inspections[i]))
+            continue;
+        commands[i] = node_command(site->arena, "consent", NULL);
+        commands[i].input = policy;
+        commands[i].input_size = strlen(policy);
+    }
+    site_run(site, commands, "could not write the policy");
+}
+
+static enum status apply(struct deployment *deployment, struct error *err)
+{
+    struct site *site = deployment->site;
+    enum status status =
+        certificates_issue(site->arena, site->topology, &deployment->certificates, err);
+
+    if (status == STATUS_OK)
+        status = list_files(deployment, err);
+    if (status != STATUS_OK)
+        return status;
+    agents_copy(site, deployment->inspections, deployment->files);
+    record_consent(deployment);
+    fputs("starting the agents\n", stderr);
+    agents_start(site, deployment->inspections, deployment->files);
+    fputs("preparing PostgreSQL and testing logins\n", stderr);
+    status = database_deploy(site, deployment->database, err);
+    return status == STATUS_OK ? agents_confirm(site, err) : status;
+}
+
+static void print_outcome(const struct deployment *deployment)
+{
+    const struct site *site = deployment->site;
+
+    for (size_t i = 0; i < site->count; i++) {
+        const char *policy =
+            inspection_fact(site->arena, &deployment->inspections[i], "policy", "");
+
+        if (site_host_ok(&site->hosts[i]))
+            printf("%s: ready%s\n", site->hosts[i].node->name,
+                   strcmp(policy, "other") == 0 ? "; its own policy was kept" : "");
+    }
+    fflush(stdout);
+}
+
+enum status deploy(struct arena *arena, const struct topology *topology,
+                   const struct deploy_options *options, struct error *err)
+{
+    struct deployment deployment = {.options = options};
+    enum status status = bundle_collect(arena, topology, options->agent, &deployment.bundle, err);
+
+    if (status == STATUS_OK)
+        status = site_open(arena, topology, &deployment.site, err);
+    if (status == STATUS_OK)
+        status = inspect(&deployment, err);
+    if (status == STATUS_OK)
+        status = agree(&deployment, err);
+    if (status != STATUS_OK)
+        return status;
+    status = apply(&deployment, err);
+    if (status == STATUS_OK)
+        print_outcome(&deployment);
+    return site_report_unfinished(deployment.site, status, err);
+}

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: MIT */
+/* `ordeal deploy` and `ordeal undeploy` (docs/deploy.md). They print their plan and progress. */
+#ifndef ORDEAL_ORCHESTRATOR_DEPLOY_H
+#define ORDEAL_ORCHESTRATOR_DEPLOY_H
+
+#include "topologies/topology.h"
+
+struct deploy_options {
+    bool yes;          /* do not ask */
+    bool renew;        /* issue all certificates again */
+    const char *agent; /* directory of the agent's programs; NULL: this program's */
+};
+
+MUST_CHECK enum status deploy(struct arena *arena, const struct topology *topology,
+                              const struct deploy_options *options, struct error *err);
+MUST_CHECK enum status undeploy(struct arena *arena, const struct topology *topology, bool yes,
+                                struct error *err);
+
+#endif

@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/deploy/inspection.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "lib/base/embed.h"
+
+EMBED_TEXT(deploy_node_script, "orchestrator/deploy/node.sh");
+EMBED_TEXT(deploy_service_script, "orchestrator/deploy/service.sh");
+
+static struct remote_command command_of(struct arena *arena, const char *script,
+                                        const char *function, va_list rest)
+{
+    const char **arguments = NULL;
+    size_t count = 0;
+
+    for (const char *next = function; next != NULL; next = va_arg(rest, const char *)) {
+        arguments = arena_grow(arena, arguments, count, count + 2, sizeof *arguments);
+        arguments[count++] = next;
+    }
+    return (struct remote_command){.script = script, .arguments = arguments};
+}
+
+struct remote_command node_command(struct arena *arena, const char *function, ...)
+{
+    va_list rest;
+
+    va_start(rest, function);
+    struct remote_command command = command_of(arena, deploy_node_script, function, rest);
+    va_end(rest);
+    return command;
+}
+
+struct remote_command service_command(struct arena *arena, const char *function, ...)
+{
+    enum { SERVICE_MS = 200000 }; /* starting and stopping include undos */
+    va_list rest;
+
+    va_start(rest, function);
+    struct remote_command command = command_of(arena, deploy_service_script, function, rest);
+    va_end(rest);
+    command.timeout_ms = SERVICE_MS;
+    return command;
+}
+
+static const char *find_value(const struct inspection *inspection, const char *key)
+{
+    size_t length = strlen(key);
+
+    for (const char *line = inspection->facts; line != NULL; line = strchr(line, '\n')) {
+        line += *line == '\n';
+        if (strncmp(line, key, length) == 0 && line[length] == ' ')
+            return line + length + 1;
+    }
+    return NULL;
+}
+
+const char *inspection_fact(struct arena *arena, const struct inspection *inspection,
+                            const char *key, const char *fallback)
+{
+    const char *value = find_value(inspection, key);
+
+    return value != NULL ? arena_strndup(arena, value, strcspn(value, "\n")) : fallback;
+}
+
+bool inspection_has(const struct inspection *inspection, const char *key)
+{
+    return find_value(inspection, key) != NULL;
+}
+
+bool inspection_has_file(struct arena *arena, const struct inspection *inspection,
+                         const struct payload *file)
+{
+    return strstr(inspection->facts,
+                  arena_printf(arena, "\nfile %s  %s\n", file->sha256, file->path)) != NULL;
+}
+
+static void refuse_busy(struct arena *arena, const struct inspection *inspection, struct error *err)
+{
+    const char *fault = inspection_fact(arena, inspection, "fault", NULL);
+
+    if (fault != NULL) {
+        error_set(err, STATUS_CONFLICT, "fault %s is active", fault);
+        if (inspection_has(inspection, "listening"))
+            error_hint(err, "Wait until it ends, or undo it with `ordeal recover`.");
+        else if (inspection->systemd)
+            error_hint(err,
+                       "The agent is not running. `systemctl start ordeald` undoes the fault.");
+        else
+            error_hint(err, "The agent is not running. Start it as root to undo the fault: "
+                            ". " SITE_CONFIG "/ordeald.conf && " SITE_PROGRAMS
+                            "/ordeald --supervise $ORDEALD_OPTIONS");
+    } else if (inspection_has(inspection, "connected") && inspection->running) {
+        error_set(err, STATUS_CONFLICT, "an orchestrator is connected to the agent");
+        error_hint(err, "Wait until its run ends; `ordeal status` shows it.");
+    }
+}
+
+static void inspection_services(struct site *site, struct inspection *inspections)
+{
+    struct remote_command *commands = site_commands(site);
+
+    for (size_t i = 0; i < site->count; i++)
+        commands[i] = service_command(site->arena, "status", NULL);
+    site_run(site, commands, "could not query the agent's service");
+    for (size_t i = 0; i < site->count; i++) {
+        if (!site_host_ok(&site->hosts[i]))
+            continue;
+        inspections[i].systemd = strstr(commands[i].output, "systemd") != NULL;
+        inspections[i].running = strstr(commands[i].output, "running") != NULL;
+    }
+}
+
+struct inspection *inspection_of_all(struct site *site)
+{
+    struct arena *arena = site->arena;
+    struct inspection *inspections = arena_array(arena, site->count, sizeof *inspections);
+    struct remote_command *commands = site_commands(site);
+
+    inspection_services(site, inspections);
+    for (size_t i = 0; i < site->count; i++) {
+        const struct topology_node *node = site->hosts[i].node;
+
+        commands[i] = node_command(arena, "inspect", node->address,
+                                   arena_printf(arena, "%" PRId64, node->agent_port), NULL);
+    }
+    site_run(site, commands, "could not inspect the host");
+    for (size_t i = 0; i < site->count; i++) {
+        inspections[i].facts = site_host_ok(&site->hosts[i]) ? commands[i].output : "";
+        refuse_busy(arena, &inspections[i], &site->hosts[i].error);
+    }
+    return inspections;
+}

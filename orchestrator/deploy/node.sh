@@ -1,0 +1,152 @@
+# SPDX-License-Identifier: MIT
+# shellcheck shell=sh
+# What deploy and undeploy do to a node's files. $1 names the function; site.h has the same paths.
+#
+# Before deploy creates a path, it appends a line to $added, from which undeploy works:
+#   own PATH         remove it with all that it contains
+#   directory PATH   remove it if it is empty
+programs=/opt/ordeal
+config=/etc/ordeal
+state=/var/lib/ordeal
+records=$state/deployed
+added=$records/paths
+policy=$state/policy.yaml
+deployed="$programs $config/agent $config/ordeald.conf"
+agent_files="journal guardian.sock before.json runs before.json.tmp"
+
+exists() { [ -e "$1" ] || [ -L "$1" ]; }
+is_ours() { grep -qxF "own $1" "$added" 2>/dev/null; }
+policy_is_ours() { [ "$(sha256sum <"$policy")" = "$(cat "$records/policy.sha256" 2>/dev/null)" ]; }
+
+# A journal line is "1 CHECKSUM open|closed UID ...".
+open_faults() {
+    [ ! -f "$state/journal" ] || awk '
+        $3 == "open" { fault[$4] = match($0, /"fault":"[^"]*/) ? substr($0, RSTART + 9, RLENGTH - 9) : $4 }
+        $3 == "closed" { delete fault[$4] }
+        END { for (uid in fault) print "fault", fault[uid] }' "$state/journal"
+}
+
+sockets() { # PORT
+    cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | awk -v port="$(printf ':%04X$' "$1")" '
+        $2 ~ port && $4 == "0A" { print "listening yes" }
+        $2 ~ port && $4 == "01" { print "connected yes" }'
+}
+
+file_system() { # KEY PATH: its free KiB, and whether it runs programs
+    path=$2
+    while [ ! -e "$path" ]; do path=$(dirname "$path"); done
+    df -Pk "$path" | awk -v key="$1" 'NR == 2 { print key "-free", $4; mount = $6 }
+        END { while ((getline <"/proc/mounts") > 0) if ($2 == mount) options = $4
+              if (options ~ /(^|,)noexec(,|$)/) print key "-noexec", mount }'
+}
+
+# Prints "KEY VALUE" lines and changes nothing.
+inspect() { # ADDRESS PORT
+    echo "machine $(uname -m)"
+    echo "libc $(getconf GNU_LIBC_VERSION 2>/dev/null)"
+    getent ahosts "$1" | awk 'NR == 1 { print "address", $1 }'
+    open_faults
+    sockets "$2"
+    file_system programs "$programs"
+    file_system config "$config"
+    file_system state "$state"
+    [ ! -d "$records" ] && [ ! -d "$state.new/deployed" ] || echo "deployed yes"
+    [ ! -f "$records/started" ] || echo "started $(cat "$records/started")"
+    if [ -f "$policy" ] && policy_is_ours; then
+        echo "policy deployed"
+    elif exists "$policy"; then
+        echo "policy other"
+    fi
+    for path in $deployed; do
+        exists "$path" || continue
+        is_ours "$path" || { echo "foreign $path"; continue; }
+        find "$path" -type f ! -name '*.new' -exec sha256sum {} + | sed 's/^/file /'
+    done
+}
+
+claim() { # KIND PATH
+    exists "$2" || grep -qxF "$1 $2" "$added" || printf '\n%s %s\n' "$1" "$2" >>"$added"
+}
+
+# A new state directory appears together with the record that it is new.
+create_records() {
+    if [ ! -d "$state" ]; then
+        mkdir -p "$state.new/deployed"
+        echo "directory $state" >"$state.new/deployed/paths"
+        mv -T "$state.new" "$state"
+    fi
+    mkdir -p "$records"
+    chmod 700 "$records"
+    touch "$added"
+}
+
+prepare() {
+    create_records
+    for path in /opt "$config"; do claim directory "$path"; done
+    for path in $deployed; do claim own "$path"; done
+    for name in $agent_files; do claim own "$state/$name"; done
+    sync "$added"
+    mkdir -p "$programs" "$config/agent"
+    chmod 700 "$config/agent"
+    # shellcheck disable=SC2086
+    find "$programs" "$config/agent" -name '*.new' -delete
+    rm -f "$config/ordeald.conf.new"
+}
+
+# Writes stdin to PATH.new; the agent that is running keeps its files until `activate`.
+put() { # PATH MODE SHA256
+    mkdir -p "$(dirname "$1")"
+    if ! (umask 077 && cat >"$1.new"); then
+        rm -f "$1.new"
+        exit 1
+    fi
+    [ "$(sha256sum <"$1.new")" = "$3  -" ] || { rm -f "$1.new"; echo "the copy is incomplete" >&2; exit 1; }
+    chmod "$2" "$1.new"
+}
+
+activate() { # PATH...: all files of the new version
+    rm -f "$records/started"
+    for path; do
+        [ ! -f "$path.new" ] || { sync "$path.new"; mv -f "$path.new" "$path"; }
+    done
+    find "$programs" -type f | while read -r path; do
+        case " $* " in *" $path "*) ;; *) rm -f "$path" ;; esac
+    done
+    "$programs/ordeald" --version >/dev/null
+}
+
+# Writes stdin as the policy unless the node has one.
+consent() {
+    ! exists "$policy" || return 0
+    cat >"$records/policy.new"
+    sha256sum <"$records/policy.new" >"$records/policy.sha256"
+    sync "$records/policy.new" "$records/policy.sha256"
+    mv -nT "$records/policy.new" "$policy"
+}
+
+started() { # DIGEST: of the files that the agent runs with
+    echo "$1" >"$records/started"
+}
+
+remove_recorded() { # KIND COMMAND...
+    kind=$1
+    shift
+    printf '%s\n' "$recorded" | sed -n "s/^$kind //p" | while read -r path; do
+        # a full disk may have cut a line short
+        case " /opt $config $state $deployed$(for name in $agent_files; do printf ' %s' "$state/$name"; done) " in
+        *" $path "*) ! exists "$path" || "$@" "$path" ;;
+        esac
+    done
+}
+
+remove() {
+    [ -z "$(open_faults)" ] || { echo "the agent could not undo a fault as it stopped" >&2; exit 1; }
+    recorded=$(cat "$added" 2>/dev/null || true)
+    remove_recorded own rm -rf --one-file-system
+    [ ! -f "$policy" ] || ! policy_is_ours || rm "$policy"
+    rm -rf "$records" "$state.new/deployed"
+    [ ! -d "$state.new" ] || rmdir "$state.new"
+    remove_recorded directory rmdir --ignore-fail-on-non-empty
+}
+
+"$@"

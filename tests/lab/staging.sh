@@ -1,0 +1,44 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: MIT
+# tier: full
+# limit: 1800 s
+# From an SSH login to a verdict: init, deploy, doctor, run and undeploy on a Patroni cluster that has nothing of
+# Ordeal, by a user without root. Afterward the hosts are as before, and no secret was written anywhere.
+# Runs primary-kill; EXTENT=full: the profile smoke.
+. tests/support/staging.sh "$1"
+
+STAGING_SUDO=password STAGING_API=password staging_up
+snapshot before
+export ORDEAL_SUDO_PASSWORD=deploy-secret
+tests/support/tools/watch-arguments "$(basename "$(cat "$root/cgroup")")" "$(staging runner id -u)" >"$work/arguments" &
+watcher=$!
+keep() { cat "$work/out" "$work/err" >>"$work/printed"; }
+
+started=$SECONDS
+init_site && keep
+expect 0 site deploy <<<yes && keep
+says 'app-01: ready'
+expect 0 site doctor && keep
+echo "table: init, deploy and doctor took $((SECONDS - started)) s"
+[ $((SECONDS - started)) -lt 60 ] || fail "the first three commands took a minute or more"
+staging on pg-02 grep -q '^# Consent given by runner@.* at the prompt' /var/lib/ordeal/policy.yaml || fail "no consent"
+
+expect 0 site run "$(in_full && echo smoke || echo primary-kill)" -o results && keep
+sed 's/^/table: /' "$work/out"
+junit_agrees "$root/runner/results" 0
+
+printf '%s-secret\n' deploy api super copy >"$work/secrets"
+staging on pg-01 sh -c 'for file in /etc/ordeal/*.pass; do cat "$file"; echo; done' | grep . >>"$work/secrets"
+[ "$(sort -u "$work/secrets" | wc -l)" -eq 7 ] || fail "deploy did not generate three passwords"
+sed -s -n 2p "$root"/runner/site/pki/*.key >>"$work/secrets"
+cat "$root"/*/changes/var/lib/ordeal/ordeald.log >>"$work/printed"
+
+expect 0 site undeploy --yes && keep
+kill "$watcher"
+is_as before
+expect 0 site undeploy --yes
+says 'nothing is deployed'
+
+grep -q psql "$work/arguments" && grep -q sudo "$work/arguments" || fail "the hosts' programs were not watched"
+! grep -rlFf "$work/secrets" "$work/printed" "$work/arguments" "$root"/runner/{results,site/topology.yaml} \
+    "$root"/*/changes/var/log || fail "a secret was written to these files"
