@@ -27,12 +27,16 @@ void remote_close(struct remote *remote); /* NULL is allowed */
 
 struct remote_command {
     struct remote *remote;
-    /* For `sh -eu`, in /, with LC_ALL=C, umask 022 and root's usual PATH. */
+    /*
+     * For `sh -eu`, in /, with LC_ALL=C, umask 022 and root's usual PATH; at most 128 KiB. A daemon
+     * needs its own session, stdout and stderr. If the connection is lost during the input, the
+     * script gets SIGTERM instead of the end of its input.
+     */
     const char *script;
     const char *const *arguments; /* $1 and on; NULL-terminated, or NULL */
     const void *input;            /* stdin: any bytes, and the only way to pass a secret */
     size_t input_size;
-    int64_t timeout_ms; /* without progress; 0: 60 s. The remote is unusable after a timeout. */
+    int64_t timeout_ms; /* without input taken or stdout written; 0: 60 s. Closes the remote. */
 
     /*
      * Filled. error.code is STATUS_OK for exit code 0, and STATUS_FAILED for another, with the last

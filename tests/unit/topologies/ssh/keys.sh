@@ -7,6 +7,7 @@
 # shellcheck source=tests/support/sshd.sh
 . "$(dirname "$0")/../../../support/sshd.sh"
 server 127.0.0.1:22 -h $work/host_ed25519 -o TrustedUserCAKeys=$work/ca.pub
+server 127.0.0.2:22 -h $work/host_ed25519
 host=deploy@127.0.0.1
 phrase='open "sesame" $x'
 keygen -t rsa -b 2048 -f rsa
@@ -92,6 +93,13 @@ check "a question for the key that is" types other -- "$remote_run" $host
 fresh_home stranger id_ed25519
 cp -p rsa "$HOME/.ssh/id_rsa"
 check "RSA after a refused key" logs_in $host
+
+account operator1 /bin/sh
+HOME=$work/homes/operator1 fresh_home locked_rsa id_rsa
+chown -R operator1 homes/operator1
+as_operator() { HOME=$work/homes/operator1 setpriv --reuid operator1 --regid operator1 --clear-groups "$@"; }
+check "a local user who is not root" with_phrase "$phrase" says 0 'uid=0' \
+    as_operator "$remote_run" -J $host deploy@inner id
 
 fresh_home
 check "no key at all" refuses 'no key in ssh-agent or ~/.ssh' $host
