@@ -65,6 +65,13 @@ static bool is_host_like(const char *name, size_t longest)
            name[0] != '.';
 }
 
+bool topology_is_host_name(const char *name)
+{
+    /* digits and dots alone are a mistyped IPv4 address */
+    return is_host_like(name, HOST_NAME_LENGTH) && strstr(name, "..") == NULL &&
+           name[strspn(name, "0123456789.")] != '\0';
+}
+
 void topology_want_address(struct loading *loading, const struct yaml_node *at, const char *address)
 {
     unsigned char bytes[sizeof(struct in6_addr)];
@@ -72,9 +79,7 @@ void topology_want_address(struct loading *loading, const struct yaml_node *at, 
     if (address == NULL || inet_pton(AF_INET, address, bytes) == 1 ||
         inet_pton(AF_INET6, address, bytes) == 1)
         return;
-    /* digits and dots alone are a mistyped IPv4 address */
-    if (!is_host_like(address, HOST_NAME_LENGTH) || strstr(address, "..") != NULL ||
-        address[strspn(address, "0123456789.")] == '\0')
+    if (!topology_is_host_name(address))
         yaml_complain(loading->errors, at,
                       "address %s is not an IPv4 or IPv6 address or a host name", address);
 }

@@ -33,7 +33,7 @@ static bool opts_out(const json_t *member, const char *flag, const char *priorit
                                                  : patroni_number(tags, priority, 1) <= 0;
 }
 
-static bool may_lead(const json_t *member)
+bool patroni_may_lead(const json_t *member)
 {
     return !opts_out(member, "nofailover", "failover_priority");
 }
@@ -74,7 +74,7 @@ enum status patroni_match_members(const json_t *cluster, const struct topology *
         const char *name = json_text(member, "name", "?");
         const struct topology_node *node = topology_member(topology, name);
 
-        if ((node != NULL && (node->roles & ROLE_DATABASE) != 0) || !may_lead(member))
+        if ((node != NULL && (node->roles & ROLE_DATABASE) != 0) || !patroni_may_lead(member))
             continue;
         error_set(err, STATUS_REFUSED,
                   "Patroni may promote its member %s, which is not a database node of the topology",
@@ -95,7 +95,7 @@ static bool follows(const json_t *member)
 
 static bool may_be_synchronous(const json_t *member)
 {
-    return may_lead(member) && !opts_out(member, "nosync", "sync_priority") &&
+    return patroni_may_lead(member) && !opts_out(member, "nosync", "sync_priority") &&
            !has_tag(member, "replicatefrom") && !has_tag(member, "nostream");
 }
 

@@ -7,6 +7,8 @@
 
 /* The name of the member that holds the leader lock, or NULL. */
 const char *patroni_leader(const json_t *cluster);
+/* Whether the tags of an entry of `members` allow its promotion. */
+bool patroni_may_lead(const json_t *member);
 /* STATUS_REFUSED unless the members that can lead are exactly the topology's database nodes. */
 MUST_CHECK enum status patroni_match_members(const json_t *cluster, const struct topology *topology,
                                              struct error *err);

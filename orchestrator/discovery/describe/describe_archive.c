@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: MIT */
+/* The section `archive`. It is commented out unless a run could back up and restore with it. */
+#include <string.h>
+
+#include "orchestrator/discovery/describe/describing.h"
+
+static const struct {
+    const char *name, *reason;
+} obstacles[] = {
+    {"environment",
+     "archive_command sets the archiver's environment or repository; as program, name "
+     "a script that does the same and passes on its arguments, and as config a file, "
+     "which may be empty"},
+    {"includes", "pgBackRest reads /etc/pgbackrest/conf.d, but not when Ordeal passes --config; as "
+                 "program, name a script that adds --config-include-path"},
+    {"repository-host", "pgBackRest before 2.55 takes backups only on its repository host, and "
+                        "Ordeal takes them on the primary"},
+};
+
+static const char *setup_problem(const struct found_archiver *archiver)
+{
+    for (size_t i = 0; i < sizeof obstacles / sizeof obstacles[0]; i++)
+        if (text_list_has(&archiver->obstacles, obstacles[i].name))
+            return obstacles[i].reason;
+    if (archiver->program == NULL)
+        return "the archiver's program was not found; fill in its path";
+    if (archiver->config == NULL)
+        return "the archiver's configuration file was not found; fill in its path";
+    if (strcmp(archiver->tool, "pgbackrest") == 0 &&
+        (archiver->stanza == NULL || strchr(archiver->stanza, '$') != NULL))
+        return "the stanza was not found; fill in its name";
+    return NULL;
+}
+
+static const char *member_problem(const struct describing *describing,
+                                  const struct described_node *node)
+{
+    const struct found_archiver *wanted = &describing->primary->archiver;
+    const struct found_archiver *own = &node->host->archiver;
+
+    if (text_equals(own->program, wanted->program) && text_equals(own->config, wanted->config) &&
+        text_equals(own->stanza, wanted->stanza))
+        return NULL;
+    return arena_printf(describing->arena,
+                        "%s does not archive with the same program and configuration file as the "
+                        "primary",
+                        node->name);
+}
+
+/* The first client restores the backups. */
+static const char *client_problem(const struct describing *describing)
+{
+    const struct described_node *client = &describing->nodes[describing->member_count];
+    const struct found_host *primary = describing->primary;
+    const char *needed[] = {arena_printf(describing->arena, "%s/postgres", primary->server->bin),
+                            primary->archiver.program, primary->archiver.config};
+    struct text_list missing = {0};
+
+    for (size_t i = 0; i < sizeof needed / sizeof needed[0]; i++)
+        if (found_path(client->host, needed[i]) == NULL)
+            text_list_add(describing->arena, &missing, needed[i]);
+    if (missing.count == 0)
+        return NULL;
+    return arena_printf(describing->arena, "backups are restored on %s, which lacks %s",
+                        client->name, text_list_join(describing->arena, &missing, ", "));
+}
+
+static const char *repository_problem(const struct describing *describing)
+{
+    const char *repository = describing->primary->archiver.repository;
+    const char *identity = found_path(describing->primary, repository);
+
+    for (size_t i = 0; repository != NULL && i <= describing->member_count; i++)
+        if (identity == NULL ||
+            !text_equals(identity, found_path(describing->nodes[i].host, repository)))
+            return arena_printf(describing->arena,
+                                "the repository %s does not seem to be shared with %s", repository,
+                                describing->nodes[i].name);
+    return NULL;
+}
+
+static const char *first_problem(const struct describing *describing)
+{
+    const char *problem = setup_problem(&describing->primary->archiver);
+
+    for (size_t i = 0; i < describing->member_count && problem == NULL; i++)
+        problem = member_problem(describing, &describing->nodes[i]);
+    if (problem == NULL)
+        problem = client_problem(describing);
+    return problem != NULL ? problem : repository_problem(describing);
+}
+
+static void describe_absence(struct describing *describing)
+{
+    const struct found_settings *settings = &describing->primary->settings;
+
+    if (settings->archive_library != NULL)
+        draft_guess(describing->draft, "archive",
+                    "left out, because WAL is archived by an archive_library");
+    else if (settings->archive_command != NULL)
+        draft_guess(describing->draft, "archive",
+                    "left out, because neither WAL-G nor pgBackRest was found in archive_command");
+    else
+        draft_comment(describing->draft, "There is no archive section, as WAL is not archived.");
+}
+
+void describe_archive(struct describing *describing)
+{
+    const struct found_archiver *archiver = &describing->primary->archiver;
+    struct draft *draft = describing->draft;
+
+    if (archiver->tool == NULL || describing->primary->settings.archive_library != NULL) {
+        describe_absence(describing);
+        return;
+    }
+    const char *problem = first_problem(describing);
+    draft_comment(draft, "Each run that checks the archive adds a base backup to it.");
+    if (problem != NULL)
+        draft_guess(draft, "archive", "commented out, because %s", problem);
+    else if (archiver->wrapper != NULL)
+        draft_guess(draft, "archive", "read from the script %s, which Ordeal will bypass",
+                    archiver->wrapper);
+    draft->commented_out = problem != NULL;
+    draft_section(draft, "archive");
+    draft_text(draft, "tool", archiver->tool);
+    draft_text(draft, "program", archiver->program != NULL ? archiver->program : "PATH");
+    draft_text(draft, "config", archiver->config != NULL ? archiver->config : "PATH");
+    draft_text(draft, "stanza", archiver->stanza);
+    draft_text(draft, "files", archiver->repository);
+}

@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: MIT */
+/* The section `endpoint`. */
+#include <inttypes.h>
+
+#include "lib/base/units.h"
+#include "lib/os/host_lookup.h"
+#include "orchestrator/discovery/describe/describing.h"
+
+static const struct described_node *node_called(struct describing *describing, const char *name)
+{
+    for (size_t i = 0; i < describing->count; i++) {
+        const struct described_node *node = &describing->nodes[i];
+
+        if (text_equals(name, node->name) || text_equals(name, node->host->hostname) ||
+            text_equals(name, found_target_read(describing->arena, node->host->destination).host))
+            return node;
+    }
+    return NULL;
+}
+
+/* A client on which the name leads nowhere or, if it is that of a node, to loopback; or NULL. */
+static const struct described_node *confused_client(const struct describing *describing,
+                                                    bool names_node)
+{
+    for (size_t i = describing->member_count; i < describing->count; i++) {
+        const struct found_lookup *lookup =
+            found_lookup(describing->nodes[i].host, describing->cluster->endpoint_host);
+
+        if (lookup == NULL || (names_node && host_is_loopback(lookup->address)))
+            return &describing->nodes[i];
+    }
+    return NULL;
+}
+
+static const struct described_node *node_behind(struct describing *describing)
+{
+    const struct described_node *client = &describing->nodes[describing->member_count];
+    const struct found_lookup *lookup =
+        found_lookup(client->host, describing->cluster->endpoint_host);
+
+    if (lookup == NULL)
+        return NULL;
+    return host_is_loopback(lookup->address) ? client
+                                             : describe_node_at(describing, lookup->address);
+}
+
+void describe_choose_endpoint(struct describing *describing)
+{
+    const char *given = describing->cluster->endpoint_host;
+
+    if (given == NULL)
+        return;
+    bool is_local = text_equals(given, "localhost") || host_is_loopback(given);
+    const struct described_node *named = is_local ? NULL : node_called(describing, given);
+    const struct described_node *confused = confused_client(describing, named != NULL);
+    const struct described_node *proxy =
+        confused != NULL && named != NULL ? named : node_behind(describing);
+
+    describing->endpoint.address = confused != NULL && named != NULL ? named->address : given;
+    if (confused != NULL && named == NULL)
+        describing->endpoint.guess =
+            arena_printf(describing->arena,
+                         "the client %s could not resolve %s; write an address that it can use",
+                         confused->name, given);
+    describing->endpoint.proxy = proxy;
+    if (proxy != NULL)
+        describing->endpoint.checks = haproxy_checks_read(describing->arena, &proxy->host->haproxy,
+                                                          describing->cluster->endpoint_port);
+}
+
+static void describe_hosts(struct describing *describing)
+{
+    struct text_list names = {0};
+
+    for (size_t i = 0; i < describing->member_count; i++)
+        text_list_append(describing->arena, &names, describing->nodes[i].name);
+    draft_guess(
+        describing->draft, "endpoint",
+        "no --endpoint was given, so clients try each member until one accepts writes; if "
+        "your application uses a proxy or a virtual IP, write its address and port instead");
+    draft_list(describing->draft, "hosts", &names);
+}
+
+static void describe_checks(struct describing *describing)
+{
+    const struct haproxy_checks *checks = &describing->endpoint.checks;
+    struct draft *draft = describing->draft;
+    char text[32];
+
+    draft_comment(draft, "From the configuration of HAProxy on %s.",
+                  describing->endpoint.proxy->name);
+    draft_line(draft, "check-interval: %s",
+               units_duration_text(checks->inter_ms, text, sizeof text));
+    if (checks->fastinter_ms != checks->inter_ms)
+        draft_line(draft, "fast-interval: %s",
+                   units_duration_text(checks->fastinter_ms, text, sizeof text));
+    draft_line(draft, "rise: %" PRId64, checks->rise);
+}
+
+/* deploy does not change PgBouncer's configuration, which may list its users and databases. */
+static void guess_pooler(struct describing *describing)
+{
+    for (size_t i = 0; i < describing->count; i++)
+        if (text_list_has(&describing->nodes[i].host->daemons, "pgbouncer") &&
+            (i < describing->member_count || &describing->nodes[i] == describing->endpoint.proxy)) {
+            draft_guess(describing->draft, "endpoint",
+                        "PgBouncer runs on %s; if the endpoint leads through it, it must admit the "
+                        "user ordeal_load to the database ordeal",
+                        describing->nodes[i].name);
+            return;
+        }
+}
+
+void describe_endpoint(struct describing *describing)
+{
+    struct draft *draft = describing->draft;
+
+    draft_comment(draft, "Where the workload connects, and where outages are measured.");
+    draft_section(draft, "endpoint");
+    if (describing->endpoint.address == NULL) {
+        describe_hosts(describing);
+        return;
+    }
+    if (describing->endpoint.guess != NULL)
+        draft_guess(draft, "endpoint.address", "%s", describing->endpoint.guess);
+    guess_pooler(describing);
+    draft_text(draft, "address", describing->endpoint.address);
+    draft_line(draft, "port: %" PRId64, describing->cluster->endpoint_port);
+    if (describing->endpoint.checks.inter_ms != 0)
+        describe_checks(describing);
+    else if (describing->primary->patroni != NULL)
+        draft_guess(
+            draft, "endpoint.check-interval",
+            "no HAProxy health check was found for this port; if a proxy checks the members, "
+            "add check-interval and rise, and allow for them in promise.failover");
+}

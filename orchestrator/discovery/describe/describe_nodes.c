@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: MIT */
+/* The section `nodes`. */
+#include <string.h>
+
+#include "orchestrator/discovery/describe/describing.h"
+
+static const char *key_of(struct arena *arena, const struct described_node *node, const char *key)
+{
+    return arena_printf(arena, "%s.%s", node->name, key);
+}
+
+/* ---- volumes ---- */
+
+/* Why no fault may act on the volume, or NULL. Filling a network share would affect other hosts. */
+static const char *volume_problem(struct arena *arena, const struct found_volume *volume)
+{
+    struct text_list local = text_list_words(arena, "xfs ext4 ext3 ext2 btrfs zfs f2fs tmpfs", " ");
+
+    if (volume->mount_point == NULL)
+        return "an unknown file system";
+    if (text_equals(volume->shared_with, "/"))
+        return "the root file system";
+    if (volume->shared_with != NULL)
+        return arena_printf(arena, "the same file system as %s", volume->shared_with);
+    return text_list_has(&local, volume->type) ? NULL : arena_printf(arena, "%s", volume->type);
+}
+
+/* Returns the volume's entry under `volumes`, or NULL. */
+static const char *describe_volume(struct describing *describing, const char *name,
+                                   const char *content, const struct found_volume *volume)
+{
+    struct arena *arena = describing->arena;
+    const char *problem = volume_problem(arena, volume);
+
+    if (problem != NULL)
+        draft_comment(describing->draft, "%s is on %s, which disk faults must leave alone.",
+                      content, problem);
+    else
+        draft_comment(describing->draft, "%s is on %s (%s).", content, volume->mount_point,
+                      volume->type);
+    for (size_t i = 0; i < volume->disks.count; i++)
+        draft_comment(describing->draft, "  disk %s", volume->disks.items[i]);
+    return problem == NULL
+               ? arena_printf(arena, "%s: %s", name, draft_quote(arena, volume->mount_point))
+               : NULL;
+}
+
+static void describe_volumes(struct describing *describing, const struct found_host *host)
+{
+    struct arena *arena = describing->arena;
+    struct text_list entries = {0};
+
+    text_list_add(arena, &entries,
+                  describe_volume(describing, "data", "The data directory", &host->data));
+    if (!text_equals(host->wal.file_system, host->data.file_system))
+        text_list_add(arena, &entries, describe_volume(describing, "wal", "pg_wal", &host->wal));
+    if (entries.count > 0)
+        draft_line(describing->draft, "volumes: { %s }", text_list_join(arena, &entries, ", "));
+}
+
+/* ---- one node ---- */
+
+/* The key says where to start the server, and systemd decides that for the groups that it owns. */
+static void describe_cgroup(struct describing *describing, const struct found_host *host)
+{
+    const char *cgroup = host->server->cgroup;
+    const char *unit = describe_unit_of(describing->arena, host->server);
+
+    if (unit != NULL)
+        draft_comment(describing->draft, "PostgreSQL runs in the unit %s, cgroup %s.", unit,
+                      cgroup);
+    else if (strstr(cgroup, ".slice") != NULL || strstr(cgroup, ".scope") != NULL ||
+             strlen(cgroup) <= 1 || text_equals(cgroup, host->login_cgroup))
+        draft_comment(describing->draft, "PostgreSQL has no systemd unit or cgroup of its own.");
+    else
+        draft_text(describing->draft, "cgroup", cgroup + 1);
+}
+
+static void describe_member(struct describing *describing, const struct described_node *node)
+{
+    struct draft *draft = describing->draft;
+
+    if (node->application_name_guess != NULL)
+        draft_guess(draft, key_of(describing->arena, node, "application-name"), "%s",
+                    node->application_name_guess);
+    if (node->application_name_guess != NULL || strcmp(node->application_name, node->name) != 0)
+        draft_text(draft, "application-name", node->application_name);
+    describe_cgroup(describing, node->host);
+    describe_volumes(describing, node->host);
+}
+
+static void describe_roles(struct describing *describing, const struct described_node *node)
+{
+    const struct found_host *host = node->host;
+    struct text_list roles = {0};
+
+    text_list_append(describing->arena, &roles, host->server != NULL ? "database" : "client");
+    if (node->is_dcs)
+        text_list_append(describing->arena, &roles, "dcs");
+    if (text_list_has(&host->daemons, "haproxy") || text_list_has(&host->daemons, "pgbouncer"))
+        text_list_append(describing->arena, &roles, "proxy");
+    if (host->cascades)
+        draft_guess(describing->draft, key_of(describing->arena, node, "roles"),
+                    "this server streams from a standby; runs are refused until it follows the "
+                    "primary or is removed from this file");
+    draft_list(describing->draft, "roles", &roles);
+}
+
+static void describe_node(struct describing *describing, const struct described_node *node)
+{
+    struct draft *draft = describing->draft;
+
+    draft_line(draft, "- name: %s", draft_quote(describing->arena, node->name));
+    draft->indent += 2;
+    if (node->address_guess != NULL)
+        draft_guess(draft, key_of(describing->arena, node, "address"), "%s", node->address_guess);
+    draft_text(draft, "address", node->address);
+    draft_text(draft, "ssh", node->host->destination);
+    describe_roles(describing, node);
+    if (node->host->server != NULL)
+        describe_member(describing, node);
+    draft->indent -= 2;
+}
+
+/* ---- members that may be missing ---- */
+
+static void guess_missing(struct describing *describing)
+{
+    const struct text_list *left_out = &describing->cluster->left_out;
+    const struct text_list *slots = &describing->primary->settings.idle_slots;
+
+    for (size_t i = 0; i < left_out->count; i++)
+        draft_guess(describing->draft, "nodes", "%s", left_out->items[i]);
+    if (slots->count > 0)
+        draft_guess(describing->draft, "nodes",
+                    "the primary has unused replication slots (%s); if a member is down, start it "
+                    "and run `ordeal init --force`",
+                    text_list_join(describing->arena, slots, ", "));
+    if (describing->member_count == 1)
+        draft_guess(describing->draft, "nodes",
+                    "no standby was found, and most scenarios need one");
+}
+
+void describe_nodes(struct describing *describing)
+{
+    draft_comment(describing->draft,
+                  "Add `zone: NAME` to each node for scenarios that fail a whole zone.");
+    draft_section(describing->draft, "nodes");
+    guess_missing(describing);
+    for (size_t i = 0; i < describing->count; i++)
+        describe_node(describing, &describing->nodes[i]);
+}

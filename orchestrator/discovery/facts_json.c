@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: MIT */
+/* The facts that arrive as JSON: PostgreSQL's settings and Patroni's configuration. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/data/json.h"
+#include "orchestrator/discovery/facts.h"
+
+static const char *nonempty(const json_t *object, const char *key)
+{
+    const char *text = json_text(object, key, "");
+
+    return text[0] != '\0' ? text : NULL;
+}
+
+struct found_settings found_settings_read(struct arena *arena, const json_t *answer)
+{
+    const json_t *values = json_object_get(answer, "settings");
+    const json_t *slots = json_object_get(answer, "idle_slots");
+    struct found_settings settings = {
+        .primary = json_flag(answer, "primary", false),
+        .system_identifier = json_text(answer, "system_identifier", ""),
+        .conninfo_name = nonempty(answer, "conninfo_name"),
+        .cluster_name = nonempty(values, "cluster_name"),
+        .listen_addresses = json_text(values, "listen_addresses", ""),
+        .synchronous_standby_names = json_text(values, "synchronous_standby_names", ""),
+        .synchronous_commit = json_text(values, "synchronous_commit", "on")};
+
+    if (strcmp(json_text(values, "archive_mode", "off"), "off") != 0) {
+        settings.archive_command = nonempty(values, "archive_command");
+        settings.archive_library = nonempty(values, "archive_library");
+    }
+    for (size_t i = 0; i < json_array_size(slots); i++)
+        text_list_add(arena, &settings.idle_slots, json_string_value(json_array_get(slots, i)));
+    return settings;
+}
+
+/* ---- Patroni ---- */
+
+/* Drops a path that is relative to Patroni's working directory, which the agent does not share. */
+static const char *absolute(struct found_patroni *patroni, const char *path)
+{
+    if (path == NULL || path[0] == '/')
+        return path;
+    patroni->api_guess = "Patroni names its certificates by relative paths; add ca, and for "
+                         "verify_client also certificate and key, as absolute paths";
+    return NULL;
+}
+
+static void read_client_certificate(struct found_patroni *patroni, const json_t *section)
+{
+    const char *certificate = absolute(patroni, nonempty(section, "certfile"));
+    const char *key = nonempty(section, "keyfile");
+
+    patroni->api.key = certificate != NULL && key != NULL ? absolute(patroni, key) : certificate;
+    patroni->api.certificate = patroni->api.key != NULL ? certificate : NULL;
+    if (nonempty(section, "keyfile_password") != NULL)
+        patroni->api_guess = "the client key has a passphrase, which the agents cannot use; name "
+                             "a key without one";
+}
+
+/* As patronictl does, this prefers the section `ctl`. */
+static void read_tls(struct found_patroni *patroni, const json_t *api, const json_t *ctl)
+{
+    const char *ca = json_text(ctl, "cacert", nonempty(api, "cafile"));
+
+    patroni->api.tls = true;
+    if (ca == NULL) {
+        ca = nonempty(api, "certfile");
+        patroni->api_guess = "Patroni's configuration names no CA, so ca is the API's own "
+                             "certificate; that works only if it is self-signed or includes its CA";
+    }
+    patroni->api.ca = absolute(patroni, ca);
+    if (strcmp(json_text(api, "verify_client", "none"), "none") != 0)
+        read_client_certificate(patroni, nonempty(ctl, "certfile") != NULL ? ctl : api);
+}
+
+static void read_api(struct found_patroni *patroni, const json_t *config)
+{
+    const json_t *api = json_object_get(config, "restapi");
+    const char *colon = strrchr(json_text(api, "listen", ""), ':');
+
+    patroni->api.port = colon != NULL ? strtol(colon + 1, NULL, 10) : 0;
+    patroni->api.user = nonempty(json_object_get(api, "authentication"), "username");
+    if (patroni->api.user == NULL && nonempty(api, "auth") != NULL)
+        patroni->api_guess = "the API needs a password, but its user name could not be read; add "
+                             "user and password-file";
+    if (nonempty(api, "certfile") != NULL)
+        read_tls(patroni, api, json_object_get(config, "ctl"));
+}
+
+/* "HOST:PORT" or URLs, separated by commas. */
+static void add_dcs_hosts(struct arena *arena, struct text_list *hosts, const char *text)
+{
+    struct text_list words = text_list_words(arena, text != NULL ? text : "", ", ");
+
+    for (size_t i = 0; i < words.count; i++) {
+        const char *scheme = strstr(words.items[i], "://"), *at = strrchr(words.items[i], '@');
+        const char *host = at != NULL ? at + 1 : scheme != NULL ? scheme + 3 : words.items[i];
+
+        text_list_add(arena, hosts, arena_strndup(arena, host, strcspn(host, "/")));
+    }
+}
+
+static void read_dcs(struct arena *arena, struct found_patroni *patroni, const json_t *section)
+{
+    static const char *const keys[] = {"hosts", "host",      "url",
+                                       "proxy", "self_addr", "partner_addrs"};
+
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+        const json_t *value = json_object_get(section, keys[i]);
+
+        add_dcs_hosts(arena, &patroni->dcs_hosts, json_string_value(value));
+        for (size_t j = 0; j < json_array_size(value); j++)
+            add_dcs_hosts(arena, &patroni->dcs_hosts, json_string_value(json_array_get(value, j)));
+    }
+}
+
+struct found_patroni *found_patroni_read(struct arena *arena, const json_t *description)
+{
+    static const char *const kinds[] = {"etcd3",     "etcd",       "consul", "zookeeper",
+                                        "exhibitor", "kubernetes", "raft"};
+    const json_t *config = json_object_get(description, "config");
+    struct found_patroni *patroni = arena_alloc(arena, sizeof *patroni);
+
+    patroni->scope = json_text(config, "scope", "");
+    patroni->name = json_text(config, "name", "");
+    patroni->version = json_text(description, "version", "");
+    read_api(patroni, config);
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0] && patroni->dcs_kind == NULL; i++)
+        if (json_object_get(config, kinds[i]) != NULL) {
+            patroni->dcs_kind = kinds[i];
+            read_dcs(arena, patroni, json_object_get(config, kinds[i]));
+        }
+    return patroni;
+}

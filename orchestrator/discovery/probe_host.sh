@@ -1,0 +1,108 @@
+# SPDX-License-Identifier: MIT
+# shellcheck shell=sh
+# Prints a host's identity, addresses, PostgreSQL servers and related daemons. Run by probe.c, which
+# defines `record`. A process may exit at any time, so a failed read in /proc is not an error.
+set -f
+
+ipv4_addresses() {
+    while read -r first second third; do
+        case "$first $second $third" in
+        '|-- '*) address=$second ;;
+        '/32 host LOCAL') record address "$address" ;;
+        esac
+    done </proc/net/fib_trie
+}
+
+ipv6_addresses() {
+    [ -r /proc/net/if_inet6 ] || return 0
+    while read -r digits _ _ scope _; do
+        [ "$scope" != 00 ] || record address "$(echo "$digits" | fold -w 4 | paste -sd :)"
+    done </proc/net/if_inet6
+}
+
+cgroup_of() { # PID: in the unified hierarchy, or else in that of systemd
+    found=/
+    while IFS=: read -r _ controllers path; do
+        case $controllers in '' | name=systemd) [ "$path" = / ] || found=$path ;; esac
+    done <"/proc/$1/cgroup"
+    printf '%s\n' "$found"
+}
+
+in_container() { [ "$(readlink "/proc/$1/ns/pid")" != "$(readlink /proc/self/ns/pid)" ]; }
+
+arguments_of() { tr '\0' '\n' <"/proc/$1/cmdline"; }
+
+server() { # PID
+    { read -r postmaster && read -r data && read -r _ && read -r port; } \
+        <"/proc/$1/cwd/postmaster.pid" || return 0
+    if [ "$postmaster" = "$1" ]; then
+        program=$(readlink "/proc/$1/exe") && read -r version <"/proc/$1/cwd/PG_VERSION" || return 0
+        record server "$port" "$data" "$(readlink "/proc/$1/cwd")" "${program%/*}" "$version" \
+            "$(stat -L -c %U "/proc/$1/cwd")" "$(cgroup_of "$1")"
+    elif [ -z "$contained" ] && in_container "$1"; then
+        contained=yes
+        record daemon contained-postgres
+    fi
+}
+
+# Only the lines that say where connections go and how servers are checked; others can hold secrets.
+haproxy_file() { # FILE
+    while read -r keyword rest || [ -n "$keyword" ]; do
+        case $keyword in
+        global | defaults | listen | frontend | backend | peers | ring | resolvers | bind | \
+            default_backend | default-server | server | server-template)
+            record haproxy "$keyword ${rest%%#*}"
+            ;;
+        esac
+    done <"$1"
+}
+
+haproxy_path() { # PID PATH: a file, or a directory of files named *.cfg
+    case $2 in /*) path=/proc/$1/root$2 ;; *) path=/proc/$1/cwd/$2 ;; esac
+    [ -e "$path" ] || path=$2 # the process may be in a chroot
+    set +f
+    for file in "$path" "$path"/*.cfg; do
+        [ ! -f "$file" ] || haproxy_file "$file"
+    done
+    set -f
+}
+
+haproxy() { # PID: a master and its workers have the same files
+    files=$(arguments_of "$1" | while IFS= read -r word; do
+        [ "${previous-}" != -f ] || printf '%s\n' "$word"
+        previous=$word
+    done)
+    case $haproxies in *"<$files>"*) return 0 ;; esac
+    haproxies="$haproxies<$files>"
+    in_container "$1" || record daemon haproxy
+    printf '%s\n' "$files" | while IFS= read -r given; do
+        [ -z "$given" ] || haproxy_path "$1" "$given"
+    done
+}
+
+etcd() { # PID
+    case " $(arguments_of "$1" | paste -sd ' ') " in
+    *' grpc-proxy '* | *' gateway '* | *' --proxy'[\ =]on*) ;;
+    *) record daemon etcd ;;
+    esac
+}
+
+look_at() { # PID
+    read -r name <"/proc/$1/comm" || return 0
+    case $name in
+    postgres | postmaster) server "$1" ;;
+    haproxy*) haproxy "$1" ;;
+    etcd) etcd "$1" ;;
+    pgbouncer | repmgrd | pg_autoctl | pacemakerd | stolon-keeper) record daemon "$name" ;;
+    esac
+}
+
+record host "$(uname -n)" "$(cat /proc/sys/kernel/random/boot_id) $(readlink /proc/self/ns/net)" \
+    "$(cgroup_of self)"
+ipv4_addresses
+ipv6_addresses
+contained='' haproxies=''
+set +f
+set -- /proc/[0-9]*
+set -f
+for process; do look_at "${process#/proc/}" 2>/dev/null || true; done

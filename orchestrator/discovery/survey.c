@@ -1,0 +1,257 @@
+/* SPDX-License-Identifier: MIT */
+#include <string.h>
+
+#include "orchestrator/discovery/survey_state.h"
+
+/* ---- the hosts on the command line ---- */
+
+static const char *with_user(const struct survey *survey, const char *destination)
+{
+    struct ssh_destination target = found_target_read(survey->arena, destination);
+
+    if (strchr(destination, '@') != NULL)
+        return destination;
+    target.user = found_target_read(survey->arena, survey->request->members.items[0]).user;
+    return found_target_text(survey->arena, target);
+}
+
+static void add_client(struct survey *survey, struct found_host *host)
+{
+    for (size_t i = 0; i < survey->client_count; i++)
+        if (text_equals(survey->clients[i]->identity, host->identity))
+            return;
+    survey->clients[survey->client_count++] = host;
+}
+
+static enum status log_in_as_given(struct survey *survey, struct error *err)
+{
+    const struct text_list *members = &survey->request->members,
+                           *clients = &survey->request->clients;
+    size_t count = members->count + clients->count;
+    struct survey_login *logins = arena_array(survey->arena, count, sizeof *logins);
+
+    if (count > FOUND_HOSTS_MAX)
+        return error_set(err, STATUS_USAGE, "a topology can have at most %d nodes",
+                         FOUND_HOSTS_MAX);
+    for (size_t i = 0; i < count; i++)
+        logins[i].destination = with_user(
+            survey, i < members->count ? members->items[i] : clients->items[i - members->count]);
+    survey_log_in(survey, logins, count);
+    for (size_t i = 0; i < count; i++) {
+        *err = logins[i].error;
+        if (logins[i].host == NULL)
+            return err->code;
+        if (i >= members->count)
+            add_client(survey, logins[i].host);
+    }
+    for (size_t i = 0; i < members->count; i++)
+        if (survey_add_member(survey, &logins[i].host, err) != STATUS_OK)
+            return err->code;
+    return STATUS_OK;
+}
+
+/* ---- what the members must have in common ---- */
+
+static const char *system_of(struct arena *arena, const struct found_host *host)
+{
+    (void) arena;
+    return host->settings.system_identifier;
+}
+
+static const char *manager_of(struct arena *arena, const struct found_host *host)
+{
+    return host->patroni != NULL
+               ? arena_printf(arena, "Patroni with scope %s", host->patroni->scope)
+               : "no running Patroni";
+}
+
+static const char *data_of(struct arena *arena, const struct found_host *host)
+{
+    (void) arena;
+    return host->server->data;
+}
+
+static const char *bin_of(struct arena *arena, const struct found_host *host)
+{
+    (void) arena;
+    return host->server->bin;
+}
+
+static const char *api_of(struct arena *arena, const struct found_host *host)
+{
+    if (host->patroni == NULL)
+        return "";
+    return arena_printf(arena, "%s on port %d", host->patroni->api.tls ? "HTTPS" : "HTTP",
+                        (int) host->patroni->api.port);
+}
+
+static const struct shared_fact {
+    const char *subject, *hint;
+    const char *(*of)(struct arena *arena, const struct found_host *host);
+} shared_facts[] = {
+    {"system identifiers", "These hosts do not belong to the same cluster.", system_of},
+    {"HA managers", "Start Patroni on every member, and run this command again.", manager_of},
+    {"data directories",
+     "A topology has one data directory for all members. Start the servers with the same path, "
+     "which may be a symbolic link.",
+     data_of},
+    {"program directories", "A topology has one program directory for all members.", bin_of},
+    {"Patroni APIs", "A topology has one port and protocol for all members.", api_of},
+};
+
+static enum status check_shared(struct survey *survey, const struct shared_fact *fact,
+                                struct error *err)
+{
+    struct found_host *const *hosts = survey->cluster->hosts;
+
+    for (size_t i = 1; i < survey->cluster->count; i++) {
+        const char *first = fact->of(survey->arena, hosts[0]);
+        const char *other = fact->of(survey->arena, hosts[i]);
+
+        if (text_equals(first, other))
+            continue;
+        error_set(err, STATUS_UNSUPPORTED,
+                  "the members have different %s: %s has %s, and %s has %s", fact->subject,
+                  hosts[0]->destination, first, hosts[i]->destination, other);
+        error_hint(err, "%s", fact->hint);
+        return STATUS_UNSUPPORTED;
+    }
+    return STATUS_OK;
+}
+
+static enum status find_primary(struct found_cluster *cluster, struct error *err)
+{
+    for (size_t i = 0; i < cluster->count; i++) {
+        if (!cluster->hosts[i]->settings.primary)
+            continue;
+        if (cluster->primary != NULL)
+            return error_set(err, STATUS_CONFLICT, "both %s and %s are primaries",
+                             cluster->primary->destination, cluster->hosts[i]->destination);
+        cluster->primary = cluster->hosts[i];
+    }
+    if (cluster->primary != NULL)
+        return STATUS_OK;
+    error_set(err, STATUS_NOT_FOUND, "%s is a standby, and no primary was found from there",
+              cluster->hosts[0]->destination);
+    error_hint(err, "Wait until the cluster is healthy, or name the primary. A standby cluster "
+                    "cannot be tested on its own.");
+    return STATUS_NOT_FOUND;
+}
+
+static enum status check_members(struct survey *survey, struct error *err)
+{
+    enum { OLDEST = 13, NEWEST = 18 };
+    int version = (int) survey->cluster->hosts[0]->server->version;
+
+    if (version < OLDEST || version > NEWEST)
+        return error_set(err, STATUS_UNSUPPORTED, "%s runs PostgreSQL %d; Ordeal supports %d to %d",
+                         survey->cluster->hosts[0]->destination, version, OLDEST, NEWEST);
+    for (size_t i = 0; i < sizeof shared_facts / sizeof shared_facts[0]; i++)
+        if (check_shared(survey, &shared_facts[i], err) != STATUS_OK)
+            return err->code;
+    return find_primary(survey->cluster, err);
+}
+
+/* ---- storage, archive and routes ---- */
+
+static struct remote_command ask_storage(struct survey *survey, const struct found_host *host)
+{
+    const struct found_cluster *cluster = survey->cluster;
+    const char *paths[] = {"/",
+                           cluster->site.state,
+                           cluster->site.programs,
+                           cluster->site.config,
+                           "/usr",
+                           "/home",
+                           "/var/log",
+                           "/tmp"};
+    struct text_list arguments = {0};
+
+    if (host->server == NULL)
+        return (struct remote_command){0};
+    text_list_append(survey->arena, &arguments, host->server->data);
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++)
+        text_list_append(survey->arena, &arguments, paths[i]);
+    return survey_probe(survey, host, PROBE_STORAGE, &arguments);
+}
+
+static struct remote_command ask_archiver(struct survey *survey, const struct found_host *host)
+{
+    struct text_list arguments = {0};
+
+    if (host->settings.archive_command == NULL)
+        return (struct remote_command){0};
+    text_list_append(survey->arena, &arguments, host->server->owner);
+    struct remote_command command = survey_probe(survey, host, PROBE_ARCHIVE, &arguments);
+    command.input = host->settings.archive_command;
+    command.input_size = strlen(host->settings.archive_command);
+    return command;
+}
+
+static struct remote_command ask_paths(struct survey *survey, const struct found_host *host)
+{
+    const struct found_host *primary = survey->cluster->primary;
+    struct text_list paths = {0};
+
+    if (primary->archiver.tool == NULL)
+        return (struct remote_command){0};
+    text_list_add(survey->arena, &paths, primary->archiver.program);
+    text_list_add(survey->arena, &paths, primary->archiver.config);
+    text_list_add(survey->arena, &paths, primary->archiver.repository);
+    text_list_add(survey->arena, &paths,
+                  arena_printf(survey->arena, "%s/postgres", primary->server->bin));
+    return survey_probe(survey, host, PROBE_PATHS, &paths);
+}
+
+/* The members' addresses show the routes; the DCS and the endpoint must resolve where they are
+ * used. */
+static struct remote_command ask_routes(struct survey *survey, const struct found_host *host)
+{
+    const struct found_cluster *cluster = survey->cluster;
+    struct arena *arena = survey->arena;
+    struct text_list names = {0};
+
+    for (size_t i = 0; i < cluster->count; i++)
+        text_list_add(arena, &names, found_contact(cluster->hosts[i]));
+    for (size_t i = 0; host->patroni != NULL && i < host->patroni->dcs_hosts.count; i++)
+        text_list_add(arena, &names,
+                      found_target_read(arena, host->patroni->dcs_hosts.items[i]).host);
+    if (host->server == NULL)
+        text_list_add(arena, &names, cluster->endpoint_host);
+    return survey_probe(survey, host, PROBE_NAMES, &names);
+}
+
+static enum status look_closer(struct survey *survey, struct error *err)
+{
+    static const struct survey_step steps[] = {{"the volumes", ask_storage, NULL},
+                                               {"the archiver's setup", ask_archiver, NULL},
+                                               {"the archiver's files", ask_paths, NULL},
+                                               {"the routes", ask_routes, NULL}};
+    struct found_cluster *cluster = survey->cluster;
+
+    for (size_t i = 0; i < survey->client_count; i++)
+        cluster->hosts[cluster->count++] = survey->clients[i];
+    for (size_t i = 0; i < cluster->count; i++)
+        if (cluster->hosts[i]->addresses.count == 0)
+            return error_set(err, STATUS_UNSUPPORTED, "%s has only loopback addresses",
+                             cluster->hosts[i]->destination);
+    for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++)
+        if (survey_run(survey, &steps[i], cluster->hosts, cluster->count, err) != STATUS_OK)
+            return err->code;
+    return STATUS_OK;
+}
+
+enum status survey_collect(struct arena *arena, const struct survey_request *request,
+                           struct found_cluster *cluster, struct error *err)
+{
+    static enum status (*const stages[])(struct survey *, struct error *) = {
+        log_in_as_given, survey_members, check_members, look_closer};
+    struct survey survey = {.arena = arena, .request = request, .cluster = cluster};
+    enum status status = ssh_client_new(arena, &cluster->ssh, &survey.ssh, err);
+
+    for (size_t i = 0; i < sizeof stages / sizeof stages[0] && status == STATUS_OK; i++)
+        status = stages[i](&survey, err);
+    for (size_t i = 0; i < survey.remote_count; i++)
+        remote_close(survey.remotes[i]);
+    return status;
+}

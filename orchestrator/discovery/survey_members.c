@@ -1,0 +1,235 @@
+/* SPDX-License-Identifier: MIT */
+/* What a member's PostgreSQL and Patroni say about themselves and about the other members. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "lib/data/json.h"
+#include "orchestrator/discovery/node_access.h"
+#include "orchestrator/discovery/survey_state.h"
+#include "topologies/ha/patroni/patroni_cluster.h"
+
+enum { HTTP_OK = 200 };
+
+/* Logical subscribers have a database, and backups and pg_receivewal replay nothing. */
+static const char state_sql[] =
+    "SELECT json_build_object("
+    " 'primary', NOT pg_is_in_recovery(),"
+    " 'system_identifier', (SELECT system_identifier::text FROM pg_control_system()),"
+    " 'settings', (SELECT json_object_agg(name, reset_val) FROM pg_settings WHERE name IN ("
+    "   'cluster_name', 'listen_addresses', 'synchronous_standby_names', 'synchronous_commit',"
+    "   'archive_mode', 'archive_command', 'archive_library')),"
+    " 'conninfo_name', btrim(substring(current_setting('primary_conninfo')"
+    "   FROM '(?:^|[\\s?&])application_name\\s*=\\s*(''[^'']*''|[^\\s&]+)'), ''''),"
+    " 'idle_slots', (SELECT json_agg(slot_name) FROM pg_replication_slots"
+    "   WHERE slot_type = 'physical' AND NOT active),"
+    " 'upstream', (SELECT sender_host FROM pg_stat_wal_receiver),"
+    " 'standbys', (SELECT json_agg(json_build_object('name', r.application_name,"
+    "     'host', coalesce(host(r.client_addr), '127.0.0.1')) ORDER BY r.client_addr)"
+    "   FROM pg_stat_replication r JOIN pg_stat_activity a USING (pid)"
+    "   WHERE a.datid IS NULL AND r.replay_lsn IS NOT NULL));";
+
+static void add_peer(struct survey *survey, const struct peer *peer)
+{
+    survey->peers = arena_grow(survey->arena, survey->peers, survey->peer_count,
+                               survey->peer_count + 1, sizeof *peer);
+    survey->peers[survey->peer_count++] = *peer;
+}
+
+/* ---- which server ---- */
+
+static const char *list_servers(struct arena *arena, const struct found_host *host)
+{
+    struct text_list list = {0};
+
+    for (size_t i = 0; i < host->server_count; i++)
+        text_list_add(arena, &list,
+                      arena_printf(arena, "port %" PRId64 " in %s", host->servers[i].port,
+                                   host->servers[i].data));
+    return text_list_join(arena, &list, ", ");
+}
+
+static enum status no_server(const struct found_host *host, struct error *err)
+{
+    if (text_list_has(&host->daemons, "contained-postgres")) {
+        error_set(err, STATUS_UNSUPPORTED, "PostgreSQL on %s runs in a container",
+                  host->destination);
+        error_hint(err, "Ordeal's agent must share the server's processes and files.");
+    } else {
+        error_set(err, STATUS_NOT_FOUND, "PostgreSQL is not running on %s", host->destination);
+        error_hint(err, "Start it and run this command again. Ordeal tests only healthy clusters.");
+    }
+    return err->code;
+}
+
+static enum status choose_server(struct survey *survey, struct found_host *host, struct error *err)
+{
+    const struct found_cluster *cluster = survey->cluster;
+    int64_t port = cluster->count > 0 ? cluster->hosts[0]->server->port : survey->request->port;
+
+    if (host->server_count == 0)
+        return no_server(host, err);
+    for (size_t i = 0; i < host->server_count; i++)
+        if (host->servers[i].port == port || (port == 0 && host->server_count == 1))
+            host->server = &host->servers[i];
+    if (host->server != NULL)
+        return STATUS_OK;
+    if (port == 0)
+        error_set(err, STATUS_INVALID, "several PostgreSQL servers run on %s", host->destination);
+    else
+        error_set(err, STATUS_NOT_FOUND, "no PostgreSQL server runs on port %" PRId64 " of %s",
+                  port, host->destination);
+    error_detail(err, "found %s", list_servers(survey->arena, host));
+    error_hint(err, cluster->count == 0 ? "Choose one with --port."
+                                        : "All members must be running, and use the same port.");
+    return err->code;
+}
+
+static enum status refuse_client(const struct found_host *client, struct error *err)
+{
+    error_set(err, STATUS_INVALID, "the client %s is a member of the cluster", client->destination);
+    error_hint(err, "The record of acknowledged commits must survive faults on the database "
+                    "hosts. Name another host with --client.");
+    return STATUS_INVALID;
+}
+
+enum status survey_add_member(struct survey *survey, struct found_host **host, struct error *err)
+{
+    struct found_cluster *cluster = survey->cluster;
+
+    for (size_t i = 0; i < survey->client_count; i++)
+        if (text_equals(survey->clients[i]->identity, (*host)->identity))
+            return refuse_client(survey->clients[i], err);
+    for (size_t i = 0; i < cluster->count; i++)
+        if (text_equals(cluster->hosts[i]->identity, (*host)->identity)) {
+            *host = cluster->hosts[i];
+            return STATUS_OK;
+        }
+    if (cluster->count + survey->client_count == FOUND_HOSTS_MAX)
+        return error_set(err, STATUS_UNSUPPORTED, "a topology can have at most %d nodes",
+                         FOUND_HOSTS_MAX);
+    if (choose_server(survey, *host, err) != STATUS_OK)
+        return err->code;
+    cluster->hosts[cluster->count++] = *host;
+    return STATUS_OK;
+}
+
+/* ---- Patroni ---- */
+
+static struct remote_command ask_patroni(struct survey *survey, const struct found_host *host)
+{
+    return node_patroni_command(survey->arena, host->remote, host->server->data);
+}
+
+static enum status read_patroni(struct survey *survey, struct found_host *host,
+                                const struct remote_command *command, struct error *err)
+{
+    json_t *description = NULL;
+    enum status status = node_json(survey->arena, command, &description, err);
+
+    if (status == STATUS_OK)
+        host->patroni = found_patroni_read(survey->arena, description);
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+static enum status get(struct survey *survey, const struct found_host *host, const char *path,
+                       const json_t **ret_body, struct error *err)
+{
+    struct remote_command command = node_patroni_request_command(
+        survey->arena, host->remote, host->server->data, "GET", path, NULL);
+    json_t *answer = NULL;
+
+    remote_run_all(survey->arena, &command, 1);
+    if (node_json(survey->arena, &command, &answer, err) != STATUS_OK)
+        return error_context(err, "%s", host->destination);
+    *ret_body = json_object_get(answer, "body");
+    if (json_number(answer, "status", 0) == HTTP_OK && json_is_object(*ret_body))
+        return STATUS_OK;
+    error_set(err, STATUS_FAILED, "Patroni on %s answered GET %s with status %" PRId64,
+              host->destination, path, json_number(answer, "status", 0));
+    error_hint(err, "Check that it can reach the DCS, for example with `patronictl list`.");
+    return STATUS_FAILED;
+}
+
+static enum status list_members(struct survey *survey, struct found_host *host, struct error *err)
+{
+    const json_t *answer = NULL, *member;
+    size_t index;
+
+    if (get(survey, host, "/cluster", &answer, err) != STATUS_OK ||
+        get(survey, host, "/config", &survey->cluster->patroni_config, err) != STATUS_OK)
+        return err->code;
+    json_array_foreach(json_object_get(answer, "members"), index, member)
+    {
+        add_peer(survey, &(struct peer){.kind = PEER_LISTED,
+                                        .name = json_text(member, "name", ""),
+                                        .host = json_text(member, "host", ""),
+                                        .may_promote = patroni_may_lead(member),
+                                        .reporter = host});
+    }
+    return STATUS_OK;
+}
+
+/* ---- PostgreSQL ---- */
+
+static struct remote_command ask_server(struct survey *survey, const struct found_host *host)
+{
+    return node_sql_command(survey->arena, host->remote, host->server->data, NULL, state_sql);
+}
+
+static void add_replication_peers(struct survey *survey, struct found_host *host,
+                                  const json_t *answer)
+{
+    const char *upstream = json_text(answer, "upstream", NULL);
+    const json_t *standby;
+    size_t index;
+
+    if (upstream != NULL)
+        add_peer(survey, &(struct peer){.kind = PEER_UPSTREAM, .host = upstream, .reporter = host});
+    json_array_foreach(json_object_get(answer, "standbys"), index, standby)
+    {
+        add_peer(survey, &(struct peer){.kind = PEER_STANDBY,
+                                        .name = json_text(standby, "name", ""),
+                                        .host = json_text(standby, "host", ""),
+                                        .reporter = host});
+    }
+}
+
+static enum status read_server(struct survey *survey, struct found_host *host,
+                               const struct remote_command *command, struct error *err)
+{
+    json_t *answer = NULL;
+
+    if (node_json(survey->arena, command, &answer, err) != STATUS_OK)
+        return err->code;
+    host->settings = found_settings_read(survey->arena, answer);
+    if (survey->cluster->hosts[0]->patroni == NULL)
+        add_replication_peers(survey, host, answer);
+    return STATUS_OK;
+}
+
+static enum status inspect(struct survey *survey, size_t first, struct error *err)
+{
+    static const struct survey_step patroni = {"Patroni's configuration", ask_patroni,
+                                               read_patroni};
+    static const struct survey_step server = {"PostgreSQL's state", ask_server, read_server};
+    struct found_host **hosts = survey->cluster->hosts + first;
+    size_t count = survey->cluster->count - first;
+
+    if (survey_run(survey, &patroni, hosts, count, err) != STATUS_OK ||
+        survey_run(survey, &server, hosts, count, err) != STATUS_OK)
+        return err->code;
+    return first == 0 && hosts[0]->patroni != NULL ? list_members(survey, hosts[0], err)
+                                                   : STATUS_OK;
+}
+
+enum status survey_members(struct survey *survey, struct error *err)
+{
+    for (size_t done = 0; done < survey->cluster->count;) {
+        if (inspect(survey, done, err) != STATUS_OK)
+            return err->code;
+        done = survey->cluster->count;
+        if (survey_peers(survey, err) != STATUS_OK)
+            return err->code;
+    }
+    return STATUS_OK;
+}

@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: MIT */
+/* What the files survey*.c share. */
+#ifndef ORDEAL_ORCHESTRATOR_DISCOVERY_SURVEY_STATE_H
+#define ORDEAL_ORCHESTRATOR_DISCOVERY_SURVEY_STATE_H
+
+#include "orchestrator/discovery/probe.h"
+#include "orchestrator/discovery/survey.h"
+#include "topologies/ssh/remote.h"
+
+/* A member as Patroni or another member reports it. */
+struct peer {
+    enum { PEER_LISTED, PEER_STANDBY, PEER_UPSTREAM } kind;
+    const char *name; /* in Patroni or as application_name; NULL for an upstream server */
+    const char *host; /* a name or an address */
+    bool may_promote; /* by Patroni */
+    struct found_host *reporter;
+    bool settled;                /* it is among the hosts, or left out */
+    struct text_list candidates; /* SSH destinations, the most likely first */
+    struct error failure;        /* the most telling one of their logins */
+};
+
+struct survey {
+    struct arena *arena;
+    const struct survey_request *request;
+    struct ssh_client *ssh;
+    struct found_cluster *cluster; /* only members, until all have been found */
+    size_t client_count;
+    struct found_host *clients[FOUND_HOSTS_MAX];
+    size_t peer_count;
+    struct peer *peers;
+    size_t remote_count;
+    struct remote **remotes; /* to close */
+};
+
+/* ---- survey_login.c ---- */
+
+struct survey_login {
+    const char *destination;
+    struct found_host *host; /* filled with the facts of PROBE_HOST, or NULL with `error` */
+    struct error error;
+};
+
+void survey_log_in(struct survey *survey, struct survey_login *logins, size_t count);
+struct remote_command survey_probe(struct survey *survey, const struct found_host *host,
+                                   enum probe probe, const struct text_list *arguments);
+
+/* One command for each of several hosts. */
+struct survey_step {
+    const char *subject; /* for errors: "could not read SUBJECT" */
+    /* A command without a script leaves the host out. */
+    struct remote_command (*prepare)(struct survey *survey, const struct found_host *host);
+    /* NULL for a probe. */
+    enum status (*read)(struct survey *survey, struct found_host *host,
+                        const struct remote_command *command, struct error *err);
+};
+
+MUST_CHECK enum status survey_run(struct survey *survey, const struct survey_step *step,
+                                  struct found_host *const *hosts, size_t count, struct error *err);
+
+/* ---- survey_members.c ---- */
+
+/* Adds a host unless it is known, and returns the cluster's entry for it. */
+MUST_CHECK enum status survey_add_member(struct survey *survey, struct found_host **host,
+                                         struct error *err);
+/* Inspects the cluster's hosts and adds those that they report, until no new one appears. */
+MUST_CHECK enum status survey_members(struct survey *survey, struct error *err);
+
+/* ---- survey_peers.c ---- */
+
+/* Logs in to the peers that are not settled, and adds them to the cluster. */
+MUST_CHECK enum status survey_peers(struct survey *survey, struct error *err);
+/* The SSH destinations that may lead to a peer, modelled on the one that led to `first`. */
+struct text_list survey_candidates(struct arena *arena, const struct found_host *first,
+                                   const struct peer *peer);
+
+#endif

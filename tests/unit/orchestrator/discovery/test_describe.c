@@ -1,0 +1,357 @@
+/* SPDX-License-Identifier: MIT */
+/* tier: fast */
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "orchestrator/discovery/describe/describe.h"
+#include "orchestrator/discovery/survey_state.h"
+#include "tests/support/suite.h"
+
+#define ETCD "'etcd3': {'hosts': ['10.0.0.1:2379', '10.0.0.2:2379']}"
+#define API "'restapi': {'listen': '0.0.0.0:8008'}"
+
+static struct arena *arena;
+static struct found_cluster cluster;
+static struct found_host *pg1, *pg2, *app;
+static struct description description;
+
+/* With single quotes for double ones. */
+static const json_t *json_of(const char *text)
+{
+    char *copy = arena_strdup(arena, text);
+
+    for (char *at = strchr(copy, '\''); at != NULL; at = strchr(at, '\''))
+        *at = '"';
+    json_t *json = json_loads(copy, 0, NULL);
+    ck_assert_msg(json != NULL, "not JSON: %s", copy);
+    return json_own(arena, json);
+}
+
+/* A probe's output, with bars for tabs. */
+static void tell(struct found_host *host, const char *records)
+{
+    char *copy = arena_strdup(arena, records);
+
+    for (char *at = strchr(copy, '|'); at != NULL; at = strchr(at, '|'))
+        *at = '\t';
+    probe_read(arena, copy, host);
+}
+
+static void tell_members(const char *records)
+{
+    tell(pg1, records);
+    tell(pg2, records);
+}
+
+static struct found_host *add_host(const char *name, const char *address)
+{
+    struct found_host *host = arena_alloc(arena, sizeof *host);
+
+    host->destination = arena_printf(arena, "deploy@%s", name);
+    tell(host, arena_printf(arena, "host|%s.example.com|%s|/\naddress|127.0.1.1\naddress|%s\n",
+                            name, name, address));
+    cluster.hosts[cluster.count++] = host;
+    return host;
+}
+
+static struct found_host *add_member(const char *name, const char *address)
+{
+    struct found_host *host = add_host(name, address);
+
+    tell(host, "server|5433|/pg/data|/pg/data|/usr/pgsql-16/bin|16|postgres|"
+               "/system.slice/system-postgresql.slice/postgresql@16-main.service\n"
+               "volume|data|/pg|xfs|1\nvolume|wal|/pg|xfs|1\nprotected|/|9\n"
+               "lookup|10.0.0.1|10.0.0.1|\nlookup|10.0.0.2|10.0.0.2|\n");
+    host->server = host->servers;
+    host->reported_address = address;
+    host->settings = found_settings_read(arena, json_of("{'settings': {'listen_addresses': '*'}}"));
+    return host;
+}
+
+static void use_patroni(const char *local, const char *dynamic)
+{
+    for (size_t i = 0; i < 2; i++)
+        cluster.hosts[i]->patroni = found_patroni_read(
+            arena,
+            json_of(arena_printf(
+                arena, "{'version': '4.0.4', 'config': {'scope': '_Shop/EU', 'name': 'm%zu', %s}}",
+                i + 1, local)));
+    cluster.patroni_config = json_of(dynamic);
+}
+
+static void setup(void)
+{
+    arena = arena_new();
+    cluster = (struct found_cluster){.site = {"/opt/ordeal", "/etc/ordeal", "/var/lib/ordeal"}};
+    cluster.primary = pg1 = add_member("pg1", "10.0.0.1");
+    pg2 = add_member("pg2", "10.0.0.2");
+    app = add_host("app", "10.0.0.9");
+    pg1->settings.primary = true;
+    pg2->application_name = "pg2";
+}
+
+static void teardown(void)
+{
+    arena_free(arena);
+}
+
+/* Every description must load, and mark each of its guesses. */
+static const struct topology *described(void)
+{
+    char path[] = "/tmp/ordeal-describe-XXXXXX";
+    OWNED_FD int fd = mkstemp(path);
+    struct yaml_errors errors = {.arena = arena};
+    struct topology *topology = NULL;
+    struct error err;
+    size_t marks = 0;
+
+    description = describe_cluster(arena, &cluster);
+    ck_assert_int_gt(dprintf(fd, "%s", description.text), 0);
+    enum status status = topology_load(arena, path, &topology, &errors, &err);
+    unlink(path);
+    ck_assert_msg(status == STATUS_OK, "%s", errors.count > 0 ? errors.texts[0] : err.message);
+    for (const char *at = description.text; (at = strstr(at, "# guess: ")) != NULL; at++)
+        marks++;
+    ck_assert_uint_eq(marks, description.guesses.count);
+    return topology;
+}
+
+static bool guessed(const char *words)
+{
+    return strstr(text_list_join(arena, &description.guesses, "\n"), words) != NULL;
+}
+
+START_TEST(describes_a_patroni_cluster)
+{
+    use_patroni(ETCD ", 'restapi': {'listen': '[::]:8018', 'authentication': {'username': 'op'}}",
+                "{'synchronous_mode': true, 'synchronous_mode_strict': true}");
+    tell_members("daemon|etcd\n");
+    const struct topology *topology = described();
+
+    ck_assert_str_eq(topology->name, "shop-eu");
+    ck_assert_str_eq(topology->ha.manager, "patroni");
+    ck_assert_int_eq(topology->ha.api.port, 8018);
+    ck_assert_str_eq(topology->ha.api.password_file, "/etc/ordeal/patroni.pass");
+    ck_assert_str_eq(topology->promise.durability, "quorum");
+    ck_assert_int_eq(topology->promise.failover_ms, 60000);
+    ck_assert(guessed("promise.failover: Patroni's settings allow up to 44.5 s"));
+    ck_assert_int_eq(topology->database.port, 5433);
+    ck_assert_str_eq(topology->database.bin, "/usr/pgsql-16/bin");
+    ck_assert_ptr_null(topology->database.start);
+    ck_assert(topology->ssh.given);
+    ck_assert_str_eq(topology->nodes[1].name, "pg2");
+    ck_assert_str_eq(topology->nodes[1].application_name, "m2");
+    ck_assert_str_eq(topology->nodes[1].ssh, "deploy@pg2");
+    ck_assert_uint_eq(topology->nodes[1].roles, ROLE_DATABASE | ROLE_DCS);
+    ck_assert_str_eq(topology->nodes[2].address, "10.0.0.9");
+    ck_assert_ptr_null(topology->ha.dcs);
+}
+END_TEST
+
+START_TEST(promises_what_the_settings_deliver)
+{
+    static const char *const cases[][4] = {
+        /* Patroni's configuration, synchronous_standby_names, synchronous_commit, promise */
+        {"{'synchronous_mode': 'quorum'}", "a", "on", "no-loss"},
+        {"{'synchronous_mode_strict': true}", "a", "on", "local"},
+        {"{'synchronous_mode': true}", "a", "remote_write", "local"},
+        {NULL, "ANY 1 (pg1, pg2)", "remote_apply", "quorum"},
+        {NULL, "*", "on", "local"},
+        {NULL, "", "on", "local"},
+        {NULL, "pg2", "off", "none"},
+    };
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        pg1->patroni = pg2->patroni = NULL;
+        if (cases[i][0] != NULL)
+            use_patroni(API, cases[i][0]);
+        pg1->settings.synchronous_standby_names = cases[i][1];
+        pg1->settings.synchronous_commit = cases[i][2];
+        ck_assert_str_eq(described()->promise.durability, cases[i][3]);
+    }
+}
+END_TEST
+
+START_TEST(reads_tls_as_patronictl_does)
+{
+    use_patroni("'restapi': {'listen': ':8008', 'certfile': '/a.crt', 'keyfile': '/a.key',"
+                " 'cafile': '/ca.crt', 'verify_client': 'required'}, 'ctl': {'certfile': '/c.pem'}",
+                "{}");
+    const struct topology_api *api = &described()->ha.api;
+
+    ck_assert(api->tls && !guessed("ha: "));
+    ck_assert_str_eq(api->ca, "/ca.crt");
+    ck_assert_str_eq(api->key, "/c.pem");
+    use_patroni("'restapi': {'listen': ':8008', 'certfile': '/a.crt'}", "{}");
+    ck_assert_str_eq(described()->ha.api.ca, "/a.crt");
+    ck_assert(guessed("self-signed"));
+    use_patroni("'restapi': {'listen': ':8008', 'certfile': 'a.crt'}", "{}");
+    ck_assert(described()->ha.api.tls && guessed("relative paths"));
+}
+END_TEST
+
+START_TEST(lists_a_dcs_outside_the_nodes_by_address)
+{
+    use_patroni(API ", 'etcd': {'url': 'https://u:[removed]@etcd.internal:4001/'}", "{}");
+    tell_members("lookup|etcd.internal|10.0.5.1|\n");
+    tell(app, "daemon|etcd\n");
+    const struct topology *topology = described();
+
+    ck_assert_str_eq(topology->ha.dcs[0], "10.0.5.1");
+    ck_assert_int_eq(topology->ha.dcs_port, 4001);
+    ck_assert_ptr_null(topology_first(topology, ROLE_DCS));
+    use_patroni(API ", 'consul': {'host': '127.0.0.1'}", "{}");
+    tell_members("lookup|127.0.0.1|127.0.0.1|\n");
+    ck_assert_int_eq(described()->ha.dcs_port, 8500);
+    ck_assert(guessed("behind 127.0.0.1 are unknown"));
+}
+END_TEST
+
+START_TEST(observes_a_cluster_without_patroni)
+{
+    pg1->settings.synchronous_standby_names = "ANY 1 (one, pg2)";
+    const struct topology *topology = described();
+
+    ck_assert_str_eq(topology->ha.manager, "observe");
+    ck_assert(guessed("no HA manager was found"));
+    ck_assert_str_eq(topology->database.stop[2], "postgresql@16-main.service");
+    ck_assert_str_eq(topology->nodes[0].application_name, "one");
+    ck_assert_uint_eq(topology->endpoint.count, 2);
+}
+END_TEST
+
+START_TEST(marks_standbys_with_the_same_name)
+{
+    pg1->application_name = pg2->application_name = "16/main";
+    ck_assert_str_eq(described()->nodes[1].application_name, "pg2");
+    ck_assert(guessed("several standbys are called 16/main"));
+}
+END_TEST
+
+START_TEST(chooses_addresses_that_the_members_use)
+{
+    tell(pg1, "address|10.0.0.100\nlookup|10.0.0.2|10.0.0.2|10.0.0.1\n");
+    pg1->reported_address = "10.0.0.100";
+    app->addresses = (struct text_list){0};
+    tell(app, "address|172.17.0.1\naddress|10.0.0.9\n");
+    const struct topology *topology = described();
+
+    ck_assert_str_eq(topology->nodes[0].address, "10.0.0.1");
+    ck_assert_str_eq(topology->nodes[2].address, "10.0.0.9");
+    ck_assert(guessed("pg1.address") && guessed("app.address"));
+    tell(app, "lookup|10.0.0.2|10.0.0.2|172.17.0.1\n");
+    pg2->settings.listen_addresses = "localhost";
+    ck_assert_str_eq(described()->nodes[2].address, "172.17.0.1");
+    ck_assert(!guessed("app.address") && guessed("pg2.address: listen_addresses"));
+}
+END_TEST
+
+START_TEST(gives_every_node_a_name_of_its_own)
+{
+    pg2->destination = "10.0.0.2";
+    ck_assert_str_eq(described()->nodes[1].name, "pg2");
+    pg1->hostname = pg2->hostname = "localhost.localdomain";
+    ck_assert_str_eq(described()->nodes[1].name, "host-10-0-0-2");
+}
+END_TEST
+
+START_TEST(reads_the_checks_of_the_endpoints_backend)
+{
+    cluster.endpoint_host = "app";
+    cluster.endpoint_port = 5000;
+    tell(app, "lookup|app|127.0.1.1|\ndaemon|haproxy\nhaproxy|defaults \n"
+              "haproxy|default-server inter 9s rise 4\n"
+              "haproxy|listen replicas\nhaproxy|bind *:50001\nhaproxy|server a x check inter 20s\n"
+              "haproxy|frontend in\nhaproxy|bind :::80,*:5000\nhaproxy|default_backend primary\n"
+              "haproxy|backend primary\nhaproxy|default-server|inter 1500 fastinter 500ms\n"
+              "haproxy|server a x check\nhaproxy|server b x inter 60s\n");
+    const struct topology *topology = described();
+
+    ck_assert_str_eq(topology->endpoint.address, "10.0.0.9");
+    ck_assert_int_eq(topology->endpoint.check_interval_ms, 1500);
+    ck_assert_int_eq(topology->endpoint.fast_interval_ms, 500);
+    ck_assert_int_eq(topology->endpoint.rise, 4);
+    ck_assert_uint_eq(topology->nodes[2].roles, ROLE_CLIENT | ROLE_PROXY);
+    cluster.endpoint_host = "db.internal";
+    ck_assert_str_eq(described()->endpoint.address, "db.internal");
+    ck_assert(guessed("app could not resolve db.internal"));
+}
+END_TEST
+
+START_TEST(offers_only_volumes_that_faults_may_harm)
+{
+    tell(pg1, "volume|wal|/wal|ext4|2\ndisk|wal|nvme1n1|Fast SSD|E1\n");
+    tell(pg2, "volume|wal|/share|nfs4|2\nprotected|/var/lib/ordeal|1\n");
+    const struct topology *topology = described();
+
+    ck_assert_uint_eq(topology->nodes[0].volume_count, 2);
+    ck_assert_str_eq(topology->nodes[0].volumes[1].path, "/wal");
+    ck_assert_ptr_nonnull(strstr(description.text, "disk nvme1n1: Fast SSD, firmware E1\n"));
+    ck_assert_uint_eq(topology->nodes[1].volume_count, 0);
+}
+END_TEST
+
+START_TEST(comments_out_an_archive_that_cannot_work)
+{
+    pg1->settings.archive_command = "AWS_SECRET_ACCESS_KEY=hidden wal-g";
+    tell_members("archiver|wal-g|/bin/wal-g|/etc/w.yaml||\nrepository|/repo\npath|/repo|network\n");
+    ck_assert(described()->archive.tool == NULL && guessed("app, which lacks /usr/pgsql-16/bin"));
+    ck_assert_ptr_nonnull(strstr(description.text, "\n#   config: /etc/w.yaml\n"));
+    tell(app, "path|/usr/pgsql-16/bin/postgres|1\npath|/bin/wal-g|2\npath|/etc/w.yaml|3\n");
+    ck_assert(described()->archive.tool == NULL && guessed("shared with app"));
+    tell(app, "path|/repo|network\n");
+    ck_assert_str_eq(described()->archive.files, "/repo");
+    tell(pg1, "obstacle|environment\n");
+    ck_assert(described()->archive.tool == NULL && guessed("environment"));
+    ck_assert_ptr_null(strstr(description.text, "hidden"));
+}
+END_TEST
+
+START_TEST(text_from_the_cluster_stays_text)
+{
+    static const char odd[] = "/a b: \"c\" #d\\\n- é}";
+
+    pg1->servers[0].data = pg1->data.mount_point = odd;
+    pg1->settings.synchronous_standby_names = "\nkind: lab\r\xc2\x85kind: lab (";
+    pg2->application_name = "no";
+    cluster.ssh = (struct topology_ssh){.jump = "[::1]:22", .port = 2222};
+    const struct topology *topology = described();
+
+    ck_assert_str_eq(topology->database.data, odd);
+    ck_assert_str_eq(topology->nodes[0].volumes[0].path, odd);
+    ck_assert_str_eq(topology->kind, "external");
+    ck_assert_ptr_nonnull(strstr(description.text, "application-name: \"no\"\n"));
+    ck_assert_str_eq(topology->ssh.jump, "[::1]:22");
+}
+END_TEST
+
+static const char *candidates(const char *first, const char *name, const char *host)
+{
+    const struct peer peer = {.name = name, .host = host, .reporter = pg1};
+
+    pg1->destination = first;
+    struct text_list list = survey_candidates(arena, pg1, &peer);
+    return text_list_join(arena, &list, " ");
+}
+
+START_TEST(derives_logins_from_the_first)
+{
+    tell(pg1, "lookup|10.0.0.2|10.0.0.2||pg2.lan\nlookup|pg2.lan|10.0.0.2|\n");
+    ck_assert_str_eq(candidates("u@pg1.example.com:2222", "m2", "10.0.0.2"),
+                     "u@pg2.example.com:2222 u@pg2.lan:2222 u@10.0.0.2:2222 "
+                     "u@m2.example.com:2222 u@m2:2222");
+    ck_assert_str_eq(candidates("10.0.0.1", "-oProxyCommand=x", "pg2.lan"), "10.0.0.2 pg2.lan");
+    use_patroni(API, "{}");
+    ck_assert_str_eq(candidates("m1", "m2", "10.0.0.2"), "m2 pg2 pg2.lan 10.0.0.2");
+}
+END_TEST
+
+TEST_MAIN("describe", 10, setup, teardown, describes_a_patroni_cluster,
+          promises_what_the_settings_deliver, reads_tls_as_patronictl_does,
+          lists_a_dcs_outside_the_nodes_by_address, observes_a_cluster_without_patroni,
+          marks_standbys_with_the_same_name, chooses_addresses_that_the_members_use,
+          gives_every_node_a_name_of_its_own, reads_the_checks_of_the_endpoints_backend,
+          offers_only_volumes_that_faults_may_harm, comments_out_an_archive_that_cannot_work,
+          text_from_the_cluster_stays_text, derives_logins_from_the_first)

@@ -1,0 +1,147 @@
+/* SPDX-License-Identifier: MIT */
+/* tier: fast */
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+#include "lib/os/process.h"
+#include "orchestrator/discovery/probe.h"
+#include "tests/support/commands.h"
+#include "tests/support/suite.h"
+
+static struct arena *arena;
+static char folder[64];
+
+static void setup(void)
+{
+    arena = arena_new();
+    snprintf(folder, sizeof folder, "/tmp/ordeal-probe-XXXXXX");
+    ck_assert_ptr_nonnull(mkdtemp(folder));
+    must_shell("cd %s && mkdir bin wal-g && cp /bin/true bin/wal-g && cp /bin/true bin/pgbackrest",
+               folder);
+}
+
+static void teardown(void)
+{
+    must_shell("rm -rf %s", folder);
+    arena_free(arena);
+}
+
+/* "@" stands for the test's directory. */
+static const char *here(const char *text)
+{
+    struct text_list parts = text_list_split(arena, text, "@");
+
+    return text_list_join(arena, &parts, folder);
+}
+
+static void put(const char *path, const char *text)
+{
+    FILE *file = fopen(here(path), "w");
+
+    ck_assert_ptr_nonnull(file);
+    fputs(here(text), file);
+    fclose(file);
+}
+
+static struct found_host probed(const char *const *argv, const char *input)
+{
+    const char *env[] = {here("PATH=@/bin:/usr/bin:/bin:/usr/sbin"), NULL};
+    OWNED_RESULT struct process_result result = {0};
+    struct found_host host = {0};
+    struct error err;
+    enum status status = process_run(
+        &(struct process_spec){.argv = argv, .env = env, .input = input, .timeout_ms = 10000},
+        &result, &err);
+
+    ck_assert_msg(status == STATUS_OK, "%s", err.message);
+    ck_assert_ptr_null(strstr(buffer_text(&result.output), "hidden"));
+    probe_read(arena, buffer_text(&result.output), &host);
+    return host;
+}
+
+static struct found_archiver archiver_of(const char *command)
+{
+    const char *argv[] = {"sh", "-euc", probe_script(arena, PROBE_ARCHIVE), "sh", "nobody", NULL};
+
+    return probed(argv, here(command)).archiver;
+}
+
+START_TEST(finds_wal_g_and_its_repository)
+{
+    put("@/w.json", "{\"AWS_SECRET_ACCESS_KEY\": \"hidden\", \"WALG_FILE_PREFIX\": \"/my repo\"}");
+    struct found_archiver found =
+        archiver_of("cd @/wal-g && wal-g --config '@/w.json' wal-push \"%p\" 2>&1");
+
+    ck_assert_str_eq(found.tool, "wal-g");
+    ck_assert_str_eq(found.program, here("@/bin/wal-g"));
+    ck_assert_str_eq(found.config, here("@/w.json"));
+    ck_assert_str_eq(found.repository, "/my repo");
+    ck_assert_uint_eq(found.obstacles.count, 0);
+}
+END_TEST
+
+START_TEST(reads_a_wrapper_without_running_it)
+{
+    put("@/p.conf", "[global]\n#repo1-host=old\nrepo1-path = /repo\nrepo1-cipher-pass=hidden\n");
+    put("@/push", "#!/bin/sh\n# wal-g was here\ntouch @/ran\n"
+                  "exec @/bin/pgbackrest --config=@/p.conf --stanza shop archive-push \"$1\"\n");
+    must_shell("chmod +x %s/push", folder);
+    struct found_archiver found = archiver_of("@/push %p");
+
+    ck_assert_str_eq(found.tool, "pgbackrest");
+    ck_assert_str_eq(found.stanza, "shop");
+    ck_assert_str_eq(found.wrapper, here("@/push"));
+    ck_assert_str_eq(found.repository, "/repo");
+    ck_assert_uint_eq(found.obstacles.count, 0);
+    must_shell("test ! -e %s/ran", folder);
+}
+END_TEST
+
+START_TEST(notices_settings_from_the_environment)
+{
+    static const char *const commands[] = {"envdir /etc/wal-g.d/env @/bin/wal-g wal-push %p",
+                                           "AWS_SECRET_ACCESS_KEY=hidden wal-g wal-push %p",
+                                           ". /etc/walg.env; wal-g wal-push %p"};
+
+    for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
+        struct found_archiver found = archiver_of(commands[i]);
+
+        ck_assert_str_eq(found.program, here("@/bin/wal-g"));
+        ck_assert_ptr_null(found.config);
+        ck_assert(text_list_has(&found.obstacles, "environment"));
+    }
+    ck_assert_ptr_null(archiver_of("test ! -f /a/%f && cp %p /a/%f").tool);
+}
+END_TEST
+
+/* The probe sees a /sys in which the test's file system is a logical volume on a mirror. */
+START_TEST(follows_lvm_and_raid_to_the_disks)
+{
+    struct stat info;
+
+    ck_assert_int_eq(stat(folder, &info), 0);
+    must_shell(
+        "cd %s && mkdir -p pg_wal sys/dev/block sys/d/dm-0/slaves sys/d/md0/slaves &&"
+        " cd sys/d && ln -s ../../d/dm-0 ../dev/block/%u:%u && ln -s ../../md0 dm-0/slaves &&"
+        " for d in nvme0n1 nvme1n1; do mkdir -p $d/p1 $d/device && touch $d/p1/partition &&"
+        " echo 'Fast SSD   ' >$d/device/model && echo 'E1  ' >$d/device/firmware_rev &&"
+        " ln -s ../../$d/p1 md0/slaves/${d}p1; done",
+        folder, major(info.st_dev), minor(info.st_dev));
+    const char *script =
+        arena_printf(arena, "mount --bind \"$1/sys\" /sys\n%s", probe_script(arena, PROBE_STORAGE));
+    const char *argv[] = {"unshare", "--mount", "sh",    "-euc",        script,
+                          "sh",      folder,    "/proc", here("@/a/b"), NULL};
+    struct found_host host = probed(argv, NULL);
+
+    ck_assert_str_eq(text_list_join(arena, &host.data.disks, "; "),
+                     "nvme0n1: Fast SSD, firmware E1; nvme1n1: Fast SSD, firmware E1");
+    ck_assert_str_eq(host.wal.file_system, host.data.file_system);
+    ck_assert_str_eq(host.data.shared_with, here("@/a/b"));
+}
+END_TEST
+
+TEST_MAIN("probe", 20, setup, teardown, finds_wal_g_and_its_repository,
+          reads_a_wrapper_without_running_it, notices_settings_from_the_environment,
+          follows_lvm_and_raid_to_the_disks)
