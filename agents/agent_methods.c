@@ -84,6 +84,23 @@ static enum status session_close(const struct method_call *call, json_t **ret_re
     return status;
 }
 
+/* Faults check the addresses and ports when they use them. */
+static enum status session_tunnels(const struct method_call *call, json_t **ret_result,
+                                   struct error *err)
+{
+    struct session *session = call->agent->session;
+    const json_t *tunnels = json_object_get(call->params, "tunnels");
+
+    (void) ret_result;
+    for (size_t i = 0; i < json_array_size(tunnels); i++)
+        if (session_peer(session, json_text(json_array_get(tunnels, i), "node", "")) == NULL)
+            return error_set(err, STATUS_INVALID,
+                             "session.tunnels: item %zu names no node among the peers", i + 1);
+    if (!json_equal(session->tunnels, tunnels))
+        session->tunnels = json_own(session->arena, json_deep_copy(tunnels));
+    return STATUS_OK;
+}
+
 static json_t *faults_of_run(const struct agent *agent, const char *run)
 {
     json_t *faults = json_array();
@@ -150,6 +167,9 @@ const struct method agent_methods[] = {
     {.name = "session.close",
      .params = (const struct method_param[]){{"run", 's', true}, {"purge", 'b', false}, {0}},
      .call = session_close},
+    {.name = "session.tunnels",
+     .params = (const struct method_param[]){{"run", 's', true}, {"tunnels", 'a', true}, {0}},
+     .call = session_tunnels},
     {.name = "heartbeat",
      .params = (const struct method_param[]){{"run", 's', true}, {"lease_ms", 'i', false}, {0}},
      .call = heartbeat},

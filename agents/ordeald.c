@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <getopt.h>
 #include <limits.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,6 +25,7 @@
 #include "lib/base/version.h"
 #include "lib/os/host_lookup.h"
 #include "lib/os/own_process.h"
+#include "lib/rpc/relay.h"
 
 enum { EXIT_USAGE = 64, EXIT_BROKEN = 70, LOOKUP_MS = 6000 };
 
@@ -33,6 +35,7 @@ static const char usage_text[] =
     "       ordeald --supervise OPTION...\n"
     "       ordeald --stop --state DIR\n"
     "       ordeald --check-login\n"
+    "       ordeald --relay ADDRESS:PORT\n"
     "       ordeald --version\n"
     "\n"
     "Runs Ordeal's agent on this node.\n"
@@ -48,7 +51,10 @@ static const char usage_text[] =
     "  --key FILE          private key of this agent\n"
     "  --state DIR         directory for the journal of open faults; it must not be on\n"
     "                      a volume under test\n"
-    "  --protect PATH      refuse to test any volume on the file system of PATH\n";
+    "  --protect PATH      refuse to test any volume on the file system of PATH\n"
+    "  --relay ADDRESS:PORT\n"
+    "                      connect stdin and stdout to the agent of this node; ordeal runs\n"
+    "                      this through SSH when it cannot reach the agent's port\n";
 
 static const struct option option_names[] = {
     {"node", required_argument, NULL, 'n'},    {"listen", required_argument, NULL, 'l'},
@@ -258,6 +264,25 @@ static int run_stop(struct arena *arena, int argc, char **argv)
     return status == STATUS_OK ? EXIT_SUCCESS : fail(&err);
 }
 
+static int run_relay(struct arena *arena, const char *endpoint)
+{
+    struct agent_options agent = {0};
+    struct error err = {0};
+
+    if (parse_listen(arena, endpoint, &agent, NULL) != STATUS_OK ||
+        !host_is_numeric(agent.address)) {
+        error_set(&err, STATUS_USAGE, "--relay '%s' is not in the form ADDRESS:PORT", endpoint);
+        return fail(&err);
+    }
+    const struct relay_options options = {.address = agent.address,
+                                          .port = agent.port,
+                                          .input = STDIN_FILENO,
+                                          .output = STDOUT_FILENO,
+                                          .idle_ms = RELAY_IDLE_MS};
+    signal(SIGPIPE, SIG_IGN);
+    return relay_run(&options, &err) == STATUS_OK ? EXIT_SUCCESS : fail(&err);
+}
+
 int main(int argc, char **argv)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -278,6 +303,8 @@ int main(int argc, char **argv)
         return run_supervisor(arena, argc - 1, argv + 1);
     if (argc > 1 && strcmp(argv[1], "--stop") == 0)
         return run_stop(arena, argc - 1, argv + 1);
+    if (argc == 3 && strcmp(argv[1], "--relay") == 0)
+        return run_relay(arena, argv[2]);
     if (argc > 1 && strcmp(argv[1], "--agent") == 0)
         return run_agent(arena, argc - 1, argv + 1);
     enum status status = parse_options(arena, argc, argv, &options, &err);

@@ -38,6 +38,8 @@ struct fault_context {
     pid_t own_session; /* backend of Ordeal's that only looks: the last to be chosen; 0: none */
     const char *control_address; /* the orchestrator's end of the control connection */
     int control_port;            /* the agent's listening port */
+    /* [{node, client?, server?, port?}]: the nodes that are controlled through SSH; NULL: none */
+    const json_t *tunnels;
     size_t peer_count;
     const struct fault_peer *peers; /* every node of the topology, this one included */
     size_t volume_count;

@@ -54,6 +54,7 @@ struct session {
     const json_t *archive;       /* as session.open has it; NULL: none */
     const char *control_address; /* the orchestrator's end of the connection */
     int control_port;            /* the agent's listening port */
+    const json_t *tunnels;       /* as session.tunnels has them; NULL: none */
 };
 
 /* Parse and check; STATUS_INVALID names the member. Creates the spool below state_folder. */

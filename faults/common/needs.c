@@ -11,6 +11,7 @@
 #include "faults/database.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
+#include "lib/data/json.h"
 #include "lib/os/cgroup.h"
 #include "lib/pg/pg_processes.h"
 
@@ -164,6 +165,16 @@ const char *context_address(const struct fault_context *context, const char *nod
         if (strcmp(context->peers[i].name, node) == 0)
             return context->peers[i].address;
     return NULL;
+}
+
+int context_ssh_port(const struct fault_context *context, const char *node)
+{
+    for (size_t i = 0; i < json_array_size(context->tunnels); i++) {
+        const json_t *tunnel = json_array_get(context->tunnels, i);
+        if (strcmp(json_text(tunnel, "node", ""), node) == 0)
+            return (int) json_number(tunnel, "port", 0);
+    }
+    return 0;
 }
 
 enum status touches_every_disk(const struct fault_context *context, const json_t *values,

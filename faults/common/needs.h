@@ -41,5 +41,7 @@ enum fault_failure failure_of_node(const json_t *values);
 
 /* The address of a node of the topology; NULL when it has no such node. */
 const char *context_address(const struct fault_context *context, const char *node);
+/* The port of a node's SSH server if its control connection goes through SSH, else 0. */
+int context_ssh_port(const struct fault_context *context, const char *node);
 
 #endif

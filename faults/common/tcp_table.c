@@ -92,12 +92,22 @@ bool tcp_socket_leads_to(const struct tcp_socket *socket, const char *address)
     return IN6_ARE_ADDR_EQUAL(&parsed, &socket->remote);
 }
 
+static void address_text(const struct in6_addr *address, char text[INET6_ADDRSTRLEN])
+{
+    if (IN6_IS_ADDR_V4MAPPED(address))
+        inet_ntop(AF_INET, &address->s6_addr32[3], text, INET6_ADDRSTRLEN);
+    else
+        inet_ntop(AF_INET6, address, text, INET6_ADDRSTRLEN);
+}
+
 void tcp_socket_remote_text(const struct tcp_socket *socket, char text[INET6_ADDRSTRLEN])
 {
-    if (IN6_IS_ADDR_V4MAPPED(&socket->remote))
-        inet_ntop(AF_INET, &socket->remote.s6_addr32[3], text, INET6_ADDRSTRLEN);
-    else
-        inet_ntop(AF_INET6, &socket->remote, text, INET6_ADDRSTRLEN);
+    address_text(&socket->remote, text);
+}
+
+void tcp_socket_local_text(const struct tcp_socket *socket, char text[INET6_ADDRSTRLEN])
+{
+    address_text(&socket->local, text);
 }
 
 bool tcp_socket_is_local(const struct tcp_socket *socket)

@@ -28,6 +28,7 @@ MUST_CHECK enum status tcp_table_read(struct arena *arena, struct tcp_table *ret
 /* Is `address` (numeric, IPv4 or IPv6) the remote end? */
 bool tcp_socket_leads_to(const struct tcp_socket *socket, const char *address);
 void tcp_socket_remote_text(const struct tcp_socket *socket, char text[INET6_ADDRSTRLEN]);
+void tcp_socket_local_text(const struct tcp_socket *socket, char text[INET6_ADDRSTRLEN]);
 /* Are both ends on this host? */
 bool tcp_socket_is_local(const struct tcp_socket *socket);
 bool tcp_socket_is_held_by(const struct tcp_socket *socket, pid_t pid);

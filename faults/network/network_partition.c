@@ -95,7 +95,7 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     enum status status = make_record(context, values, &record, err);
 
     if (status == STATUS_OK)
-        status = partition_look_who_serves(record, err);
+        status = partition_look_who_serves(context, record, err);
     if (status == STATUS_OK)
         *ret_record = json_incref(record);
     return status;

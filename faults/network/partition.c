@@ -12,6 +12,7 @@
 #include "faults/common/tcp_table.h"
 #include "faults/network/dcs_link.h"
 #include "faults/network/nft.h"
+#include "faults/network/ssh_hops.h"
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
@@ -28,6 +29,7 @@ enum peer_kind {
 struct peer {
     const char *name, *address;
     enum peer_kind kind;
+    int probe_port; /* 0: the default of its kind */
 };
 
 /* A record, read. */
@@ -35,6 +37,8 @@ struct partition {
     const char *table, *node, *address;
     const char *control_address;
     int control_port, database_port;
+    const json_t *hops; /* ssh_hops.h */
+    int witness_port;   /* instead of the agent's port, which is firewalled; 0: that one */
     bool in, out, reject;
     bool everybody;    /* also who is no node of the topology */
     int port;          /* 0: everything */
@@ -61,6 +65,7 @@ static enum status read_peers(struct arena *arena, const json_t *list, struct pa
         const json_t *item = json_array_get(list, i);
         struct peer peer = {.name = json_text(item, "name", ""),
                             .address = json_text(item, "address", ""),
+                            .probe_port = (int) json_number(item, "probe_port", 0),
                             .kind = json_flag(item, "local", false)      ? PEER_LOCAL
                                     : json_flag(item, "dcs_host", false) ? PEER_DCS_HOST
                                                                          : PEER_NODE};
@@ -88,6 +93,8 @@ static enum status read_record(struct arena *arena, const json_t *record,
         .control_address = json_text(record, "control_address", ""),
         .control_port = (int) json_number(record, "control_port", 0),
         .database_port = (int) json_number(record, "database_port", 0),
+        .hops = json_object_get(record, "hops"),
+        .witness_port = (int) json_number(record, "witness_port", 0),
         .in = strcmp(direction, "out") != 0,
         .out = strcmp(direction, "in") != 0,
         .reject = strcmp(json_text(record, "action", ""), "reject") == 0,
@@ -104,7 +111,9 @@ static enum status read_record(struct arena *arena, const json_t *record,
                          partition->table);
     if (tcp_address_family(partition->control_address) == 0 || partition->control_port <= 0)
         return error_set(err, STATUS_INVALID, "record: no control connection to exempt");
-    return read_peers(arena, json_object_get(record, "peers"), partition, err);
+    enum status status = ssh_hops_check(partition->hops, err);
+    return status == STATUS_OK ? read_peers(arena, json_object_get(record, "peers"), partition, err)
+                               : status;
 }
 
 /* --- the ruleset ----------------------------------------------------------------------------- */
@@ -160,6 +169,7 @@ static void write_chain(const struct partition *partition, bool input, struct bu
     buffer_printf(script, "%s %s %s tcp %s %d counter name \"control_%s\" accept\n",
                   family_word(partition->control_address), side, partition->control_address,
                   input ? "dport" : "sport", partition->control_port, word);
+    ssh_hops_write(partition->hops, script);
     /* as ARP is not touched, so its sister: the exempted connection may need it */
     buffer_puts(script, "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept\n");
     /* what the reject rules answer must come through: to ourselves, and to the peer */
@@ -228,7 +238,7 @@ static size_t rules_expected(const struct partition *partition)
 {
     bool link = partition->dcs_link != NULL;
     size_t of_peer = !link && (partition->port != 0 || partition->reject) ? 2 : 1;
-    size_t both = 2 + partition->count * of_peer +
+    size_t both = 2 + ssh_hops_rules(partition->hops) + partition->count * of_peer +
                   (partition->everybody || link || partition->any_dcs ? 1 : 0);
     size_t incoming = both + (partition->reject ? 1 : 0);
     size_t outgoing = both + (partition->reject ? 3 : 0);
@@ -297,6 +307,17 @@ static enum status add_peers(const struct fault_context *context,
     return error_set(err, STATUS_INVALID, "peers: the only peer is %s itself", context->node);
 }
 
+static enum status add_ssh(const struct fault_context *context, json_t *record, struct error *err)
+{
+    int ssh_port = context_ssh_port(context, context->node);
+
+    if (ssh_port > 0)
+        json_object_set_new(
+            record, "witness_port",
+            json_integer(context->data_directory != NULL ? context->database_port : ssh_port));
+    return ssh_hops_record(context, record, err);
+}
+
 enum status partition_record(const struct fault_context *context,
                              const struct partition_order *order, json_t **ret_record,
                              struct error *err)
@@ -328,6 +349,8 @@ enum status partition_record(const struct fault_context *context,
     enum status status = add_peers(context, order, record, err);
     if (status == STATUS_OK && order->dcs_only)
         status = dcs_link_record(context, record, err);
+    if (status == STATUS_OK)
+        status = add_ssh(context, record, err);
     if (status == STATUS_OK)
         *ret_record = json_incref(record);
     return status;
@@ -361,6 +384,11 @@ static int port_to_probe(const struct partition *partition, const struct peer *p
 {
     if (partition->port != 0)
         return partition->port;
+    if (peer->probe_port != 0)
+        return peer->probe_port;
+    if (ssh_hops_include(partition->hops, partition->address, peer->address,
+                         partition->control_port))
+        return partition->database_port;
     return peer->kind == PEER_DCS_HOST && partition->dcs_port > 0 ? partition->dcs_port
                                                                   : partition->control_port;
 }
@@ -377,7 +405,48 @@ static enum status probe_peers(struct arena *arena, const struct partition *part
     return tcp_probe_all(probes, partition->count, PROBE_MS, err);
 }
 
-enum status partition_look_who_serves(json_t *record, struct error *err)
+static bool has_answered(enum tcp_outcome outcome)
+{
+    return outcome == TCP_CONNECTED || outcome == TCP_REFUSED;
+}
+
+/* The database's port comes first, because sshd logs a connection without a login. */
+static enum status find_other_port(const struct fault_context *context,
+                                   const struct partition *partition, const struct peer *peer,
+                                   json_t *item, struct error *err)
+{
+    const int ports[] = {partition->database_port, context_ssh_port(context, peer->name)};
+    enum tcp_outcome outcome = TCP_SILENT;
+    enum status status = STATUS_OK;
+
+    for (size_t i = 0; i < 2 && status == STATUS_OK && !has_answered(outcome); i++) {
+        if (ports[i] == 0 ||
+            ssh_hops_include(partition->hops, partition->address, peer->address, ports[i]))
+            continue;
+        status = tcp_probe(peer->address, ports[i], PROBE_MS, &outcome, err);
+        if (has_answered(outcome))
+            json_object_set_new(item, "probe_port", json_integer(ports[i]));
+    }
+    return status;
+}
+
+/* If only incoming packets are cut, a probe moves a counter only when the peer answers it. */
+static enum status choose_probe_ports(struct arena *arena, const struct fault_context *context,
+                                      const struct partition *partition, const json_t *peers,
+                                      struct error *err)
+{
+    struct tcp_probe *probes = NULL;
+    enum status status = probe_peers(arena, partition, &probes, err);
+
+    for (size_t i = 0; status == STATUS_OK && i < partition->count; i++)
+        if (partition->peers[i].kind == PEER_NODE && !has_answered(probes[i].outcome))
+            status = find_other_port(context, partition, &partition->peers[i],
+                                     json_array_get(peers, i), err);
+    return status;
+}
+
+enum status partition_look_who_serves(const struct fault_context *context, json_t *record,
+                                      struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct partition partition;
@@ -386,6 +455,9 @@ enum status partition_look_who_serves(json_t *record, struct error *err)
     bool here = false, there = false;
     enum status status = read_record(arena, record, &partition, err);
 
+    if (status == STATUS_OK && partition.port == 0 && !partition.out)
+        return choose_probe_ports(arena, context, &partition, json_object_get(record, "peers"),
+                                  err);
     if (status != STATUS_OK || partition.port == 0)
         return status;
     status = probe_peers(arena, &partition, &probes, err);
@@ -584,6 +656,8 @@ static int port_to_call(const struct fault_context *context, const struct partit
         return 0;
     if (partition->port != 0)
         return partition->served_here ? partition->port : 0;
+    if (partition->witness_port != 0)
+        return partition->witness_port;
     if (own == NULL || strcmp(own, partition->control_address) != 0)
         return partition->control_port;
     return partition->database_port;
@@ -624,7 +698,9 @@ enum status partition_witness(const struct fault_context *context, const json_t 
     if (status != STATUS_OK || cuts_nothing(&partition, ret_observation))
         return status;
     int port = port_to_call(context, &partition);
-    if (is_peer(&partition, context->node) && port > 0)
+    const char *own = context_address(context, context->node);
+    if (is_peer(&partition, context->node) && port > 0 &&
+        !(own != NULL && ssh_hops_include(partition.hops, own, partition.address, port)))
         return call_target(&partition, port, context->node, ret_observation, err);
     observation_set(ret_observation, EFFECT_UNKNOWN, NULL,
                     "%s cannot observe the partition: it is not a peer of %s, or there is no port "

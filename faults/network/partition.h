@@ -6,8 +6,8 @@
  * One table of nftables, named after the uid, with an input and an output chain in front of every
  * other (priority -450: also before connection tracking), and a named counter for each peer and
  * direction. Before anything else it accepts the control connection: TCP between the orchestrator's
- * address and the agent's port. What is dropped gives neither FIN nor RST: connections that exist
- * fall silent.
+ * address and the agent's port, and the SSH connections that carry one (ssh_hops.h). What is
+ * dropped gives neither FIN nor RST: connections that exist fall silent.
  *
  * The effect is measured, not assumed: each peer is called by TCP, and the counter of its rule must
  * have moved. A peer sees it better still: see partition_witness().
@@ -33,8 +33,12 @@ MUST_CHECK enum status partition_record(const struct fault_context *context,
 MUST_CHECK enum status partition_needs(struct error *err);
 MUST_CHECK enum status partition_check(const struct fault_context *context, const json_t *record,
                                        struct error *err);
-/* A port that nobody serves can be cut, but nothing is lost by it: noted in the record. */
-MUST_CHECK enum status partition_look_who_serves(json_t *record, struct error *err);
+/*
+ * Notes in the record what answers before the fault: a port that nobody serves can be cut, but
+ * nothing is lost by it, and a port that a firewall closes cannot show the effect.
+ */
+MUST_CHECK enum status partition_look_who_serves(const struct fault_context *context,
+                                                 json_t *record, struct error *err);
 
 /* Functions of a descriptor. */
 enum status partition_inject(const struct fault_context *context, const json_t *record,

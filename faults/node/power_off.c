@@ -22,7 +22,8 @@ const struct param power_off_params[] = {
 /* A record, read. */
 struct loss {
     const char *node, *address, *word;
-    int agent_port, database_port; /* database_port 0: none */
+    int agent_port;    /* or that of SSH, if the agent is reached through it */
+    int database_port; /* 0: none */
 };
 
 static enum status read_record(const json_t *record, struct loss *loss, struct error *err)
@@ -128,9 +129,11 @@ enum status power_off_prepare(const struct fault_context *context, const json_t 
     const char *address = context_address(context, node);
     if (address == NULL)
         return error_set(err, STATUS_INVALID, "node: the topology has no node \"%s\"", node);
-    OWNED_JSON json_t *record =
-        json_pack("{s:s, s:s, s:s, s:i, s:i}", "node", node, "address", address, "word", word,
-                  "agent_port", context->control_port, "database_port", context->database_port);
+    /* where the orchestrator needs SSH, a firewall probably closes the agent's port to us, too */
+    int ssh_port = context_ssh_port(context, node);
+    OWNED_JSON json_t *record = json_pack(
+        "{s:s, s:s, s:s, s:i, s:i}", "node", node, "address", address, "word", word, "agent_port",
+        ssh_port > 0 ? ssh_port : context->control_port, "database_port", context->database_port);
     status = read_record(record, &loss, err);
     if (status == STATUS_OK)
         status = must_be_alive(&loss, err);

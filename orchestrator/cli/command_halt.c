@@ -137,9 +137,12 @@ static size_t report(const struct lever *lever)
 
     for (size_t i = 0; i < lever->count; i++) {
         const struct told *told = &lever->nodes[i];
+        const struct error *ssh = cluster_ssh_failure(lever->cluster, told->node);
 
         done += told->done;
-        if (!told->done && told->error.message[0] != '\0')
+        if (!told->answered && ssh != NULL)
+            printf("%-12s NOT confirmed: %s\n", told->node, ssh->message);
+        else if (!told->done && told->error.message[0] != '\0')
             printf("%-12s NOT confirmed: %s\n", told->node, told->error.message);
         else if (!told->answered)
             printf("%-12s NOT confirmed: its agent does not answer\n", told->node);

@@ -32,6 +32,21 @@ static void print_member(const struct ha_member *member)
                                    : "");
 }
 
+static const char *agent_text(struct arena *arena, const struct cluster *cluster,
+                              const struct topology_node *node)
+{
+    const struct error *ssh = cluster_ssh_failure(cluster, node->name);
+
+    if (cluster_connected(cluster, node->name))
+        return cluster_uses_ssh(cluster, node->name) ? "agent answers through SSH"
+                                                     : "agent answers";
+    if (ssh != NULL)
+        return arena_printf(arena, "agent does not answer: %s", ssh->message);
+    if (cluster_address(cluster, node->name) == NULL)
+        return arena_printf(arena, "cannot resolve host name %s", node->address);
+    return "agent does not answer";
+}
+
 static void print_others(const struct topology *topology, const struct cluster *cluster)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -40,10 +55,7 @@ static void print_others(const struct topology *topology, const struct cluster *
         const struct topology_node *node = &topology->nodes[i];
 
         printf("%-12s %-13s %s\n", node->name, role_text_of_node(node),
-               cluster_connected(cluster, node->name) ? "agent answers"
-               : cluster_address(cluster, node->name) != NULL
-                   ? "agent does not answer"
-                   : arena_printf(arena, "cannot resolve host name %s", node->address));
+               agent_text(arena, cluster, node));
     }
 }
 

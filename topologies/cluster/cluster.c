@@ -22,7 +22,8 @@ enum {
     OPEN_MS = 5000,
     CLOSE_MS = 2000,
     QUICK_BEATS = 5,
-    DRIFT_PPM = 50 /* two undisciplined crystals differ by no more */
+    KEEPALIVE_SILENCE_MS = 10000, /* as TCP gives a direct connection without a session */
+    DRIFT_PPM = 50                /* two undisciplined crystals differ by no more */
 };
 
 struct link *cluster_link(const struct cluster *cluster, const char *node)
@@ -122,35 +123,39 @@ static void on_beat(void *argument, enum status status, const json_t *result,
 static void send_beat(struct link *link)
 {
     const struct cluster_options *options = &link->cluster->options;
-    json_t *params =
-        json_pack("{s:s, s:I}", "run", options->run, "lease_ms", (json_int_t) options->lease_ms);
+    json_t *params = options->no_session ? json_pack("{s:i}", "protocol", RPC_PROTOCOL)
+                                         : json_pack("{s:s, s:I}", "run", options->run, "lease_ms",
+                                                     (json_int_t) options->lease_ms);
 
     link->beating = true;
     link->silent_beats = 0;
     link->beat_sent_ns = clock_boot_ns();
-    link_request(link, "heartbeat", params, 10 * CLUSTER_SILENCE_MS, on_beat, link);
+    link_request(link, options->no_session ? "hello" : "heartbeat", params, 10 * CLUSTER_SILENCE_MS,
+                 on_beat, link);
 }
 
 /*
  * Silence is counted in heartbeats that became due, not in time: when this process itself was held
- * up, the answer may lie unread in the socket.
+ * up, the answer may lie unread in the socket. Without a session only tunnels get them, in place of
+ * TCP keepalives.
  */
 static void beat_all(void *argument)
 {
     struct cluster *cluster = argument;
+    bool no_session = cluster->options.no_session;
+    int limit_ms = no_session ? KEEPALIVE_SILENCE_MS : CLUSTER_SILENCE_MS;
 
     for (size_t i = 0; i < cluster->count; i++) {
         struct link *link = &cluster->links[i];
 
-        if (link->state != LINK_READY)
+        if (link->state != LINK_READY || (no_session && !link->in_tunnel))
             continue;
         if (!link->beating) {
             send_beat(link);
-        } else if (++link->silent_beats * cluster->options.heartbeat_ms >= CLUSTER_SILENCE_MS) {
+        } else if (++link->silent_beats * cluster->options.heartbeat_ms >= limit_ms) {
             struct error silent = {0};
 
-            error_set(&silent, STATUS_UNREACHABLE, "no answer to a heartbeat for %d ms",
-                      CLUSTER_SILENCE_MS);
+            error_set(&silent, STATUS_UNREACHABLE, "no answer to a heartbeat for %d ms", limit_ms);
             link_lost(link, &silent);
         }
     }
@@ -160,13 +165,45 @@ static void beat_all(void *argument)
 
 static void dial(void *argument);
 
+static void on_tunnels_told(void *argument, enum status status, const json_t *result,
+                            const struct error *error)
+{
+    struct link *link = argument;
+
+    (void) result;
+    if (status != STATUS_OK && status != STATUS_UNREACHABLE && link->state == LINK_READY)
+        link_lost(link, error);
+}
+
+/*
+ * Every agent learns of every tunnel, because its node may be the jump host of another. An agent
+ * takes requests in order, so it knows them before any fault that is requested later.
+ */
+static void tell_tunnels(const struct link *connected)
+{
+    struct cluster *cluster = connected->cluster;
+    OWNED_JSON json_t *tunnels = tunnels_json(cluster);
+
+    for (size_t i = 0; json_array_size(tunnels) > 0 && i < cluster->count; i++) {
+        struct link *link = &cluster->links[i];
+
+        if (link->state == LINK_READY && (link == connected || connected->in_tunnel))
+            link_request(link, "session.tunnels",
+                         json_pack("{s:s, s:O}", "run", cluster->options.run, "tunnels", tunnels),
+                         10 * CLUSTER_SILENCE_MS, on_tunnels_told, link);
+    }
+}
+
 static void link_ready(struct link *link)
 {
     const struct cluster_events *events = &link->cluster->options.events;
 
     link->state = LINK_READY;
     error_clear(&link->reason);
+    if (link->in_tunnel)
+        tunnel_ready(link->tunnel);
     if (!link->cluster->options.no_session) {
+        tell_tunnels(link);
         link->quick_beats = QUICK_BEATS;
         send_beat(link);
     }
@@ -244,6 +281,8 @@ static void on_ready(void *argument, struct rpc *rpc)
     struct link *link = argument;
 
     (void) rpc;
+    if (!link->in_tunnel)
+        tunnel_close(link);
     link->state = LINK_OPENING;
     link_request(link, "hello", json_pack("{s:i}", "protocol", RPC_PROTOCOL), OPEN_MS, on_hello,
                  link);
@@ -272,6 +311,26 @@ static void on_closed(void *argument, struct rpc *rpc, const struct error *reaso
 static const struct rpc_events link_events = {
     .ready = on_ready, .message = on_message, .closed = on_closed};
 
+/* Sets the link's reason, too. */
+static void try_again(struct link *link, const struct error *reason)
+{
+    struct loop *loop = link->cluster->loop;
+
+    if (link->direct && link->state != LINK_CLOSED) {
+        loop_remove(loop, link->retry);
+        link->retry = loop_at(loop, deadline_in_ms(RETRY_MS), dial, link);
+    }
+    if (link->in_tunnel) {
+        link->in_tunnel = false;
+        tunnel_lost(link->tunnel, reason);
+    } else if (link->tunnel != NULL) {
+        link->direct_failure = *reason;
+        tunnel_explain(link);
+    } else {
+        link->reason = *reason;
+    }
+}
+
 void link_lost(struct link *link, const struct error *reason)
 {
     struct cluster *cluster = link->cluster;
@@ -283,12 +342,9 @@ void link_lost(struct link *link, const struct error *reason)
     if (before == LINK_READY && link->silent_since_ns == 0)
         link->silent_since_ns = link->beating ? link->beat_sent_ns : clock_boot_ns();
     link->beating = false;
-    if (before != LINK_CLOSED) {
+    if (before != LINK_CLOSED)
         link->state = LINK_WAITING;
-        loop_remove(cluster->loop, link->retry);
-        link->retry = loop_at(cluster->loop, clock_boot_ns() + RETRY_MS * NS_PER_MS, dial, link);
-    }
-    link->reason = why;
+    try_again(link, &why);
     link_fail_requests(link, &why);
     if (before == LINK_READY && cluster->options.events.connection != NULL)
         cluster->options.events.connection(cluster->options.argument, link->node, false, &why);
@@ -325,22 +381,46 @@ static enum status dial_inside(const struct link *link, int *ret_fd, struct erro
     return left != STATUS_OK ? left : status;
 }
 
+static void shake_hands(struct link *link, int fd)
+{
+    struct cluster *cluster = link->cluster;
+    struct error error = {0};
+
+    link->state = LINK_DIALLING;
+    if (rpc_new(cluster->loop, cluster->tls, fd, false, link->node->name, HANDSHAKE_MS,
+                &link_events, link, &link->rpc, &error) != STATUS_OK) {
+        close(fd);
+        link_lost(link, &error);
+    }
+}
+
 static void dial(void *argument)
 {
     struct link *link = argument;
-    struct cluster *cluster = link->cluster;
     struct error error = {0};
     int fd = -1;
 
     link->retry = 0;
-    link->state = LINK_DIALLING;
-    if (dial_inside(link, &fd, &error) != STATUS_OK) {
+    if (dial_inside(link, &fd, &error) == STATUS_OK)
+        shake_hands(link, fd);
+    else
         link_lost(link, &error);
-    } else if (rpc_new(cluster->loop, cluster->tls, fd, false, link->node->name, HANDSHAKE_MS,
-                       &link_events, link, &link->rpc, &error) != STATUS_OK) {
-        close(fd);
-        link_lost(link, &error);
-    }
+}
+
+void link_stop_dialling(struct link *link)
+{
+    loop_remove(link->cluster->loop, link->retry);
+    link->retry = 0;
+    link->direct = false;
+}
+
+void link_use_tunnel(struct link *link, int fd)
+{
+    link_stop_dialling(link);
+    rpc_free(link->rpc);
+    link->rpc = NULL;
+    link->in_tunnel = true;
+    shake_hands(link, fd);
 }
 
 /* ---- life ---- */
@@ -373,11 +453,11 @@ static void make_links(struct cluster *cluster)
 
         link->cluster = cluster;
         link->node = &cluster->topology->nodes[i];
+        link->direct = true;
         error_set(&link->reason, STATUS_UNREACHABLE, "not connected yet");
         link->retry = loop_at(cluster->loop, clock_boot_ns(), dial, link);
     }
-    if (!cluster->options.no_session)
-        cluster->beat = loop_every(cluster->loop, cluster->options.heartbeat_ms, beat_all, cluster);
+    cluster->beat = loop_every(cluster->loop, cluster->options.heartbeat_ms, beat_all, cluster);
 }
 
 static enum status open_all(struct cluster *cluster, struct error *err)
@@ -395,13 +475,16 @@ static enum status open_all(struct cluster *cluster, struct error *err)
     if (status != STATUS_OK)
         return status;
     make_links(cluster);
-    return cluster_resolve(cluster, err);
+    status = cluster_resolve(cluster, err);
+    return status == STATUS_OK ? tunnels_open(cluster, err) : status;
 }
 
 static void release(struct cluster *cluster)
 {
-    for (size_t i = 0; i < cluster->count; i++)
+    for (size_t i = 0; i < cluster->count; i++) {
         rpc_free(cluster->links[i].rpc);
+        tunnel_close(&cluster->links[i]);
+    }
     loop_free(cluster->loop);
     SSL_CTX_free(cluster->tls);
     if (cluster->network >= 0)
@@ -522,8 +605,7 @@ static bool concerns(const struct connect_wait *wait, const struct link *link)
     return wait->node == NULL || strcmp(link->node->name, wait->node) == 0;
 }
 
-/* Another attempt will not change these. */
-static bool is_final(enum status code)
+bool link_is_final(enum status code)
 {
     return code == STATUS_REFUSED || code == STATUS_PROTOCOL || code == STATUS_CONFLICT ||
            code == STATUS_INVALID;
@@ -532,7 +614,7 @@ static bool is_final(enum status code)
 static bool connect_over(void *argument)
 {
     struct connect_wait *wait = argument;
-    bool all = true;
+    bool all = true, logging_in = false;
 
     for (size_t i = 0; i < wait->cluster->count; i++) {
         const struct link *link = &wait->cluster->links[i];
@@ -544,10 +626,12 @@ static bool connect_over(void *argument)
             continue;
         }
         all = false;
-        if (link->state == LINK_WAITING && is_final(link->reason.code))
+        logging_in |= link->in_tunnel || tunnel_is_new(link->tunnel);
+        if (link->state == LINK_WAITING && link_is_final(link->reason.code))
             wait->hopeless = true;
     }
-    return all || wait->hopeless;
+    /* `status` and `recover` go on with the nodes that did connect */
+    return all || (wait->hopeless && !logging_in);
 }
 
 static enum status say_missing(const struct connect_wait *wait, struct error *err)
@@ -559,23 +643,38 @@ static enum status say_missing(const struct connect_wait *wait, struct error *er
         const struct link *link = &wait->cluster->links[i];
 
         if (!concerns(wait, link) || link->state == LINK_READY ||
-            (wait->hopeless && !is_final(link->reason.code)))
+            (wait->hopeless && !link_is_final(link->reason.code)))
             continue; /* those that were only late do not matter beside one that refused */
         buffer_printf(&text, "%s%s at %s:%" PRId64 ": %s", first != NULL ? "; " : "",
                       link->node->name, link->node->address, link->node->agent_port,
                       link->reason.message);
-        if (first == NULL || is_final(link->reason.code))
+        if (first == NULL || link_is_final(link->reason.code))
             first = link;
     }
     if (first == NULL)
         return error_set(err, STATUS_NOT_FOUND, "unknown node %s", wait->node);
-    enum status code = is_final(first->reason.code) ? first->reason.code : STATUS_UNREACHABLE;
+    enum status code = link_is_final(first->reason.code) ? first->reason.code : STATUS_UNREACHABLE;
     error_set(err, code, "no session with %s", buffer_text(&text));
+    error_detail(err, "%s", first->tunnel != NULL ? first->reason.detail : "");
     error_hint(err, "%s",
                first->reason.hint[0] != '\0' ? first->reason.hint
                                              : "Check that ordeald is running on the node and that "
                                                "the topology file has its address.");
     return code;
+}
+
+/* Has a node connected, or has every first login come to an end? */
+static bool logins_over(void *argument)
+{
+    const struct connect_wait *wait = argument;
+    bool logging_in = false;
+
+    for (size_t i = 0; i < wait->cluster->count; i++) {
+        if (wait->cluster->links[i].state >= LINK_OPENING)
+            return true;
+        logging_in |= tunnel_is_new(wait->cluster->links[i].tunnel);
+    }
+    return !logging_in;
 }
 
 enum status cluster_wait_connected(struct cluster *cluster, const char *node, int64_t deadline_ns,
@@ -585,13 +684,18 @@ enum status cluster_wait_connected(struct cluster *cluster, const char *node, in
 
     if (node != NULL && cluster_link(cluster, node) == NULL)
         return error_set(err, STATUS_NOT_FOUND, "unknown node %s", node);
-    enum status status = cluster_wait(cluster, connect_over, &wait, deadline_ns, err);
+    /* a login through a jump host takes seconds, which says nothing about the agents */
+    int64_t began_ns = clock_boot_ns();
+    enum status status = cluster_wait(cluster, logins_over, &wait, INT64_MAX, err);
+    if (status == STATUS_OK)
+        status = cluster_wait(cluster, connect_over, &wait,
+                              deadline_ns + (clock_boot_ns() - began_ns), err);
     if (status != STATUS_ABORTED && node == NULL && cluster->misaddressed.code != STATUS_OK) {
         if (err != NULL)
             *err = cluster->misaddressed;
         return cluster->misaddressed.code;
     }
-    if (status == STATUS_TIMEOUT || wait.hopeless || (status == STATUS_OK && wait.unresolved))
+    if (status == STATUS_TIMEOUT || (status == STATUS_OK && (wait.hopeless || wait.unresolved)))
         return say_missing(&wait, err);
     return status;
 }

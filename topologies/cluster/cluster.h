@@ -10,6 +10,7 @@
  *
  * A method that works long answers with a job; cluster_call() and cluster_post() hide that and
  * give the job's result. A lost connection is dialled again for as long as the cluster is open.
+ * Depending on `control.via`, a connection goes to the agent's port or through SSH.
  */
 #ifndef ORDEAL_TOPOLOGIES_CLUSTER_H
 #define ORDEAL_TOPOLOGIES_CLUSTER_H
@@ -60,7 +61,8 @@ struct cluster_options {
 
 /*
  * Resolves host names, then dials every node from the topology's network namespace without waiting.
- * A node whose name does not resolve never connects; the others are not held up by it.
+ * A node whose name does not resolve never connects; the others are not held up by it. If a node
+ * needs SSH, this may ask for the key's passphrase, once for the process.
  */
 MUST_CHECK enum status cluster_new(const struct topology *topology,
                                    const struct cluster_options *options,
@@ -73,10 +75,15 @@ const char *cluster_run(const struct cluster *cluster);
 /*
  * Wait until every node (or the one named) is connected; the error names those that are not. For
  * every node it is also an error when a DCS host or a node has no address that the others can use.
+ * While no node is connected, the time that the first SSH login takes is added to the deadline.
  */
 MUST_CHECK enum status cluster_wait_connected(struct cluster *cluster, const char *node,
                                               int64_t deadline_ns, struct error *err);
 bool cluster_connected(const struct cluster *cluster, const char *node);
+/* Has the control connection to this node gone through SSH, or can it go no other way? */
+bool cluster_uses_ssh(const struct cluster *cluster, const char *node);
+/* Why a node is not connected although SSH was tried; NULL if it is connected or SSH was not. */
+const struct error *cluster_ssh_failure(const struct cluster *cluster, const char *node);
 /* The numeric address by which the agents know a node; NULL when its name did not resolve. */
 const char *cluster_address(const struct cluster *cluster, const char *node);
 /* STATUS_NOT_FOUND while there is no estimate. */

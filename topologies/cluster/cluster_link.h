@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * Insides of the cluster, shared by cluster.c (connections, sessions, heartbeats, clocks),
- * cluster_call.c (requests and who waits for them) and cluster_resolve.c (host names). Nobody else
- * includes this.
+ * cluster_call.c (requests and who waits for them), cluster_resolve.c (host names) and
+ * cluster_tunnel.c (SSH). Nobody else includes this.
  */
 #ifndef ORDEAL_TOPOLOGIES_CLUSTER_LINK_H
 #define ORDEAL_TOPOLOGIES_CLUSTER_LINK_H
@@ -14,6 +14,8 @@
 #include "lib/base/clock.h"
 #include "lib/rpc/rpc.h"
 #include "topologies/cluster/cluster.h"
+
+enum { TUNNEL_LOGIN_MS = 20000 };
 
 enum link_state {
     LINK_WAITING, /* for the next attempt */
@@ -46,6 +48,11 @@ struct link {
     struct error unresolved;              /* why it has none; STATUS_OK: it has */
     enum link_state state;
     struct rpc *rpc;
+    /* The ways to the agent. Both are tried until one has worked; then the other is dropped. */
+    bool direct;
+    struct tunnel *tunnel;       /* or NULL */
+    bool in_tunnel;              /* `rpc` runs over the tunnel */
+    struct error direct_failure; /* of the last direct attempt; STATUS_OK: none has failed */
     loop_handle retry;
     struct error reason; /* why it is not connected */
     bool beating;        /* a heartbeat is under way */
@@ -66,6 +73,8 @@ struct cluster {
     struct cluster_options options;
     struct loop *loop;
     SSL_CTX *tls;
+    struct ssh_client *ssh;   /* NULL until a link has a tunnel */
+    struct error no_ssh;      /* why there is none; STATUS_OK: it was not needed, or is there */
     int own_network, network; /* namespaces: ours and the topology's, or -1 */
     size_t count;
     struct link *links;
@@ -92,5 +101,26 @@ bool link_answer(struct link *link, const json_t *message);
 void link_fail_requests(struct link *link, const struct error *reason);
 /* The connection is over or unusable; another attempt follows unless the session was closed. */
 void link_lost(struct link *link, const struct error *reason);
+/* Will another attempt end in the same way? */
+bool link_is_final(enum status code);
+/* The tunnel has reached the agent. Takes the descriptor, and ends a direct attempt. */
+void link_use_tunnel(struct link *link, int fd);
+/* No more direct attempts. */
+void link_stop_dialling(struct link *link);
+
+bool cluster_is_via(const struct cluster *cluster, const char *word); /* of control.via */
+/* Gives a tunnel to each link that may need one; the logins start with the loop. */
+MUST_CHECK enum status tunnels_open(struct cluster *cluster, struct error *err);
+/* The member `tunnels` of session.tunnels. */
+json_t *tunnels_json(const struct cluster *cluster);
+/* The link has become ready through it. */
+void tunnel_ready(struct tunnel *tunnel);
+/* Ends the login and sets the link's reason; another follows unless the session was closed. */
+void tunnel_lost(struct tunnel *tunnel, const struct error *reason);
+/* Sets the reason of a link that has a tunnel, from what is known of both ways. */
+void tunnel_explain(struct link *link);
+/* Is its first login still under way? False for NULL. */
+bool tunnel_is_new(const struct tunnel *tunnel);
+void tunnel_close(struct link *link); /* for good; the link may have none */
 
 #endif

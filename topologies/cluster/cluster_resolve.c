@@ -46,7 +46,7 @@ static enum status prefer_answering(struct cluster *cluster, struct host_lookup 
         room += lookups[i].count;
     struct tcp_probe *probes = arena_array(cluster->arena, room, sizeof *probes);
     size_t count = list_probes(cluster, lookups, probes);
-    if (count == 0)
+    if (count == 0 || cluster_is_via(cluster, "ssh"))
         return STATUS_OK;
     enum status status = cluster_enter_network(cluster, err);
     if (status != STATUS_OK)

@@ -7,6 +7,7 @@
 #include "faults/fault.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/os/process.h"
 #include "tests/support/faults/fake_power.h"
 #include "tests/support/faults/fault_drive.h"
 #include "tests/support/faults/net_lab.h"
@@ -136,6 +137,29 @@ START_TEST(off_and_on_again)
 }
 END_TEST
 
+START_TEST(a_node_with_only_ssh_open_is_seen)
+{
+    static const char firewall[] =
+        "table inet firewall { chain in { type filter hook input priority "
+        "0; tcp dport != 22 drop; }; }";
+    const char *argv[] = {"nft", firewall, NULL};
+    OWNED_JSON json_t *tunnels = json_pack("[{s:s, s:i}]", "node", "n2", "port", 22);
+    int back = net_enter(&n2);
+
+    ck_assert_int_eq(
+        process_run(&(struct process_spec){.argv = argv, .timeout_ms = 5000}, NULL, NULL),
+        STATUS_OK);
+    net_leave(back);
+    expect_prepare_fails("{'node': 'n2'}", STATUS_REFUSED, "already down");
+    context.tunnels = tunnels;
+    OWNED_JSON json_t *record = drive_prepare(fault, &context, "{'node': 'n2'}");
+    drive_expect(fault, &context, record, EFFECT_ABSENT);
+    drive_inject(fault, &context, record);
+    drive_expect(fault, &context, record, EFFECT_ACTIVE);
+    context.tunnels = NULL;
+}
+END_TEST
+
 START_TEST(undo_without_inject_takes_nothing_away)
 {
     OWNED_JSON json_t *record = drive_prepare(fault, &context, "{'node': 'n2'}");
@@ -204,6 +228,7 @@ static Suite *suite(const char *skip_reason)
     tcase_add_checked_fixture(real, setup, teardown);
     tcase_set_timeout(real, 60);
     tcase_add_loop_test(real, off_and_on_again, 0, 2);
+    tcase_add_test(real, a_node_with_only_ssh_open_is_seen);
     tcase_add_test(real, undo_without_inject_takes_nothing_away);
     tcase_add_test(real, a_late_off_does_not_outlive_the_undo);
     tcase_add_test(real, a_refusal_is_a_sign_of_life);
