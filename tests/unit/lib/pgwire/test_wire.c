@@ -165,6 +165,8 @@ START_TEST(a_secret_made_here_is_the_servers)
     struct wire_client *client = client_of("ordeal_secret", "made-here", WIRE_TLS);
 
     ck_assert_int_eq(scram_secret("made-here", SCRAM_ITERATIONS, secret, NULL), STATUS_OK);
+    ck_assert(scram_secret_matches(secret, "made-here"));
+    ck_assert(!scram_secret_matches(secret, "other") && !scram_secret_matches("md5", "made-here"));
     postgres_fixture_query(
         fixture, 0,
         arena_printf(fixture->arena, "CREATE ROLE ordeal_secret LOGIN PASSWORD '%s'", secret));
