@@ -19,6 +19,7 @@ struct found_server {
     const char *data, *real_data; /* as the server names it; without symbolic links */
     const char *bin, *owner;
     const char *cgroup; /* "/system.slice/patroni.service" */
+    bool has_patroni_files;
 };
 
 struct found_settings {
@@ -77,6 +78,7 @@ struct found_host {
     struct text_list addresses; /* without loopback; IPv4 first */
     struct text_list daemons;   /* "etcd", "haproxy", "pgbouncer", "repmgrd", ... */
     struct text_list haproxy;   /* lines of its configuration */
+    struct text_list ports;     /* on which something listens, in decimal */
     size_t server_count;
     struct found_server *servers;
     const struct found_lookup *lookups;

@@ -64,6 +64,11 @@ static void read_daemon(struct record *record)
     text_list_add(record->arena, &record->host->daemons, field(record));
 }
 
+static void read_listener(struct record *record)
+{
+    text_list_add(record->arena, &record->host->ports, field(record));
+}
+
 static void read_haproxy(struct record *record)
 {
     struct text_list *fields = &record->fields; /* the line itself may contain tabs */
@@ -87,6 +92,7 @@ static void read_server(struct record *record)
     server->version = strtol(field(record), NULL, 10);
     server->owner = field(record);
     server->cgroup = field(record);
+    server->has_patroni_files = optional_field(record) != NULL;
 }
 
 static void read_lookup(struct record *record)
@@ -180,7 +186,7 @@ static const struct {
     {"haproxy", read_haproxy},     {"server", read_server},     {"lookup", read_lookup},
     {"volume", read_volume},       {"disk", read_disk},         {"archiver", read_archiver},
     {"protected", read_protected}, {"obstacle", read_obstacle}, {"repository", read_repository},
-    {"path", read_path},
+    {"path", read_path},           {"listener", read_listener},
 };
 
 void probe_read(struct arena *arena, const char *output, struct found_host *host)

@@ -20,6 +20,13 @@ ipv6_addresses() {
     done </proc/net/if_inet6
 }
 
+listeners() { # FILE: the kernel lists listening sockets first
+    [ -r "$1" ] || return 0
+    tail -n +2 "$1" | while read -r _ own _ state _ && [ "$state" = 0A ]; do
+        record listener "$((0x${own#*:}))"
+    done
+}
+
 cgroup_of() { # PID: in the unified hierarchy, or else in that of systemd
     found=/
     while IFS=: read -r _ controllers path; do
@@ -38,7 +45,8 @@ server() { # PID
     if [ "$postmaster" = "$1" ]; then
         program=$(readlink "/proc/$1/exe") && read -r version <"/proc/$1/cwd/PG_VERSION" || return 0
         record server "$port" "$data" "$(readlink "/proc/$1/cwd")" "${program%/*}" "$version" \
-            "$(stat -L -c %U "/proc/$1/cwd")" "$(cgroup_of "$1")"
+            "$(stat -L -c %U "/proc/$1/cwd")" "$(cgroup_of "$1")" \
+            "$([ ! -e "/proc/$1/cwd/patroni.dynamic.json" ] || echo patroni)"
     elif [ -z "$contained" ] && in_container "$1"; then
         contained=yes
         record daemon contained-postgres
@@ -101,6 +109,8 @@ record host "$(uname -n)" "$(cat /proc/sys/kernel/random/boot_id) $(readlink /pr
     "$(cgroup_of self)"
 ipv4_addresses
 ipv6_addresses
+listeners /proc/net/tcp
+listeners /proc/net/tcp6
 contained='' haproxies=''
 set +f
 set -- /proc/[0-9]*

@@ -161,6 +161,22 @@ static enum status adopt(struct survey *survey, struct peer *peer, struct found_
     return STATUS_OK;
 }
 
+/*
+ * An upstream server matters only as a way to the primary, which reports all the others. Its
+ * address may be that of a proxy, such as one on a client.
+ */
+static bool is_needless(const struct survey *survey, const struct peer *peer,
+                        const struct found_host *known)
+{
+    bool has_primary = false;
+
+    for (size_t i = 0; i < survey->cluster->count; i++)
+        has_primary = has_primary || survey->cluster->hosts[i]->settings.primary;
+    if (peer->kind != PEER_UPSTREAM)
+        return false;
+    return known == NULL ? has_primary : known == peer->reporter || known->server_count == 0;
+}
+
 static enum status settle_known(struct survey *survey, struct peer *peer, struct error *err)
 {
     struct found_host *named = named_in_patroni(survey->cluster, peer->name);
@@ -168,6 +184,8 @@ static enum status settle_known(struct survey *survey, struct peer *peer, struct
 
     if (named != NULL)
         settle(peer, named);
+    else if (is_needless(survey, peer, known))
+        peer->settled = true;
     else if (is_excluded(survey, peer))
         leave_out(survey, peer, "by --exclude");
     else if (known != NULL)

@@ -25,7 +25,8 @@ static const char *setup_problem(const struct found_archiver *archiver)
     if (archiver->program == NULL)
         return "the archiver's program was not found; fill in its path";
     if (archiver->config == NULL)
-        return "the archiver's configuration file was not found; fill in its path";
+        return "the archiver's configuration file was not found; name one, which may be empty if "
+               "program supplies the settings";
     if (strcmp(archiver->tool, "pgbackrest") == 0 &&
         (archiver->stanza == NULL || strchr(archiver->stanza, '$') != NULL))
         return "the stanza was not found; fill in its name";

@@ -111,6 +111,17 @@ static void guess_pooler(struct describing *describing)
         }
 }
 
+static void guess_port(struct describing *describing)
+{
+    const struct described_node *node = describing->endpoint.proxy;
+    const char *port =
+        arena_printf(describing->arena, "%" PRId64, describing->cluster->endpoint_port);
+
+    if (node != NULL && !text_list_has(&node->host->ports, port))
+        draft_guess(describing->draft, "endpoint.port", "nothing listens on port %s of %s", port,
+                    node->name);
+}
+
 void describe_endpoint(struct describing *describing)
 {
     struct draft *draft = describing->draft;
@@ -125,6 +136,7 @@ void describe_endpoint(struct describing *describing)
         draft_guess(draft, "endpoint.address", "%s", describing->endpoint.guess);
     guess_pooler(describing);
     draft_text(draft, "address", describing->endpoint.address);
+    guess_port(describing);
     draft_line(draft, "port: %" PRId64, describing->cluster->endpoint_port);
     if (describing->endpoint.checks.inter_ms != 0)
         describe_checks(describing);

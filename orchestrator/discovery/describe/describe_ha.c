@@ -17,6 +17,10 @@ static void describe_observed(struct describing *describing)
     if (manager != NULL)
         draft_comment(describing->draft, "%s runs on the primary. Ordeal only watches it work.",
                       manager);
+    else if (describing->primary->server->has_patroni_files)
+        draft_guess(describing->draft, "ha.manager",
+                    "Patroni is not running, but has used this data directory; if it manages the "
+                    "cluster, start it and run `ordeal init --force`");
     else
         draft_guess(describing->draft, "ha.manager",
                     "no HA manager was found; Ordeal will only watch, so something else must "

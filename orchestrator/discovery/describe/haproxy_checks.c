@@ -114,7 +114,7 @@ struct haproxy_checks haproxy_checks_read(struct arena *arena, const struct text
                                           int64_t port)
 {
     const char *backend = find_backend(arena, lines, port);
-    struct haproxy_checks checks = {.listens = backend != NULL};
+    struct haproxy_checks checks = {0};
     struct server_options defaults = built_in, options = built_in;
     bool in_defaults = false, in_backend = false;
 

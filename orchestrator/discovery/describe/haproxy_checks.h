@@ -8,7 +8,7 @@
 #include "orchestrator/discovery/text_list.h"
 
 struct haproxy_checks {
-    bool listens; /* on the port */
+
     /* The largest values among the servers behind the port; 0 when none is checked. */
     int64_t inter_ms, fastinter_ms, rise;
 };

@@ -274,6 +274,7 @@ START_TEST(reads_the_checks_of_the_endpoints_backend)
     ck_assert_int_eq(topology->endpoint.fast_interval_ms, 500);
     ck_assert_int_eq(topology->endpoint.rise, 4);
     ck_assert_uint_eq(topology->nodes[2].roles, ROLE_CLIENT | ROLE_PROXY);
+    ck_assert(guessed("nothing listens on port 5000 of app"));
     cluster.endpoint_host = "db.internal";
     ck_assert_str_eq(described()->endpoint.address, "db.internal");
     ck_assert(guessed("app could not resolve db.internal"));
