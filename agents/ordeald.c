@@ -238,7 +238,7 @@ static int run_supervisor(struct arena *arena, int argc, char **argv)
 {
     struct agent_options options = {0};
     struct error err = {0};
-    char self[PATH_MAX];
+    char self[PATH_MAX] = "";
     char **command = arena_array(arena, (size_t) argc + 1, sizeof *command);
     enum status status = parse_options(arena, argc, argv, &options, &err);
 

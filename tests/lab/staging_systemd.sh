@@ -9,8 +9,8 @@ root=$(mktemp -d -p /var/tmp)
 trap 'status=$?; last_words $status; staging down; rm -rf "$work" "$root"; exit $status' EXIT
 ordeal=$(realpath "$ordeal")
 hosts=(pg-01 pg-02 pg-03 app-01)
-patroni=patroni-staging.service
-volume=var-lib-postgresql.mount
+patroni='patroni-staging.service'
+volume='var-lib-postgresql.mount'
 units=/etc/systemd/system
 
 staging() { tests/support/external/staging.sh "$root" "$@"; }

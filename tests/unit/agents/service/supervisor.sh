@@ -13,6 +13,7 @@ ip link set lo up
 "$ordeal" pki init "$work/pki" >/dev/null
 "$ordeal" pki issue "$work/pki" n1 --role agent >/dev/null
 
+# shellcheck disable=SC2120 # expect passes them
 supervise() { # OPTION...: these override the usual ones
     "$ordeald" --supervise --node n1 --listen 127.0.0.1:7432 --ca "$work/pki/ca.crt" \
         --certificate "$work/pki/n1.crt" --key "$work/pki/n1.key" --state "$state" "$@"
