@@ -13,10 +13,10 @@ deploy() { expect 0 site deploy --yes; }
 undeploy() { expect 0 site undeploy --yes; }
 does_not_say() { ! grep -E "$1" "$work/out" "$work/err" || fail "said: $1"; }
 edit_topology() { staging runner sed -i -E "$1" site/topology.yaml; }
-patronictl() { staging on pg-01 /var/cache/ordeal/patroni/bin/patronictl -c "$yml" "$@" >/dev/null; }
+patronictl() { staging on pg-01 patronictl -c "$yml" "$@" >/dev/null; }
 has_rules() { staging on "$1" grep -q "$mark" "$2"; } # HOST FILE
 has_no_rules() { ! has_rules "$@" || fail "$1 has Ordeal's rules in $2"; }
-in_dcs() { staging on pg-01 /var/cache/ordeal/patroni/bin/patronictl -c "$yml" show-config | grep "$1" >/dev/null; }
+in_dcs() { staging on pg-01 patronictl -c "$yml" show-config | grep "$1" >/dev/null; }
 passwords() { staging on "$1" sh -c 'cd /etc/ordeal && cat admin.pass load.pass replication.pass'; }
 is_primary() { [ "$(staging primary)" = "$1" ]; }
 answers() { [ "$(staging sql "$2")" = "$1" ]; } # VALUE QUERY

@@ -26,7 +26,7 @@ static const char server_query[] =
     "'databases', (SELECT json_object_agg(datname, json_build_object('deployed',"
     "  datname = '" DATABASE_UNFINISHED "'"
     "  OR shobj_description(oid, 'pg_database') = '" DATABASE_MARK "')) FROM pg_database),"
-    "'standbys', (SELECT json_object_agg(usename, application_name) FROM pg_stat_replication"
+    "'standbys', (SELECT jsonb_object_agg(usename, application_name) FROM pg_stat_replication"
     "  WHERE state IN ('streaming', 'catchup') AND usename IS NOT NULL))";
 
 static void read_accounts(struct database_plan *plan)
