@@ -220,6 +220,8 @@ void agents_start(struct site *site, const struct inspection *inspections,
         installs[i] = installation(site, site->hosts[i].node);
         if (agent_is_current(site->arena, &inspections[i], &files[i]))
             continue;
+        if (site_host_ok(&site->hosts[i]))
+            fprintf(stderr, "starting the agent on %s\n", site->hosts[i].node->name);
         starts[i] = service_command(site->arena, "restart", NULL);
         records[i] = node_command(site->arena, "started", digest_of(site->arena, &files[i]), NULL);
     }

@@ -173,8 +173,12 @@ static enum status agree(struct deployment *deployment, struct error *err)
     struct changes changes = {0};
     enum status status = plan(deployment, &changes, err);
 
-    if (status != STATUS_OK || changes.count == 0)
+    if (status != STATUS_OK)
         return status;
+    if (changes.count == 0) {
+        puts("Everything is up to date.");
+        return STATUS_OK;
+    }
     changes_print(&changes);
     status = consent_ask("Deploy?", deployment->options->yes, err);
     return status != STATUS_OK || deployment->options->yes ? status : inspect(deployment, err);
@@ -210,7 +214,6 @@ static enum status apply(struct deployment *deployment, struct error *err)
         return status;
     agents_copy(site, deployment->inspections, deployment->files);
     record_consent(deployment);
-    fputs("starting the agents\n", stderr);
     agents_start(site, deployment->inspections, deployment->files);
     fputs("preparing PostgreSQL and testing logins\n", stderr);
     status = database_deploy(site, deployment->database, err);
