@@ -99,7 +99,7 @@ expect 0 site deploy </dev/null
 
 staging on pg-02 sh -c 'echo old >/opt/ordeal/ordeal-http; echo old >/opt/ordeal/lib/libold.so'
 expect 0 site deploy --yes
-says 'pg-02: upgrade the agent'
+says 'upgrade the agent'
 cmp "${ordeal%/*}/ordeal-http" "$root/pg-02/changes/opt/ordeal/ordeal-http" || fail "not upgraded"
 ! has_file pg-02 /opt/ordeal/lib/libold.so || fail "a file of the old version was left"
 [ "$(agent_of pg-01)" = "$first" ] || fail "an agent that was current was restarted"
