@@ -315,7 +315,9 @@ changed_files() { # HOST
     local paths
     paths=$(cd "$root/$1/changes" && find . -mindepth 1 -regextype egrep \
         -regex './var/(log|lib/(etcd|systemd|sudo))' -prune -o -print)
-    comm -23 <(describe_files "$root/$1/changes" <<<"$paths") <(describe_files "$(cat "$root/$1/lower")" <<<"$paths")
+    # This machine's own files of Ordeal are hidden from the host, and come and go with its labs.
+    comm -23 <(describe_files "$root/$1/changes" <<<"$paths" | sed '/ordeal.* character special /d') \
+        <(describe_files "$(cat "$root/$1/lower")" <<<"$paths" | sed /ordeal/d)
 }
 
 volume_files() { # HOST
