@@ -8,7 +8,7 @@ data=$home/15/staging
 hide() { # HOST PATH...
     local changes=$root/$1/changes path
     for path in "${@:2}"; do
-        if [ -e "$path" ] && mkdir -p "$changes${path%/*}" 2>/dev/null; then
+        if [ -d "${path%/*}/" ] && mkdir -p "$changes${path%/*}" 2>/dev/null; then
             rm -rf "${changes:?}$path"
             mknod "$changes$path" c 0 0
         fi
