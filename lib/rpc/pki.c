@@ -386,7 +386,7 @@ enum status pki_days_left(const char *path, int64_t *ret_days, struct error *err
         return status;
     if (ASN1_TIME_diff(&days, &seconds, NULL, X509_get0_notAfter(certificate)) != 1)
         return tls_error(NULL, 0, err, "could not read the certificate's expiry date");
-    *ret_days = seconds < 0 ? days - 1 : days;
+    *ret_days = seconds <= 0 ? days - 1 : days;
     return STATUS_OK;
 }
 

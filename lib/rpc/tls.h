@@ -44,7 +44,7 @@ MUST_CHECK enum status pki_issue(const char *folder, const char *name, enum tls_
 /* A server certificate for PostgreSQL with the CA's signature: CN name, SAN IP address. */
 MUST_CHECK enum status pki_issue_server(const char *folder, const char *name, const char *address,
                                         int64_t valid_days, struct error *err);
-/* Whole days until the certificate expires; negative once it has. */
+/* Whole days left after this second; negative once the certificate has expired. */
 MUST_CHECK enum status pki_days_left(const char *path, int64_t *ret_days, struct error *err);
 /* Is the certificate signed by that CA, and is the key its own? False if a file cannot be read. */
 bool pki_matches(const struct tls_files *files);
