@@ -102,6 +102,11 @@ refusals() {
     says 'the client deploy@10.92.0.2 is a member'
     expect 4 user init deploy@app-01 --client pg-02 -o other
     says 'PostgreSQL is not running on deploy@app-01'
+    staging on pg-03 nft 'table inet closed { chain input { type filter hook input priority 0; tcp dport 22 reject; }; }'
+    expect 4 user init deploy@pg-01 --client app-01 -o other
+    says 'member pg-03 at 10.92.0.3: could not connect'
+    says 'tried deploy@pg-03, deploy@10.92.0.3'
+    staging on pg-03 nft delete table inet closed
     [ ! -e "$root/runner/other" ] || fail "a failed init left a directory"
 }
 
@@ -109,7 +114,7 @@ haproxy_on_a_member() {
     printf '%s\n' defaults ' mode tcp' ' timeout client 1m' ' timeout server 1m' ' timeout connect 1s' \
         'listen primary' ' bind *:6000 # the primary' ' stats auth admin:stats-secret' \
         ' server one 10.92.0.1:5432 check port 8008 inter 3s rise 3' | staging on pg-02 tee /run/haproxy.cfg >/dev/null
-    staging on pg-02 haproxy -D -f /run/haproxy.cfg
+    staging on pg-02 haproxy -q -D -f /run/haproxy.cfg
     expect 0 init deploy@pg-01 --endpoint pg-02:6000
     has 'check-interval: 3s'
     has 'rise: 3'
@@ -127,7 +132,7 @@ port = 5544
 listen_addresses = '*'
 shared_buffers = 16MB
 archive_mode = on
-archive_command = 'PGBACKREST_REPO1_CIPHER_PASS=cipher-secret pgbackrest --stanza=plain archive-push %p'
+archive_command = 'false && PGBACKREST_REPO1_CIPHER_PASS=cipher-secret pgbackrest --stanza=plain archive-push %p'
 synchronous_standby_names = 'ANY 1 ("pg-01", "pg-02", "pg-03")'
 CONF
     plain_ctl pg-01 start
@@ -138,6 +143,24 @@ CONF
     done
     as_postgres pg-03 sh -c "mkdir ~/wal && setsid -f $bin/pg_receivewal -n -h pg-01 -p 5544 -D ~/wal >/dev/null 2>&1"
     until_ok 20 streaming 2
+}
+
+# With pg-03 as the client, which has PostgreSQL and pgBackRest. Nothing is archived meanwhile.
+working_archive() {
+    local host
+    for host in pg-01 pg-02 pg-03; do
+        printf '%s\n' '[global]' repo1-type=sftp repo1-cipher-pass=cipher-secret |
+            staging on "$host" tee /etc/pgbackrest.conf >/dev/null
+    done
+    for host in pg-01 pg-02; do
+        plain_sql "$host" "ALTER SYSTEM SET archive_command = 'false && pgbackrest --stanza=plain archive-push %p'"
+        plain_ctl "$host" reload
+    done
+    expect 0 user init deploy@pg-01 --port 5544 --client pg-03 --exclude pg-03 -o site --force
+    says 'archive pgbackrest'
+    has '^  program: /usr/bin/pgbackrest$'
+    has '^  config: /etc/pgbackrest.conf$'
+    lacks '[a-z]-secret'
 }
 
 plain_cluster() {
@@ -154,6 +177,7 @@ plain_cluster() {
     has 'address: 10.92.0.1$'
     has '^#   stanza: plain$'
     lacks '[a-z]-secret|manual'
+    working_archive
 
     plain_ctl pg-03 stop
     staging on pg-03 mv "$plain" "$plain.moved"
