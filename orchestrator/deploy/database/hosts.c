@@ -33,7 +33,7 @@ void host_fail(struct database_host *host, const struct error *error, const char
 }
 
 struct remote_command host_files(const struct database_plan *plan, const char *function,
-                                 const char *const arguments[3], const char *input)
+                                 const char *const *arguments, const char *input)
 {
     const char **words = arena_array(plan->arena, 6, sizeof *words);
 

@@ -76,9 +76,10 @@ bool host_is(const struct database_host *host, unsigned roles);
 /* Whether it has no error and a running server. */
 bool host_serves(const struct database_host *host);
 void host_fail(struct database_host *host, const struct error *error, const char *doing);
-/* A function of files.sh with up to three arguments. */
+/* A function of files.sh; `arguments` is NULL or has three entries, of which unused ones are NULL.
+ */
 struct remote_command host_files(const struct database_plan *plan, const char *function,
-                                 const char *const arguments[3], const char *input);
+                                 const char *const *arguments, const char *input);
 struct remote_command host_sql(const struct database_plan *plan, const char *database,
                                const char *sql);
 /* Runs a command; a failure is the host's, with `doing` as its context. */
