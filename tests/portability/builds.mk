@@ -40,4 +40,4 @@ oldest:
 		PKG_CONFIG='$(call pkg_config_in,$(OLDEST_FOLDER),x86_64-linux-gnu)' \
 		CPPFLAGS='-isystem $(OLDEST_FOLDER)/usr/include -isystem $(OLDEST_FOLDER)/usr/include/x86_64-linux-gnu' \
 		LDFLAGS='-Wl,--dynamic-linker=$(OLDEST_LIBC)/ld-linux-x86-64.so.2,--disable-new-dtags \
-			$(OLDEST_PATH:%=-L%) $(OLDEST_PATH:%=-Wl,-rpath,%)'
+			$(OLDEST_PATH:%=-L%) $(OLDEST_PATH:%=-Wl,-rpath,%) $(OLDEST_PATH:%=-Wl,-rpath-link,%)'
