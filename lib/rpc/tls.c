@@ -120,6 +120,9 @@ static enum status check_role(X509 *certificate, enum tls_role role, struct erro
 /* The role is part of the verification, so that a wrong one ends in an alert that says so. */
 static int verify_peer(int accepted, X509_STORE_CTX *store, enum tls_role peer)
 {
+    /* OpenSSL 3.0.0 reports another CA of the same name so, and its alert gives no reason. */
+    if (!accepted && X509_STORE_CTX_get_error(store) == X509_V_ERR_AKID_SKID_MISMATCH)
+        X509_STORE_CTX_set_error(store, X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY);
     if (!accepted || X509_STORE_CTX_get_error_depth(store) > 0)
         return accepted;
     if (check_role(X509_STORE_CTX_get_current_cert(store), peer, NULL) == STATUS_OK)
