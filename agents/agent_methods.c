@@ -13,6 +13,7 @@
 #include "lib/base/log.h"
 #include "lib/base/version.h"
 #include "lib/data/json.h"
+#include "lib/rpc/pem.h"
 
 enum { POWER_TIMEOUT_MS = 120000, FINGERPRINT_TIMEOUT_MS = 20000 };
 
@@ -32,6 +33,7 @@ static enum status check_protocol(const json_t *params, struct error *err)
 static enum status hello(const struct method_call *call, json_t **ret_result, struct error *err)
 {
     const struct agent *agent = call->agent;
+    int64_t days = 0;
     enum status status = check_protocol(call->params, err);
 
     if (status != STATUS_OK)
@@ -40,6 +42,8 @@ static enum status hello(const struct method_call *call, json_t **ret_result, st
         json_pack("{s:s, s:s, s:i, s:s, s:I, s:I}", "node", agent->options->node, "version",
                   ORDEAL_VERSION, "protocol", RPC_PROTOCOL, "boot_id", agent->boot_id, "boot_ns",
                   (json_int_t) clock_boot_ns(), "wall_ns", (json_int_t) clock_wall_ns());
+    if (pem_days_left(SSL_CTX_get0_certificate(agent->tls), &days))
+        json_object_set_new(*ret_result, "certificate_days", json_integer(days));
     return STATUS_OK;
 }
 

@@ -27,7 +27,7 @@
 #include "lib/os/own_process.h"
 #include "lib/os/process.h"
 
-#define PID_FILE "supervisor.pid"
+#define PID_FILE SUPERVISOR_PID_FILE
 #define SOCKET_FILE "supervisor.sock"
 
 /* The first three are as in packaging/ordeald.service. */

@@ -8,6 +8,8 @@
 
 #include "lib/base/error.h"
 
+#define SUPERVISOR_PID_FILE "supervisor.pid"
+
 /*
  * Start the supervisor of `command`, which is ordeald with its options, and wait until the agent
  * listens. If it cannot, the error is the agent's own, and nothing is left running.

@@ -19,7 +19,7 @@ enum status needs_database(const struct fault_context *context, struct error *er
 {
     if (context->data_directory != NULL)
         return STATUS_OK;
-    error_set(err, STATUS_UNSUPPORTED, "node %s is not a database node", context->node);
+    error_set(err, STATUS_UNSUPPORTED, "node %s " NOT_A_DATABASE_NODE, context->node);
     error_hint(err, "Choose a target with the role \"database\".");
     return STATUS_UNSUPPORTED;
 }

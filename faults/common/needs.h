@@ -9,6 +9,9 @@
 #include "faults/fault.h"
 #include "lib/base/arena.h"
 
+/* Part of the error of needs_database(), by which `ordeal doctor` knows that it is no defect. */
+#define NOT_A_DATABASE_NODE "is not a database node"
+
 /* The node serves a PostgreSQL and its data directory is known. */
 MUST_CHECK enum status needs_database(const struct fault_context *context, struct error *err);
 /* The topology has a PostgreSQL, and this node knows where the application reaches it. */

@@ -37,3 +37,14 @@ enum status pem_read_key(const char *path, EVP_PKEY **ret_key, struct error *err
     *ret_key = key;
     return STATUS_OK;
 }
+
+bool pem_days_left(const X509 *certificate, int64_t *ret_days)
+{
+    int days = 0, seconds = 0;
+
+    if (certificate == NULL ||
+        ASN1_TIME_diff(&days, &seconds, NULL, X509_get0_notAfter(certificate)) != 1)
+        return false;
+    *ret_days = seconds <= 0 ? days - 1 : days;
+    return true;
+}

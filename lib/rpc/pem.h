@@ -4,6 +4,7 @@
 #define ORDEAL_LIB_RPC_PEM_H
 
 #include <openssl/x509.h>
+#include <stdint.h>
 
 #include "lib/base/error.h"
 
@@ -22,6 +23,8 @@ static inline void owned_pkey(EVP_PKEY **key)
 
 MUST_CHECK enum status pem_read_certificate(const char *path, X509 **ret_certificate,
                                             struct error *err);
+/* Whole days until it expires, rounded down: negative once it has. False: no valid date. */
+bool pem_days_left(const X509 *certificate, int64_t *ret_days);
 /* Never prompts: a key with a passphrase is an error. */
 MUST_CHECK enum status pem_read_key(const char *path, EVP_PKEY **ret_key, struct error *err);
 

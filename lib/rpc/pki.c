@@ -379,14 +379,12 @@ enum status pki_issue_server(const char *folder, const char *name, const char *a
 enum status pki_days_left(const char *path, int64_t *ret_days, struct error *err)
 {
     OWNED_X509 X509 *certificate = NULL;
-    int days, seconds;
     enum status status = pem_read_certificate(path, &certificate, err);
 
     if (status != STATUS_OK)
         return status;
-    if (ASN1_TIME_diff(&days, &seconds, NULL, X509_get0_notAfter(certificate)) != 1)
+    if (!pem_days_left(certificate, ret_days))
         return tls_error(NULL, 0, err, "could not read the certificate's expiry date");
-    *ret_days = seconds <= 0 ? days - 1 : days;
     return STATUS_OK;
 }
 

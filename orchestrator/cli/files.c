@@ -85,17 +85,26 @@ enum status files_scenario(struct arena *arena, const char *name, const struct t
 
 /* ---- connections ---- */
 
-static enum status connect_as(struct arena *arena, const struct topology *topology,
-                              const char *what, struct cluster_options options, bool all,
-                              struct cluster **ret_cluster, struct error *err)
+enum status files_run_id(struct arena *arena, const char *what, const char **ret_run,
+                         struct error *err)
 {
-    struct cluster *cluster;
     uint32_t noise;
 
     if (getrandom(&noise, sizeof noise, 0) != (ssize_t) sizeof noise)
         return error_system(err, "could not generate a run ID");
-    options.run = arena_printf(arena, "%s-%08" PRIx32, what, noise);
-    enum status status = cluster_new(topology, &options, &cluster, err);
+    *ret_run = arena_printf(arena, "%s-%08" PRIx32, what, noise);
+    return STATUS_OK;
+}
+
+static enum status connect_as(struct arena *arena, const struct topology *topology,
+                              const char *what, struct cluster_options options, bool all,
+                              struct cluster **ret_cluster, struct error *err)
+{
+    struct cluster *cluster = NULL;
+    enum status status = files_run_id(arena, what, &options.run, err);
+
+    if (status == STATUS_OK)
+        status = cluster_new(topology, &options, &cluster, err);
     if (status != STATUS_OK)
         return status;
     status = cluster_wait_connected(cluster, NULL,

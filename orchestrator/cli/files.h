@@ -67,6 +67,9 @@ MUST_CHECK enum status files_topology_of(struct arena *arena, const struct invoc
 MUST_CHECK enum status files_scenario(struct arena *arena, const char *name,
                                       const struct topology *topology,
                                       struct scenario_file *ret_file, struct error *err);
+/* A run id for a command that is not a run: "doctor-1a2b3c4d". */
+MUST_CHECK enum status files_run_id(struct arena *arena, const char *what, const char **ret_run,
+                                    struct error *err);
 /* Sessions with every node under a run id of its own ("recover-1a2b3c"), or with those that answer.
  */
 MUST_CHECK enum status files_connect(struct arena *arena, const struct topology *topology,

@@ -39,9 +39,11 @@ struct ha_settings {
     int64_t cycle_ms;    /* between two checks of a member by its manager */
     int64_t rejoin_ms;   /* how long the manager may take to notice a member that has returned */
     int64_t watchdog_ms; /* a primary whose manager hangs for so long is reset; 0: no watchdog */
+    bool watchdog_known;
     /* Sentences that name the setting to change, or NULL: */
     const char *durability_advice; /* commits can be acknowledged without a standby */
     const char *failover_advice;   /* the promised failover time cannot be relied on */
+    const char *restart_advice;    /* nor can it when a crashed primary does not start again */
     json_t *values;                /* the manager's settings by their own names, or NULL */
 };
 
@@ -88,9 +90,10 @@ struct ha_driver {
     unsigned ordeal_may; /* enum ha_permission, or-ed */
     /* Whose work it is to promote and to bring members back, for a sentence. */
     const char *whose;
-    const char *process; /* the manager's daemon on database nodes; NULL: none is known */
-    int api_port;        /* default port of its REST API; 0: it has none */
-    bool uses_dcs;       /* it keeps a leader lock there, and demotes a primary that has lost it */
+    const char *process;      /* the manager's daemon on database nodes; NULL: none is known */
+    int api_port;             /* default port of its REST API; 0: it has none */
+    const char *edit_command; /* changes the manager's settings; NULL: none is known */
+    bool uses_dcs; /* it keeps a leader lock there, and demotes a primary that has lost it */
     /* Settings that the manager rewrites, up to NULL; a last `*` is a wildcard. NULL: none. */
     const char *const *owned_settings;
     /*

@@ -27,22 +27,28 @@ static struct patroni_config config_of(const struct ha *ha)
 /* ---- before the run ---- */
 
 /* Every member must answer: one whose Patroni is down would take no part in a failover. */
-static enum status get_from_all(struct ha *ha, struct arena *arena, const char *path,
-                                struct patroni_replies *ret_answers, struct error *err)
+static enum status refuse_silent(const struct patroni_replies *answers, struct error *err)
 {
-    enum status status = patroni_ask_all(ha, arena, path, ret_answers, err);
-
-    for (size_t i = 0; status == STATUS_OK && i < ret_answers->count; i++) {
-        const struct patroni_reply *answer = &ret_answers->items[i];
+    for (size_t i = 0; i < answers->count; i++) {
+        const struct patroni_reply *answer = &answers->items[i];
 
         if (answer->body != NULL)
             continue;
-        status = error_set(err, STATUS_REFUSED, "the state of Patroni on %s is unknown: %s",
-                           answer->node->name, answer->problem);
+        error_set(err, STATUS_REFUSED, "the state of Patroni on %s is unknown: %s",
+                  answer->node->name, answer->problem);
         error_hint(err, "Patroni must be running on that node and able to reach its DCS. Check the "
                         "REST API settings ha.port, ha.tls and ha.ca in the topology.");
+        return STATUS_REFUSED;
     }
-    return status;
+    return STATUS_OK;
+}
+
+static const json_t *first_body(const struct patroni_replies *answers)
+{
+    for (size_t i = 0; i < answers->count; i++)
+        if (answers->items[i].body != NULL)
+            return answers->items[i].body;
+    return NULL;
 }
 
 /* Each member leaves maintenance mode in a cycle of its own, after the configuration says so. */
@@ -92,6 +98,7 @@ static enum status find_watchdog(struct ha *ha, const json_t *cluster, int64_t t
                              leader->name);
     if (json_text(result, "device", NULL) != NULL)
         ha->settings.watchdog_ms = (ttl - SAFETY_MARGIN_S) * 1000;
+    ha->settings.watchdog_known = true;
     return STATUS_OK;
 }
 
@@ -104,33 +111,67 @@ static void keep_settings(struct ha *ha, struct arena *arena, const struct patro
     json_own(arena, ha->settings.values);
 }
 
+struct inspection {
+    struct patroni_replies configs, clusters, members;
+};
+
+static enum status ask_members(struct ha *ha, struct arena *arena, struct inspection *seen,
+                               struct error *err)
+{
+    enum status status = patroni_ask_all(ha, arena, "/config", &seen->configs, err);
+
+    if (status == STATUS_OK && first_body(&seen->configs) != NULL)
+        status = patroni_ask_all(ha, arena, "/cluster", &seen->clusters, err);
+    if (status == STATUS_OK && first_body(&seen->configs) != NULL)
+        status = patroni_ask_all(ha, arena, "/patroni", &seen->members, err);
+    return status;
+}
+
+static enum status refuse_any_silent(const struct inspection *seen, struct error *err)
+{
+    enum status status = refuse_silent(&seen->configs, err);
+
+    if (status == STATUS_OK)
+        status = refuse_silent(&seen->clusters, err);
+    return status == STATUS_OK ? refuse_silent(&seen->members, err) : status;
+}
+
+static enum status refuse_unready(const struct ha *ha, const struct inspection *seen,
+                                  const struct patroni_config *config, struct error *err)
+{
+    const json_t *cluster = first_body(&seen->clusters);
+    enum status status = refuse_any_silent(seen, err);
+
+    if (status == STATUS_OK)
+        status = refuse_paused(config, &seen->members, err);
+    if (status == STATUS_OK)
+        status = refuse_scheduled(cluster, err);
+    return status == STATUS_OK ? patroni_match_members(cluster, ha->topology, err) : status;
+}
+
+/* The settings are kept as long as one member reports them, also when a run must be refused. */
 static enum status patroni_inspect(struct ha *ha, struct arena *arena, struct error *err)
 {
     OWNED_ARENA struct arena *scratch = arena_new();
-    struct patroni_replies configs, members, clusters;
-    enum status status = get_from_all(ha, scratch, "/config", &configs, err);
+    struct inspection seen = {0};
+    enum status status = ask_members(ha, scratch, &seen, err);
+    const char *version =
+        json_text(json_object_get(first_body(&seen.members), "patroni"), "version", NULL);
 
-    if (status == STATUS_OK)
-        status = get_from_all(ha, scratch, "/cluster", &clusters, err);
-    if (status == STATUS_OK)
-        status = get_from_all(ha, scratch, "/patroni", &members, err);
     if (status != STATUS_OK)
         return status;
-    const char *version =
-        json_text(json_object_get(members.items[0].body, "patroni"), "version", NULL);
     if (version == NULL)
-        return error_set(err, STATUS_REFUSED,
-                         "the REST API on %s does not report a Patroni version",
-                         members.items[0].node->name);
-    const struct patroni_config config = patroni_config_read(configs.items[0].body, version);
+        return refuse_any_silent(&seen, err) != STATUS_OK
+                   ? STATUS_REFUSED
+                   : error_set(err, STATUS_REFUSED,
+                               "the REST API on %s does not report a Patroni version",
+                               topology_first(ha->topology, ROLE_DATABASE)->name);
+    const struct patroni_config config = patroni_config_read(first_body(&seen.configs), version);
     keep_settings(ha, arena, &config, version);
-    status = refuse_paused(&config, &members, err);
-    if (status == STATUS_OK)
-        status = refuse_scheduled(clusters.items[0].body, err);
-    if (status == STATUS_OK)
-        status = patroni_match_members(clusters.items[0].body, ha->topology, err);
-    return status == STATUS_OK ? find_watchdog(ha, clusters.items[0].body, config.ttl, err)
-                               : status;
+    status = refuse_unready(ha, &seen, &config, err);
+    if (status != STATUS_OK)
+        return status;
+    return find_watchdog(ha, first_body(&seen.clusters), config.ttl, err);
 }
 
 static bool predict(const struct ha *ha, enum fault_failure failure, struct ha_window *ret_window)
@@ -225,6 +266,7 @@ const struct ha_driver ha_patroni = {
     .whose = "Patroni",
     .process = "patroni",
     .api_port = 8008,
+    .edit_command = "patronictl edit-config",
     .uses_dcs = true,
     .owned_settings = owned_settings,
     .inspect = patroni_inspect,

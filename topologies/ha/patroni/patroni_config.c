@@ -231,6 +231,29 @@ static const char *failover_advice(struct arena *arena, const struct patroni_con
                         (double) promise_ms / SECOND_MS, remedy(arena, config, topology));
 }
 
+/* Patroni's manual: loop_wait + primary_start_timeout + loop_wait at worst. */
+static const char *restart_advice(struct arena *arena, const struct patroni_config *config,
+                                  const struct topology *topology)
+{
+    int64_t promise_ms = topology->promise.failover_ms;
+    struct patroni_config at_once = *config;
+    struct ha_window window = {0};
+
+    at_once.primary_start_timeout = 0;
+    patroni_predict(&at_once, topology, FAILURE_POSTGRES, &window);
+    int64_t rest_ms = window.max_ms + config->loop_wait * SECOND_MS;
+    int64_t total_ms = rest_ms + config->primary_start_timeout * SECOND_MS;
+    if (promise_ms == 0 || config->primary_start_timeout == 0 || total_ms <= promise_ms)
+        return NULL;
+    return arena_printf(arena,
+                        "with primary_start_timeout %" PRId64
+                        " a crashed primary that does not start again can stop writes for %.1f s, "
+                        "but the promise is %g s: set it to %" PRId64 ", or raise promise.failover",
+                        config->primary_start_timeout, (double) total_ms / SECOND_MS,
+                        (double) promise_ms / SECOND_MS,
+                        at_least((promise_ms - rest_ms) / SECOND_MS, 0));
+}
+
 static const char *durability_advice(const struct patroni_config *config,
                                      const struct topology *topology)
 {
@@ -257,5 +280,6 @@ struct ha_settings patroni_settings(struct arena *arena, const struct patroni_co
                                 .cycle_ms = config->loop_wait * SECOND_MS,
                                 .rejoin_ms = rejoin_s * SECOND_MS,
                                 .durability_advice = durability_advice(config, topology),
-                                .failover_advice = failover_advice(arena, config, topology)};
+                                .failover_advice = failover_advice(arena, config, topology),
+                                .restart_advice = restart_advice(arena, config, topology)};
 }

@@ -7,7 +7,6 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "orchestrator/engine/preflight.h"
 #include "orchestrator/record/journal.h"
 #include "orchestrator/scenario/plan.h"
 #include "tests/support/suite.h"
@@ -131,56 +130,6 @@ START_TEST(empty_target_is_named)
 }
 END_TEST
 
-/* ---- what a preflight refuses ---- */
-
-START_TEST(weaker_than_the_promise)
-{
-    ck_assert(!preflight_weaker("on", "quorum"));
-    ck_assert(!preflight_weaker("remote_apply", "quorum"));
-    ck_assert(preflight_weaker("remote_write", "quorum"));
-    ck_assert(preflight_weaker("local", "quorum"));
-    ck_assert(preflight_weaker("off", "quorum"));
-    ck_assert(!preflight_weaker("local", "local"));
-    ck_assert(preflight_weaker("off", "local"));
-    ck_assert(!preflight_weaker("off", "none"));
-}
-END_TEST
-
-START_TEST(sync_sets)
-{
-    static const char *const good[] = {"ANY 1 (n2, n3)", "FIRST 2 (n2, n3, n4)", "n2, n3",
-                                       "2 (\"n2\", n3)"};
-    static const char *const bad[] = {
-        "", "*", "ANY 1 (*)", "ANY 1 (n2, \"*\")", "ANY 2 (n2, N2)", "n2, n3, n2"};
-    struct error err = {0};
-
-    for (size_t i = 0; i < sizeof good / sizeof good[0]; i++)
-        ck_assert_msg(preflight_sync_set(good[i], "quorum", &err) == STATUS_OK, "%s: %s", good[i],
-                      err.message);
-    for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
-        ck_assert_int_eq(preflight_sync_set(bad[i], "quorum", &err), STATUS_REFUSED);
-        ck_assert_int_eq(preflight_sync_set(bad[i], "local", &err), STATUS_OK);
-    }
-}
-END_TEST
-
-START_TEST(a_schema_of_somebody_else)
-{
-    OWNED_JSON json_t *ours =
-        json_pack("{s:s, s:s}", "schema", "ordeal", "comment", "ordeal run r-1");
-    OWNED_JSON json_t *other = json_pack("{s:s, s:n}", "schema", "ordeal", "comment");
-    struct error err = {0};
-
-    ck_assert_int_eq(preflight_schema(NULL, "app", &err), STATUS_OK);
-    ck_assert_int_eq(preflight_schema(json_null(), "app", &err), STATUS_OK);
-    ck_assert_int_eq(preflight_schema(ours, "app", &err), STATUS_OK);
-    ck_assert_int_eq(preflight_schema(other, "app", &err), STATUS_REFUSED);
-    ck_assert_ptr_nonnull(
-        strstr(err.message, "database app has a schema ordeal that Ordeal did not create"));
-    ck_assert_ptr_nonnull(strstr(err.hint, "Rename"));
-}
-END_TEST
-
 /* ---- the journal ---- */
 
 static int watched;
@@ -277,6 +226,6 @@ START_TEST(a_step_that_cannot_be_done_says_so)
 END_TEST
 
 TEST_MAIN("plan", 10, setup, teardown, offsets, text_says_what_happens,
-          overlap_is_refused_when_targets_meet, empty_target_is_named, weaker_than_the_promise,
-          sync_sets, a_schema_of_somebody_else, the_cluster_and_whose_work_it_is,
-          a_step_that_cannot_be_done_says_so, journal_lines, a_run_directory_is_never_overwritten)
+          overlap_is_refused_when_targets_meet, empty_target_is_named,
+          the_cluster_and_whose_work_it_is, a_step_that_cannot_be_done_says_so, journal_lines,
+          a_run_directory_is_never_overwritten)

@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The drives below a file system, through partitions, md and device mapper, and their write caches.
+ *
+ * queue/write_cache is the kernel's view, which an administrator can override. queue/fua keeps what
+ * the drive reported: the NVMe and SCSI drivers set it only together with a volatile cache.
+ */
+#include <string.h>
+
+#include "agents/host/host_facts.h"
+#include "faults/disk/disk_device.h"
+#include "lib/base/file.h"
+#include "lib/base/owned.h"
+#include "lib/base/path.h"
+#include "lib/data/json.h"
+
+enum { VALUE_SIZE = 32, DEVICES_MAX = 256 };
+
+struct device {
+    const char *directory;
+    const char *write_through; /* the uppermost device down to this one that drops flushes */
+};
+
+struct walk {
+    struct arena *arena;
+    json_t *facts;
+    size_t count;
+    struct device devices[DEVICES_MAX];
+};
+
+/* "" when it cannot be read. */
+static const char *attribute(struct arena *arena, const char *directory, const char *name)
+{
+    char text[VALUE_SIZE];
+
+    file_read_text(arena_printf(arena, "%s/%s", directory, name), text, sizeof text);
+    return arena_strndup(arena, text, strcspn(text, "\n"));
+}
+
+static void set_unknown(const struct walk *walk, const char *reason)
+{
+    json_object_set_new(walk->facts, "unknown", json_lossy_string(reason));
+}
+
+/* A partition has no queue, and lies in the directory of its disk. */
+static void add_device(struct walk *walk, const char *link, const char *write_through)
+{
+    const char *directory = path_resolved(walk->arena, link);
+
+    if (attribute(walk->arena, directory, "partition")[0] != '\0')
+        directory = path_resolved(walk->arena, arena_printf(walk->arena, "%s/..", directory));
+    for (size_t i = 0; i < walk->count; i++)
+        if (strcmp(walk->devices[i].directory, directory) == 0)
+            return;
+    if (write_through == NULL &&
+        strcmp(attribute(walk->arena, directory, "queue/write_cache"), "write through") == 0)
+        write_through = path_base(directory);
+    if (walk->count < DEVICES_MAX)
+        walk->devices[walk->count++] = (struct device){directory, write_through};
+    else
+        set_unknown(walk, "the file system lies on too many block devices");
+}
+
+/* False when there is none: the device is a drive. */
+static bool add_lower_devices(struct walk *walk, struct device device)
+{
+    const char *path = arena_printf(walk->arena, "%s/slaves", device.directory);
+    OWNED_DIR DIR *lower = opendir(path);
+    bool any = false;
+
+    for (const struct dirent *entry; lower != NULL && (entry = readdir(lower)) != NULL;) {
+        if (entry->d_name[0] == '.')
+            continue;
+        add_device(walk, arena_printf(walk->arena, "%s/%s", path, entry->d_name),
+                   device.write_through);
+        any = true;
+    }
+    return any;
+}
+
+static void add_drive(const struct walk *walk, struct device device)
+{
+    const char *name = path_base(device.directory);
+    const char *mode = attribute(walk->arena, device.directory, "queue/write_cache");
+    const char *fua = attribute(walk->arena, device.directory, "queue/fua");
+    bool cache = strcmp(mode, "write back") == 0 || strcmp(fua, "1") == 0;
+
+    if (!cache && (mode[0] == '\0' || fua[0] == '\0'))
+        set_unknown(walk, arena_printf(walk->arena, "sysfs does not show the cache of %s", name));
+    else
+        json_array_append_new(json_object_get(walk->facts, "drives"),
+                              json_pack("{s:s, s:b, s:s*}", "name", name, "volatile_cache", cache,
+                                        "write_through", device.write_through));
+}
+
+json_t *host_mount_facts(const char *root, const struct disk_mount *mount)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct walk *walk = arena_alloc(arena, sizeof *walk);
+    char directory[PATH_MAX];
+
+    walk->arena = arena;
+    walk->facts = json_pack("{s:o, s:o, s:[]}", "point", json_lossy_string(mount->point), "options",
+                            json_lossy_string(mount->super), "drives");
+    if (disk_device_directory(arena_printf(arena, "%s/sys", root), mount->device, directory))
+        add_device(walk, arena_strdup(arena, directory), NULL);
+    else
+        set_unknown(walk, arena_printf(arena, "sysfs shows no block device for %s (%s)",
+                                       mount->point, mount->type));
+    for (size_t i = 0; i < walk->count; i++)
+        if (!add_lower_devices(walk, walk->devices[i]))
+            add_drive(walk, walk->devices[i]);
+    return walk->facts;
+}

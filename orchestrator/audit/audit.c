@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/audit/audit.h"
+
+#include <string.h>
+
+#include "lib/base/utf8.h"
+
+enum { TEXT_SIZE = 1024 };
+
+const struct audit_rule *const *audit_tables(void)
+{
+    static const struct audit_rule *const tables[] = {cluster_rules, manager_rules, server_rules,
+                                                      host_rules, NULL};
+
+    return tables;
+}
+
+const struct audit_rule *audit_rule_find(const char *id)
+{
+    for (const struct audit_rule *const *table = audit_tables(); *table != NULL; table++)
+        for (const struct audit_rule *rule = *table; rule->id != NULL; rule++)
+            if (strcmp(rule->id, id) == 0)
+                return rule;
+    return NULL;
+}
+
+/* ---- findings ---- */
+
+PRINTF_LIKE(3, 0)
+static void add(const struct audit *audit, struct audit_finding finding, const char *format,
+                va_list args)
+{
+    struct arena *arena = audit->facts->arena;
+    struct audit_findings *findings = audit->findings;
+    char text[TEXT_SIZE];
+
+    utf8_format(text, sizeof text, format, args);
+    finding.rule = audit->rule;
+    finding.text = arena_strdup(arena, text);
+    if (finding.node == NULL && audit->node != NULL)
+        finding.node = audit->node->name;
+    if (finding.fix == NULL)
+        finding.fix = audit->rule->fix;
+    findings->items =
+        arena_grow(arena, findings->items, findings->count, findings->count + 1, sizeof finding);
+    findings->items[findings->count++] = finding;
+}
+
+void audit_found(const struct audit *audit, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    add(audit, (struct audit_finding){.checked = true}, format, args);
+    va_end(args);
+}
+
+void audit_found_with(const struct audit *audit, const struct topology_node *node, const char *fix,
+                      const char *format, ...)
+{
+    const char *name = node != NULL ? node->name : NULL;
+    va_list args;
+
+    va_start(args, format);
+    add(audit, (struct audit_finding){.checked = true, .node = name, .fix = fix}, format, args);
+    va_end(args);
+}
+
+void audit_unchecked(const struct audit *audit, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    add(audit, (struct audit_finding){.checked = false}, format, args);
+    va_end(args);
+}
+
+void audit_failure(const struct audit *audit)
+{
+    if (audit->fact->state == FACT_FAILED)
+        audit_found_with(audit, NULL, audit->fact->hint, "%s", audit->fact->problem);
+}
+
+/* ---- applying the rules ---- */
+
+/* `node` is NULL for a fact of the whole cluster. */
+static void apply(const struct facts *facts, const struct audit_rule *rule,
+                  const struct node_facts *node, bool tell_unknown, struct audit_findings *findings)
+{
+    const struct fact *fact = &(node != NULL ? node->facts : facts->facts)[rule->source];
+    const struct audit audit = {.facts = facts,
+                                .topology = facts->topology,
+                                .rule = rule,
+                                .node = node != NULL ? node->node : NULL,
+                                .fact = fact,
+                                .findings = findings};
+
+    if ((node != NULL && !fact_applies(rule->source, node->node)) ||
+        (rule->applies != NULL && !rule->applies(facts)))
+        return;
+    if (fact->state == FACT_KNOWN || (fact->state == FACT_FAILED && rule->of_failure))
+        rule->check(&audit);
+    else if (tell_unknown)
+        audit_unchecked(&audit, "%s", fact->problem != NULL ? fact->problem : "it was not read");
+}
+
+static size_t subjects_of(const struct facts *facts, enum fact_source source)
+{
+    return fact_is_of_nodes(source) ? facts->topology->node_count : 1;
+}
+
+static const struct node_facts *subject(const struct facts *facts, enum fact_source source,
+                                        size_t index)
+{
+    return fact_is_of_nodes(source) ? &facts->nodes[index] : NULL;
+}
+
+struct audit_findings audit_all(const struct facts *facts)
+{
+    struct audit_findings findings = {0};
+
+    for (const struct audit_rule *const *table = audit_tables(); *table != NULL; table++)
+        for (const struct audit_rule *rule = *table; rule->id != NULL; rule++)
+            for (size_t i = 0; i < subjects_of(facts, rule->source); i++)
+                apply(facts, rule, subject(facts, rule->source, i), true, &findings);
+    return findings;
+}
+
+struct audit_findings audit_preflight(const struct facts *facts, enum fact_source source)
+{
+    struct audit_findings findings = {0};
+
+    for (size_t i = 0; i < subjects_of(facts, source); i++)
+        for (const struct audit_rule *const *table = audit_tables(); *table != NULL; table++)
+            for (const struct audit_rule *rule = *table; rule->id != NULL; rule++)
+                if (rule->preflight && rule->source == source)
+                    apply(facts, rule, subject(facts, source, i), false, &findings);
+    return findings;
+}

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The audit of a cluster: a table of rules, each a pure function of the facts of one source.
+ * `ordeal doctor` applies all of them, and a run's preflight those that are marked for it.
+ */
+#ifndef ORDEAL_ORCHESTRATOR_AUDIT_H
+#define ORDEAL_ORCHESTRATOR_AUDIT_H
+
+#include "orchestrator/audit/facts.h"
+
+enum audit_severity {
+    AUDIT_WARNING,
+    AUDIT_ERROR,  /* a run starts, but the promise cannot be kept or the verdict means nothing */
+    AUDIT_REFUSAL /* no run starts */
+};
+
+struct audit;
+
+struct audit_rule {
+    const char *id; /* stable: journals and the JSON of `ordeal doctor` have it */
+    enum fact_source source;
+    enum audit_severity severity;
+    bool preflight;
+    bool of_failure;       /* `check` is also called when asking for the fact failed */
+    const char *why, *fix; /* sentences; a finding may bring a more exact fix */
+    void (*check)(const struct audit *audit);
+    /* Optional: false where the topology makes the rule pointless. */
+    bool (*applies)(const struct facts *facts);
+};
+
+struct audit_finding {
+    const struct audit_rule *rule;
+    bool checked;     /* false: `text` says why the rule could not be applied */
+    const char *node; /* NULL: the whole cluster */
+    const char *text, *fix;
+};
+
+struct audit_findings {
+    size_t count;
+    struct audit_finding *items; /* in the arena of the facts */
+};
+
+/* Tables of rules, up to NULL. Each ends with a rule without an id. */
+const struct audit_rule *const *audit_tables(void);
+const struct audit_rule *audit_rule_find(const char *id);
+/* Every rule, in the order of the tables. A fact that is not known gives an unchecked finding. */
+struct audit_findings audit_all(const struct facts *facts);
+/* The preflight's rules of one source, node by node. A fact that is not known gives nothing. */
+struct audit_findings audit_preflight(const struct facts *facts, enum fact_source source);
+
+/* ---- for the rules ---- */
+
+struct audit {
+    const struct facts *facts;
+    const struct topology *topology;
+    const struct audit_rule *rule;
+    const struct topology_node *node; /* of a fact of one node; else NULL */
+    const struct fact *fact;
+    struct audit_findings *findings;
+};
+
+extern const struct audit_rule cluster_rules[], manager_rules[], server_rules[], host_rules[];
+
+void audit_found(const struct audit *audit, const char *format, ...) PRINTF_LIKE(2, 3);
+/* About another node than the fact's, or with another fix than the rule's; NULL keeps either. */
+void audit_found_with(const struct audit *audit, const struct topology_node *node, const char *fix,
+                      const char *format, ...) PRINTF_LIKE(4, 5);
+void audit_unchecked(const struct audit *audit, const char *format, ...) PRINTF_LIKE(2, 3);
+/* A `check` that reports the failure of the fact, with its hint. */
+void audit_failure(const struct audit *audit);
+
+#endif

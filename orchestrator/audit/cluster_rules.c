@@ -1,0 +1,232 @@
+/* SPDX-License-Identifier: MIT */
+/* Rules about the topology, the control connections and the agents. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "lib/base/version.h"
+#include "lib/data/json.h"
+#include "lib/rpc/tls.h"
+#include "orchestrator/audit/audit.h"
+#include "orchestrator/audit/promise.h"
+
+/* ---- the topology ---- */
+
+static void no_client(const struct audit *audit)
+{
+    if (topology_first(audit->topology, ROLE_CLIENT) == NULL)
+        audit_found(audit, "the topology has no node with the role client to run the workload");
+}
+
+static void no_fence(const struct audit *audit)
+{
+    if (strcmp(audit->topology->ha.fence, "none") == 0 && !audit->facts->ha->driver->uses_dcs)
+        audit_found(audit,
+                    "the topology declares no fencing method, so a former primary is not fenced");
+}
+
+static void weak_promise(const struct audit *audit)
+{
+    if (!promise_needs_standby(audit->topology->promise.durability))
+        audit_found(audit, "the topology promises less than a quorum, so lost commits are counted "
+                           "but do not fail the run");
+}
+
+static void archive_zone(const struct audit *audit)
+{
+    const char *zone = audit->topology->archive.zone;
+
+    for (size_t i = 0; zone != NULL && i < audit->topology->node_count; i++) {
+        const struct topology_node *node = &audit->topology->nodes[i];
+
+        if ((node->roles & ROLE_DATABASE) != 0 && node->zone != NULL &&
+            strcmp(node->zone, zone) == 0)
+            audit_found_with(audit, node, NULL,
+                             "the archive is in the same zone (%s) as this node, so one failure "
+                             "may destroy both",
+                             zone);
+    }
+}
+
+static void routing(const struct audit *audit)
+{
+    const struct ha_driver *driver = audit->facts->ha->driver;
+
+    if (!ha_may(driver, HA_ROUTE) && audit->topology->endpoint.managed)
+        audit_found(audit,
+                    "the topology leaves endpoint routing to Ordeal, but with HA manager '%s' "
+                    "Ordeal does not route connections",
+                    driver->name);
+}
+
+/* ---- certificates ---- */
+
+static const char *owner_of_certificate(const struct audit *audit)
+{
+    return audit->node != NULL              ? "the agent's"
+           : audit->rule->source == FACT_CA ? "the CA's"
+                                            : "the orchestrator's";
+}
+
+static void tell_expiring(const struct audit *audit, int64_t days)
+{
+    if (days >= 0 && days < PKI_RENEW_DAYS)
+        audit_found(audit, "%s certificate expires within %" PRId64 " day%s",
+                    owner_of_certificate(audit), days + 1, days == 0 ? "" : "s");
+}
+
+static void expiring(const struct audit *audit)
+{
+    tell_expiring(audit, audit->fact->number);
+}
+
+static void expired(const struct audit *audit)
+{
+    if (audit->fact->number < 0)
+        audit_found(audit, "%s certificate has expired", owner_of_certificate(audit));
+}
+
+/* An agent whose certificate has expired is unreachable, with that reason. */
+static void agent_expiring(const struct audit *audit)
+{
+    const json_t *days = json_object_get(audit->fact->json, "certificate_days");
+
+    if (json_is_integer(days))
+        tell_expiring(audit, json_integer_value(days));
+    else
+        audit_unchecked(audit, "this version of the agent does not report it");
+}
+
+/* ---- agents ---- */
+
+static void agent_version(const struct audit *audit)
+{
+    const char *version = json_text(audit->fact->json, "version", "unknown");
+
+    if (strcmp(version, ORDEAL_VERSION) != 0)
+        audit_found(audit, "the agent has version %s, and the orchestrator %s", version,
+                    ORDEAL_VERSION);
+}
+
+static void run_in_progress(const struct audit *audit)
+{
+    const char *run = json_text(audit->fact->json, "run", NULL);
+
+    if (run != NULL)
+        audit_found(audit, "run %s is in progress", run);
+}
+
+static void open_faults(const struct audit *audit)
+{
+    const json_t *faults = json_object_get(audit->fact->json, "faults");
+
+    for (size_t i = 0; i < json_array_size(faults); i++) {
+        const json_t *fault = json_array_get(faults, i);
+
+        audit_found(audit, "fault %s (%s) of run %s has not been undone",
+                    json_text(fault, "fault", "?"), json_text(fault, "uid", "?"),
+                    json_text(fault, "run", "?"));
+    }
+}
+
+static const char no_connection[] = "Agents and orchestrator accept only valid certificates.";
+static const char renew[] = "Run `ordeal deploy`, which renews the certificates.";
+
+const struct audit_rule cluster_rules[] = {
+    {.id = "no-client",
+     .source = FACT_TOPOLOGY,
+     .severity = AUDIT_REFUSAL,
+     .preflight = true,
+     .why = "Verdicts rest on what the workload's clients record.",
+     .fix = "Give a node outside the cluster the role client.",
+     .check = no_client},
+    {.id = "no-fence",
+     .source = FACT_TOPOLOGY,
+     .preflight = true,
+     .why = "After a failover, two primaries may accept writes.",
+     .fix = "Set ha.fence in the topology, unless the HA manager fences by itself.",
+     .check = no_fence},
+    {.id = "promise",
+     .source = FACT_TOPOLOGY,
+     .preflight = true,
+     .why = "A run can pass although acknowledged commits were lost.",
+     .fix = "If no commit may be lost, replicate synchronously and raise promise.durability.",
+     .check = weak_promise},
+    {.id = "archive-zone",
+     .source = FACT_TOPOLOGY,
+     .preflight = true,
+     .why = "The archive is needed most when a zone is lost.",
+     .fix = "Keep the archive in another zone.",
+     .check = archive_zone},
+    {.id = "routing",
+     .source = FACT_TOPOLOGY,
+     .severity = AUDIT_REFUSAL,
+     .preflight = true,
+     .why = "Nothing would lead the clients to a new primary.",
+     .fix = "Set `routing: hosts` in the topology, or use `ha: manual`.",
+     .check = routing},
+    {.id = "connect",
+     .source = FACT_CONNECTION,
+     .severity = AUDIT_REFUSAL,
+     .of_failure = true,
+     .why = "A run needs a control connection to every node.",
+     .fix = "Check the topology's control section. `ordeal deploy` creates the certificates.",
+     .check = audit_failure},
+    {.id = "ca-expired",
+     .source = FACT_CA,
+     .severity = AUDIT_REFUSAL,
+     .why = no_connection,
+     .fix = renew,
+     .check = expired},
+    {.id = "ca-expiring", .source = FACT_CA, .why = no_connection, .fix = renew, .check = expiring},
+    {.id = "certificate-expired",
+     .source = FACT_CERTIFICATE,
+     .severity = AUDIT_REFUSAL,
+     .why = no_connection,
+     .fix = renew,
+     .check = expired},
+    {.id = "certificate-expiring",
+     .source = FACT_CERTIFICATE,
+     .why = no_connection,
+     .fix = renew,
+     .check = expiring},
+    {.id = "agent-certificate-expiring",
+     .source = FACT_GREETING,
+     .why = no_connection,
+     .fix = renew,
+     .check = agent_expiring},
+    {.id = "unreachable",
+     .source = FACT_FAULTS,
+     .severity = AUDIT_REFUSAL,
+     .preflight = true,
+     .of_failure = true,
+     .why = "A run needs the agent of every node.",
+     .fix = "Check that ordeald is running on the node, or run `ordeal deploy`.",
+     .check = audit_failure},
+    {.id = "agent-version",
+     .source = FACT_GREETING,
+     .why = "The two may know different faults, parameters and requests.",
+     .fix = "Run `ordeal deploy`, which installs the orchestrator's version.",
+     .check = agent_version},
+    {.id = "run-in-progress",
+     .source = FACT_FAULTS,
+     .severity = AUDIT_REFUSAL,
+     .why = "An agent serves one run at a time.",
+     .fix = "Wait until that run has ended.",
+     .check = run_in_progress},
+    {.id = "open-fault",
+     .source = FACT_FAULTS,
+     .severity = AUDIT_REFUSAL,
+     .preflight = true,
+     .why = "Its effect would be attributed to the next run.",
+     .fix = "Run `ordeal recover` to undo it.",
+     .check = open_faults},
+    /* The preflight asks the same together with the scenario's faults. */
+    {.id = "not-permitted",
+     .source = FACT_CONSENT,
+     .severity = AUDIT_REFUSAL,
+     .of_failure = true,
+     .why = "Every node must accept a run.",
+     .fix = "Check the node's policy and its emergency stop.",
+     .check = audit_failure},
+    {0},
+};

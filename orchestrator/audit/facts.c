@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/audit/facts.h"
+
+#include "lib/data/json.h"
+#include "lib/os/process.h"
+#include "lib/rpc/rpc.h"
+
+enum { ASK_MS = 15000, PAUSED_MS = 10000 };
+
+struct facts *facts_new(struct arena *arena, struct ha *ha)
+{
+    const struct topology *topology = ha->topology;
+    struct facts *facts = arena_alloc(arena, sizeof *facts);
+
+    *facts = (struct facts){.arena = arena, .topology = topology, .ha = ha};
+    facts->facts[FACT_TOPOLOGY].state = FACT_KNOWN;
+    facts->nodes = arena_array(arena, topology->node_count, sizeof *facts->nodes);
+    for (size_t i = 0; i < topology->node_count; i++)
+        facts->nodes[i].node = &topology->nodes[i];
+    return facts;
+}
+
+bool fact_is_of_nodes(enum fact_source source)
+{
+    return source >= FACT_FAULTS;
+}
+
+bool fact_applies(enum fact_source source, const struct topology_node *node)
+{
+    return source != FACT_SERVER || (node->roles & ROLE_DATABASE) != 0;
+}
+
+struct fact fact_of_status(struct arena *arena, enum status status, const struct error *error)
+{
+    if (status == STATUS_OK)
+        return (struct fact){.state = FACT_KNOWN};
+    return (struct fact){.state = FACT_FAILED,
+                         .problem = arena_strdup(arena, error->message),
+                         .hint = error->hint[0] != '\0' ? arena_strdup(arena, error->hint) : NULL};
+}
+
+struct fact fact_not_asked(const char *why)
+{
+    return (struct fact){.state = FACT_NOT_ASKED, .problem = why};
+}
+
+/* ---- the HA manager ---- */
+
+/* Where Ordeal performs the failover itself, the topology has all of the settings. */
+static struct fact settings_fact(const struct ha *ha)
+{
+    if (ha->settings.values != NULL || ha_may(ha->driver, HA_REPOINT))
+        return (struct fact){.state = FACT_KNOWN};
+    return fact_not_asked(ha->driver->inspect != NULL
+                              ? "the HA manager did not report its settings"
+                              : "Ordeal cannot read the settings of this HA manager");
+}
+
+enum status facts_ask_manager(struct facts *facts, struct arena *settings_owner, struct error *err)
+{
+    struct error why = {0};
+    enum status status = ha_inspect(facts->ha, settings_owner, &why);
+
+    if (status == STATUS_ABORTED)
+        return error_set(err, status, "%s", why.message);
+    facts->facts[FACT_MANAGER] = fact_of_status(facts->arena, status, &why);
+    facts->facts[FACT_MANAGER_SETTINGS] = settings_fact(facts->ha);
+    return STATUS_OK;
+}
+
+/* Only a program of the user's knows what another manager is told. */
+static struct fact ask_pause(const struct facts *facts)
+{
+    const char *const *script = facts->topology->ha.paused_script;
+    OWNED_RESULT struct process_result result = {0};
+    struct error problem = {0};
+
+    if (script == NULL || script[0] == NULL)
+        return (struct fact){.state = FACT_KNOWN};
+    enum status status = process_run(
+        &(struct process_spec){.argv = script, .timeout_ms = PAUSED_MS}, &result, &problem);
+    if (status == STATUS_OK || result.exit_code == 1)
+        return (struct fact){.state = FACT_KNOWN, .number = status == STATUS_OK};
+    return fact_of_status(facts->arena, status, &problem);
+}
+
+enum status facts_ask_members(struct facts *facts, struct error *err)
+{
+    enum status status = facts->ha->driver->state(facts->ha, facts->arena, &facts->state, err);
+
+    if (status != STATUS_OK)
+        return status;
+    facts->facts[FACT_MEMBERS].state = FACT_KNOWN;
+    facts->facts[FACT_PAUSE] = ask_pause(facts);
+    return STATUS_OK;
+}
+
+/* ---- the nodes ---- */
+
+static bool is_open(const struct node_facts *node, enum fact_source source)
+{
+    const struct fact *fact = &node->facts[source];
+
+    return fact_applies(source, node->node) && fact->state == FACT_NOT_ASKED &&
+           fact->problem == NULL;
+}
+
+void facts_ask_nodes(struct facts *facts, enum fact_source source, const char *method)
+{
+    size_t most = facts->topology->node_count, count = 0;
+    struct cluster_request *requests = arena_array(facts->arena, most, sizeof *requests);
+    struct fact **answers = arena_array(facts->arena, most, sizeof(struct fact *));
+
+    for (size_t i = 0; i < most; i++) {
+        if (!is_open(&facts->nodes[i], source))
+            continue;
+        answers[count] = &facts->nodes[i].facts[source];
+        requests[count++] = (struct cluster_request){
+            .node = facts->nodes[i].node->name,
+            .method = method,
+            .params = source == FACT_GREETING ? json_pack("{s:i}", "protocol", RPC_PROTOCOL) : NULL,
+            .timeout_ms = ASK_MS};
+    }
+    cluster_call_all(facts->ha->cluster, requests, count);
+    for (size_t i = 0; i < count; i++) {
+        *answers[i] = fact_of_status(facts->arena, requests[i].status, &requests[i].error);
+        if (requests[i].result != NULL)
+            answers[i]->json = json_own(facts->arena, requests[i].result);
+    }
+}
+
+void facts_ask_servers(struct facts *facts)
+{
+    for (size_t i = 0; i < facts->topology->node_count; i++) {
+        const struct ha_member *member = ha_member_of(&facts->state, facts->nodes[i].node);
+        struct fact *server = &facts->nodes[i].facts[FACT_SERVER];
+
+        if (member != NULL && !member->running && server->problem == NULL)
+            *server = fact_not_asked("the agent could not connect to PostgreSQL");
+    }
+    facts_ask_nodes(facts, FACT_SERVER, "postgres.preflight");
+}

@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: MIT */
+/* What is known of a cluster at one moment, or why it is not known. The input of the audit. */
+#ifndef ORDEAL_ORCHESTRATOR_AUDIT_FACTS_H
+#define ORDEAL_ORCHESTRATOR_AUDIT_FACTS_H
+
+#include "topologies/ha/ha.h"
+
+enum fact_source {
+    /* Of the whole cluster: */
+    FACT_TOPOLOGY,
+    FACT_CONNECTION,       /* the orchestrator can dial, and all addresses are usable */
+    FACT_CA,               /* number: days until the certificate expires */
+    FACT_CERTIFICATE,      /* the same of the orchestrator's */
+    FACT_MANAGER,          /* ha_inspect() accepts the HA manager */
+    FACT_MANAGER_SETTINGS, /* facts.ha->settings */
+    FACT_MEMBERS,          /* facts.state */
+    FACT_PAUSE,            /* number: 1 if the topology's paused-script says so */
+    FACT_CLOCKS,           /* node_facts.clock */
+    /* Of each node: */
+    FACT_FAULTS,   /* json: fault.list */
+    FACT_GREETING, /* json: hello */
+    FACT_CONSENT,  /* its policy and its emergency stop let a run begin */
+    FACT_HOST,     /* json: node.facts */
+    FACT_SERVER,   /* json: postgres.preflight; database nodes only */
+    FACT_SOURCES
+};
+
+enum fact_state { FACT_NOT_ASKED, FACT_FAILED, FACT_KNOWN };
+
+struct fact {
+    enum fact_state state;
+    const json_t *json;
+    int64_t number;
+    const char *problem, *hint; /* why it is not known, and what to do; may be NULL */
+};
+
+struct node_facts {
+    const struct topology_node *node;
+    const char *no_session; /* why nothing that needs a session can be asked; NULL: it can */
+    struct fact facts[FACT_SOURCES];
+    struct {
+        bool known;
+        int64_t offset_ns, error_ns; /* of its wall clock, from a reference common to all nodes */
+    } clock;
+};
+
+struct facts {
+    struct arena *arena;
+    const struct topology *topology;
+    struct ha *ha;
+    struct ha_state state;
+    struct fact facts[FACT_SOURCES];
+    struct node_facts *nodes; /* in the order of the topology */
+};
+
+/* Only the topology is known at first. */
+struct facts *facts_new(struct arena *arena, struct ha *ha);
+bool fact_is_of_nodes(enum fact_source source);
+/* Can this node have a fact of that source at all? */
+bool fact_applies(enum fact_source source, const struct topology_node *node);
+/* Known if `status` is STATUS_OK, else failed with a copy of the error's texts. */
+struct fact fact_of_status(struct arena *arena, enum status status, const struct error *error);
+struct fact fact_not_asked(const char *why);
+
+/* These ask through facts->ha->cluster. They fail only when the run is aborted. */
+MUST_CHECK enum status facts_ask_manager(struct facts *facts, struct arena *settings_owner,
+                                         struct error *err);
+MUST_CHECK enum status facts_ask_members(struct facts *facts, struct error *err);
+/* One method without parameters, on every node whose fact is not asked yet and has no `problem`. */
+void facts_ask_nodes(struct facts *facts, enum fact_source source, const char *method);
+/* After facts_ask_members(). */
+void facts_ask_servers(struct facts *facts);
+
+#endif

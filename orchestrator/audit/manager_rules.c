@@ -1,0 +1,247 @@
+/* SPDX-License-Identifier: MIT */
+/* Rules about the HA manager, its DCS and the health of the members. */
+#include "lib/base/owned.h"
+#include "orchestrator/audit/audit.h"
+
+static double seconds(int64_t ms)
+{
+    return (double) ms / 1000;
+}
+
+static bool uses_dcs(const struct facts *facts)
+{
+    return facts->ha->driver->uses_dcs;
+}
+
+static bool promises_failover(const struct facts *facts)
+{
+    return facts->topology->promise.failover_ms > 0;
+}
+
+/* ---- the manager's settings ---- */
+
+/* The driver's advice names the settings and their values. */
+static void advise(const struct audit *audit, const char *advice, const char *more)
+{
+    const char *command = audit->facts->ha->driver->edit_command;
+    const char *fix = command == NULL
+                          ? NULL
+                          : arena_printf(audit->facts->arena,
+                                         "Change the setting with `%s`, or the promise in the "
+                                         "topology.",
+                                         command);
+
+    if (advice != NULL)
+        audit_found_with(audit, NULL, fix, "%s%s", advice, more);
+}
+
+static void durability(const struct audit *audit)
+{
+    advise(audit, audit->facts->ha->settings.durability_advice, "");
+}
+
+static void restart_timeout(const struct audit *audit)
+{
+    advise(audit, audit->facts->ha->settings.restart_advice, "");
+}
+
+/* Of a lost primary node. Without a prediction, only the time to detect the failure is known. */
+static struct ha_window failover_window(const struct ha *ha)
+{
+    struct ha_window window = {0};
+
+    if (ha->driver->predict == NULL || !ha->driver->predict(ha, FAILURE_NODE, &window))
+        window.min_ms = ha->topology->ha.detect_ms;
+    return window;
+}
+
+static const char *phases_text(struct arena *arena, const struct ha_window *window)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(512);
+
+    for (size_t i = 0; i < window->count; i++)
+        buffer_printf(&text, "%s%s %g s", i == 0 ? " (longest phases: " : ", ",
+                      window->phases[i].name, seconds(window->phases[i].max_ms));
+    return arena_printf(arena, "%s%s", buffer_text(&text), window->count > 0 ? ")" : "");
+}
+
+static void failover_impossible(const struct audit *audit)
+{
+    const struct ha *ha = audit->facts->ha;
+    const struct ha_window window = failover_window(ha);
+    int64_t promise_ms = audit->topology->promise.failover_ms;
+
+    if (window.min_ms <= promise_ms)
+        return;
+    if (ha->settings.failover_advice != NULL)
+        advise(audit, ha->settings.failover_advice,
+               arena_printf(audit->facts->arena, "; no failover takes less than %g s%s",
+                            seconds(window.min_ms), phases_text(audit->facts->arena, &window)));
+    else
+        audit_found(audit, "a failure is detected after %g s (ha.detect), but the promise is %g s",
+                    seconds(window.min_ms), seconds(promise_ms));
+}
+
+static void failover_slow(const struct audit *audit)
+{
+    const struct topology *topology = audit->topology;
+    const struct ha *ha = audit->facts->ha;
+    const struct ha_window window = failover_window(ha);
+
+    if (window.min_ms > topology->promise.failover_ms)
+        return;
+    if (ha->settings.failover_advice != NULL)
+        advise(audit, ha->settings.failover_advice, phases_text(audit->facts->arena, &window));
+    else if (topology->endpoint.address != NULL && topology->endpoint.check_interval_ms == 0)
+        audit_unchecked(audit, "the topology does not give the health check interval of the "
+                               "endpoint, which adds to the failover time");
+}
+
+static void no_watchdog(const struct audit *audit)
+{
+    const struct ha *ha = audit->facts->ha;
+
+    if (!ha->settings.watchdog_known)
+        audit_unchecked(audit, "the HA manager is not ready");
+    else if (ha->settings.watchdog_ms == 0)
+        audit_found(audit, "%s has no watchdog open on the primary", ha->driver->whose);
+}
+
+/* ---- the DCS ---- */
+
+static size_t count_dcs_members(const struct topology *topology)
+{
+    size_t count = 0;
+
+    while (topology->ha.dcs != NULL && topology->ha.dcs[count] != NULL)
+        count++;
+    for (size_t i = 0; i < topology->node_count; i++)
+        count += (topology->nodes[i].roles & ROLE_DCS) != 0;
+    return count;
+}
+
+static void dcs_members(const struct audit *audit)
+{
+    size_t count = count_dcs_members(audit->topology);
+
+    if (count == 0)
+        audit_unchecked(audit, "the topology has no node with the role dcs and no ha.dcs");
+    else if (count == 1)
+        audit_found(audit, "the topology lists a single DCS member");
+    else if (count % 2 == 0)
+        audit_found(audit,
+                    "the topology lists %zu DCS members, which survive no more failures than %zu",
+                    count, count - 1);
+}
+
+/* ---- the members ---- */
+
+static void paused(const struct audit *audit)
+{
+    if (audit->fact->state == FACT_FAILED)
+        audit_found_with(
+            audit, NULL,
+            "paused-script must exit with 0 if the HA manager is paused, and with 1 if it is not.",
+            "could not determine whether the HA manager is paused: %s", audit->fact->problem);
+    else if (audit->fact->number != 0)
+        audit_found(audit, "the HA manager is paused");
+}
+
+/* A member whose agent does not answer makes the cluster unhealthy, whatever PostgreSQL does. */
+static void postgres_down(const struct audit *audit)
+{
+    const struct ha_state *state = &audit->facts->state;
+
+    for (size_t i = 0; i < state->count; i++) {
+        const struct ha_member *member = &state->members[i];
+
+        if (member->reachable && !member->running)
+            audit_found_with(audit, member->node, NULL, "%s",
+                             member->problem != NULL ? member->problem
+                                                     : "PostgreSQL does not accept connections");
+    }
+}
+
+static void unhealthy(const struct audit *audit)
+{
+    struct error why = {0};
+
+    if (!ha_healthy(&audit->facts->state, &why))
+        audit_found(audit, "%s", why.message);
+}
+
+static const char change_either[] =
+    "Change the HA manager's settings, or the promise in the topology.";
+
+const struct audit_rule manager_rules[] = {
+    {.id = "manager",
+     .source = FACT_MANAGER,
+     .severity = AUDIT_REFUSAL,
+     .preflight = true,
+     .of_failure = true,
+     .why = "The HA manager must be ready to fail over on every member.",
+     .fix = "Check the HA manager and the topology's ha section.",
+     .check = audit_failure},
+    {.id = "manager-durability",
+     .source = FACT_MANAGER_SETTINGS,
+     .severity = AUDIT_ERROR,
+     .preflight = true,
+     .why = "A commit that only the primary has is lost with the primary.",
+     .fix = change_either,
+     .check = durability},
+    {.id = "failover-impossible",
+     .source = FACT_MANAGER_SETTINGS,
+     .severity = AUDIT_ERROR,
+     .why = "Every run that takes the primary's node away will fail.",
+     .fix = change_either,
+     .check = failover_impossible,
+     .applies = promises_failover},
+    {.id = "failover-slow",
+     .source = FACT_MANAGER_SETTINGS,
+     .why = "Whether a failover is in time depends on the moment of the failure.",
+     .fix = change_either,
+     .check = failover_slow,
+     .applies = promises_failover},
+    {.id = "restart-timeout",
+     .source = FACT_MANAGER_SETTINGS,
+     .why = "No standby is promoted while the HA manager waits for the primary to start.",
+     .fix = change_either,
+     .check = restart_timeout,
+     .applies = promises_failover},
+    {.id = "no-watchdog",
+     .source = FACT_MANAGER_SETTINGS,
+     .why = "If the HA manager hangs, the primary keeps running while a standby is promoted.",
+     .fix = "Load a watchdog driver (`modprobe softdog`), let the HA manager's user write to "
+            "/dev/watchdog, and set watchdog.mode to automatic or required.",
+     .check = no_watchdog,
+     .applies = uses_dcs},
+    {.id = "dcs-members",
+     .source = FACT_TOPOLOGY,
+     .why = "The primary is demoted when the DCS has no majority.",
+     .fix = "Run three or five DCS members, and list all of them in the topology.",
+     .check = dcs_members,
+     .applies = uses_dcs},
+    {.id = "paused",
+     .source = FACT_PAUSE,
+     .severity = AUDIT_REFUSAL,
+     .preflight = true,
+     .of_failure = true,
+     .why = "A paused HA manager does not fail over.",
+     .fix = "Resume the HA manager.",
+     .check = paused},
+    {.id = "postgres-down",
+     .source = FACT_MEMBERS,
+     .severity = AUDIT_REFUSAL,
+     .preflight = true,
+     .why = "The agent must be able to log in to PostgreSQL on every database node.",
+     .fix = "Start or repair PostgreSQL on that node, then try again.",
+     .check = postgres_down},
+    {.id = "unhealthy",
+     .source = FACT_MEMBERS,
+     .severity = AUDIT_REFUSAL,
+     .preflight = true,
+     .why = "The effect of a fault could not be told from what was already wrong.",
+     .fix = "Repair the cluster first. A run needs a healthy cluster to give a meaningful result.",
+     .check = unhealthy},
+    {0},
+};

@@ -1,0 +1,333 @@
+/* SPDX-License-Identifier: MIT */
+/* Rules about each PostgreSQL server, from its answer to postgres.preflight. */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/data/json.h"
+#include "orchestrator/audit/audit.h"
+#include "orchestrator/audit/promise.h"
+
+enum { FREE_PERCENT_MIN = 10 }; /* of a volume under test */
+
+#define MIB INT64_C(1048576)
+
+static const json_t *part(const struct audit *audit, const char *name)
+{
+    return json_object_get(audit->fact->json, name);
+}
+
+/* NULL, with an unchecked finding, when the server did not report it. */
+static const char *setting(const struct audit *audit, const char *name)
+{
+    const char *value = json_text(part(audit, "settings"), name, NULL);
+
+    if (value == NULL)
+        audit_unchecked(audit, "the setting %s could not be read", name);
+    return value;
+}
+
+static bool is_off(const struct audit *audit, const char *name)
+{
+    const char *value = setting(audit, name);
+
+    return value != NULL && strcmp(value, "on") != 0;
+}
+
+static bool is_primary(const struct audit *audit)
+{
+    const struct ha_member *member = ha_member_of(&audit->facts->state, audit->node);
+
+    return member != NULL && member->primary;
+}
+
+/* ---- crash safety ---- */
+
+static void no_fsync(const struct audit *audit)
+{
+    if (is_off(audit, "fsync"))
+        audit_found(audit, "fsync = off: acknowledged commits are not on disk, and a crash may "
+                           "destroy the cluster");
+}
+
+static void no_full_page_writes(const struct audit *audit)
+{
+    if (is_off(audit, "full_page_writes"))
+        audit_found(audit, "full_page_writes is off: torn pages after a crash are not repaired");
+}
+
+static void no_checksums(const struct audit *audit)
+{
+    if (is_off(audit, "data_checksums"))
+        audit_found(audit, "data checksums are off, so damaged pages are not detected");
+}
+
+/* ---- durability ---- */
+
+static void check_commit(const struct audit *audit)
+{
+    const char *promise = audit->topology->promise.durability;
+    const char *commit = setting(audit, "synchronous_commit");
+
+    if (commit != NULL && promise_exceeds_commit(commit, promise))
+        audit_found(audit, "synchronous_commit = %s is weaker than the promised durability (%s)",
+                    commit, promise);
+}
+
+static void primary_commit(const struct audit *audit)
+{
+    if (is_primary(audit))
+        check_commit(audit);
+}
+
+static void standby_commit(const struct audit *audit)
+{
+    if (!is_primary(audit))
+        check_commit(audit);
+}
+
+static void check_sync_set(const struct audit *audit)
+{
+    const char *advice = audit->facts->ha->settings.durability_advice;
+    const char *names = setting(audit, "synchronous_standby_names");
+    struct error error = {0};
+
+    if (names != NULL &&
+        promise_check_sync_set(names, audit->topology->promise.durability, &error) != STATUS_OK)
+        audit_found(audit, "%s%s%s", error.message, advice != NULL ? "; " : "",
+                    advice != NULL ? advice : "");
+}
+
+static void primary_sync_set(const struct audit *audit)
+{
+    if (is_primary(audit))
+        check_sync_set(audit);
+}
+
+static void standby_sync_set(const struct audit *audit)
+{
+    if (!is_primary(audit))
+        check_sync_set(audit);
+}
+
+static bool sync_set_is_fixed(const struct facts *facts)
+{
+    return !ha_owns_setting(facts->ha->driver, "synchronous_standby_names");
+}
+
+/* The catalogs are the same on all members: the primary's speak for them. */
+static void own_commit(const struct audit *audit)
+{
+    const char *promise = audit->topology->promise.durability;
+    const json_t *settings = part(audit, "own_settings");
+
+    for (size_t i = 0; is_primary(audit) && i < json_array_size(settings); i++) {
+        const json_t *own = json_array_get(settings, i);
+        const char *value = json_text(own, "value", "");
+
+        if (strcmp(json_text(own, "setting", ""), "synchronous_commit") == 0 &&
+            promise_exceeds_commit(value, promise))
+            audit_found(audit,
+                        "%s %s sets synchronous_commit = %s, which is weaker than the promised "
+                        "durability (%s)",
+                        json_text(own, "scope", "?"), json_text(own, "name", "?"), value, promise);
+    }
+}
+
+/* ---- what a run needs ---- */
+
+/* A run replaces the schema "ordeal" in the workload's database, so that must be one of ours. */
+static void foreign_schema(const struct audit *audit)
+{
+    static const char mark[] = "ordeal run ";
+    const json_t *schema = part(audit, "leftover"), *failure = part(audit, "database_error");
+    const char *comment = json_text(schema, "comment", "");
+
+    if (!is_primary(audit))
+        return;
+    if (failure != NULL)
+        audit_unchecked(audit, "the workload's database could not be examined: %s",
+                        json_text(failure, "message", "no reason given"));
+    else if (json_is_object(schema) && strncmp(comment, mark, strlen(mark)) != 0)
+        audit_found(audit,
+                    "database %s has a schema %s that Ordeal did not create (comment: \"%s\"), and "
+                    "the workload needs that name",
+                    json_text(part(audit, "workload"), "database", "?"),
+                    json_text(schema, "schema", "ordeal"), comment);
+}
+
+static void apply_delay(const struct audit *audit)
+{
+    const char *delay = json_text(part(audit, "settings"), "recovery_min_apply_delay", "0");
+    int64_t delay_ms = strtoll(delay, NULL, 10);
+
+    if (!is_primary(audit) && delay_ms > 0)
+        audit_found(audit,
+                    "recovery_min_apply_delay = %" PRId64 " ms: this standby returns stale rows, "
+                    "and its promotion waits for the delayed WAL",
+                    delay_ms);
+}
+
+static bool is_nearly_full(const json_t *volume)
+{
+    return json_number(volume, "free_bytes", 0) * 100 <
+           json_number(volume, "total_bytes", 0) * FREE_PERCENT_MIN;
+}
+
+static void full_volume(const struct audit *audit)
+{
+    const json_t *volumes = part(audit, "volumes");
+
+    for (size_t i = 0; i < json_array_size(volumes); i++) {
+        const json_t *volume = json_array_get(volumes, i);
+
+        if (is_nearly_full(volume))
+            audit_found(audit, "%s has %" PRId64 " MiB free of %" PRId64 " MiB, less than %d %%",
+                        json_text(volume, "path", "?"), json_number(volume, "free_bytes", 0) / MIB,
+                        json_number(volume, "total_bytes", 0) / MIB, FREE_PERCENT_MIN);
+    }
+}
+
+static void no_room_to_rebuild(const struct audit *audit)
+{
+    const json_t *volumes = part(audit, "volumes");
+    int64_t data_bytes = json_number(audit->fact->json, "data_bytes", 0);
+
+    for (size_t i = 0; i < json_array_size(volumes); i++) {
+        const json_t *volume = json_array_get(volumes, i);
+
+        if (!is_nearly_full(volume) && json_number(volume, "free_bytes", 0) < data_bytes)
+            audit_found(audit, "the volume has less free space than the size of the data, so a "
+                               "rebuild cannot keep the old copy");
+    }
+}
+
+static void failed_logins(const struct audit *audit)
+{
+    const json_t *logins = part(audit, "logins");
+
+    for (size_t i = 0; i < json_array_size(logins); i++) {
+        const json_t *login = json_array_get(logins, i);
+
+        if (!json_flag(login, "ok", false))
+            audit_found(audit, "user %s could not connect: %s", json_text(login, "user", "?"),
+                        json_text(login, "error", "no reason given"));
+    }
+}
+
+static void unlimited_slots(const struct audit *audit)
+{
+    const char *limit = setting(audit, "max_slot_wal_keep_size");
+    const char *slots = json_text(part(audit, "settings"), "max_replication_slots", "");
+
+    if (limit != NULL && strcmp(limit, "-1") == 0 && strcmp(slots, "0") != 0)
+        audit_found(audit, "max_slot_wal_keep_size = -1: a replication slot keeps unlimited WAL");
+}
+
+static const char may_lose[] = "A failover can lose commits that were acknowledged.";
+static const char once_promoted[] = "The setting takes effect when this standby is promoted.";
+static const char list_standbys[] = "List each standby by name, exactly once.";
+
+const struct audit_rule server_rules[] = {
+    {.id = "settings",
+     .source = FACT_SERVER,
+     .severity = AUDIT_REFUSAL,
+     .preflight = true,
+     .of_failure = true,
+     .why = "A run starts only if the settings are known to be safe.",
+     .fix = "Check that the topology's superuser has that attribute.",
+     .check = audit_failure},
+    {.id = "fsync",
+     .source = FACT_SERVER,
+     .severity = AUDIT_REFUSAL,
+     .preflight = true,
+     .why = "No promise of durability holds, and a crash test would damage the data.",
+     .fix = "Turn it on and restart PostgreSQL.",
+     .check = no_fsync},
+    {.id = "full_page_writes",
+     .source = FACT_SERVER,
+     .preflight = true,
+     .why = "A power loss can corrupt the data, unless the file system writes pages atomically.",
+     .fix = "Turn it on and reload the configuration.",
+     .check = no_full_page_writes},
+    {.id = "data_checksums",
+     .source = FACT_SERVER,
+     .preflight = true,
+     .why = "The integrity check can miss corruption that a fault has caused.",
+     .fix = "Run `pg_checksums --enable` on each node while its server is stopped.",
+     .check = no_checksums},
+    {.id = "synchronous-commit",
+     .source = FACT_SERVER,
+     .severity = AUDIT_REFUSAL,
+     .preflight = true,
+     .why = may_lose,
+     .fix = "Set it to on.",
+     .check = primary_commit},
+    {.id = "sync-set",
+     .source = FACT_SERVER,
+     .severity = AUDIT_REFUSAL,
+     .preflight = true,
+     .why = "The promise needs known standbys that confirm each commit.",
+     .fix = list_standbys,
+     .check = primary_sync_set},
+    {.id = "own-synchronous-commit",
+     .source = FACT_SERVER,
+     .severity = AUDIT_REFUSAL,
+     .preflight = true,
+     .why = may_lose,
+     .fix = "Reset that setting. It lets commits be acknowledged with less durability than the "
+            "topology promises.",
+     .check = own_commit},
+    {.id = "standby-synchronous-commit",
+     .source = FACT_SERVER,
+     .severity = AUDIT_ERROR,
+     .why = once_promoted,
+     .fix = "Set it to on.",
+     .check = standby_commit},
+    {.id = "standby-sync-set",
+     .source = FACT_SERVER,
+     .severity = AUDIT_ERROR,
+     .why = once_promoted,
+     .fix = list_standbys,
+     .check = standby_sync_set,
+     .applies = sync_set_is_fixed},
+    {.id = "schema",
+     .source = FACT_SERVER,
+     .severity = AUDIT_REFUSAL,
+     .preflight = true,
+     .why = "A run drops and creates that schema.",
+     .fix = "Rename that schema, or configure another database for the workload.",
+     .check = foreign_schema},
+    {.id = "apply-delay",
+     .source = FACT_SERVER,
+     .preflight = true,
+     .why = "A failover to this standby takes longer.",
+     .fix = "Reset the setting, or keep the HA manager from promoting this standby.",
+     .check = apply_delay},
+    {.id = "disk",
+     .source = FACT_SERVER,
+     .severity = AUDIT_REFUSAL,
+     .preflight = true,
+     .why = "The workload could fill the volume, which stops PostgreSQL.",
+     .fix = "Free some space on the volume.",
+     .check = full_volume},
+    {.id = "disk-rebuild",
+     .source = FACT_SERVER,
+     .preflight = true,
+     .why = "If a rebuild fails halfway, the node has no copy of the data.",
+     .fix = "Free some space, or enlarge the volume.",
+     .check = no_room_to_rebuild},
+    {.id = "login",
+     .source = FACT_SERVER,
+     .severity = AUDIT_REFUSAL,
+     .preflight = true,
+     .why = "Any database node can become the primary during a run.",
+     .fix = "Check the password file on that node, pg_hba.conf and the role.",
+     .check = failed_logins},
+    {.id = "unlimited-slots",
+     .source = FACT_SERVER,
+     .why = "While a standby is down, its slot can fill the primary's WAL volume.",
+     .fix = "Set max_slot_wal_keep_size to less than the free space of that volume.",
+     .check = unlimited_slots},
+    {0},
+};

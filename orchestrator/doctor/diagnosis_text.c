@@ -1,0 +1,368 @@
+/* SPDX-License-Identifier: MIT */
+/* The diagnosis for people. What several nodes or faults have in common is said once. */
+#include <ctype.h>
+#include <string.h>
+
+#include "faults/common/needs.h"
+#include "lib/base/owned.h"
+#include "lib/base/units.h"
+#include "lib/base/wrap.h"
+#include "orchestrator/doctor/doctor.h"
+
+enum { WIDTH = 100, LIST_BYTES = 65536, NAMES_SHOWN = 6 };
+
+struct page {
+    const struct diagnosis *diagnosis;
+    const struct topology *topology;
+    struct arena *arena;
+    struct buffer *out;
+    bool verbose;
+};
+
+/* Text from a cluster must not reach the terminal as control characters. */
+static void put(const struct page *page, const char *start, size_t indent, const char *words)
+{
+    char *printable = arena_strdup(page->arena, words);
+
+    for (char *at = printable; *at != '\0'; at++)
+        if (iscntrl((unsigned char) *at))
+            *at = ' ';
+    buffer_puts(page->out, start);
+    wrap_text(page->out, printable, indent, WIDTH);
+}
+
+/* ---- groups: members that share a key and a text, in the order of their first appearance ---- */
+
+struct group {
+    const char *key, *text, *hint;
+    size_t count;
+    const char **members;
+};
+
+struct groups {
+    size_t count;
+    struct group *items;
+};
+
+static struct group *find_group(struct arena *arena, struct groups *groups, struct group like)
+{
+    for (size_t i = 0; i < groups->count; i++)
+        if (strcmp(groups->items[i].key, like.key) == 0 &&
+            strcmp(groups->items[i].text, like.text) == 0)
+            return &groups->items[i];
+    groups->items = arena_grow(arena, groups->items, groups->count, groups->count + 1, sizeof like);
+    groups->items[groups->count] = like;
+    return &groups->items[groups->count++];
+}
+
+static bool has_member(const struct group *group, const char *member)
+{
+    for (size_t i = 0; i < group->count; i++)
+        if (strcmp(group->members[i], member) == 0)
+            return true;
+    return false;
+}
+
+/* `member` NULL: the group exists, but gets no member. */
+static void join(struct arena *arena, struct groups *groups, struct group like, const char *member)
+{
+    struct group *group = find_group(arena, groups, like);
+
+    if (member == NULL || has_member(group, member))
+        return;
+    group->members =
+        arena_grow(arena, group->members, group->count, group->count + 1, sizeof member);
+    group->members[group->count++] = member;
+}
+
+static const char *list_of(const struct page *page, const struct group *group)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(LIST_BYTES);
+
+    for (size_t i = 0; i < group->count; i++)
+        buffer_printf(&text, "%s%s", i == 0 ? "" : ", ", group->members[i]);
+    return arena_strdup(page->arena, buffer_text(&text));
+}
+
+static const char *counted(const struct page *page, size_t count, const char *noun)
+{
+    return arena_printf(page->arena, "%zu %s%s", count, noun, count == 1 ? "" : "s");
+}
+
+static const char *short_list_of(const struct page *page, const struct group *group,
+                                 const char *noun)
+{
+    return page->verbose || group->count <= NAMES_SHOWN ? list_of(page, group)
+                                                        : counted(page, group->count, noun);
+}
+
+static const char *on_nodes(const struct page *page, const struct group *nodes)
+{
+    if (nodes->count == 0)
+        return "";
+    return nodes->count == page->topology->node_count && nodes->count > 1
+               ? " on all nodes"
+               : arena_printf(page->arena, " on %s", list_of(page, nodes));
+}
+
+static bool is_name_character(char character)
+{
+    return isalnum((unsigned char) character) || character == '-' || character == '_' ||
+           character == '/';
+}
+
+/* "node n1 has no swap" becomes "the node has no swap", which other nodes can share. */
+static const char *without_name(const struct page *page, const char *text, const char *node)
+{
+    OWNED_BUFFER struct buffer result = BUFFER(LIST_BYTES);
+    const char *phrase = arena_printf(page->arena, "node %s", node);
+
+    for (const char *at; (at = strstr(text, phrase)) != NULL; text = at + strlen(phrase))
+        buffer_printf(&result, "%.*s%s", (int) (at - text), text,
+                      is_name_character(at[strlen(phrase)]) ? phrase : "the node");
+    return arena_printf(page->arena, "%s%s", buffer_text(&result), text);
+}
+
+/* ---- faults ---- */
+
+static const char *tally(const struct page *page, size_t node)
+{
+    size_t counts[SUPPORT_WORKS + 1] = {0}, all = page->diagnosis->fault_count;
+
+    for (size_t fault = 0; fault < all; fault++)
+        counts[diagnosis_support(page->diagnosis, node, fault)->state]++;
+    if (counts[SUPPORT_NOT_CHECKED] == all)
+        return "not checked";
+    return arena_printf(page->arena, "%zu of %zu work%s", counts[SUPPORT_WORKS], all,
+                        counts[SUPPORT_NOT_CHECKED] > 0 ? ", and some were not checked" : "");
+}
+
+static const char *working_faults(const struct page *page, size_t node)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(LIST_BYTES);
+
+    for (size_t fault = 0; page->verbose && fault < page->diagnosis->fault_count; fault++)
+        if (diagnosis_support(page->diagnosis, node, fault)->state == SUPPORT_WORKS)
+            buffer_printf(&text, "%s%s", text.length == 0 ? ": " : ", ", fault_list()[fault]->name);
+    return arena_strdup(page->arena, buffer_text(&text));
+}
+
+static void put_tallies(const struct page *page)
+{
+    struct groups tallies = {0};
+
+    for (size_t node = 0; node < page->topology->node_count; node++)
+        join(page->arena, &tallies,
+             (struct group){.key = tally(page, node), .text = working_faults(page, node)},
+             page->topology->nodes[node].name);
+    for (size_t i = 0; i < tallies.count; i++)
+        put(page, "  ", 6,
+            arena_printf(page->arena, "%s: %s%s", list_of(page, &tallies.items[i]),
+                         tallies.items[i].key, tallies.items[i].text));
+}
+
+/* That a fault for PostgreSQL does not work on a proxy, or any on a power node, is no news. */
+static bool is_expected(const struct page *page, size_t node, size_t fault)
+{
+    const struct topology_node *target = &page->topology->nodes[node];
+    const struct support *support = diagnosis_support(page->diagnosis, node, fault);
+
+    if ((target->roles & ROLE_DATABASE) != 0 || support->state == SUPPORT_NOT_CHECKED)
+        return false;
+    return target->roles == ROLE_POWER || strstr(support->reason, NOT_A_DATABASE_NODE) != NULL ||
+           (target->volume_count == 0 && param_find(fault_list()[fault]->params, "volume") != NULL);
+}
+
+/* "loop7" and "loop12" give "loop*". NULL when the texts differ in more than numbers. */
+static const char *with_wildcards(const struct page *page, const char *one, const char *other)
+{
+    static const char digits[] = "0123456789*";
+    OWNED_BUFFER struct buffer text = BUFFER(LIST_BYTES);
+
+    while (*one != '\0' || *other != '\0') {
+        size_t length = strspn(one, digits), other_length = strspn(other, digits);
+
+        if (length == 0 || other_length == 0) {
+            if (*one != *other)
+                return NULL;
+            length = other_length = 1;
+        }
+        bool same = length == other_length && strncmp(one, other, length) == 0;
+        buffer_append(&text, same ? one : "*", same ? length : 1);
+        one += length;
+        other += other_length;
+    }
+    return arena_strdup(page->arena, buffer_text(&text));
+}
+
+/* Device numbers and the like differ between nodes that have the same problem. */
+static struct group generalized(const struct page *page, struct groups *groups, struct group like)
+{
+    for (size_t i = 0; !page->verbose && i < groups->count; i++) {
+        struct group *group = &groups->items[i];
+        const char *text = with_wildcards(page, group->text, like.text);
+
+        if (text != NULL && strcmp(group->key, like.key) == 0 &&
+            strcmp(group->hint, like.hint) == 0) {
+            group->text = like.text = text;
+            break;
+        }
+    }
+    return like;
+}
+
+static struct group reason_of(const struct page *page, size_t node, size_t fault)
+{
+    const struct support *support = diagnosis_support(page->diagnosis, node, fault);
+    const char *name = page->topology->nodes[node].name;
+
+    return (struct group){.key = support->state == SUPPORT_NOT_CHECKED ? " not checked" : "",
+                          .text = without_name(page, support->reason, name),
+                          .hint = without_name(page, support->hint, name)};
+}
+
+/* Groups the nodes of one fault by reason, then the faults by nodes and reason. */
+static void add_reasons(const struct page *page, size_t fault, struct groups *reasons)
+{
+    struct groups nodes = {0};
+
+    for (size_t node = 0; node < page->topology->node_count; node++)
+        if (diagnosis_support(page->diagnosis, node, fault)->state != SUPPORT_WORKS &&
+            (page->verbose || !is_expected(page, node, fault)))
+            join(page->arena, &nodes, generalized(page, &nodes, reason_of(page, node, fault)),
+                 page->topology->nodes[node].name);
+    for (size_t i = 0; i < nodes.count; i++) {
+        const struct group *same = &nodes.items[i];
+        const char *key = arena_printf(page->arena, "%s%s", same->key, on_nodes(page, same));
+
+        join(page->arena, reasons,
+             (struct group){.key = key, .text = same->text, .hint = same->hint},
+             fault_list()[fault]->name);
+    }
+}
+
+static void put_faults(const struct page *page)
+{
+    struct groups reasons = {0};
+
+    buffer_puts(page->out, "\nFaults\n");
+    put_tallies(page);
+    for (size_t fault = 0; fault < page->diagnosis->fault_count; fault++)
+        add_reasons(page, fault, &reasons);
+    if (reasons.count > 0)
+        buffer_puts(page->out, "\nFaults that are not available\n");
+    for (size_t i = 0; i < reasons.count; i++) {
+        const struct group *same = &reasons.items[i];
+
+        put(page, "  ", 6,
+            arena_printf(page->arena, "%s%s: %s.%s%s", short_list_of(page, same, "fault"),
+                         same->key, same->text, same->hint[0] != '\0' ? " " : "", same->hint));
+    }
+}
+
+/* ---- findings ---- */
+
+/* The findings of one rule, by text. An agent's errors begin with the node's name. */
+static struct groups findings_of(const struct page *page, const struct audit_rule *rule,
+                                 bool checked)
+{
+    struct groups groups = {0};
+
+    for (size_t i = 0; i < page->diagnosis->findings.count; i++) {
+        const struct audit_finding *finding = &page->diagnosis->findings.items[i];
+        const char *text = finding->text, *node = finding->node;
+
+        if (finding->rule != rule || finding->checked != checked)
+            continue;
+        if (node != NULL && strncmp(text, node, strlen(node)) == 0 &&
+            strncmp(text + strlen(node), ": ", 2) == 0)
+            text += strlen(node) + 2;
+        join(page->arena, &groups, (struct group){.key = "", .text = text, .hint = finding->fix},
+             node);
+    }
+    return groups;
+}
+
+static void put_rule(const struct page *page, const struct audit_rule *rule)
+{
+    const struct groups groups = findings_of(page, rule, true);
+    struct groups fixes = {0};
+
+    if (groups.count == 0)
+        return;
+    buffer_puts(page->out, "\n");
+    for (size_t i = 0; i < groups.count; i++) {
+        put(page, arena_printf(page->arena, "%s ", diagnosis_severity(rule)), 7,
+            arena_printf(page->arena, "[%s]%s: %s", rule->id, on_nodes(page, &groups.items[i]),
+                         groups.items[i].text));
+        join(page->arena, &fixes, (struct group){.key = "", .text = groups.items[i].hint}, NULL);
+    }
+    put(page, "  why: ", 7, rule->why);
+    for (size_t i = 0; i < fixes.count; i++)
+        put(page, "  fix: ", 7, fixes.items[i].text);
+}
+
+static void put_rules(const struct page *page, bool errors)
+{
+    for (const struct audit_rule *const *table = audit_tables(); *table != NULL; table++)
+        for (const struct audit_rule *rule = *table; rule->id != NULL; rule++)
+            if ((rule->severity != AUDIT_WARNING) == errors)
+                put_rule(page, rule);
+}
+
+static void add_unchecked(const struct page *page, const struct audit_rule *rule,
+                          struct groups *reasons)
+{
+    const struct groups nodes = findings_of(page, rule, false);
+
+    for (size_t i = 0; i < nodes.count; i++)
+        join(page->arena, reasons,
+             (struct group){.key = on_nodes(page, &nodes.items[i]), .text = nodes.items[i].text},
+             rule->id);
+}
+
+static void put_unchecked(const struct page *page)
+{
+    struct groups reasons = {0};
+
+    for (const struct audit_rule *const *table = audit_tables(); *table != NULL; table++)
+        for (const struct audit_rule *rule = *table; rule->id != NULL; rule++)
+            add_unchecked(page, rule, &reasons);
+    if (reasons.count > 0)
+        buffer_puts(page->out, "\nNot checked\n");
+    for (size_t i = 0; i < reasons.count; i++)
+        put(page, "  ", 6,
+            arena_printf(page->arena, "%s%s: %s", short_list_of(page, &reasons.items[i], "rule"),
+                         reasons.items[i].key, reasons.items[i].text));
+}
+
+/* ---- the page ---- */
+
+static void put_heading(const struct page *page)
+{
+    const struct topology *topology = page->topology;
+    char time[32];
+
+    units_duration_text(topology->promise.failover_ms, time, sizeof time);
+    put(page, "Cluster ", 2,
+        arena_printf(page->arena, "%s: %s, HA manager %s, promised durability %s%s%s",
+                     topology->name, counted(page, topology->node_count, "node"),
+                     topology->ha.manager, topology->promise.durability,
+                     topology->promise.failover_ms > 0 ? ", failover " : "",
+                     topology->promise.failover_ms > 0 ? time : ""));
+}
+
+void diagnosis_text(const struct diagnosis *diagnosis, bool verbose, struct buffer *text)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct page page = {diagnosis, diagnosis->facts->topology, arena, text, verbose};
+    const struct diagnosis_counts counts = diagnosis_count(diagnosis);
+
+    put_heading(&page);
+    put_faults(&page);
+    put_unchecked(&page);
+    put_rules(&page, false);
+    put_rules(&page, true);
+    buffer_printf(text, "\n%s, %s, %zu not checked\n", counted(&page, counts.errors, "error"),
+                  counted(&page, counts.warnings, "warning"), counts.not_checked);
+}

@@ -1,0 +1,183 @@
+/* SPDX-License-Identifier: MIT */
+/* tier: fast */
+/* The facts of a host, from a directory that stands for its root. */
+#include <string.h>
+#include <sys/stat.h>
+
+#include "agents/host/host_facts.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/process.h"
+#include "tests/support/suite.h"
+
+static struct arena *arena;
+static char *root;
+
+static void setup(void)
+{
+    arena = arena_new();
+    root = mkdtemp(arena_strdup(arena, "/tmp/host-facts-XXXXXX"));
+    ck_assert_ptr_nonnull(root);
+}
+
+static void teardown(void)
+{
+    OWNED_RESULT struct process_result result = {0};
+    const char *const argv[] = {"rm", "-r", root, NULL};
+
+    ck_assert_int_eq(
+        process_run(&(struct process_spec){.argv = argv, .timeout_ms = 10000}, &result, NULL),
+        STATUS_OK);
+    arena_free(arena);
+}
+
+/* Creates the directories above it. */
+static const char *place(const char *directory, const char *name)
+{
+    char *path = arena_printf(arena, "%s/%s/%s", root, directory, name);
+
+    for (char *slash = path + strlen(root); (slash = strchr(slash + 1, '/')) != NULL;
+         *slash = '/') {
+        *slash = '\0';
+        mkdir(path, 0700);
+    }
+    return path;
+}
+
+static void put(const char *directory, const char *name, const char *text)
+{
+    OWNED_FILE FILE *file = fopen(place(directory, name), "we");
+
+    ck_assert_ptr_nonnull(file);
+    fprintf(file, "%s\n", text);
+}
+
+static void link_to(const char *target, const char *directory, const char *name)
+{
+    ck_assert_int_eq(symlink(arena_printf(arena, "%s/%s", root, target), place(directory, name)),
+                     0);
+}
+
+/* ---- drives ---- */
+
+#define NVME0 "sys/devices/pci0/nvme0/nvme0n1"
+#define NVME1 "sys/devices/pci1/nvme1/nvme1n1"
+#define MD "sys/devices/virtual/block/md0"
+#define DM "sys/devices/virtual/block/dm-0"
+
+static void queue(const char *device, const char *write_cache, const char *fua)
+{
+    put(device, "queue/write_cache", write_cache);
+    put(device, "queue/fua", fua);
+}
+
+static json_t *mount_on(const char *device)
+{
+    const struct disk_mount mount = {
+        .device = device, .point = "/data", .type = "zfs", .super = "rw,nobarrier"};
+
+    return json_own(arena, host_mount_facts(root, &mount));
+}
+
+static const json_t *drive(const json_t *facts, const char *name)
+{
+    const json_t *drives = json_object_get(facts, "drives");
+
+    for (size_t i = 0; i < json_array_size(drives); i++)
+        if (strcmp(json_text(json_array_get(drives, i), "name", ""), name) == 0)
+            return json_array_get(drives, i);
+    ck_abort_msg("no drive %s", name);
+    return NULL;
+}
+
+static void assert_drive(const char *name, bool cache, const char *write_through)
+{
+    const json_t *facts = mount_on("259:1"), *found = drive(facts, name);
+
+    ck_assert_ptr_null(json_object_get(facts, "unknown"));
+    ck_assert_str_eq(json_text(facts, "options", ""), "rw,nobarrier");
+    ck_assert(json_flag(found, "volatile_cache", !cache) == cache);
+    ck_assert_pstr_eq(json_text(found, "write_through", NULL), write_through);
+}
+
+START_TEST(an_overridden_cache_differs_from_none)
+{
+    put(NVME0 "/nvme0n1p1", "partition", "1");
+    link_to(NVME0 "/nvme0n1p1", "sys/dev/block", "259:1");
+    queue(NVME0, "write back", "1");
+    assert_drive("nvme0n1", true, NULL);
+    queue(NVME0, "write through", "1");
+    assert_drive("nvme0n1", true, "nvme0n1");
+    queue(NVME0, "write through", "0");
+    assert_drive("nvme0n1", false, "nvme0n1");
+}
+END_TEST
+
+START_TEST(drives_are_found_below_lvm_and_md)
+{
+    put(NVME0 "/nvme0n1p2", "partition", "2");
+    queue(NVME0, "write back", "1");
+    queue(NVME1, "write through", "0");
+    queue(MD, "write back", "1");
+    queue(DM, "write back", "1");
+    link_to(NVME0 "/nvme0n1p2", MD "/slaves", "nvme0n1p2");
+    link_to(NVME1, MD "/slaves", "nvme1n1");
+    link_to(MD, DM "/slaves", "md0");
+    link_to(DM, "sys/dev/block", "259:1");
+    ck_assert_uint_eq(json_array_size(json_object_get(mount_on("259:1"), "drives")), 2);
+    assert_drive("nvme0n1", true, NULL);
+    assert_drive("nvme1n1", false, "nvme1n1");
+    queue(DM, "write through", "1");
+    assert_drive("nvme0n1", true, "dm-0");
+}
+END_TEST
+
+START_TEST(what_sysfs_does_not_show_is_unknown)
+{
+    ck_assert_str_eq(json_text(mount_on("0:52"), "unknown", ""),
+                     "sysfs shows no block device for /data (zfs)");
+    put(NVME0, "queue/write_cache", "write through");
+    link_to(NVME0, "sys/dev/block", "259:1");
+    ck_assert_str_eq(json_text(mount_on("259:1"), "unknown", ""),
+                     "sysfs does not show the cache of nvme0n1");
+}
+END_TEST
+
+/* ---- boot ---- */
+
+static const json_t *starts(const char *cgroups)
+{
+    put("proc/7", "cgroup", cgroups);
+    return json_object_get(json_own(arena, host_boot_facts(root, "/state", 7)), "starts");
+}
+
+START_TEST(only_an_enabled_unit_starts_at_boot)
+{
+    static const char unit[] = "0::/system.slice/ordeald.service";
+
+    ck_assert(json_is_null(starts(unit)));
+    put("run/systemd/system/multi-user.target.wants", "ordeald.service", "");
+    ck_assert(json_is_false(starts(unit)));
+    put("etc/systemd/system/multi-user.target.wants", "ordeald.service", "");
+    ck_assert(json_is_true(starts(unit)));
+    ck_assert(json_is_true(starts("0::/system.slice/ordeald.service/jobs")));
+    ck_assert(
+        json_is_true(starts("4:memory:/\n1:name=systemd:/system.slice/ordeald.service\n0::/")));
+    ck_assert(json_is_false(starts("0::/user.slice/user-1000.slice/session-3.scope")));
+    ck_assert(json_is_null(starts("0::/system.slice/cron.service")));
+    ck_assert(json_is_null(starts("")));
+}
+END_TEST
+
+START_TEST(the_supervisor_needs_cron)
+{
+    put("state", "supervisor.pid", "5");
+    ck_assert(json_is_false(starts("0::/")));
+    put("etc/cron.d", "ordeald", "");
+    ck_assert(json_is_true(starts("0::/")));
+}
+END_TEST
+
+TEST_MAIN("host facts", 20, setup, teardown, an_overridden_cache_differs_from_none,
+          drives_are_found_below_lvm_and_md, what_sysfs_does_not_show_is_unknown,
+          only_an_enabled_unit_starts_at_boot, the_supervisor_needs_cron)

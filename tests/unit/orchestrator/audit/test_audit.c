@@ -1,0 +1,602 @@
+/* SPDX-License-Identifier: MIT */
+/* tier: fast */
+/* For each rule, facts that raise it and similar facts that do not. */
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/file.h"
+#include "lib/base/owned.h"
+#include "lib/base/version.h"
+#include "lib/data/json.h"
+#include "orchestrator/audit/audit.h"
+#include "orchestrator/audit/promise.h"
+#include "tests/support/suite.h"
+#include "topologies/ha/patroni/patroni_config.h"
+
+enum { PRIMARY, STANDBY, OTHER_STANDBY, CLIENT, NODES };
+
+static struct arena *arena;
+static struct topology_node nodes[NODES];
+static struct topology topology;
+static struct ha ha;
+static struct facts *facts;
+
+/* JSON with single quotes. */
+static json_t *parse(const char *text)
+{
+    char *copy = arena_strdup(arena, text);
+
+    for (char *at = copy; (at = strchr(at, '\'')) != NULL;)
+        *at = '"';
+    json_t *json = json_loads(copy, 0, NULL);
+    ck_assert_msg(json != NULL, "not JSON: %s", text);
+    return json_own(arena, json);
+}
+
+/* Merges `text` into a node's answer. */
+static void answer(size_t node, enum fact_source source, const char *text)
+{
+    struct fact *fact = &facts->nodes[node].facts[source];
+    json_t *json = json_own(arena, fact->json != NULL ? json_deep_copy(fact->json) : json_object());
+
+    json_object_update_recursive(json, parse(text));
+    *fact = (struct fact){.state = FACT_KNOWN, .json = json};
+}
+
+static void set(size_t node, const char *name, const char *value)
+{
+    answer(node, FACT_SERVER, arena_printf(arena, "{'settings': {'%s': '%s'}}", name, value));
+}
+
+static void patroni(const char *changes)
+{
+    json_t *values = parse("{'ttl': 20, 'loop_wait': 5, 'retry_timeout': 5, 'version': '4.1.5',"
+                           "'primary_start_timeout': 0, 'synchronous_mode': 'quorum',"
+                           "'synchronous_mode_strict': true}");
+
+    json_object_update(values, parse(changes));
+    const struct patroni_config config = patroni_config_read(values, "4.1.5");
+    ha.settings = patroni_settings(arena, &config, &topology);
+    ha.settings.values = values;
+    ha.settings.watchdog_known = true;
+    ha.settings.watchdog_ms = 15000;
+}
+
+static void use_driver(const char *name)
+{
+    ha.driver = ha_find(name);
+    ha.settings = (struct ha_settings){0};
+}
+
+static void add_member(size_t i)
+{
+    facts->state.members[facts->state.count++] = (struct ha_member){
+        .node = &nodes[i],
+        .reachable = true,
+        .running = true,
+        .primary = i == PRIMARY,
+        .streaming = i != PRIMARY,
+        .sync = i != PRIMARY,
+        .timeline = 1,
+        .state = parse(arena_printf(arena,
+                                    "{'receiver': {'status': 'streaming', 'host': '%s'},"
+                                    "'standbys': [{'name': 'n2', 'state': 'streaming'},"
+                                    "{'name': 'n3', 'state': 'streaming'}]}",
+                                    nodes[PRIMARY].address))};
+    answer(i, FACT_SERVER,
+           "{'settings': {'fsync': 'on', 'full_page_writes': 'on', 'data_checksums': 'on',"
+           "'synchronous_commit': 'on', 'synchronous_standby_names': 'ANY 1 (n2, n3)',"
+           "'max_slot_wal_keep_size': '1024'}, 'data_bytes': 100, 'workload': {'database': 'app'},"
+           "'volumes': [{'path': '/data', 'free_bytes': 500, 'total_bytes': 1000}]}");
+}
+
+static void add_node(size_t i)
+{
+    facts->nodes[i].clock.known = true;
+    facts->nodes[i].facts[FACT_CONSENT].state = FACT_KNOWN;
+    answer(i, FACT_FAULTS, "{'faults': [], 'run': null}");
+    answer(i, FACT_GREETING, "{'version': '" ORDEAL_VERSION "', 'certificate_days': 800}");
+    answer(i, FACT_HOST, "{'mounts': [], 'dcs': {'program': 'etcd'}, 'boot': {'starts': true}}");
+    if (i != CLIENT)
+        add_member(i);
+}
+
+static void make_topology(void)
+{
+    static const char *const names[] = {"n1", "n2", "n3", "c1"};
+
+    for (size_t i = 0; i < NODES; i++)
+        nodes[i] =
+            (struct topology_node){.name = names[i],
+                                   .application_name = names[i],
+                                   .address = names[i],
+                                   .zone = names[i],
+                                   .roles = i == CLIENT ? ROLE_CLIENT : ROLE_DATABASE | ROLE_DCS};
+    topology = (struct topology){.name = "test",
+                                 .promise = {"quorum", 45000},
+                                 .ha = {.manager = "patroni", .fence = "none", .detect_ms = 1000},
+                                 .node_count = NODES,
+                                 .nodes = nodes};
+}
+
+/* A cluster under Patroni about which the audit has nothing to say. */
+static void make_healthy(void)
+{
+    make_topology();
+    ha = (struct ha){.driver = ha_find("patroni"), .topology = &topology};
+    facts = facts_new(arena, &ha);
+    for (enum fact_source source = 0; !fact_is_of_nodes(source); source++)
+        facts->facts[source].state = FACT_KNOWN;
+    facts->facts[FACT_CA].number = facts->facts[FACT_CERTIFICATE].number = 800;
+    facts->state =
+        (struct ha_state){.primary = &nodes[PRIMARY],
+                          .primary_count = 1,
+                          .sync_set = "ANY 1 (n2, n3)",
+                          .members = arena_array(arena, NODES, sizeof(struct ha_member))};
+    for (size_t i = 0; i < NODES; i++)
+        add_node(i);
+    patroni("{}");
+}
+
+static void setup(void)
+{
+    arena = arena_new();
+    make_healthy();
+}
+
+static void teardown(void)
+{
+    arena_free(arena);
+}
+
+static const struct audit_finding *find(const char *id, bool checked)
+{
+    const struct audit_findings findings = audit_all(facts);
+
+    for (size_t i = 0; i < findings.count; i++)
+        if (strcmp(findings.items[i].rule->id, id) == 0 && findings.items[i].checked == checked)
+            return &findings.items[i];
+    return NULL;
+}
+
+/* ---- the cases ---- */
+
+static void spoil_if(bool bad, struct fact *fact)
+{
+    if (bad)
+        *fact = (struct fact){.state = FACT_FAILED, .problem = "it went wrong"};
+}
+
+static void no_client(bool bad)
+{
+    nodes[CLIENT].roles = bad ? ROLE_PROXY : ROLE_PROXY | ROLE_CLIENT;
+}
+
+static void no_fence(bool bad)
+{
+    use_driver("observe");
+    topology.ha.fence = bad ? "none" : "script";
+}
+
+static void weak_promise(bool bad)
+{
+    topology.promise.durability = bad ? "local" : "no-loss";
+}
+
+static void archive_zone(bool bad)
+{
+    topology.archive.zone = bad ? "n2" : "c1";
+}
+
+static void routing(bool bad)
+{
+    use_driver(bad ? "observe" : "manual");
+    topology.endpoint.managed = true;
+}
+
+static void no_connection(bool bad)
+{
+    spoil_if(bad, &facts->facts[FACT_CONNECTION]);
+}
+
+static void ca_expired(bool bad)
+{
+    facts->facts[FACT_CA].number = bad ? -1 : 0;
+}
+
+static void ca_expiring(bool bad)
+{
+    facts->facts[FACT_CA].number = bad ? 29 : 30;
+}
+
+static void certificate_expired(bool bad)
+{
+    facts->facts[FACT_CERTIFICATE].number = bad ? -1 : 0;
+}
+
+static void certificate_expiring(bool bad)
+{
+    facts->facts[FACT_CERTIFICATE].number = bad ? 0 : -1;
+}
+
+static void unreachable(bool bad)
+{
+    spoil_if(bad, &facts->nodes[CLIENT].facts[FACT_FAULTS]);
+}
+
+static void not_permitted(bool bad)
+{
+    spoil_if(bad, &facts->nodes[STANDBY].facts[FACT_CONSENT]);
+}
+
+static void manager(bool bad)
+{
+    spoil_if(bad, &facts->facts[FACT_MANAGER]);
+}
+
+static void not_synchronous(bool bad)
+{
+    patroni(bad ? "{'synchronous_mode': false}" : "{'synchronous_mode': true}");
+}
+
+static void not_strict(bool bad)
+{
+    topology.promise.durability = bad ? "quorum" : "no-loss";
+    patroni("{'synchronous_mode_strict': false}");
+}
+
+static void long_ttl(bool bad)
+{
+    patroni(bad ? "{'ttl': 51}" : "{'ttl': 50}");
+}
+
+static void slow_detection(bool bad)
+{
+    use_driver("manual");
+    topology.ha.detect_ms = bad ? 46000 : 44000;
+}
+
+static void longer_ttl(bool bad)
+{
+    patroni(bad ? "{'ttl': 36}" : "{'ttl': 35}");
+}
+
+static void slow_proxy(bool bad)
+{
+    topology.endpoint.address = "proxy";
+    topology.endpoint.rise = 1;
+    topology.endpoint.check_interval_ms = bad ? 21000 : 20000;
+    patroni("{}");
+}
+
+static void restart_timeout(bool bad)
+{
+    patroni(bad ? "{'primary_start_timeout': 28}" : "{'primary_start_timeout': 27}");
+}
+
+static void no_watchdog(bool bad)
+{
+    ha.settings.watchdog_ms = bad ? 0 : 1000;
+}
+
+static void even_dcs(bool bad)
+{
+    static const char *const hosts[] = {"e4", "e5", NULL};
+
+    topology.ha.dcs = bad ? hosts + 1 : hosts;
+}
+
+static void single_dcs(bool bad)
+{
+    static const char *const hosts[] = {"e2", "e3", NULL};
+
+    nodes[STANDBY].roles = nodes[OTHER_STANDBY].roles = ROLE_DATABASE;
+    topology.ha.dcs = bad ? NULL : hosts;
+}
+
+static void paused(bool bad)
+{
+    facts->facts[FACT_PAUSE].number = bad;
+}
+
+static void pause_unknown(bool bad)
+{
+    spoil_if(bad, &facts->facts[FACT_PAUSE]);
+}
+
+static void postgres_down(bool bad)
+{
+    facts->state.members[STANDBY].running = false;
+    facts->state.members[STANDBY].reachable = bad;
+    facts->state.members[STANDBY].problem = "PostgreSQL is down";
+}
+
+static void unhealthy(bool bad)
+{
+    facts->state.members[STANDBY].streaming = !bad;
+}
+
+static void no_settings(bool bad)
+{
+    spoil_if(bad, &facts->nodes[STANDBY].facts[FACT_SERVER]);
+}
+
+static void standby_sync_set(bool bad)
+{
+    use_driver(bad ? "manual" : "observe");
+    set(STANDBY, "synchronous_standby_names", "");
+}
+
+static void clock_offset(bool bad)
+{
+    facts->nodes[PRIMARY].clock.offset_ns = -600 * NS_PER_MS;
+    facts->nodes[CLIENT].clock.offset_ns = 600 * NS_PER_MS;
+    facts->nodes[CLIENT].clock.error_ns = (bad ? 100 : 200) * NS_PER_MS;
+}
+
+#define SETTING(name, value) "{'settings': {'" name "': '" value "'}}"
+#define OWN(scope, value)                                                                          \
+    "{'own_settings': [{'scope': '" scope "', 'name': 'app', 'setting': 'synchronous_commit',"     \
+    "'value': '" value "'}]}"
+#define FREE(bytes) "{'volumes': [{'path': '/data', 'free_bytes': " #bytes ", 'total_bytes': 1000}]"
+#define MOUNT(options, drive)                                                                      \
+    "{'mounts': [{'point': '/data', 'options': '" options                                          \
+    "', 'drives': [{'name': 'nvme0n1', " drive "}]}]}"
+
+/* Either a function, or two texts that are merged into an answer. */
+static const struct example {
+    const char *id, *says;
+    void (*change)(bool bad);
+    size_t node;
+    enum fact_source source;
+    const char *bad, *near;
+} examples[] = {
+    {"no-client", "no node with the role client", .change = no_client},
+    {"no-fence", "not fenced", .change = no_fence},
+    {"promise", "less than a quorum", .change = weak_promise},
+    {"archive-zone", "same zone (n2)", .change = archive_zone},
+    {"routing", "HA manager 'observe'", .change = routing},
+    {"connect", "it went wrong", .change = no_connection},
+    {"ca-expired", "the CA's certificate has expired", .change = ca_expired},
+    {"ca-expiring", "within 30 days", .change = ca_expiring},
+    {"certificate-expired", "the orchestrator's certificate", .change = certificate_expired},
+    {"certificate-expiring", "within 1 day", .change = certificate_expiring},
+    {"agent-certificate-expiring", "the agent's certificate", NULL, CLIENT, FACT_GREETING,
+     "{'certificate_days': 29}", "{'certificate_days': 30}"},
+    {"unreachable", "it went wrong", .change = unreachable},
+    {"agent-version", "version 0.0.1", NULL, CLIENT, FACT_GREETING, "{'version': '0.0.1'}", "{}"},
+    {"run-in-progress", "run r-1", NULL, CLIENT, FACT_FAULTS, "{'run': 'r-1'}", "{'run': null}"},
+    {"open-fault", "fault disk.fill (u) of run r-1", NULL, STANDBY, FACT_FAULTS,
+     "{'faults': [{'fault': 'disk.fill', 'uid': 'u', 'run': 'r-1'}]}", "{'faults': []}"},
+    {"not-permitted", "it went wrong", .change = not_permitted},
+    {"manager", "it went wrong", .change = manager},
+    {"manager-durability", "synchronous_mode is off", .change = not_synchronous},
+    {"manager-durability", "synchronous_mode_strict is off", .change = not_strict},
+    {"failover-impossible", "no failover takes less than 46 s", .change = long_ttl},
+    {"failover-impossible", "detected after 46 s", .change = slow_detection},
+    {"failover-slow", "with ttl 36", .change = longer_ttl},
+    {"failover-slow", "route 21 s", .change = slow_proxy},
+    {"restart-timeout", "set it to 27,", .change = restart_timeout},
+    {"no-watchdog", "Patroni has no watchdog", .change = no_watchdog},
+    {"dcs-members", "4 DCS members", .change = even_dcs},
+    {"dcs-members", "a single DCS member", .change = single_dcs},
+    {"paused", "is paused", .change = paused},
+    {"paused", "could not determine", .change = pause_unknown},
+    {"postgres-down", "PostgreSQL is down", .change = postgres_down},
+    {"unhealthy", "n2", .change = unhealthy},
+    {"settings", "it went wrong", .change = no_settings},
+    {"fsync", "fsync = off", NULL, STANDBY, FACT_SERVER, SETTING("fsync", "off"),
+     SETTING("full_page_writes", "off")},
+    {"full_page_writes", "torn pages", NULL, STANDBY, FACT_SERVER,
+     SETTING("full_page_writes", "off"), SETTING("fsync", "off")},
+    {"data_checksums", "checksums are off", NULL, PRIMARY, FACT_SERVER,
+     SETTING("data_checksums", "off"), SETTING("fsync", "off")},
+    {"synchronous-commit", "= remote_write", NULL, PRIMARY, FACT_SERVER,
+     SETTING("synchronous_commit", "remote_write"), SETTING("synchronous_commit", "remote_apply")},
+    {"standby-synchronous-commit", "= local", NULL, STANDBY, FACT_SERVER,
+     SETTING("synchronous_commit", "local"), SETTING("synchronous_commit", "remote_apply")},
+    {"sync-set", "is empty", NULL, PRIMARY, FACT_SERVER, SETTING("synchronous_standby_names", ""),
+     SETTING("synchronous_standby_names", "n2")},
+    {"standby-sync-set", "is empty", .change = standby_sync_set},
+    {"own-synchronous-commit", "role app sets", NULL, PRIMARY, FACT_SERVER, OWN("role", "local"),
+     OWN("role", "on")},
+    {"own-synchronous-commit", "database app sets", NULL, PRIMARY, FACT_SERVER,
+     OWN("database", "off"), OWN("database", "remote_apply")},
+    {"schema", "database app has a schema ordeal that Ordeal did not create", NULL, PRIMARY,
+     FACT_SERVER, "{'leftover': {'schema': 'ordeal', 'comment': null}}",
+     "{'leftover': {'schema': 'ordeal', 'comment': 'ordeal run r-1'}}"},
+    {"apply-delay", "250 ms", NULL, STANDBY, FACT_SERVER,
+     SETTING("recovery_min_apply_delay", "250"), SETTING("recovery_min_apply_delay", "0")},
+    {"disk", "less than 10 %", NULL, STANDBY, FACT_SERVER, FREE(99) "}", FREE(100) "}"},
+    {"disk-rebuild", "less free space", NULL, STANDBY, FACT_SERVER,
+     FREE(200) ", 'data_bytes': 201}", FREE(200) ", 'data_bytes': 200}"},
+    {"login", "user app could not connect: no", NULL, STANDBY, FACT_SERVER,
+     "{'logins': [{'user': 'app', 'ok': false, 'error': 'no'}]}",
+     "{'logins': [{'user': 'app', 'ok': true}]}"},
+    {"unlimited-slots", "= -1", NULL, STANDBY, FACT_SERVER, SETTING("max_slot_wal_keep_size", "-1"),
+     "{'settings': {'max_slot_wal_keep_size': '-1', 'max_replication_slots': '0'}}"},
+    {"clock-offset", "the clock of c1 is 1.2 s ahead of the clock of n1", .change = clock_offset},
+    {"write-cache", "mounted with nobarrier", NULL, STANDBY, FACT_HOST,
+     MOUNT("rw,nobarrier", "'volatile_cache': true"),
+     MOUNT("rw,nobarrier", "'volatile_cache': false")},
+    {"write-cache", "mounted with barrier=0", NULL, STANDBY, FACT_HOST,
+     MOUNT("barrier=0,rw", "'volatile_cache': true"),
+     MOUNT("barrier=1,xnobarrier", "'volatile_cache': true")},
+    {"write-cache", "treats dm-0 as write through", NULL, STANDBY, FACT_HOST,
+     MOUNT("rw", "'volatile_cache': true, 'write_through': 'dm-0'"),
+     MOUNT("rw", "'volatile_cache': false, 'write_through': 'dm-0'")},
+    {"dcs-volume", "etcd keeps its data on /data", NULL, STANDBY, FACT_HOST,
+     "{'dcs': {'shared_mount': '/data'}}", "{'dcs': {'program': 'etcd'}}"},
+    {"agent-at-boot", "reboot: it is not enabled", NULL, CLIENT, FACT_HOST,
+     "{'boot': {'starts': false, 'reason': 'it is not enabled'}}", "{'boot': {'starts': true}}"},
+};
+
+static const struct audit_finding *try_example(const struct example *example, bool bad)
+{
+    make_healthy();
+    if (example->change != NULL)
+        example->change(bad);
+    else
+        answer(example->node, example->source, bad ? example->bad : example->near);
+    return find(example->id, true);
+}
+
+START_TEST(a_healthy_cluster_has_no_findings)
+{
+    const struct audit_findings findings = audit_all(facts);
+
+    ck_assert_msg(findings.count == 0, "%s", findings.items[0].text);
+}
+END_TEST
+
+START_TEST(each_example_raises_its_rule_and_the_near_one_does_not)
+{
+    for (size_t i = 0; i < sizeof examples / sizeof examples[0]; i++) {
+        const struct audit_finding *found = try_example(&examples[i], true);
+
+        ck_assert_msg(found != NULL, "%s is not raised", examples[i].id);
+        ck_assert_msg(strstr(found->text, examples[i].says) != NULL, "%s", found->text);
+        if (examples[i].change == NULL)
+            ck_assert_str_eq(found->node, nodes[examples[i].node].name);
+        found = try_example(&examples[i], false);
+        ck_assert_msg(found == NULL, "%s is raised: %s", examples[i].id, found->text);
+        ck_assert_ptr_null(find(examples[i].id, false));
+    }
+}
+END_TEST
+
+static bool has_example(const char *id)
+{
+    for (size_t i = 0; i < sizeof examples / sizeof examples[0]; i++)
+        if (strcmp(examples[i].id, id) == 0)
+            return true;
+    return false;
+}
+
+static void assert_documented(const char *page, const struct audit_rule *rule)
+{
+    static const char *const words[] = {
+        [AUDIT_WARNING] = "warning", [AUDIT_ERROR] = "error", [AUDIT_REFUSAL] = "error, no run"};
+    const char *row = arena_printf(arena, "\n| `%s` | %s |", rule->id, words[rule->severity]);
+
+    ck_assert_msg(strstr(page, row) != NULL, "docs/doctor.md lacks the row%s", row);
+}
+
+START_TEST(each_rule_has_an_example_and_a_row_in_the_docs)
+{
+    static char text[32768];
+    size_t rules = 0, rows = 0;
+
+    ck_assert_int_gt(file_read_text("docs/doctor.md", text, sizeof text), 0);
+    for (const struct audit_rule *const *table = audit_tables(); *table != NULL; table++)
+        for (const struct audit_rule *rule = *table; rule->id != NULL; rule++, rules++) {
+            ck_assert_ptr_eq(audit_rule_find(rule->id), rule);
+            ck_assert_msg(has_example(rule->id), "%s has no example", rule->id);
+            ck_assert(rule->why != NULL && rule->fix != NULL);
+            assert_documented(text, rule);
+        }
+    for (const char *at = text; (at = strstr(at + 1, "` | ")) != NULL;)
+        rows += strncmp(at, "` | warning", 11) == 0 || strncmp(at, "` | error", 9) == 0;
+    ck_assert_uint_eq(rows, rules);
+}
+END_TEST
+
+/* ---- what is not known ---- */
+
+START_TEST(without_facts_nothing_is_fine)
+{
+    use_driver("patroni");
+    facts = facts_new(arena, &ha);
+    for (const struct audit_rule *const *table = audit_tables(); *table != NULL; table++)
+        for (const struct audit_rule *rule = *table; rule->id != NULL; rule++)
+            if (rule->source != FACT_TOPOLOGY && (rule->applies == NULL || rule->applies(facts)))
+                ck_assert_msg(find(rule->id, false) != NULL, "%s counts as fine", rule->id);
+}
+END_TEST
+
+START_TEST(an_older_agent_hides_only_what_it_does_not_report)
+{
+    facts->nodes[STANDBY].facts[FACT_GREETING].json = parse("{'version': '0.0.1'}");
+    spoil_if(true, &facts->nodes[STANDBY].facts[FACT_HOST]);
+    set(STANDBY, "fsync", "off");
+    ck_assert_str_eq(find("write-cache", false)->node, "n2");
+    ck_assert_str_eq(find("write-cache", false)->text, "it went wrong");
+    ck_assert_ptr_nonnull(find("agent-certificate-expiring", false));
+    ck_assert_ptr_nonnull(find("agent-version", true));
+    ck_assert_ptr_nonnull(find("fsync", true));
+}
+END_TEST
+
+START_TEST(parts_of_answers_can_be_unknown)
+{
+    static const char *const ids[] = {"fsync",         "write-cache",   "dcs-volume",
+                                      "schema",        "agent-at-boot", "no-watchdog",
+                                      "failover-slow", "clock-offset"};
+
+    answer(PRIMARY, FACT_SERVER, "{'settings': {'fsync': null}, 'database_error': {}}");
+    answer(PRIMARY, FACT_HOST,
+           "{'mounts': [{'unknown': 'ZFS'}], 'dcs': null, 'boot': {'starts': null}}");
+    ha.settings.watchdog_known = false;
+    topology.endpoint.address = "proxy";
+    facts->nodes[CLIENT].clock.offset_ns = 9 * NS_PER_SECOND;
+    facts->nodes[CLIENT].clock.error_ns = 300 * NS_PER_MS;
+    for (size_t i = 0; i < sizeof ids / sizeof ids[0]; i++)
+        ck_assert_msg(find(ids[i], false) != NULL && find(ids[i], true) == NULL, "%s", ids[i]);
+    for (size_t i = 0; i < CLIENT; i++)
+        nodes[i].roles = ROLE_DATABASE;
+    ck_assert_ptr_nonnull(find("dcs-members", false));
+    ck_assert_ptr_null(find("dcs-volume", false));
+}
+END_TEST
+
+START_TEST(the_preflight_applies_only_its_own_rules)
+{
+    set(PRIMARY, "max_slot_wal_keep_size", "-1");
+    set(PRIMARY, "data_checksums", "off");
+    set(STANDBY, "fsync", "off");
+    facts->nodes[OTHER_STANDBY].facts[FACT_SERVER] = fact_not_asked("it is down");
+    const struct audit_findings findings = audit_preflight(facts, FACT_SERVER);
+    ck_assert_uint_eq(findings.count, 2);
+    ck_assert_str_eq(findings.items[0].rule->id, "data_checksums");
+    ck_assert_str_eq(findings.items[1].rule->id, "fsync");
+}
+END_TEST
+
+/* ---- promises ---- */
+
+START_TEST(weaker_than_the_promise)
+{
+    ck_assert(!promise_exceeds_commit("on", "quorum"));
+    ck_assert(!promise_exceeds_commit("remote_apply", "quorum"));
+    ck_assert(promise_exceeds_commit("remote_write", "quorum"));
+    ck_assert(promise_exceeds_commit("local", "quorum"));
+    ck_assert(promise_exceeds_commit("off", "quorum"));
+    ck_assert(!promise_exceeds_commit("local", "local"));
+    ck_assert(promise_exceeds_commit("off", "local"));
+    ck_assert(!promise_exceeds_commit("off", "none"));
+}
+END_TEST
+
+START_TEST(sync_sets)
+{
+    static const char *const good[] = {"ANY 1 (n2, n3)", "FIRST 2 (n2, n3, n4)", "n2, n3",
+                                       "2 (\"n2\", n3)"};
+    static const char *const bad[] = {
+        "", "*", "ANY 1 (*)", "ANY 1 (n2, \"*\")", "ANY 2 (n2, N2)", "n2, n3, n2"};
+    struct error err = {0};
+
+    for (size_t i = 0; i < sizeof good / sizeof good[0]; i++)
+        ck_assert_msg(promise_check_sync_set(good[i], "quorum", &err) == STATUS_OK, "%s: %s",
+                      good[i], err.message);
+    for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
+        ck_assert_int_eq(promise_check_sync_set(bad[i], "quorum", &err), STATUS_REFUSED);
+        ck_assert_int_eq(promise_check_sync_set(bad[i], "local", &err), STATUS_OK);
+    }
+}
+END_TEST
+
+TEST_MAIN("audit", 20, setup, teardown, a_healthy_cluster_has_no_findings,
+          each_example_raises_its_rule_and_the_near_one_does_not,
+          each_rule_has_an_example_and_a_row_in_the_docs, without_facts_nothing_is_fine,
+          an_older_agent_hides_only_what_it_does_not_report, parts_of_answers_can_be_unknown,
+          the_preflight_applies_only_its_own_rules, weaker_than_the_promise, sync_sets)
