@@ -74,7 +74,7 @@ in_patroni_yml() {
     # A proxy that is no node: the servers see the runner's address.
     sed 's/:5000/:5001/' "$root/app-01/haproxy.cfg" >"$root/runner/haproxy.cfg"
     "$cluster" "$root" runner /usr/sbin/haproxy -db -f haproxy.cfg >/dev/null 2>&1 &
-    edit_topology 's/(address: )app-01(, port: )5000/\1runner\25001/'
+    edit_topology '/^endpoint:/,/^$/{s/app-01/runner/; s/5000/5001/}'
     # pg-03 keeps its rules in the file instead.
     staging on pg-03 sed -i '/^  pg_hba:/d; /^    - /d' "$yml"
     patronictl reload --force staging pg-03
