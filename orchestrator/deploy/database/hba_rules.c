@@ -171,6 +171,8 @@ const char *hba_refused_address(struct arena *arena, const char *message)
 {
     const char *at = strstr(message, " 28000: ");
 
+    if (at == NULL) /* a pooler passes the text on with a SQLSTATE of its own */
+        at = strstr(message, "pg_hba.conf");
     while (at != NULL && *at != '\0') {
         size_t length = strspn(at, "0123456789abcdef.:");
         const char *word = arena_strndup(arena, at, length);

@@ -26,7 +26,7 @@ bool hba_mentions_tls(const json_t *rules);
 const char *hba_rule(struct arena *arena, const struct hba_login *login);
 /* Whether a rule can name this role or database. */
 bool hba_can_name(const char *name);
-/* The client's address in a refusal with SQLSTATE 28000, in any language, or NULL. */
+/* The client's address in libpq's message about a refusal by pg_hba.conf, or NULL. */
 const char *hba_refused_address(struct arena *arena, const char *message);
 
 #endif

@@ -3,14 +3,16 @@
  * The logins that the agents need. The plan can only predict from the rules which are admitted,
  * since the nodes have no agent yet; deploy then tries them all with `ordeald --check-login`.
  */
+#include <stdio.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "orchestrator/deploy/database/hba_text.h"
 #include "orchestrator/deploy/database/plan.h"
 #include "orchestrator/discovery/node_access.h"
 
-/* A second correction is for a proxy that uses another source address for each server or try. */
+/* Several, for a proxy with more than one source address, or a pooler that is slow to try again. */
 enum { CORRECTIONS_MAX = 3, LOGINS_FOR_EACH_SERVER = 6 };
 
 enum route { ROUTE_DIRECT, ROUTE_SOCKET, ROUTE_ENDPOINT };
@@ -188,22 +190,35 @@ static bool has_sqlstate(const struct error *error, const char *sqlstate)
     return error->code == STATUS_DATABASE && strcmp(error->detail, sqlstate) == 0;
 }
 
-/* The refusal names the client's address, except after a failed ident, certificate or LDAP check.
- */
+/* A failed ident, certificate or LDAP check does not name the client's address. */
+static bool is_own_refusal(const struct database_host *from, const struct login *login,
+                           const struct error *refusal)
+{
+    return has_sqlstate(refusal, "28000") &&
+           (login->route == ROUTE_SOCKET ||
+            (login->route == ROUTE_DIRECT && from->address != NULL));
+}
+
 static bool correct(struct database_plan *plan, const struct database_host *from,
                     const struct login *login, const struct error *refusal)
 {
     const char *address = hba_refused_address(plan->arena, refusal->message);
     struct hba_login seen = seen_by_server(plan, login, address != NULL ? address : from->address);
 
-    if (!may_add_rule(plan, login) || !has_sqlstate(refusal, "28000") ||
-        (login->route == ROUTE_ENDPOINT && address == NULL) ||
-        (login->route == ROUTE_DIRECT && seen.address == NULL))
+    /* After a refusal, PgBouncer lets its clients wait for server_login_retry. */
+    if (login->route == ROUTE_ENDPOINT && refusal->code == STATUS_UNREACHABLE)
+        return plan->endpoint_was_refused;
+    if (!may_add_rule(plan, login) || (address == NULL && !is_own_refusal(from, login, refusal)))
         return false;
-    /* A pooler that is refused despite a rule for TLS connects without it. */
-    if (login->route == ROUTE_ENDPOINT && list_has(plan->rules, hba_rule(plan->arena, &seen)))
-        seen.tls = false;
-    list_add(plan->rules, hba_rule(plan->arena, &seen));
+    /* A pooler has its own settings for TLS. The second wording is that of PostgreSQL 13. */
+    if (login->route == ROUTE_ENDPOINT && !has_sqlstate(refusal, "28000"))
+        seen.tls &= strstr(refusal->message, "SSL encryption") != NULL ||
+                    strstr(refusal->message, "SSL on") != NULL;
+    plan->endpoint_was_refused |= login->route == ROUTE_ENDPOINT;
+    const char *rule = hba_rule(plan->arena, &seen);
+    if (list_add(plan->rules, rule))
+        fprintf(stderr, "%s: a login was refused; adding %.*s\n", from->name,
+                (int) (strlen(rule) - strlen(" " HBA_MARK)), rule);
     FOR_EACH_HOST (plan, host)
         host->hba.change |= host_serves(host) && (login->server == NULL || login->server == host);
     return true;
@@ -214,8 +229,11 @@ static void explain(const struct database_plan *plan, const struct database_host
 {
     const struct account *account = &plan->accounts[login->account];
 
-    if (login->route == ROUTE_ENDPOINT && error->code == STATUS_UNREACHABLE &&
-        strstr(error->message, "FATAL") == NULL)
+    if (login->route == ROUTE_ENDPOINT && plan->endpoint_was_refused)
+        error_hint(error, "A rule for the endpoint was added, but a pooler may repeat a refusal "
+                          "for a while. Run deploy again.");
+    else if (login->route == ROUTE_ENDPOINT && error->code == STATUS_UNREACHABLE &&
+             strstr(error->message, "FATAL") == NULL)
         error_hint(error, "Check the topology's endpoint, and that it leads to the primary.");
     else if (login->route == ROUTE_ENDPOINT)
         error_hint(error,

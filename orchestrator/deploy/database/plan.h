@@ -62,7 +62,8 @@ struct database_plan {
     struct account accounts[ACCOUNT_COUNT];
     const char *database; /* the workload's */
     bool create_database;
-    json_t *rules; /* the marked rules that a changed place gets */
+    json_t *rules;             /* the marked rules that a changed place gets */
+    bool endpoint_was_refused; /* and a rule was added for it */
 };
 
 #define FOR_EACH_HOST(plan, host)                                                                  \

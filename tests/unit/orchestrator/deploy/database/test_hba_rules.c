@@ -112,6 +112,10 @@ START_TEST(the_refused_address_is_the_clients)
                      "fd00::7");
     ck_assert_ptr_null(hba_refused_address(arena, SERVER "28000: Ident authentication failed for "
                                                          "user \"a\"; " SERVER "28P01: no"));
+    ck_assert_str_eq(
+        hba_refused_address(arena,
+                            SERVER "08P01: pg_hba.conf rejects connection for host \"10.0.0.8\""),
+        "10.0.0.8");
     ck_assert_ptr_null(hba_refused_address(arena, SERVER "3D000: database \"1.2.3.4\""));
 }
 END_TEST
