@@ -12,37 +12,14 @@
 
 /* To see, to ask, to undo, to fetch, to leave; and the lever itself. */
 static const char *const always[] = {
-    "hello",
-    "session.open",
-    "session.close",
-    "session.tunnels",
-    "heartbeat",
-    "node.permits",
-    "node.halt",
-    "node.resume",
-    "node.facts",
-    "node.fingerprint",
-    "node.forget",
-    "fault.supported",
-    "fault.observe",
-    "fault.undo",
-    "fault.witness",
-    "fault.list",
-    "recover",
-    "file.list",
-    "file.read",
-    "load.stop",
-    "sample.start",
-    "sample.stop",
-    "sample.memory",
-    "postgres.state",
-    "postgres.tokens",
-    "postgres.preflight",
-    "ha.request",
-    "ha.watchdog",
-    "logs.mark",
-    "logs.collect",
-    NULL,
+    "hello",          "session.open",     "session.close",      "session.tunnels",
+    "heartbeat",      "node.permits",     "node.halt",          "node.resume",
+    "node.facts",     "node.fingerprint", "node.forget",        "fault.supported",
+    "fault.observe",  "fault.undo",       "fault.witness",      "fault.list",
+    "recover",        "file.list",        "file.read",          "load.stop",
+    "user-load.stop", "sample.start",     "sample.stop",        "sample.memory",
+    "postgres.state", "postgres.tokens",  "postgres.preflight", "ha.request",
+    "ha.watchdog",    "logs.mark",        "logs.collect",       NULL,
 };
 
 /* They bring service back, or keep a deposed primary from writing. */
@@ -63,7 +40,8 @@ static const char *const repairs[] = {
 };
 
 /* The node itself stays as it is. */
-static const char *const serves[] = {"load.start", "load.route", "power", NULL};
+static const char *const serves[] = {"load.start",      "load.route", "user-load.check",
+                                     "user-load.start", "power",      NULL};
 
 static bool is_in(const char *const *methods, const char *method)
 {

@@ -11,6 +11,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 #include "lib/base/units.h"
+#include "lib/data/json.h"
 #include "lib/data/yaml.h"
 
 enum { LONGEST_MS = 3600 * 1000, WORDS_MAX = 256 };
@@ -21,6 +22,7 @@ static const char schema_name[] = "ordeal/policy-1";
 
 struct policy_file {
     const char *schema;
+    const struct yaml_node *commands;
     struct policy policy;
 };
 
@@ -36,6 +38,9 @@ static const struct yaml_field fields[] = {
     KEY("faults", YAML_TEXTS, policy.faults),
     KEY("longest", YAML_DURATION, policy.longest_ms, .minimum = 1, .maximum = 24 * LONGEST_MS),
     KEY("protected", YAML_TEXTS, policy.protected_paths),
+    KEY("load-user", YAML_TEXT, policy.load_user),
+    KEY("load-shell", YAML_BOOLEAN, policy.load_shell),
+    KEY("load-commands", YAML_NODE, commands),
     {.type = YAML_END},
 };
 
@@ -89,6 +94,43 @@ static void check_values(const struct yaml_node *root, const struct policy_file 
                           policy->protected_paths[i]);
 }
 
+static const char *const *read_command(const struct yaml_node *list, struct yaml_errors *errors)
+{
+    const char **words = arena_array(errors->arena, list->count + 1, sizeof *words);
+
+    if (list->kind != YAML_SEQUENCE || list->count == 0) {
+        yaml_complain(errors, list, "a command is a list, such as [/usr/local/bin/load, --fast]");
+        return words;
+    }
+    for (size_t i = 0; i < list->count; i++) {
+        const struct yaml_node *word = list->items[i];
+
+        if (word->kind != YAML_SCALAR)
+            yaml_complain(errors, word, "an argument must be a single value");
+        else if (i == 0 && word->text[0] != '/')
+            yaml_complain(errors, word, "%s is not an absolute path", word->text);
+        else if (i + 1 < list->count && strcmp(word->text, "...") == 0)
+            yaml_complain(errors, word, "... must be the last argument");
+        words[i] = word->text;
+    }
+    return words;
+}
+
+static void read_commands(const struct yaml_node *list, struct policy *policy,
+                          struct yaml_errors *errors)
+{
+    if (list == NULL)
+        return;
+    if (list->kind != YAML_SEQUENCE) {
+        yaml_complain(errors, list, "load-commands must be a list of commands");
+        return;
+    }
+    const char *const **commands = arena_array(errors->arena, list->count + 1, sizeof *commands);
+    for (size_t i = 0; i < list->count; i++)
+        commands[i] = read_command(list->items[i], errors);
+    policy->load_commands = commands;
+}
+
 /* Who may write it may allow himself everything. */
 static enum status check_owner(const char *path, const struct stat *info, struct error *err)
 {
@@ -112,6 +154,7 @@ static enum status read_file(struct arena *arena, struct policy *policy, struct 
     if (status == STATUS_OK) {
         yaml_read(root, fields, &file, &errors);
         check_values(root, &file, &errors);
+        read_commands(file.commands, &file.policy, &errors);
     }
     if (errors.count > 0) {
         status = error_set(err, STATUS_REFUSED, "%s", errors.texts[0]);
@@ -138,7 +181,8 @@ enum status policy_load(struct arena *arena, const char *state_folder, struct po
                         struct error *err)
 {
     struct policy policy = {.path = arena_printf(arena, "%s/policy.yaml", state_folder),
-                            .longest_ms = LONGEST_MS};
+                            .longest_ms = LONGEST_MS,
+                            .load_user = "nobody"};
     struct stat info;
     enum status status = STATUS_OK;
 
@@ -224,4 +268,45 @@ enum status policy_allows_fault(const struct policy *policy, const char *fault, 
             return status;
     }
     return STATUS_OK;
+}
+
+/* "*" is one argument that is not an option; a final "..." is any further arguments. */
+static bool command_fits(const char *const *pattern, const char *const *argv)
+{
+    for (; *pattern != NULL; pattern++, argv++) {
+        if (strcmp(*pattern, "...") == 0)
+            return true;
+        if (*argv == NULL)
+            return false;
+        if (strcmp(*pattern, "*") == 0 ? (*argv)[0] == '-' : strcmp(*pattern, *argv) != 0)
+            return false;
+    }
+    return *argv == NULL;
+}
+
+enum status policy_allows_command(const struct policy *policy, const char *const *argv,
+                                  struct error *err)
+{
+    for (size_t i = 0; policy->load_commands != NULL && policy->load_commands[i] != NULL; i++)
+        if (command_fits(policy->load_commands[i], argv))
+            return STATUS_OK;
+    OWNED_JSON json_t *list = json_from_argv(argv);
+    OWNED_MEMORY char *text = json_dumps(list, 0);
+    error_set(err, STATUS_REFUSED, "the policy of this node does not allow the command %s",
+              text != NULL ? text : argv[0]);
+    error_hint(err, "The node's administrator can add that list to 'load-commands' in %s.",
+               policy->path);
+    return STATUS_REFUSED;
+}
+
+enum status policy_allows_shell(const struct policy *policy, struct error *err)
+{
+    if (policy->load_shell)
+        return STATUS_OK;
+    error_set(err, STATUS_REFUSED, "the policy of this node does not allow \\shell or \\setshell");
+    error_hint(err,
+               "Remove it, even from a comment or string. Or the node's administrator can allow "
+               "any shell command with \"load-shell: yes\" in %s.",
+               policy->path);
+    return STATUS_REFUSED;
 }

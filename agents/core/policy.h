@@ -19,11 +19,14 @@
 struct policy {
     const char *path; /* of the file */
     bool there;
-    bool target;                        /* the node may be changed */
-    bool production;                    /* only by runs that were told so */
-    int64_t longest_ms;                 /* of a fault that holds */
-    const char *const *faults;          /* names and groups ("process.*"); NULL: all */
-    const char *const *protected_paths; /* absolute; NULL: none */
+    bool target;                             /* the node may be changed */
+    bool production;                         /* only by runs that were told so */
+    int64_t longest_ms;                      /* of a fault that holds */
+    const char *const *faults;               /* names and groups ("process.*"); NULL: all */
+    const char *const *protected_paths;      /* absolute; NULL: none */
+    const char *load_user;                   /* the operating system user that runs user loads */
+    bool load_shell;                         /* pgbench scripts may run shell commands */
+    const char *const *const *load_commands; /* patterns for their argv; NULL: none */
 };
 
 /*
@@ -42,5 +45,9 @@ MUST_CHECK enum status policy_allows_change(const struct policy *policy, struct 
 /* `paths`: what the fault touches, absolute; NULL: nothing. */
 MUST_CHECK enum status policy_allows_fault(const struct policy *policy, const char *fault,
                                            int64_t hold_ms, const json_t *paths, struct error *err);
+/* Of user loads: a command, and \shell or \setshell in a pgbench script. */
+MUST_CHECK enum status policy_allows_command(const struct policy *policy, const char *const *argv,
+                                             struct error *err);
+MUST_CHECK enum status policy_allows_shell(const struct policy *policy, struct error *err);
 
 #endif

@@ -34,5 +34,10 @@ bool load_is_orphan(const struct load *load);
 void load_kill(struct load *load);
 /* Members of load.ended for the ledgers of a spool; those of `load` (or NULL) are known to it. */
 json_t *load_ended(const struct load *load, const char *spool, const char *client_node);
+/*
+ * `call` gets the node on which load.route opened the endpoint ("" while it is closed): now, and at
+ * each change. There is one slot.
+ */
+void load_watch_route(void (*call)(const char *node));
 
 #endif

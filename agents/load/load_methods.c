@@ -15,6 +15,13 @@ static struct load *current;
 /* Where load.route opened the endpoint in the session; it may be told before load.start. */
 static char routed[64];
 static bool in_session; /* the agent will tell us when it ends */
+static void (*route_watcher)(const char *node);
+
+void load_watch_route(void (*call)(const char *node))
+{
+    route_watcher = call;
+    call(routed);
+}
 
 static void on_end(void *argument)
 {
@@ -88,6 +95,8 @@ static enum status route(const struct method_call *call, json_t **ret_result, st
             return status;
     }
     snprintf(routed, sizeof(routed), "%s", host != NULL ? host : "");
+    if (route_watcher != NULL)
+        route_watcher(routed);
     follow_session(call->agent);
     *ret_result = json_object();
     return STATUS_OK;

@@ -108,6 +108,8 @@ static void on_notification(void *argument, const struct topology_node *node, co
         injection_notified(engine, node, params);
     else if (strcmp(method, "node.halted") == 0)
         on_halted(engine, node, params);
+    else if (strcmp(method, "user-load.status") == 0)
+        user_loads_notified(engine, node, params);
     else
         load_notified(engine, node, method, params);
 }
@@ -427,7 +429,11 @@ static enum status work(struct engine *engine, struct error *err)
     if (status == STATUS_OK)
         status = load_begin(engine, engine->first_writer, err);
     if (status == STATUS_OK)
+        status = user_loads_begin(engine, err);
+    if (status == STATUS_OK)
         status = load_baseline(engine, err);
+    if (status == STATUS_OK)
+        status = user_loads_working(engine, err);
     if (status == STATUS_OK)
         status = hold_back(engine, err);
     if (status == STATUS_OK)

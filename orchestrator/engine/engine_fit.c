@@ -121,6 +121,8 @@ static json_t *given_keys(const struct scenario *scenario)
     json_t *keys =
         scenario->has_minimum_exposure ? json_pack("[s]", "minimum-exposure") : json_array();
 
+    if (scenario->loads != NULL)
+        json_array_append_new(keys, json_string("loads"));
     for (const char *check = NULL; (check = values_next_key(checks, check)) != NULL;) {
         json_array_append_new(keys, json_sprintf("checks.%s", check));
         for (const char *key = NULL;

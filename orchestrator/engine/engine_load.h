@@ -50,4 +50,29 @@ bool load_moved(const struct engine *engine);
 /* The load runs and has had writes acknowledged, but none within the last second. */
 bool load_stalled(const struct engine *engine);
 
+/* ---- engine_user_loads.c: the scenario's `loads` ---- */
+
+struct record;
+
+struct user_load_run {
+    struct user_load_run *next;
+    const char *name, *node;
+    const json_t *spec, *ready; /* what its agent is sent; the result of user-load.check */
+    bool started, running;
+    int64_t at_ns, transactions, failed_exits; /* of its last status */
+    char last_error[512];
+};
+
+/* For the preflight: asks each load's node whether it could run, and refuses the run otherwise. */
+void user_loads_check(struct engine *engine);
+MUST_CHECK enum status user_loads_begin(struct engine *engine, struct error *err);
+/* After the baseline: STATUS_FAILED if a load keeps failing without doing any work. */
+MUST_CHECK enum status user_loads_working(struct engine *engine, struct error *err);
+void user_loads_notified(struct engine *engine, const struct topology_node *node,
+                         const json_t *status);
+/* Takes over those of a run whose orchestrator died. */
+void user_loads_resume(struct engine *engine, const struct record *record);
+/* Stops those that are running. */
+void user_loads_end(struct engine *engine);
+
 #endif

@@ -90,4 +90,11 @@ void logs_fetch(struct engine *engine)
             fetch(engine, node, source, deadline_ns, &error) != STATUS_OK)
             journal_missing(engine, node, source, error.message);
     }
+    for (const struct user_load_run *load = engine->user_loads; load != NULL; load = load->next) {
+        const char *source = arena_printf(engine->arena, "load-%s", load->name);
+        struct error error = {0};
+
+        if (load->started && fetch(engine, load->node, source, deadline_ns, &error) != STATUS_OK)
+            journal_missing(engine, load->node, source, error.message);
+    }
 }

@@ -247,8 +247,11 @@ enum status recovery_run(struct engine *engine, struct error *err)
 
     engine_phase(engine, "recovery");
     undo_everything(engine);
+    if (!engine_completed(engine)) /* nothing more is measured, and they may slow the recovery */
+        user_loads_end(engine);
     enum status status = come_back(engine, began_ns, err);
     injections_end_boots(engine);
+    user_loads_end(engine);
     if (load_end(engine, &error) != STATUS_OK)
         journal_note(engine->journal, "%s", error.message);
     return status;

@@ -66,6 +66,7 @@ static void be_that_run(struct engine *engine, const struct record *record)
     engine->changed = engine->prepared = had_phase(record, PHASE_PREPARE);
     for (size_t i = 0; i < engine->load_count; i++)
         engine->loads[i].running = loaded;
+    user_loads_resume(engine, record);
     if (engine->changed)
         read_fingerprints(engine);
 }

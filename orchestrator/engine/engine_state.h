@@ -49,6 +49,8 @@ struct engine {
     bool stopping;   /* the workload has been told to stop */
     bool sampling;   /* samplers are wanted on every node */
 
+    struct user_load_run *user_loads;
+
     struct step_run *steps;
     struct injection *injections;
     int64_t method_ns; /* start of the method, 0 before */

@@ -269,6 +269,7 @@ enum status preflight_run(struct engine *engine, struct error *err)
     apply_rules(&looking, FACT_FAULTS);
     owners_ask(arena, engine->cluster, engine->topology, engine->scenario, preflight_not_permitted,
                engine);
+    user_loads_check(engine);
     status = look_at_cluster(&looking, err);
     if (status != STATUS_OK)
         return status;

@@ -70,6 +70,22 @@ static enum event_level write_baseline(const json_t *event, struct buffer *line)
     return EVENT_DETAIL;
 }
 
+static enum event_level write_load_start(const json_t *event, struct buffer *line)
+{
+    buffer_printf(line, "load %s on %s: %s as user %s", text_of(event, "load"),
+                  text_of(event, "node"), text_of(event, "program"), text_of(event, "account"));
+    return EVENT_DETAIL;
+}
+
+static enum event_level write_load_end(const json_t *event, struct buffer *line)
+{
+    const char *problem = json_text(event, "problem", NULL);
+
+    buffer_printf(line, "load %s on %s: %s", text_of(event, "load"), text_of(event, "node"),
+                  problem != NULL ? problem : "stopped");
+    return problem != NULL ? EVENT_PROBLEM : EVENT_DETAIL;
+}
+
 static enum event_level write_settings(const json_t *event, struct buffer *line)
 {
     buffer_printf(line, "%s: %s", text_of(event, "node"), text_of(event, "text"));
@@ -212,6 +228,8 @@ static const struct {
     {"member", write_member},
     {"preflight", write_preflight},
     {"baseline", write_baseline},
+    {"user-load.start", write_load_start},
+    {"user-load.end", write_load_end},
     {"settings", write_settings},
     {"limits", write_limits},
     {"ha.prediction", write_prediction},

@@ -83,6 +83,14 @@ static void check_settings(struct record *record)
             require(record, EVENT_settings_end, "node", node->name);
 }
 
+static void check_user_loads(struct record *record)
+{
+    EACH (load, record->scenario->loads) {
+        require(record, EVENT_user_load_start, "load", load->name);
+        require(record, EVENT_user_load_end, "load", load->name);
+    }
+}
+
 /* Without its limit, or without its name among the checks, a check could pass or not count. */
 static void check_given(struct record *record)
 {
@@ -133,6 +141,7 @@ void record_check_structure(struct record *record)
     check_faults(record);
     check_given(record);
     check_settings(record);
+    check_user_loads(record);
     check_restore(record);
     if (record->client != NULL && RECORD_LAST(record, load_end) == NULL)
         missing(record, EVENT_load_end, "node", record->client);

@@ -159,6 +159,44 @@ static json_t *faults_json(const struct result *result)
     return list;
 }
 
+/* --- user loads ------------------------------------------------------------------------------- */
+
+static json_t *count_json(struct opt_int count)
+{
+    return count.known ? json_integer(count.value) : json_null();
+}
+
+static json_t *figure_json(struct opt_real figure)
+{
+    return figure.known && isfinite(figure.value) ? json_real(round(figure.value * 1000) / 1000)
+                                                  : json_null();
+}
+
+static json_t *load_json(const struct user_load *load)
+{
+    json_t *phases = json_object();
+
+    for (size_t i = 0; i < USER_LOAD_PHASES; i++)
+        json_object_set_new(phases, load->phases[i].name, figure_json(load->phases[i].rate));
+    return json_pack(
+        "{s:s, s:s, s:s, s:s?, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:s?, s:s?}", "name",
+        load->name, "node", load->start->node, "program", load->start->program, "version",
+        load->start->version, "duration_ms", figure_json(load->duration_ms), "transactions",
+        count_json(load->transactions), "rate", figure_json(load->rate), "phase_rates", phases,
+        "latency_ms", figure_json(load->latency_ms), "errors", count_json(load->errors), "aborts",
+        count_json(load->aborts), "restarts", count_json(load->restarts), "failed_exits",
+        count_json(load->failed_exits), "last_error", load->last_error, "problem", load->problem);
+}
+
+static json_t *loads_json(const struct result *result)
+{
+    json_t *list = json_array();
+
+    EACH (load, result->loads)
+        json_array_append_new(list, load_json(load));
+    return list;
+}
+
 /* --- the cluster ------------------------------------------------------------------------------ */
 
 static json_t *leftovers_json(const struct result_node *node)
@@ -300,6 +338,7 @@ json_t *result_json(const struct result *result)
         {"checks", checks_json(result)},
         {"faults", faults_json(result)},
         {"ledger", ledger_json(result)},
+        {"loads", loads_json(result)},
         {"failover", failover_json(result)},
         {"failover_advice", text_json(result->advice)},
         {"rpo", values_member_json(details_of(result, "durability"), "rpo")},

@@ -34,6 +34,9 @@ void text_leftovers(const struct text *text, size_t most);
 const char *text_fault_time(const struct text *text, const struct injected *fault);
 /* "2.013 s" */
 const char *text_seconds(const struct text *text, int64_t ns);
+/* A user load's throughput and errors, in one entry; and all that is known of it. */
+void text_load(const struct text *text, const struct user_load *load);
+void text_load_details(const struct text *text, const struct user_load *load);
 /* A table of the metrics of each kind of fault that has some. */
 void text_metric_tables(const struct text *text);
 

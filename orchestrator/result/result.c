@@ -182,6 +182,7 @@ static void chart(struct result *result)
     result->primaries = primary_terms(result->analysis);
     result->series = time_grid_over(result->arena, from_ns, to_ns);
     traffic_series(result->analysis, &result->series);
+    user_load_series(&result->loads, &result->series);
     node_series(result->analysis, &result->series);
 }
 
@@ -217,6 +218,7 @@ enum status result_evaluate(struct arena *arena, const char *folder, struct resu
     result->defects = (struct texts){
         record->defect_count < RECORD_DEFECTS_KEPT ? record->defect_count : RECORD_DEFECTS_KEPT,
         record->defects};
+    result->loads = user_loads_of(record, arena);
     evaluate_checks(result);
     list_nodes(result);
     result_decide(result);

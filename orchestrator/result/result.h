@@ -11,6 +11,7 @@
 #include "faults/fault.h"
 #include "orchestrator/analysis/outage/primaries.h"
 #include "orchestrator/analysis/time_series.h"
+#include "orchestrator/analysis/user_loads.h"
 #include "orchestrator/checks/check.h"
 
 enum run_verdict {
@@ -75,6 +76,7 @@ struct result {
     } checks;
     struct figures figures;
     struct injections faults;
+    struct user_loads loads;
     struct {
         size_t count;
         struct result_node *items;

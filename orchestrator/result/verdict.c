@@ -221,6 +221,17 @@ static void check_workers(const struct record *record, struct reasons *reasons)
         reasons_add(reasons, "the load did not end cleanly");
 }
 
+/* The same holds for a load of the user's that did not run, or did nothing. */
+static void check_user_load(const struct user_load *load, struct reasons *reasons)
+{
+    if (load->problem != NULL)
+        reasons_add(reasons, "load %s did not run to the end: %s", load->name, load->problem);
+    else if (load->idle)
+        reasons_add(reasons, "load %s completed no transaction%s%s", load->name,
+                    load->last_error == NULL ? "" : ": ",
+                    load->last_error == NULL ? "" : load->last_error);
+}
+
 static void check_conduct(struct result *result)
 {
     const struct record *record = result->analysis->record;
@@ -236,6 +247,8 @@ static void check_conduct(struct result *result)
         explain_no_fault(record, reasons);
     check_settings(record, reasons);
     check_workers(record, reasons);
+    EACH (load, result->loads)
+        check_user_load(load, reasons);
 }
 
 /* --- the verdict ------------------------------------------------------------------------------ */

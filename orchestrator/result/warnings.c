@@ -46,10 +46,30 @@ static void add_failovers(struct result *result, const struct record *record)
                 promotion->node);
 }
 
+static void add_user_load(struct result *result, const struct user_load *load)
+{
+    struct texts *warnings = &result->warnings;
+
+    if (load->problem != NULL || load->idle) /* reasons for the verdict */
+        return;
+    if (!load->transactions.known)
+        texts_add(result->arena, warnings,
+                  "load %s reported no transactions, so it is unknown whether it did any work",
+                  load->name);
+    if (load->early_error != NULL)
+        texts_add(result->arena, warnings, "load %s failed during the baseline: %s", load->name,
+                  load->early_error);
+    if (load->stayed_down)
+        texts_add(result->arena, warnings, "load %s reported no transaction after the recovery",
+                  load->name);
+}
+
 void result_find_warnings(struct result *result)
 {
     add_preflight(result, result->analysis->record);
     add_failovers(result, result->analysis->record);
+    EACH (load, result->loads)
+        add_user_load(result, load);
     EACH (slot, result->checks) {
         struct texts warnings = check_texts(result->arena, slot->result.warnings);
 

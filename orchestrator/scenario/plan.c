@@ -330,6 +330,7 @@ enum status plan_text(struct arena *arena, const struct scenario *scenario,
                   scenario->rate_text,
                   units_duration_text(scenario->baseline_ms, baseline, sizeof baseline),
                   units_duration_text(scenario->recovery_ms, recovery, sizeof recovery));
+    scenario_loads_text(scenario, topology, text);
     for (size_t i = 0; i < scenario->step_count; i++)
         write_step(&writing, i);
     return refuse_overlap(&writing, err);

@@ -37,7 +37,7 @@ struct sections {
     const char *schema, *title, *description;
     int64_t seed, minimum_exposure;
     const struct yaml_node *repeat, *workload, *probes, *steady, *baseline, *method, *recovery,
-        *stops, *ha, *checks;
+        *stops, *ha, *checks, *loads;
 };
 
 #define SECTION(key, kind, member, ...)                                                            \
@@ -52,6 +52,7 @@ static const struct yaml_field section_fields[] = {
     SECTION("seed", YAML_INTEGER, seed),
     SECTION("repeat", YAML_NODE, repeat),
     SECTION("workload", YAML_NODE, workload),
+    SECTION("loads", YAML_NODE, loads),
     SECTION("probes", YAML_NODE, probes),
     SECTION("steady-state", YAML_NODE, steady),
     SECTION("baseline", YAML_NODE, baseline),
@@ -231,20 +232,27 @@ static const struct yaml_node *or_empty(struct arena *arena, const struct yaml_n
     return empty;
 }
 
-/* "500/s", or "max": as many as the cluster takes, which the agent knows as 0. */
-static void set_rate(struct scenario_reading *reading, const struct yaml_node *at, json_t *workload)
+json_t *scenario_read_rate(struct scenario_reading *reading, const struct yaml_node *at,
+                           const char *text)
 {
-    const char *text = json_text(workload, "rate", "max");
     struct param rate = {.name = "rate", .type = PARAM_RATE, .minimum = 0, .maximum = 1000000};
     struct error error = {0};
     json_t *value = NULL;
 
-    reading->scenario->rate_text = arena_strdup(reading->arena, text);
     if (strcmp(text, "max") == 0)
-        value = json_real(0);
-    else if (param_parse(&rate, text, &value, &error) != STATUS_OK)
+        return json_real(0);
+    if (param_parse(&rate, text, &value, &error) != STATUS_OK)
         yaml_complain(reading->errors, at, "rate: %s is neither a rate such as 300/s nor max",
                       text);
+    return value;
+}
+
+static void set_rate(struct scenario_reading *reading, const struct yaml_node *at, json_t *workload)
+{
+    const char *text = arena_strdup(reading->arena, json_text(workload, "rate", "max"));
+    json_t *value = scenario_read_rate(reading, at, text);
+
+    reading->scenario->rate_text = text;
     if (value != NULL)
         json_object_set_new(workload, "rate", value);
 }
@@ -415,6 +423,7 @@ static void read_sections(struct scenario_reading *reading, const struct yaml_no
     scenario->minimum_exposure = sections.minimum_exposure;
     read_repeat(reading, sections.repeat);
     read_workload(reading, sections.workload, root);
+    scenario_read_loads(reading, sections.loads);
     read_load_probes(reading, sections.probes, root);
     scenario->steady = read_uses(reading, sections.steady, false, &scenario->steady_count);
     scenario->stops = read_uses(reading, sections.stops, true, &scenario->stop_count);

@@ -66,6 +66,7 @@ struct scenario {
     int64_t seed;
     int64_t repeat, spread_ms;
     json_t *workload, *probes; /* as load.start takes them */
+    json_t *loads;             /* the user's own, as the journal records them; NULL: none */
     const char *rate_text;     /* as written */
     int64_t baseline_ms, settle_ms, recovery_ms;
     struct limit_use recovery, check_max[LIMITED_CHECKS];
@@ -122,6 +123,15 @@ bool scenario_expects_failover(const struct scenario *scenario);
 json_t *scenario_file_json(const json_t *recorded);
 /* A duration as a scenario file has it. New reference. */
 json_t *scenario_duration(int64_t ms);
+/* A recorded rate as a scenario file has it. New reference. */
+json_t *scenario_rate(const json_t *rate);
+/* Recorded `loads` as a scenario file has them, with their scripts inline. New reference. */
+json_t *scenario_loads_file(const json_t *loads);
+/* A line for each load, for the plan. */
+void scenario_loads_text(const struct scenario *scenario, const struct topology *topology,
+                         struct buffer *text);
+/* The node that runs a load; NULL if the topology has no such client node. */
+const struct topology_node *scenario_load_node(const json_t *load, const struct topology *topology);
 /* What a workload takes; its rate is a text in a file and a number when it is recorded. */
 extern const struct param scenario_workload_params[];
 
@@ -134,6 +144,10 @@ struct scenario_reading {
 };
 void scenario_read_steps(struct scenario_reading *reading, const struct yaml_node *method);
 void scenario_read_checks(struct scenario_reading *reading, const struct yaml_node *checks);
+void scenario_read_loads(struct scenario_reading *reading, const struct yaml_node *loads);
+/* "500/s", or "max", which is 0. New reference; NULL after a complaint. */
+json_t *scenario_read_rate(struct scenario_reading *reading, const struct yaml_node *at,
+                           const char *text);
 /* Let the arena own a JSON value. */
 json_t *scenario_own(struct arena *arena, json_t *json);
 

@@ -41,14 +41,18 @@ static json_t *params_file(const struct param *params, const json_t *values)
     return file;
 }
 
+json_t *scenario_rate(const json_t *rate)
+{
+    static const struct param param = {.name = "rate", .type = PARAM_RATE};
+
+    return json_number_value(rate) > 0 ? text_of(&param, rate) : json_string("max");
+}
+
 static json_t *workload_file(const json_t *workload)
 {
-    static const struct param rate = {.name = "rate", .type = PARAM_RATE};
     json_t *file = params_file(scenario_workload_params, workload);
-    const json_t *value = json_object_get(workload, "rate");
 
-    json_object_set_new(file, "rate",
-                        json_number_value(value) > 0 ? text_of(&rate, value) : json_string("max"));
+    json_object_set_new(file, "rate", scenario_rate(json_object_get(workload, "rate")));
     return file;
 }
 
@@ -120,6 +124,8 @@ static void add_lists(json_t *file, const json_t *recorded)
             json_object_set_new(file, lists[i], uses_file(json_object_get(recorded, lists[i])));
     if (json_object_get(recorded, "minimum-exposure") != NULL)
         json_object_set(file, "minimum-exposure", json_object_get(recorded, "minimum-exposure"));
+    if (json_object_get(recorded, "loads") != NULL)
+        json_object_set_new(file, "loads", scenario_loads_file(json_object_get(recorded, "loads")));
     if (json_flag(recorded, "manager-must", false))
         json_object_set_new(file, "ha", json_pack("{s:s}", "acts", "no"));
 }

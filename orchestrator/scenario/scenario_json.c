@@ -98,6 +98,8 @@ json_t *scenario_json(const struct scenario *scenario)
 
     if (scenario->description != NULL)
         json_object_set_new(json, "description", json_string(scenario->description));
+    if (scenario->loads != NULL)
+        json_object_set_new(json, "loads", json_deep_copy(scenario->loads));
     if (scenario->has_minimum_exposure)
         json_object_set_new(json, "minimum-exposure", json_integer(scenario->minimum_exposure));
     return json;

@@ -235,7 +235,67 @@ START_TEST(who_may_write_it_may_not_be_anybody)
 }
 END_TEST
 
-TEST_MAIN("policy", 20, setup, teardown, only_a_target_is_changed, production_takes_two_keys,
-          faults_are_allowed_by_name_and_group, holds_have_a_longest,
-          protected_paths_are_not_touched, a_link_hides_nothing, a_slip_refuses_everything,
-          who_may_write_it_may_not_be_anybody)
+/* --- user loads ------------------------------------------------------------------------------ */
+
+START_TEST(a_command_must_match_with_its_arguments)
+{
+    static const struct {
+        const char *argv[5];
+        bool allowed;
+    } cases[] = {
+        {{"/a"}, true},
+        {{"/a", "x"}, false},
+        {{"/a/../b", "--rate", "5"}, false},
+        {{"/b", "--rate", "5"}, true},
+        {{"/b", "--rate"}, false},
+        {{"/b", "--rate", "--exec=x"}, false},
+        {{"/b", "--rate", "5", "6"}, false},
+        {{"/c", "run"}, true},
+        {{"/c", "run", "--any", "thing"}, true},
+        {{"/c", "drop"}, false},
+    };
+    struct policy policy = load(HEAD "load-commands: [[/a], [/b, --rate, '*'], [/c, run, ...]]\n");
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct error err = {0};
+
+        expect(policy_allows_command(&policy, cases[i].argv, &err), &err,
+               cases[i].allowed ? NULL : "does not allow the command");
+    }
+}
+END_TEST
+
+START_TEST(a_target_allows_no_command_by_default)
+{
+    struct policy policy = load(HEAD "target: yes\n");
+    struct error err = {0};
+
+    expect(policy_allows_command(&policy, (const char *[]){"/a", NULL}, &err), &err, "[\"/a\"]");
+    expect(policy_allows_shell(&policy, &err), &err, "\\shell");
+    ck_assert_str_eq(policy.load_user, "nobody");
+}
+END_TEST
+
+START_TEST(a_malformed_command_refuses_everything)
+{
+    static const char *const cases[][2] = {
+        {"/a", "list of commands"},          {"[/a, x]", "a command is a list"},
+        {"[[]]", "a command is a list"},     {"[['*']]", "not an absolute path"},
+        {"[[...]]", "not an absolute path"}, {"[[/a, ..., x]]", "must be the last"},
+        {"[[/a, [x]]]", "single value"}};
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct policy policy;
+        struct error err = {0};
+
+        put(arena_printf(arena, HEAD "load-commands: %s\n", cases[i][0]));
+        expect(policy_load(arena, folder, &policy, &err), &err, cases[i][1]);
+    }
+}
+END_TEST
+
+TEST_MAIN("policy", 20, setup, teardown, a_command_must_match_with_its_arguments,
+          a_target_allows_no_command_by_default, a_malformed_command_refuses_everything,
+          only_a_target_is_changed, production_takes_two_keys, faults_are_allowed_by_name_and_group,
+          holds_have_a_longest, protected_paths_are_not_touched, a_link_hides_nothing,
+          a_slip_refuses_everything, who_may_write_it_may_not_be_anybody)

@@ -7,6 +7,7 @@
 
 #include "lib/data/json.h"
 #include "tests/support/runs/run_result.h"
+#include "tests/support/runs/run_user_load.h"
 #include "tests/support/suite.h"
 
 static struct arena *arena;
@@ -227,5 +228,30 @@ START_TEST(the_validator_refuses)
 }
 END_TEST
 
-TEST_MAIN("result.json", 60, setup, teardown, it_has_what_a_timeline_needs, without_evidence,
+START_TEST(it_has_the_user_loads)
+{
+    run_add_user_load(run,
+                      (struct run_user_traffic){.rate = 90, .from_ms = 5000, .until_ms = 7000});
+    const json_t *load = item_of(valid_result(), "loads", 0);
+
+    ck_assert_int_eq(json_number(load, "transactions", 0), 630);
+    ck_assert_int_eq(json_number(load, "aborts", 0), 4);
+    ck_assert_double_eq(json_number_value(json_object_get(load, "rate")), 70);
+}
+END_TEST
+
+START_TEST(what_a_load_did_not_report_is_null)
+{
+    run_add_user_load(run, (struct run_user_traffic){.rate = -1, .from_ms = 5000});
+    const json_t *load = item_of(valid_result(), "loads", 0);
+
+    ck_assert(json_is_null(json_object_get(load, "transactions")));
+    ck_assert(json_is_null(json_object_get(load, "rate")));
+    ck_assert(json_is_null(json_object_get(load, "errors")));
+    ck_assert_int_eq(json_number(load, "restarts", 0), 1);
+}
+END_TEST
+
+TEST_MAIN("result.json", 60, setup, teardown, it_has_the_user_loads,
+          what_a_load_did_not_report_is_null, it_has_what_a_timeline_needs, without_evidence,
           a_leftover_has_its_remedy, of_a_refused_run, the_validator_refuses)

@@ -15,6 +15,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/result/result.h"
 #include "tests/support/commands.h"
+#include "tests/support/runs/run_user_load.h"
 #include "tests/support/suite.h"
 
 static struct arena *arena;
@@ -154,17 +155,12 @@ static void damage_lines(void)
 
 /* --- the runs --------------------------------------------------------------------------------- */
 
-/* Without the largest samples, on which these verdicts do not depend. */
-static void damage(const char *name, enum run_verdict verdict)
+static void damage_folder(const char *name, enum run_verdict verdict)
 {
     OWNED_MEMORY char *line = NULL;
     const char *reason;
     size_t size = 0;
 
-    OWNED_MEMORY char *fixtures = realpath("tests/fixtures/runs", NULL);
-    must_shell("tar -xJf %s/%s.tar.xz -C %s --strip-components=1 --exclude='*-kernel.*' "
-               "--exclude='*-memory.*'",
-               fixtures, name, folder);
     OWNED_FILE FILE *file = fopen(arena_printf(arena, "%s/journal.ndjson", folder), "re");
     for (lines.count = 0; getline(&line, &size, file) > 0;)
         lines.items[lines.count++] = arena_strdup(arena, line);
@@ -176,6 +172,31 @@ static void damage(const char *name, enum run_verdict verdict)
     ck_assert_uint_gt(tried, 500);
     printf("table: %-14s %5zu damaged journals, none passes\n", name, tried);
 }
+
+/* Without the largest samples, on which these verdicts do not depend. */
+static void damage(const char *name, enum run_verdict verdict)
+{
+    OWNED_MEMORY char *fixtures = realpath("tests/fixtures/runs", NULL);
+
+    must_shell("tar -xJf %s/%s.tar.xz -C %s --strip-components=1 --exclude='*-kernel.*' "
+               "--exclude='*-memory.*'",
+               fixtures, name, folder);
+    damage_folder(name, verdict);
+}
+
+/* The first release had no user loads, so this run is built. */
+START_TEST(a_pass_with_a_user_load)
+{
+    struct run_builder *run = run_standard(&(struct run_plan){0});
+
+    run_add_user_load(run,
+                      (struct run_user_traffic){.rate = 90, .from_ms = 5000, .until_ms = 7000});
+    run_write(run);
+    must_shell("cp -r %s/. %s", run->folder, folder);
+    run_free(run);
+    damage_folder("user load", RUN_PASS);
+}
+END_TEST
 
 START_TEST(a_pass)
 {
@@ -220,7 +241,8 @@ int main(void)
                                   an_aborted_run,
                                   a_pass,
                                   a_pass_with_a_fault_that_is_undone,
-                                  an_inconclusive_run};
+                                  an_inconclusive_run,
+                                  a_pass_with_a_user_load};
     const char *extent = getenv("EXTENT");
 
     in_full = extent != NULL && strcmp(extent, "full") == 0;

@@ -1,0 +1,241 @@
+/* SPDX-License-Identifier: MIT */
+/* Methods user-load.check, user-load.start and user-load.stop (docs/protocol.md). */
+#include <poll.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+
+#include "agents/load/load.h"
+#include "agents/userload/supervisor.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+
+enum { CHECK_MS = 15000, LOADS_MAX = 16, KILL_MS = SUPERVISOR_GRACE_MS + 3000 };
+
+/* It stays listed until both its supervisor and its session have ended. */
+struct user_load {
+    struct user_load *next;
+    struct agent *agent; /* for its loop */
+    char name[64];
+    struct process process;
+    int socket;  /* -1 once the supervisor has exited */
+    bool orphan; /* its session has ended */
+    loop_handle socket_watch, end_watch, kill_timer;
+    json_t *status; /* the last one */
+    struct error problem;
+};
+
+static struct user_load *loads;
+static bool in_session; /* the agent will tell us when it ends */
+
+static struct user_load *find(const char *name)
+{
+    for (struct user_load *load = loads; load != NULL; load = load->next)
+        if (!load->orphan && strcmp(load->name, name) == 0)
+            return load;
+    return NULL;
+}
+
+static void free_finished(void)
+{
+    for (struct user_load **link = &loads, *load; (load = *link) != NULL;) {
+        if (!load->orphan || load->socket >= 0) {
+            link = &load->next;
+            continue;
+        }
+        *link = load->next;
+        json_decref(load->status);
+        free(load);
+    }
+}
+
+/* --- from the supervisor ---------------------------------------------------------------------- */
+
+static void take_message(struct user_load *load, const json_t *message)
+{
+    json_t *status = json_object_get(message, "status");
+
+    if (json_object_get(message, "error") != NULL)
+        json_to_error(json_object_get(message, "error"), &load->problem);
+    if (status == NULL || load->orphan)
+        return;
+    json_object_set_new(status, "load", json_string(load->name));
+    json_decref(load->status);
+    load->status = json_incref(status);
+    agent_notify(load->agent, "user-load.status", json_incref(status));
+}
+
+static void on_message(void *argument, short events)
+{
+    struct user_load *load = argument;
+
+    for (json_t *message; (message = load_supervisor_receive(load->socket)) != NULL;
+         json_decref(message))
+        take_message(load, message);
+    if ((events & POLLHUP) != 0)
+        loop_remove(agent_loop(load->agent), load->socket_watch);
+}
+
+static void on_end(void *argument, short events)
+{
+    struct user_load *load = argument;
+    int wait_status = 0;
+
+    (void) events;
+    if (process_reap(&load->process, clock_boot_ns(), &wait_status, NULL) != STATUS_OK)
+        return;
+    on_message(load, POLLHUP);
+    if (WIFSIGNALED(wait_status))
+        error_set(&load->problem, STATUS_FAILED, "its supervisor was terminated by signal %d",
+                  WTERMSIG(wait_status));
+    loop_remove(agent_loop(load->agent), load->end_watch);
+    loop_remove(agent_loop(load->agent), load->kill_timer);
+    close(take_fd(&load->socket));
+    free_finished();
+}
+
+/* --- to the supervisor ------------------------------------------------------------------------ */
+
+static void on_route(const char *node)
+{
+    for (const struct user_load *load = loads; load != NULL; load = load->next)
+        if (load->socket >= 0)
+            send(load->socket, node, strlen(node) + 1, MSG_NOSIGNAL);
+}
+
+static void on_overdue(void *argument)
+{
+    const struct user_load *load = argument;
+
+    kill(load->process.pid, SIGKILL);
+}
+
+static void ask_to_stop(struct user_load *load)
+{
+    if (load->socket < 0 || load->kill_timer != 0)
+        return;
+    shutdown(load->socket, SHUT_WR);
+    load->kill_timer = loop_at(agent_loop(load->agent), deadline_in_ms(KILL_MS), on_overdue, load);
+}
+
+static void on_session_end(void *argument)
+{
+    (void) argument;
+    in_session = false;
+    for (struct user_load *load = loads; load != NULL; load = load->next) {
+        load->orphan = true;
+        ask_to_stop(load);
+    }
+    free_finished();
+}
+
+/* --- the methods ------------------------------------------------------------------------------ */
+
+static enum status take_answer(int socket, json_t **ret_result, struct error *err)
+{
+    OWNED_JSON json_t *message = load_supervisor_receive(socket);
+
+    if (json_object_get(message, "error") != NULL)
+        return json_to_error(json_object_get(message, "error"), err);
+    if (json_object_get(message, "ready") == NULL)
+        return error_set(err, STATUS_INTERNAL, "the load's supervisor exited without a result");
+    *ret_result = json_incref(json_object_get(message, "ready"));
+    return STATUS_OK;
+}
+
+/* Everything that a start does, except starting the program. */
+static enum status check(const struct method_call *call, json_t **ret_result, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_FD int socket = -1;
+    struct load_spec spec;
+    struct process process;
+    enum status status = load_spec_read(arena, json_object_get(call->params, "load"), &spec, err);
+
+    if (status == STATUS_OK)
+        status = load_supervisor_start(call, &spec, true, &process, &socket, err);
+    if (status == STATUS_OK)
+        status = process_reap(&process, call->deadline_ns, NULL, err);
+    return status == STATUS_OK ? take_answer(socket, ret_result, err) : status;
+}
+
+static enum status has_room(const char *name, struct error *err)
+{
+    size_t count = 0;
+
+    for (const struct user_load *load = loads; load != NULL; load = load->next)
+        count += !load->orphan;
+    if (find(name) != NULL)
+        return error_set(err, STATUS_CONFLICT, "load %s was already started", name);
+    if (count >= LOADS_MAX)
+        return error_set(err, STATUS_REFUSED, "a node runs at most %d loads", LOADS_MAX);
+    return STATUS_OK;
+}
+
+static void follow(struct agent *agent, const char *name, struct process process, int socket)
+{
+    struct user_load *load = calloc(1, sizeof *load);
+
+    if (load == NULL)
+        abort();
+    *load = (struct user_load){.next = loads, .agent = agent, .process = process, .socket = socket};
+    snprintf(load->name, sizeof load->name, "%s", name);
+    load->socket_watch = loop_watch(agent_loop(agent), socket, POLLIN, on_message, load);
+    load->end_watch = loop_watch(agent_loop(agent), process.pidfd, POLLIN, on_end, load);
+    loads = load;
+    if (!in_session)
+        agent_on_session_end(agent, on_session_end, NULL);
+    in_session = true;
+    load_watch_route(on_route);
+}
+
+/* The supervisor applies the policy; user-load.stop reports a refusal. */
+static enum status start(const struct method_call *call, json_t **ret_result, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct load_spec spec;
+    struct process process;
+    int socket = -1;
+    enum status status = load_spec_read(arena, json_object_get(call->params, "load"), &spec, err);
+
+    if (status == STATUS_OK)
+        status = has_room(spec.name, err);
+    if (status == STATUS_OK)
+        status = load_supervisor_start(call, &spec, false, &process, &socket, err);
+    if (status != STATUS_OK)
+        return status;
+    follow(call->agent, spec.name, process, socket);
+    *ret_result = json_object();
+    return STATUS_OK;
+}
+
+static enum status stop(const struct method_call *call, json_t **ret_result, struct error *err)
+{
+    struct user_load *load = find(json_text(call->params, "name", ""));
+
+    if (load == NULL)
+        return error_set(err, STATUS_NOT_FOUND,
+                         "it ended when the agent was restarted or lost the orchestrator");
+    ask_to_stop(load);
+    *ret_result =
+        json_pack("{s:b, s:O?, s:s?}", "running", load->socket >= 0, "status", load->status,
+                  "problem", load->problem.code == STATUS_OK ? NULL : load->problem.message);
+    return STATUS_OK;
+}
+
+static const struct method_param load_params[] = {{"run", 's', true}, {"load", 'o', true}, {0}};
+static const struct method_param stop_params[] = {{"run", 's', true}, {"name", 's', true}, {0}};
+
+extern const struct method user_load_methods[];
+const struct method user_load_methods[] = {
+    {.name = "user-load.check",
+     .job = true,
+     .timeout_ms = CHECK_MS,
+     .params = load_params,
+     .call = check},
+    {.name = "user-load.start", .params = load_params, .call = start},
+    {.name = "user-load.stop", .params = stop_params, .call = stop},
+    {0},
+};

@@ -1,0 +1,236 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/analysis/user_loads.h"
+
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "orchestrator/analysis/series.h"
+
+enum counter { TRANSACTIONS, ERRORS, ABORTS, TIMED, LATENCY_SUM };
+
+/* --- counters over time ----------------------------------------------------------------------- */
+
+/* Before its first report a counter has not begun to count. */
+static double counter_of(const struct event_user_load_status *status, enum counter counter)
+{
+    const struct opt_int counts[] = {[TRANSACTIONS] = status->transactions,
+                                     [ERRORS] = status->errors,
+                                     [ABORTS] = status->aborts};
+
+    if (counter == TIMED || counter == LATENCY_SUM)
+        return counter == TIMED ? status->timed : status->latency_sum_ms;
+    return counts[counter].known ? (double) counts[counter].value : 0;
+}
+
+/* What a status adds is spread evenly over the time since the previous one. */
+static double counter_at(const struct user_load *load, enum counter counter, int64_t at_ns)
+{
+    size_t index = series_lower_bound(load->points, load->count, sizeof *load->points, at_ns);
+    const struct user_load_point *next = &load->points[index];
+
+    if (index == 0)
+        return 0;
+    const struct user_load_point *previous = next - 1;
+    double before = index == 1 ? 0 : counter_of(previous->status, counter);
+    return before + (counter_of(next->status, counter) - before) *
+                        (double) (at_ns - previous->at_ns) /
+                        (double) (next->at_ns - previous->at_ns);
+}
+
+struct span {
+    int64_t from_ns, to_ns;
+};
+
+/* The part of a span for which there are counters; false if there is none. */
+static bool clip(const struct user_load *load, struct span *span)
+{
+    if (load->count < 2)
+        return false;
+    if (span->from_ns < load->points[0].at_ns)
+        span->from_ns = load->points[0].at_ns;
+    if (span->to_ns > load->points[load->count - 1].at_ns)
+        span->to_ns = load->points[load->count - 1].at_ns;
+    return span->from_ns < span->to_ns;
+}
+
+static double growth(const struct user_load *load, enum counter counter, struct span span)
+{
+    return counter_at(load, counter, span.to_ns) - counter_at(load, counter, span.from_ns);
+}
+
+static struct opt_real rate_in(const struct user_load *load, enum counter counter, struct span span)
+{
+    if (!clip(load, &span))
+        return (struct opt_real){0};
+    return (struct opt_real){
+        growth(load, counter, span) * NS_PER_SECOND / (double) (span.to_ns - span.from_ns), true};
+}
+
+static double *add_series(const struct user_load *load, const char *figure, const char *unit,
+                          struct time_grid *grid)
+{
+    return time_grid_add(grid, arena_printf(grid->arena, "load.%s.%s", load->name, figure),
+                         load->start->node, unit);
+}
+
+static struct span interval(const struct time_grid *grid, size_t index)
+{
+    int64_t from_ns = grid->from_ns + (int64_t) index * grid->step_ns;
+
+    return (struct span){from_ns, from_ns + grid->step_ns};
+}
+
+static void add_rates(const struct user_load *load, enum counter counter, const char *figure,
+                      struct time_grid *grid)
+{
+    double *values = add_series(load, figure, "1/s", grid);
+
+    for (size_t i = 0; i < grid->count; i++) {
+        struct opt_real rate = rate_in(load, counter, interval(grid, i));
+
+        if (rate.known)
+            values[i] = rate.value;
+    }
+}
+
+static void add_latencies(const struct user_load *load, struct time_grid *grid)
+{
+    double *values = add_series(load, "latency", "ms", grid);
+
+    for (size_t i = 0; i < grid->count; i++) {
+        struct span span = interval(grid, i);
+
+        if (clip(load, &span) && growth(load, TIMED, span) > 0)
+            values[i] = growth(load, LATENCY_SUM, span) / growth(load, TIMED, span);
+    }
+}
+
+void user_load_series(const struct user_loads *loads, struct time_grid *grid)
+{
+    EACH (load, *loads) {
+        if (load->transactions.known)
+            add_rates(load, TRANSACTIONS, "transactions", grid);
+        if (load->errors.known)
+            add_rates(load, ERRORS, "errors", grid);
+        if (load->aborts.known)
+            add_rates(load, ABORTS, "aborts", grid);
+        if (load->latency_ms.known)
+            add_latencies(load, grid);
+    }
+}
+
+/* --- from the journal ------------------------------------------------------------------------- */
+
+static void add_point(const struct record *record, const struct event_user_load_status *status,
+                      struct user_load *load)
+{
+    int64_t at_ns = 0, error_ns = 0;
+
+    if (status->at_ns > 0 &&
+        record_client_ns(record, status->node, status->at_ns, &at_ns, &error_ns, NULL) ==
+            STATUS_OK &&
+        (load->count == 0 || at_ns > load->points[load->count - 1].at_ns))
+        load->points[load->count++] = (struct user_load_point){at_ns, status};
+}
+
+/* On the orchestrator's clock. */
+static int64_t phase_time(const struct record *record, enum run_phase phase)
+{
+    RECORD_EACH (record, phase, event)
+        if (event->phase == phase)
+            return event->head.t;
+    return INT64_MAX;
+}
+
+static void take_totals(const struct event_user_load_status *last, struct user_load *load)
+{
+    load->transactions = last->transactions;
+    load->errors = last->errors;
+    load->aborts = last->aborts;
+    load->restarts = (struct opt_int){last->starts > 0 ? last->starts - 1 : 0, true};
+    load->failed_exits = (struct opt_int){last->failed_exits, true};
+    load->last_error = last->last_error;
+    load->idle = last->transactions.known && last->transactions.value == 0;
+    if (last->timed > 0)
+        load->latency_ms = (struct opt_real){last->latency_sum_ms / last->timed, true};
+}
+
+static void take_statuses(const struct record *record, struct arena *arena, struct user_load *load)
+{
+    const struct event_recovered *recovered = RECORD_LAST(record, recovered);
+    int64_t method_t = phase_time(record, PHASE_METHOD), worked_t = 0;
+    size_t most = 0;
+
+    RECORD_EACH (record, user_load_status, status)
+        most += strcmp(status->load, load->name) == 0;
+    load->points = arena_array(arena, most, sizeof *load->points);
+    RECORD_EACH (record, user_load_status, status) {
+        if (strcmp(status->load, load->name) != 0)
+            continue;
+        if (status->transactions.known && status->transactions.value > load->transactions.value)
+            worked_t = status->head.t;
+        if (status->head.t < method_t &&
+            (status->failed_exits > 0 || counter_of(status, ABORTS) > 0))
+            load->early_error = status->last_error;
+        add_point(record, status, load);
+        take_totals(status, load);
+    }
+    load->stayed_down = worked_t != 0 && recovered != NULL && worked_t < recovered->head.t &&
+                        RECORD_LAST(record, calm_end) != NULL;
+}
+
+/* From the start of a phase to that of the next one; empty if the run did not reach it. */
+static struct span phase_span(const struct record *record, enum run_phase phase)
+{
+    RECORD_EACH (record, phase, event) {
+        const struct event *next = event->head.next_of_kind;
+        struct opt_int from = record_time(record, &event->head);
+
+        if (event->phase == phase && from.known)
+            return (struct span){from.value,
+                                 next == NULL ? INT64_MAX : record_time(record, next).value};
+    }
+    return (struct span){0};
+}
+
+static void find_rates(const struct record *record, struct user_load *load)
+{
+    static const enum run_phase phases[USER_LOAD_PHASES] = {PHASE_BASELINE, PHASE_METHOD,
+                                                            PHASE_RECOVERY};
+    struct span all = {INT64_MIN, INT64_MAX};
+
+    if (clip(load, &all))
+        load->duration_ms = (struct opt_real){(double) (all.to_ns - all.from_ns) / NS_PER_MS, true};
+    if (load->transactions.known)
+        load->rate = rate_in(load, TRANSACTIONS, all);
+    for (size_t i = 0; i < USER_LOAD_PHASES; i++) {
+        load->phases[i].name = run_phase_words[phases[i]];
+        if (load->transactions.known)
+            load->phases[i].rate = rate_in(load, TRANSACTIONS, phase_span(record, phases[i]));
+    }
+}
+
+static const char *problem_of(const struct record *record, const struct user_load *load)
+{
+    RECORD_EACH (record, user_load_end, end)
+        if (strcmp(end->load, load->name) == 0)
+            return end->problem != NULL || load->restarts.known ? end->problem
+                                                                : "its program was never started";
+    return "its end was not recorded";
+}
+
+struct user_loads user_loads_of(const struct record *record, struct arena *arena)
+{
+    struct user_loads loads = {0};
+
+    RECORD_EACH (record, user_load_start, start) {
+        loads.items =
+            arena_grow(arena, loads.items, loads.count, loads.count + 1, sizeof *loads.items);
+        struct user_load *load = &loads.items[loads.count++];
+        *load = (struct user_load){.name = start->load, .start = start};
+        take_statuses(record, arena, load);
+        find_rates(record, load);
+        load->problem = problem_of(record, load);
+    }
+    return loads;
+}

@@ -1,0 +1,207 @@
+/* SPDX-License-Identifier: MIT */
+/* The scenario's `loads`: checked in the preflight, started, journaled and stopped. */
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "orchestrator/engine/engine_state.h"
+#include "orchestrator/record/record.h"
+
+enum { CHECK_MS = 20000, CALL_MS = 5000, STOP_MS = 15000, STOP_POLL_MS = 50 };
+/* A load that has failed during the baseline gets this long to work, or to fail this often. */
+enum { DOUBT_MS = 3000, HOPELESS_EXITS = 3 };
+
+static struct user_load_run *add_load(struct engine *engine, const char *name, const char *node)
+{
+    struct user_load_run **end = &engine->user_loads;
+
+    while (*end != NULL)
+        end = &(*end)->next;
+    *end = arena_alloc(engine->arena, sizeof **end);
+    **end = (struct user_load_run){.name = name, .node = node};
+    return *end;
+}
+
+static json_t *load_params(const struct engine *engine, const struct user_load_run *load)
+{
+    return json_pack("{s:s, s:o}", "run", engine->run, "load", json_deep_copy(load->spec));
+}
+
+/* Takes `members`. */
+static void journal_load(struct engine *engine, enum event_kind kind,
+                         const struct user_load_run *load, json_t *members)
+{
+    json_t *event = json_pack("{s:s, s:s}", "load", load->name, "node", load->node);
+
+    json_object_update_missing(event, members);
+    json_decref(members);
+    journal_event(engine->journal, kind, event);
+}
+
+/* Without the node and the method, which cluster_call() puts in front. */
+static const char *cause_of(const struct error *error, const char *method)
+{
+    const char *at = strstr(error->message, method);
+
+    return at != NULL && at[strlen(method)] == ':' ? at + strlen(method) + 2 : error->message;
+}
+
+/* ---- start ---- */
+
+static void check_load(struct engine *engine, struct user_load_run *load)
+{
+    struct error error = {0};
+    json_t *ready = NULL;
+    enum status status = cluster_call(engine->cluster, load->node, "user-load.check",
+                                      load_params(engine, load), CHECK_MS, &ready, &error);
+
+    if (status == STATUS_OK)
+        load->ready = json_own(engine->arena, ready);
+    else if (status != STATUS_ABORTED)
+        preflight_refuse(engine, "load", load->node,
+                         status == STATUS_UNSUPPORTED ? "Upgrade the agent on this node."
+                                                      : error.hint,
+                         "load %s: %s", load->name, cause_of(&error, "user-load.check"));
+}
+
+/* The preflight refuses a topology without a client node anyway. */
+void user_loads_check(struct engine *engine)
+{
+    for (size_t i = 0; i < json_array_size(engine->scenario->loads); i++) {
+        json_t *spec =
+            json_own(engine->arena, json_deep_copy(json_array_get(engine->scenario->loads, i)));
+        const struct topology_node *node = scenario_load_node(spec, engine->topology);
+
+        if (node == NULL)
+            continue;
+        json_object_del(spec, "node");
+        struct user_load_run *load = add_load(engine, json_text(spec, "name", ""), node->name);
+        load->spec = spec;
+        check_load(engine, load);
+    }
+}
+
+/* A load counts as started before the request, whose response may be lost. */
+enum status user_loads_begin(struct engine *engine, struct error *err)
+{
+    for (struct user_load_run *load = engine->user_loads; load != NULL; load = load->next) {
+        journal_load(engine, EVENT_user_load_start, load, json_deep_copy(load->ready));
+        load->started = load->running = true;
+        if (cluster_call(engine->cluster, load->node, "user-load.start", load_params(engine, load),
+                         CALL_MS, NULL, err) != STATUS_OK)
+            return error_context(err, "could not start load %s", load->name);
+    }
+    return STATUS_OK;
+}
+
+void user_loads_resume(struct engine *engine, const struct record *record)
+{
+    RECORD_EACH (record, user_load_start, start) {
+        struct user_load_run *load = add_load(engine, start->load, start->node);
+
+        load->started = load->running = true;
+        RECORD_EACH (record, user_load_status, status)
+            if (strcmp(status->load, load->name) == 0)
+                load->at_ns = status->at_ns;
+        RECORD_EACH (record, user_load_end, end)
+            if (strcmp(end->load, load->name) == 0)
+                load->running = false;
+    }
+}
+
+/* ---- while they run ---- */
+
+static void take_status(struct engine *engine, struct user_load_run *load, const json_t *status)
+{
+    if (!load->running || json_number(status, "at_ns", 0) <= load->at_ns)
+        return;
+    load->at_ns = json_number(status, "at_ns", 0);
+    load->transactions = json_number(status, "transactions", 0);
+    load->failed_exits = json_number(status, "failed_exits", 0);
+    snprintf(load->last_error, sizeof load->last_error, "%s", json_text(status, "last_error", ""));
+    journal_load(engine, EVENT_user_load_status, load, json_deep_copy(status));
+}
+
+void user_loads_notified(struct engine *engine, const struct topology_node *node,
+                         const json_t *status)
+{
+    for (struct user_load_run *load = engine->user_loads; load != NULL; load = load->next) {
+        if (strcmp(load->node, node->name) == 0 &&
+            strcmp(load->name, json_text(status, "load", "")) == 0)
+            take_status(engine, load, status);
+    }
+}
+
+static bool is_hopeless(const struct user_load_run *load)
+{
+    return load->transactions == 0 && load->failed_exits >= HOPELESS_EXITS;
+}
+
+static bool is_decided(void *argument)
+{
+    const struct user_load_run *load = argument;
+
+    return load->transactions > 0 || load->failed_exits == 0 || is_hopeless(load);
+}
+
+enum status user_loads_working(struct engine *engine, struct error *err)
+{
+    for (struct user_load_run *load = engine->user_loads; load != NULL; load = load->next) {
+        enum status status =
+            cluster_wait(engine->cluster, is_decided, load, deadline_in_ms(DOUBT_MS), err);
+
+        if (status != STATUS_OK && status != STATUS_TIMEOUT)
+            return status;
+        if (!is_hopeless(load))
+            continue;
+        error_set(err, STATUS_FAILED, "no fault was injected: load %s keeps failing: %s",
+                  load->name, load->last_error);
+        error_hint(err, "Its output is in logs/%s-load-%s.log in the run directory.", load->node,
+                   load->name);
+        return STATUS_FAILED;
+    }
+    return STATUS_OK;
+}
+
+/* ---- end ---- */
+
+static void end_load(struct engine *engine, struct user_load_run *load, const char *problem)
+{
+    journal_load(engine, EVENT_user_load_end, load, json_pack("{s:s?}", "problem", problem));
+    load->running = false;
+}
+
+/* The response repeats the last status, since a notification is lost with the connection. */
+static void ask_to_stop(struct engine *engine, struct user_load_run *load, bool last_time)
+{
+    json_t *params = json_pack("{s:s, s:s}", "run", engine->run, "name", load->name);
+    OWNED_JSON json_t *result = NULL;
+    struct error error = {0};
+    enum status status = cluster_call(engine->cluster, load->node, "user-load.stop", params,
+                                      CALL_MS, &result, &error);
+
+    take_status(engine, load, json_object_get(result, "status"));
+    if (status == STATUS_OK && !json_flag(result, "running", true))
+        end_load(engine, load, json_text(result, "problem", NULL));
+    else if (status == STATUS_OK && last_time)
+        end_load(engine, load, "it did not exit when it was killed");
+    else if (status != STATUS_OK && (status != STATUS_UNREACHABLE || last_time))
+        end_load(engine, load, cause_of(&error, "user-load.stop"));
+}
+
+void user_loads_end(struct engine *engine)
+{
+    int64_t deadline_ns = deadline_in_ms(STOP_MS);
+
+    for (bool running = true, last_time = false; running;) {
+        running = false;
+        for (struct user_load_run *load = engine->user_loads; load != NULL; load = load->next) {
+            if (load->running)
+                ask_to_stop(engine, load, last_time);
+            running = running || load->running;
+        }
+        last_time = running && (cluster_pause(engine->cluster, STOP_POLL_MS, NULL) != STATUS_OK ||
+                                deadline_passed(deadline_ns));
+    }
+}
