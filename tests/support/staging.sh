@@ -6,7 +6,7 @@ root=$(mktemp -d -p /var/tmp)
 ordeal=$(realpath "$ordeal")
 cluster=$PWD/tests/support/external/staging.sh
 hosts=(pg-01 pg-02 pg-03 app-01)
-trap 'status=$?; last_words $status; jobs -p | xargs -r kill; staging down; rm -rf "$work" "$root"; exit $status' EXIT
+trap 'status=$?; last_words $status; kill $(jobs -p) 2>/dev/null || true; staging down; rm -rf "$work" "$root"; exit $status' EXIT
 
 staging() { "$cluster" "$root" "$@"; }
 user() { staging runner "$ordeal" "$@"; } # without root
