@@ -101,13 +101,13 @@ a_broken_agent_does_not_delay_patroni() {
     staging healthy
 }
 
-# Without an HA manager or service commands, the agent restarts PostgreSQL with pg_ctl.
+# Under ha.manager manual and without service commands, the agent restarts PostgreSQL with pg_ctl.
 a_server_that_the_agent_started_outlives_it() {
     local before
-    cat >"$root/runner/site/observe.yaml" <<YAML
+    cat >"$root/runner/site/manual.yaml" <<YAML
 schema: ordeal/topology-1
 name: staging
-ha: { manager: observe }
+ha: { manager: manual }
 control: { ca: pki/ca.crt, certificate: pki/orchestrator.crt, key: pki/orchestrator.key }
 database:
   version: 15
@@ -122,7 +122,7 @@ $(printf '  - { name: pg-0%s, address: 10.92.0.%s, roles: [database] }\n' 1 1 2 
 YAML
     before=$(postmaster pg-03)
     expect 0 patronictl pause --wait
-    expect 0 staging runner "$ordeal" inject postgres.settings -t site/observe.yaml --target pg-03 --for 5s \
+    expect 0 staging runner "$ordeal" inject postgres.settings -t site/manual.yaml --target pg-03 --for 5s \
         --with settings=shared_buffers=40MB --with restart=yes
     [ "$(postmaster pg-03)" != "$before" ] || fail "the agent did not restart PostgreSQL"
     on pg-03 grep -qE "^Groups:.*\<$(id -g postgres)\>" "/proc/$(postmaster pg-03)/status" ||
