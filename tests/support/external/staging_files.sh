@@ -4,7 +4,8 @@
 bin=/usr/lib/postgresql/15/bin
 data=$home/15/staging
 
-# Before the overlay is mounted. A directory that is made again later is empty.
+# Before the overlay is mounted. A directory that is made again later is empty. A path is hidden
+# even if it does not exist, because this machine may get it while the host runs.
 hide() { # HOST PATH...
     local changes=$root/$1/changes path
     for path in "${@:2}"; do
