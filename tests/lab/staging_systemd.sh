@@ -23,6 +23,7 @@ postmaster() { on "$1" sed -n 1p /var/lib/postgresql/15/staging/postmaster.pid; 
 has_booted() { [[ $(on "$1" systemctl is-system-running) =~ running|degraded ]]; }
 listens() { on "$1" grep -q ':1D08 00000000:0000 0A' /proc/net/tcp; } # port 7432
 has_new_agent() { [ "$(property "$1" ordeald MainPID)" != "$2" ] && service "$1" running; } # HOST OLD_PID
+has_the_setting() { on "$1" grep -q work_mem /var/lib/postgresql/15/staging/postgresql.auto.conf; }
 is_as_before() { staging snapshot "$1" | diff "$work/$1.before" -; }
 
 reboot_host() {
@@ -58,6 +59,21 @@ restarts_leave_postgres_alone() { # HOST
     until_ok 20 has_new_agent "$1" "$guardian"
     on "$1" pg_isready -q || fail "PostgreSQL on $1 ended with the agent"
     [ "$(postmaster "$1")" = "$server" ] || fail "PostgreSQL on $1 was restarted"
+}
+
+stopping_the_unit_undoes_faults() {
+    local injection
+    tests/support/external/staging.sh "$root" runner "$ordeal" inject postgres.settings -t site/topology.yaml \
+        --target pg-02 --for 2m --with settings=work_mem=7MB >"$work/inject" 2>&1 &
+    injection=$!
+    until_ok 30 grep -q active "$work/inject"
+    has_the_setting pg-02 || fail "the fault had no effect"
+    on pg-02 systemctl stop ordeald
+    ! has_the_setting pg-02 || fail "the fault outlived the unit"
+    [ "$(property pg-02 ordeald Result)" = success ] || fail "the guardian did not stop cleanly"
+    on pg-02 systemctl start ordeald
+    kill "$injection"
+    wait "$injection" || true
 }
 
 # The delay stands for an undo. Without the ordering, Patroni would start first.
@@ -166,6 +182,7 @@ expect 0 env STAGING_INIT=systemd tests/support/external/staging.sh "$root" up
 for host in "${hosts[@]}"; do staging snapshot "$host" >"$work/$host.before"; done
 deploy
 restarts_leave_postgres_alone pg-01
+stopping_the_unit_undoes_faults
 starts_before_patroni
 survives_the_volume
 a_broken_agent_does_not_delay_patroni

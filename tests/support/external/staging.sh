@@ -322,7 +322,7 @@ changed_files() { # HOST
 
 volume_files() { # HOST
     cd "/proc/$(pid_of "$1")/root"
-    { find ".$home" -path ".$data" -prune -o -print; printf ".$data/%s\n" pg_hba.conf pg_ident.conf postgresql.auto.conf; } |
+    { find ".$home" -path ".$data" -prune -o ! -name '*.log' -print; printf ".$data/%s\n" pg_hba.conf pg_ident.conf postgresql.auto.conf; } |
         describe_files .
     find ".$data" -maxdepth 1 -iname '*ordeal*' -printf 'file %p\n'
 }
