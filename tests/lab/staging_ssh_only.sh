@@ -14,6 +14,7 @@ site=$root/runner/site
 hosts() { "$staging" "$root" "$@"; }
 cli() { hosts runner "$ordeal" "$@" -t "$site/topology.yaml"; }
 is_isolated() { hosts on "$1" nft list tables | grep -q ordeal_; }
+stayed_connected() { ! grep 'lost the connection to' "$1/journal.ndjson" || fail "$1: a connection was lost"; }
 
 init() { # SSH_OPTION...
     expect 0 hosts runner "$ordeal" init deploy@pg-01 --client app-01 --endpoint app-01:5000 -o "$site" --force "$@"
@@ -28,7 +29,7 @@ passes() { # WAY SCENARIO
     local run=$root/runner/$1-$2
     hosts healthy
     expect 0 cli run "$PWD/scenarios/$2.yaml" -o "$run"
-    ! grep 'lost the connection to' "$run/journal.ndjson" || fail "$1, $2: a control connection was lost"
+    stayed_connected "$run"
     echo "table: $1: $2: $(head -n 1 "$run/summary.txt")"
 }
 
@@ -46,6 +47,7 @@ halt_ends_isolation() { # WAY
     echo "table: $1: $(tail -n 1 "$work/out")"
     wait "$running" || status=$?
     [ "$status" -eq 3 ] || fail "$1: the halted run exited with $status: $(cat "$work/run.err" "$work/run.out")"
+    stayed_connected "$run"
     expect 0 cli resume
 }
 
