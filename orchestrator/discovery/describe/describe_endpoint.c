@@ -101,8 +101,8 @@ static void describe_checks(struct describing *describing)
 static void guess_pooler(struct describing *describing)
 {
     for (size_t i = 0; i < describing->count; i++)
-        if (text_list_has(&describing->nodes[i].host->daemons, "pgbouncer") &&
-            (i < describing->member_count || &describing->nodes[i] == describing->endpoint.proxy)) {
+        if ((i < describing->member_count || &describing->nodes[i] == describing->endpoint.proxy) &&
+            text_list_has(&describing->nodes[i].host->daemons, "pgbouncer")) {
             draft_guess(describing->draft, "endpoint",
                         "PgBouncer runs on %s; if the endpoint leads through it, it must admit the "
                         "user ordeal_load to the database ordeal",
