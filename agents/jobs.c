@@ -260,5 +260,6 @@ void jobs_call_off(struct agent *agent, const char *method, const char *uid)
 void jobs_kill(struct agent *agent)
 {
     for (struct job *job = agent->jobs; job != NULL; job = job->next)
-        give_up(job);
+        if (!job->method->no_session)
+            give_up(job);
 }

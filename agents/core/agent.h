@@ -74,7 +74,8 @@ void agent_end_session(struct agent *agent);
 /* Fork a child for a job method; its id goes to the caller at once, its result later. */
 MUST_CHECK enum status job_start(struct agent *agent, const struct method *method,
                                  const json_t *params, int64_t *ret_job, struct error *err);
-void jobs_kill(struct agent *agent); /* all, without a word to anybody */
+/* Those of the session, without a word to anybody. An emergency stop or a recovery goes on. */
+void jobs_kill(struct agent *agent);
 /*
  * Kill the jobs of a method that act on a uid (NULL: on any); who asked for them is told. When this
  * returns they take no further step: what they did is in the journal, or was not done.

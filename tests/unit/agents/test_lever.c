@@ -258,6 +258,22 @@ START_TEST(an_order_undoes_and_answers)
 }
 END_TEST
 
+/* A run ends as soon as it hears of the stop, which may be before the stop is confirmed. */
+START_TEST(an_order_outlives_the_run)
+{
+    struct agent_peer *other = agent_peer_new("control");
+
+    ck_assert_int_eq(kill(agent_fixture_guardian(), SIGSTOP), 0); /* the order waits for it */
+    agent_post(other, "node.halt", NULL);
+    json_decref(agent_call(other, "fault.list", NULL));
+    json_decref(agent_call(peer, "session.close", json_pack("{s:s}", "run", "run-1")));
+    ck_assert_int_eq(kill(agent_fixture_guardian(), SIGCONT), 0);
+    ck_assert_ptr_nonnull(json_object_get(agent_notification(other, "job.done"), "result"));
+    ck_assert(has_file("halt"));
+    agent_peer_free(other);
+}
+END_TEST
+
 /* The recovery of a run must go on: it looks, undoes and brings PostgreSQL back. */
 START_TEST(service_comes_back_on_a_halted_node)
 {
@@ -365,6 +381,7 @@ int main(void)
                                   the_agent_dies_while_it_is_pulled,
                                   the_guardian_dies_while_it_is_pulled,
                                   the_guardian_refuses_by_itself,
+                                  an_order_outlives_the_run,
                                   an_order_undoes_and_answers,
                                   service_comes_back_on_a_halted_node,
                                   the_policy_counts_at_once,
