@@ -23,7 +23,7 @@ as_user() { # ARGUMENT... of ordeal
 
 chmod 755 "$work"
 expect 0 env -u MAKEFLAGS make install BUILD="$1" DESTDIR="$work" PREFIX=/usr
-echo "$work/usr/lib/ordeal" >"$root/programs"
+realpath "$1" >"$root/programs"
 "$ordeal" pki init "$root/pki" >/dev/null
 for node in n1 n2 n3 c1 c2 p1; do "$ordeal" pki issue "$root/pki" "$node" --role agent >/dev/null; done
 "$ordeal" pki issue "$root/pki" control --role orchestrator >/dev/null
