@@ -41,6 +41,17 @@ done
 wanted="./000000010000000000000002.00000028.backup.lz4 ./000000010000000000000002.lz4 ./00000002.history.lz4"
 wanted+=" ./000000020000000000000003.lz4"
 
+object() { "$build/ordeal-s3" "$1" wal-g "$work/wal-g.yaml" "${@:2}"; }
+sign_each_method() {
+    object put 'a b+c' "$work/wrong.yaml"
+    object duplicate 'a b+c' twin
+    object get twin "$work/twin"
+    cmp "$work/wrong.yaml" "$work/twin"
+    object remove 'a b+c'
+    object remove twin
+    [ -z "$(object exists twin)" ] || fail "the object was not removed"
+}
+
 serve_it() { # PORT
     config "$1" secret >"$work/wal-g.yaml"
     config "$1" wrong >"$work/wrong.yaml"
@@ -51,6 +62,7 @@ serve_it() { # PORT
     rm "$work/copy/00000002.history.lz4"
     read_s3 0 wal-g.yaml # what is missing, again
     [ "$(copied)" = "$wanted" ] || fail "copied the second time: $(copied)"
+    sign_each_method
     read_s3 1 wrong.yaml
     says 'returned HTTP status 403'
     grep -q wrong$ "$work/out" && fail "a secret was printed"
