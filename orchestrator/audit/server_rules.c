@@ -41,6 +41,12 @@ static bool is_primary(const struct audit *audit)
     return member != NULL && member->primary;
 }
 
+/* The catalogs are the same on all members, so the primary's suffice if there is one. */
+static bool speaks_for_catalogs(const struct audit *audit)
+{
+    return is_primary(audit) || audit->facts->state.primary_count == 0;
+}
+
 /* ---- crash safety ---- */
 
 static void no_fsync(const struct audit *audit)
@@ -115,13 +121,12 @@ static bool sync_set_is_fixed(const struct facts *facts)
     return !ha_owns_setting(facts->ha->driver, "synchronous_standby_names");
 }
 
-/* The catalogs are the same on all members: the primary's speak for them. */
 static void own_commit(const struct audit *audit)
 {
     const char *promise = audit->topology->promise.durability;
     const json_t *settings = part(audit, "own_settings");
 
-    for (size_t i = 0; is_primary(audit) && i < json_array_size(settings); i++) {
+    for (size_t i = 0; speaks_for_catalogs(audit) && i < json_array_size(settings); i++) {
         const json_t *own = json_array_get(settings, i);
         const char *value = json_text(own, "value", "");
 
@@ -143,7 +148,7 @@ static void foreign_schema(const struct audit *audit)
     const json_t *schema = part(audit, "leftover"), *failure = part(audit, "database_error");
     const char *comment = json_text(schema, "comment", "");
 
-    if (!is_primary(audit))
+    if (!speaks_for_catalogs(audit))
         return;
     if (failure != NULL)
         audit_unchecked(audit, "the workload's database could not be examined: %s",

@@ -82,14 +82,21 @@ unreachable() {
     shows 'fault("n3", "disk.fill").startswith("not-checked") and fault("n2", "disk.fill") == "works: "'
 }
 
+has_injected() { grep -q '"event":"fault.injected"' "$work/run/journal.ndjson" || ! cat "$work/run.out"; }
 has_fault() { grep -q 'active: ' <<<"$("$ordeal" status -t "$topology")"; }
 
 during_a_run() {
     local run status=0
-    "$ordeal" inject process.freeze -t "$topology" --target n3 --with process=walreceiver --for 60s \
-        -o "$work/run" >"$work/run.out" 2>&1 &
+    cat >"$work/freeze.yaml" <<YAML
+schema: ordeal/scenario-1
+title: freeze
+baseline: { for: 1s }
+method: [{ fault: process.freeze, target: n3, with: { process: walreceiver }, for: 60s }]
+YAML
+    expect 0 "$ordeal" validate "$work/freeze.yaml"
+    "$ordeal" run "$work/freeze.yaml" -t "$topology" -o "$work/run" >"$work/run.out" 2>&1 &
     run=$!
-    until_ok 60 has_fault
+    until_ok 60 has_injected
     diagnose 4
     shows 'len(found("run-in-progress")) == 5 and found("open-fault") == ["n3"] and len(unchecked("fsync")) == 3'
     has_fault || fail "doctor disturbed the run: $(cat "$work/run.out")"

@@ -549,6 +549,15 @@ START_TEST(parts_of_answers_can_be_unknown)
 }
 END_TEST
 
+START_TEST(without_a_primary_the_standbys_show_the_roles)
+{
+    answer(STANDBY, FACT_SERVER, OWN("role", "off"));
+    ck_assert_ptr_null(find("own-synchronous-commit", true));
+    facts->state.primary_count = 0;
+    ck_assert_ptr_nonnull(find("own-synchronous-commit", true));
+}
+END_TEST
+
 START_TEST(the_preflight_applies_only_its_own_rules)
 {
     set(PRIMARY, "max_slot_wal_keep_size", "-1");
@@ -599,4 +608,5 @@ TEST_MAIN("audit", 20, setup, teardown, a_healthy_cluster_has_no_findings,
           each_example_raises_its_rule_and_the_near_one_does_not,
           each_rule_has_an_example_and_a_row_in_the_docs, without_facts_nothing_is_fine,
           an_older_agent_hides_only_what_it_does_not_report, parts_of_answers_can_be_unknown,
-          the_preflight_applies_only_its_own_rules, weaker_than_the_promise, sync_sets)
+          without_a_primary_the_standbys_show_the_roles, the_preflight_applies_only_its_own_rules,
+          weaker_than_the_promise, sync_sets)
