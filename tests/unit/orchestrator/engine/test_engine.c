@@ -381,6 +381,7 @@ static size_t switched_on_by(bool acts)
     struct error err = {0};
 
     engine.ha.driver = &driver;
+    engine.outcome = "aborted";
     engine.signals = 2;
     switched_on = 0;
     cluster_abort(engine.cluster, &reason);
