@@ -203,7 +203,10 @@ static void add_tools_to_path(struct arena *arena)
     if (own_program_beside(tools, sizeof tools, "tools", NULL) != STATUS_OK ||
         access(tools, X_OK) != 0 || (path != NULL && strstr(path, tools) != NULL))
         return;
-    setenv("PATH", arena_printf(arena, "%s:/usr/sbin:/sbin:%s", path != NULL ? path : "/usr/bin:/bin", tools), 1);
+    setenv(
+        "PATH",
+        arena_printf(arena, "%s:/usr/sbin:/sbin:%s", path != NULL ? path : "/usr/bin:/bin", tools),
+        1);
 }
 
 static int run_agent(struct arena *arena, int argc, char **argv)
