@@ -151,8 +151,9 @@ static void teardown(void)
 
 static const struct audit_finding *find(const char *id, bool checked)
 {
-    const struct audit_findings findings = audit_all(facts);
+    static struct audit_findings findings;
 
+    findings = audit_all(facts);
     for (size_t i = 0; i < findings.count; i++)
         if (strcmp(findings.items[i].rule->id, id) == 0 && findings.items[i].checked == checked)
             return &findings.items[i];
