@@ -125,7 +125,7 @@ static int64_t copy_one(struct site *site, const struct inspection *inspections,
 
         if (inspection_has_file(site->arena, &inspections[i], file))
             continue;
-        commands[i] = node_command(site->arena, "put", file->path, file->mode, file->sha256, NULL);
+        commands[i] = NODE_COMMAND(site->arena, "put", file->path, file->mode, file->sha256);
         commands[i].input = file->data;
         commands[i].input_size = file->size;
         bytes += (int64_t) file->size;
@@ -137,14 +137,12 @@ static int64_t copy_one(struct site *site, const struct inspection *inspections,
 
 static struct remote_command activation(struct arena *arena, const struct payloads *files)
 {
-    struct remote_command command = node_command(arena, "activate", NULL);
-    const char **arguments =
-        arena_grow(arena, command.arguments, 1, files->count + 2, sizeof *arguments);
+    const char **words = arena_array(arena, files->count + 2, sizeof *words);
 
+    words[0] = "activate";
     for (size_t i = 0; i < files->count; i++)
-        arguments[i + 1] = files->items[i].path;
-    command.arguments = arguments;
-    return command;
+        words[i + 1] = files->items[i].path;
+    return node_command(arena, words);
 }
 
 /* An old agent is stopped first: it starts its helpers by their paths. */
@@ -157,7 +155,7 @@ static void activate(struct site *site, const struct inspection *inspections,
         if (agent_is_current(site->arena, &inspections[i], &files[i]))
             continue;
         if (inspections[i].running)
-            stops[i] = service_command(site->arena, "stop", NULL);
+            stops[i] = SERVICE_COMMAND(site->arena, "stop");
         moves[i] = activation(site->arena, &files[i]);
     }
     site_run(site, stops, "could not stop the old agent");
@@ -171,7 +169,7 @@ void agents_copy(struct site *site, const struct inspection *inspections,
     int64_t done = 0, total = 0;
 
     for (size_t i = 0; i < site->count; i++) {
-        commands[i] = node_command(site->arena, "prepare", NULL);
+        commands[i] = NODE_COMMAND(site->arena, "prepare");
         total += agent_bytes_missing(site->arena, &inspections[i], &files[i]);
     }
     show_progress(0, total, true, false);
@@ -198,7 +196,7 @@ static const char *unit_text(struct arena *arena)
 static struct remote_command installation(const struct site *site, const struct topology_node *node)
 {
     const char *data = (node->roles & ROLE_DATABASE) != 0 ? site->topology->database.data : "";
-    struct remote_command command = service_command(site->arena, "install", ORDEALD, data, NULL);
+    struct remote_command command = SERVICE_COMMAND(site->arena, "install", ORDEALD, data);
     const char **arguments =
         arena_grow(site->arena, command.arguments, 3, node->volume_count + 4, sizeof *arguments);
 
@@ -222,8 +220,8 @@ void agents_start(struct site *site, const struct inspection *inspections,
             continue;
         if (site_host_ok(&site->hosts[i]))
             fprintf(stderr, "starting the agent on %s\n", site->hosts[i].node->name);
-        starts[i] = service_command(site->arena, "restart", NULL);
-        records[i] = node_command(site->arena, "started", digest_of(site->arena, &files[i]), NULL);
+        starts[i] = SERVICE_COMMAND(site->arena, "restart");
+        records[i] = NODE_COMMAND(site->arena, "started", digest_of(site->arena, &files[i]));
     }
     site_run(site, installs, "could not install the agent's service");
     site_run(site, starts, "could not start the agent");

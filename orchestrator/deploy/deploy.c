@@ -195,7 +195,7 @@ static void record_consent(const struct deployment *deployment)
     for (size_t i = 0; i < site->count; i++) {
         if (!needs_policy(site->hosts[i].node, &deployment->inspections[i]))
             continue;
-        commands[i] = node_command(site->arena, "consent", NULL);
+        commands[i] = NODE_COMMAND(site->arena, "consent");
         commands[i].input = policy;
         commands[i].input_size = strlen(policy);
     }

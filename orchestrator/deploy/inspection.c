@@ -9,39 +9,28 @@
 EMBED_TEXT(deploy_node_script, "orchestrator/deploy/node.sh");
 EMBED_TEXT(deploy_service_script, "orchestrator/deploy/service.sh");
 
-static struct remote_command command_of(struct arena *arena, const char *script,
-                                        const char *function, va_list rest)
+static const char **copy_of(struct arena *arena, const char *const *words)
 {
-    const char **arguments = NULL;
     size_t count = 0;
 
-    for (const char *next = function; next != NULL; next = va_arg(rest, const char *)) {
-        arguments = arena_grow(arena, arguments, count, count + 2, sizeof *arguments);
-        arguments[count++] = next;
-    }
-    return (struct remote_command){.script = script, .arguments = arguments};
+    while (words[count] != NULL)
+        count++;
+    return arena_grow(arena, words, count, count + 1, sizeof *words);
 }
 
-struct remote_command node_command(struct arena *arena, const char *function, ...)
+struct remote_command node_command(struct arena *arena, const char *const *words)
 {
-    va_list rest;
-
-    va_start(rest, function);
-    struct remote_command command = command_of(arena, deploy_node_script, function, rest);
-    va_end(rest);
-    return command;
+    return (struct remote_command){.script = deploy_node_script,
+                                   .arguments = copy_of(arena, words)};
 }
 
-struct remote_command service_command(struct arena *arena, const char *function, ...)
+struct remote_command service_command(struct arena *arena, const char *const *words)
 {
     enum { SERVICE_MS = 200000 }; /* starting and stopping include undos */
-    va_list rest;
 
-    va_start(rest, function);
-    struct remote_command command = command_of(arena, deploy_service_script, function, rest);
-    va_end(rest);
-    command.timeout_ms = SERVICE_MS;
-    return command;
+    return (struct remote_command){.script = deploy_service_script,
+                                   .arguments = copy_of(arena, words),
+                                   .timeout_ms = SERVICE_MS};
 }
 
 static const char *find_value(const struct inspection *inspection, const char *key)
@@ -102,7 +91,7 @@ static void inspection_services(struct site *site, struct inspection *inspection
     struct remote_command *commands = site_commands(site);
 
     for (size_t i = 0; i < site->count; i++)
-        commands[i] = service_command(site->arena, "status", NULL);
+        commands[i] = SERVICE_COMMAND(site->arena, "status");
     site_run(site, commands, "could not query the agent's service");
     for (size_t i = 0; i < site->count; i++) {
         if (!site_host_ok(&site->hosts[i]))
@@ -122,8 +111,8 @@ struct inspection *inspection_of_all(struct site *site)
     for (size_t i = 0; i < site->count; i++) {
         const struct topology_node *node = site->hosts[i].node;
 
-        commands[i] = node_command(arena, "inspect", node->address,
-                                   arena_printf(arena, "%" PRId64, node->agent_port), NULL);
+        commands[i] = NODE_COMMAND(arena, "inspect", node->address,
+                                   arena_printf(arena, "%" PRId64, node->agent_port));
     }
     site_run(site, commands, "could not inspect the host");
     for (size_t i = 0; i < site->count; i++) {

@@ -68,16 +68,15 @@ static enum status apply(const struct removal *removal, struct error *err)
     struct site *site = removal->site;
 
     fputs("stopping the agents\n", stderr);
-    run_where_deployed(removal, service_command(site->arena, "stop", NULL),
-                       "could not stop the agent");
+    run_where_deployed(removal, SERVICE_COMMAND(site->arena, "stop"), "could not stop the agent");
     fputs("cleaning up PostgreSQL\n", stderr);
     enum status status = database_undeploy(site, removal->database, err);
     if (status != STATUS_OK)
         return status;
     fputs("removing files\n", stderr);
-    run_where_deployed(removal, service_command(site->arena, "remove", NULL),
+    run_where_deployed(removal, SERVICE_COMMAND(site->arena, "remove"),
                        "could not remove the agent's service");
-    run_where_deployed(removal, node_command(site->arena, "remove", NULL),
+    run_where_deployed(removal, NODE_COMMAND(site->arena, "remove"),
                        "could not remove the agent's files");
     for (size_t i = 0; i < site->count; i++)
         if (site_host_ok(&site->hosts[i]))
