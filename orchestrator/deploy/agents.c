@@ -84,21 +84,39 @@ int64_t agent_bytes_missing(struct arena *arena, const struct inspection *inspec
     return bytes;
 }
 
-static const char *digest_of(struct arena *arena, const struct payloads *files)
+static const char **installation_words(const struct site *site, size_t index)
 {
+    const struct topology_node *node = site->hosts[index].node;
+    const char **words = arena_array(site->arena, node->volume_count + 4, sizeof *words);
+
+    words[0] = "install";
+    words[1] = ORDEALD;
+    words[2] = (node->roles & ROLE_DATABASE) != 0 ? site->topology->database.data : "";
+    for (size_t i = 0; i < node->volume_count; i++)
+        words[3 + i] = node->volumes[i].path;
+    return words;
+}
+
+static const char *digest_of(const struct site *site, size_t index, const struct payloads *files)
+{
+    struct arena *arena = site->arena;
     const char *all = deploy_unit_template;
 
+    for (const char **word = installation_words(site, index); *word != NULL; word++)
+        all = arena_printf(arena, "%s\n%s", all, *word);
     for (size_t i = 0; i < files->count; i++)
         all = arena_printf(arena, "%s%s", payload_sha256(arena, all, strlen(all)),
                            files->items[i].sha256);
     return payload_sha256(arena, all, strlen(all));
 }
 
-bool agent_is_current(struct arena *arena, const struct inspection *inspection,
+bool agent_is_current(const struct site *site, size_t index, const struct inspection *inspection,
                       const struct payloads *files)
 {
-    return inspection->running && agent_bytes_missing(arena, inspection, files) == 0 &&
-           strcmp(inspection_fact(arena, inspection, "started", ""), digest_of(arena, files)) == 0;
+    const char *started = inspection_fact(site->arena, inspection, "started", "");
+
+    return inspection->running && agent_bytes_missing(site->arena, inspection, files) == 0 &&
+           strcmp(started, digest_of(site, index, files)) == 0;
 }
 
 /* ---- copying ---- */
@@ -152,7 +170,7 @@ static void activate(struct site *site, const struct inspection *inspections,
     struct remote_command *stops = site_commands(site), *moves = site_commands(site);
 
     for (size_t i = 0; i < site->count; i++) {
-        if (agent_is_current(site->arena, &inspections[i], &files[i]))
+        if (agent_is_current(site, i, &inspections[i], &files[i]))
             continue;
         if (inspections[i].running)
             stops[i] = SERVICE_COMMAND(site->arena, "stop");
@@ -169,6 +187,8 @@ void agents_copy(struct site *site, const struct inspection *inspections,
     int64_t done = 0, total = 0;
 
     for (size_t i = 0; i < site->count; i++) {
+        if (agent_is_current(site, i, &inspections[i], &files[i]))
+            continue;
         commands[i] = NODE_COMMAND(site->arena, "prepare");
         total += agent_bytes_missing(site->arena, &inspections[i], &files[i]);
     }
@@ -193,16 +213,10 @@ static const char *unit_text(struct arena *arena)
     return text;
 }
 
-static struct remote_command installation(const struct site *site, const struct topology_node *node)
+static struct remote_command installation(const struct site *site, size_t index)
 {
-    const char *data = (node->roles & ROLE_DATABASE) != 0 ? site->topology->database.data : "";
-    struct remote_command command = SERVICE_COMMAND(site->arena, "install", ORDEALD, data);
-    const char **arguments =
-        arena_grow(site->arena, command.arguments, 3, node->volume_count + 4, sizeof *arguments);
+    struct remote_command command = service_command(site->arena, installation_words(site, index));
 
-    for (size_t i = 0; i < node->volume_count; i++)
-        arguments[3 + i] = node->volumes[i].path;
-    command.arguments = arguments;
     command.input = unit_text(site->arena);
     command.input_size = strlen(command.input);
     return command;
@@ -215,13 +229,13 @@ void agents_start(struct site *site, const struct inspection *inspections,
                           *records = site_commands(site);
 
     for (size_t i = 0; i < site->count; i++) {
-        installs[i] = installation(site, site->hosts[i].node);
-        if (agent_is_current(site->arena, &inspections[i], &files[i]))
+        if (agent_is_current(site, i, &inspections[i], &files[i]))
             continue;
         if (site_host_ok(&site->hosts[i]))
             fprintf(stderr, "starting the agent on %s\n", site->hosts[i].node->name);
+        installs[i] = installation(site, i);
         starts[i] = SERVICE_COMMAND(site->arena, "restart");
-        records[i] = NODE_COMMAND(site->arena, "started", digest_of(site->arena, &files[i]));
+        records[i] = NODE_COMMAND(site->arena, "started", digest_of(site, i, &files[i]));
     }
     site_run(site, installs, "could not install the agent's service");
     site_run(site, starts, "could not start the agent");

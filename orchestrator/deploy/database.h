@@ -18,9 +18,10 @@ MUST_CHECK enum status database_plan_deploy(struct site *site, struct database_p
                                             struct buffer *text, struct error *err);
 /*
  * Makes the changes and confirms them by logging in from each node. SITE_CONFIG, SITE_RECORDS and
- * SITE_PROGRAMS/ordeald exist on every host that has no error.
+ * SITE_PROGRAMS/ordeald exist on every host that has no error. Unless the user has `agreed`, it
+ * asks before it adds a rule that only a login shows to be missing.
  */
-MUST_CHECK enum status database_deploy(struct site *site, struct database_plan *plan,
+MUST_CHECK enum status database_deploy(struct site *site, struct database_plan *plan, bool agreed,
                                        struct error *err);
 
 /* The same for removing what the records name. The agents are stopped before the second. */

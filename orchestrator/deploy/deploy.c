@@ -22,6 +22,7 @@ struct deployment {
     struct payloads *files;         /* for each host */
     struct certificate_plan certificates;
     struct database_plan *database;
+    bool agreed; /* by --yes, or to a plan that is not empty */
 };
 
 /* ---- before anything changes ---- */
@@ -133,7 +134,7 @@ static void plan_host(const struct deployment *deployment, size_t index, struct 
     if (renewed || agent_bytes_missing(arena, inspection, files) > programs)
         changes_add(arena, changes, node->name,
                     "write its certificate and options to " SITE_CONFIG);
-    if (renewed || !agent_is_current(arena, inspection, files))
+    if (renewed || !agent_is_current(deployment->site, index, inspection, files))
         changes_add(
             arena, changes, node->name,
             arena_printf(arena, "%s it as root on port %" PRId64 ", %s",
@@ -164,6 +165,9 @@ static enum status plan(struct deployment *deployment, struct changes *changes, 
     for (size_t i = 0; i < site->count; i++)
         plan_host(deployment, i, changes);
     changes_add_lines(site->arena, changes, "PostgreSQL", buffer_text(&database));
+    if (changes->count > 0 && topology_first(site->topology, ROLE_DATABASE) != NULL)
+        changes_add(site->arena, changes, "PostgreSQL",
+                    "log in from each node, and add a pg_hba rule for a login that needs one");
     return STATUS_OK;
 }
 
@@ -175,8 +179,10 @@ static enum status agree(struct deployment *deployment, struct error *err)
 
     if (status != STATUS_OK)
         return status;
+    deployment->agreed = changes.count > 0 || deployment->options->yes;
     if (changes.count == 0) {
-        puts("Everything is up to date.");
+        puts("The agents, certificates and roles are up to date.");
+        fflush(stdout);
         return STATUS_OK;
     }
     changes_print(&changes);
@@ -216,7 +222,7 @@ static enum status apply(struct deployment *deployment, struct error *err)
     record_consent(deployment);
     agents_start(site, deployment->inspections, deployment->files);
     fputs("preparing PostgreSQL and testing logins\n", stderr);
-    status = database_deploy(site, deployment->database, err);
+    status = database_deploy(site, deployment->database, deployment->agreed, err);
     return status == STATUS_OK ? agents_confirm(site, err) : status;
 }
 

@@ -8,18 +8,6 @@ static bool has_database(const struct database_plan *plan)
     return topology_first(plan->topology, ROLE_DATABASE) != NULL;
 }
 
-static void describe(const struct database_plan *plan, struct buffer *text)
-{
-    size_t start = text->length;
-
-    roles_describe(plan, text);
-    passwords_describe(plan, text);
-    hba_describe(plan, text);
-    if (text->length > start)
-        buffer_puts(text,
-                    "log in from each node, and add a pg_hba rule for a login that needs one\n");
-}
-
 enum status database_plan_deploy(struct site *site, struct database_plan **ret_plan,
                                  struct buffer *text, struct error *err)
 {
@@ -39,11 +27,14 @@ enum status database_plan_deploy(struct site *site, struct database_plan **ret_p
     hba_read(plan);
     logins_plan(plan);
     hba_locate(plan);
-    describe(plan, text);
+    roles_describe(plan, text);
+    passwords_describe(plan, text);
+    hba_describe(plan, text);
     return STATUS_OK;
 }
 
-enum status database_deploy(struct site *site, struct database_plan *plan, struct error *err)
+enum status database_deploy(struct site *site, struct database_plan *plan, bool agreed,
+                            struct error *err)
 {
     (void) site;
     if (!has_database(plan))
@@ -53,8 +44,7 @@ enum status database_deploy(struct site *site, struct database_plan *plan, struc
     if (status != STATUS_OK)
         return status;
     hba_apply(plan);
-    logins_confirm(plan);
-    return STATUS_OK;
+    return logins_confirm(plan, agreed, err);
 }
 
 /* A host that failed may have records, too. */

@@ -8,6 +8,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "orchestrator/deploy/consent.h"
 #include "orchestrator/deploy/database/hba_text.h"
 #include "orchestrator/deploy/database/plan.h"
 #include "orchestrator/discovery/node_access.h"
@@ -217,7 +218,7 @@ static bool correct(struct database_plan *plan, const struct database_host *from
     plan->endpoint_was_refused |= login->route == ROUTE_ENDPOINT;
     const char *rule = hba_rule(plan->arena, &seen);
     if (list_add(plan->rules, rule))
-        fprintf(stderr, "%s: a login was refused; adding %.*s\n", from->name,
+        fprintf(stderr, "%s: a login was refused, and needs the rule %.*s\n", from->name,
                 (int) (strlen(rule) - strlen(" " HBA_MARK)), rule);
     FOR_EACH_HOST (plan, host)
         host->hba.change |= host_serves(host) && (login->server == NULL || login->server == host);
@@ -301,10 +302,15 @@ static bool try_logins(struct database_plan *plan, bool may_correct)
     return again;
 }
 
-void logins_confirm(struct database_plan *plan)
+enum status logins_confirm(struct database_plan *plan, bool agreed, struct error *err)
 {
     for (int round = 0; try_logins(plan, round < CORRECTIONS_MAX); round++) {
+        enum status status = consent_ask("Change the pg_hba rules?", agreed || round > 0, err);
+
+        if (status != STATUS_OK)
+            return status;
         hba_locate(plan);
         hba_apply(plan);
     }
+    return STATUS_OK;
 }

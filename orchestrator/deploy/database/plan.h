@@ -146,6 +146,6 @@ void hba_remove(struct database_plan *plan);
 /* Adds to plan->rules what the servers' rules do not admit, and sets hba.change. */
 void logins_plan(struct database_plan *plan);
 /* Logs in from every node, and adds the rules that turn out to be missing. */
-void logins_confirm(struct database_plan *plan);
+MUST_CHECK enum status logins_confirm(struct database_plan *plan, bool agreed, struct error *err);
 
 #endif
