@@ -3,10 +3,12 @@
  * Chooses each account's password and writes its file. The files are written before the roles, so
  * that a later deploy finds the password of every role that an earlier one created.
  */
+#include <libgen.h>
 #include <openssl/rand.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/base/path.h"
 #include "lib/data/json.h"
 #include "lib/pgwire/scram.h"
 #include "orchestrator/deploy/database/plan.h"
@@ -162,8 +164,23 @@ enum status passwords_plan(struct database_plan *plan, struct error *err)
     return STATUS_OK;
 }
 
+/* Files in one directory on the same hosts share a line: `lines` maps its end to their labels. */
+static void add_to_line(struct arena *arena, json_t *lines, const char *path, const json_t *hosts,
+                        const char *label)
+{
+    const char *end = arena_printf(arena, "%s on %s", dirname(arena_strdup(arena, path)),
+                                   list_text(arena, hosts, ", "));
+
+    if (json_object_get(lines, end) == NULL)
+        json_object_set_new_nocheck(lines, end, json_array());
+    list_add(json_object_get(lines, end), label);
+}
+
 void passwords_describe(const struct database_plan *plan, struct buffer *text)
 {
+    json_t *lines = json_own(plan->arena, json_object()), *labels;
+    const char *end;
+
     for (enum account_kind kind = 0; kind <= ACCOUNT_API; kind++) {
         json_t *names = json_own(plan->arena, json_array());
 
@@ -171,9 +188,14 @@ void passwords_describe(const struct database_plan *plan, struct buffer *text)
             if (site_host_ok(host->site) && host->files[kind].wanted != NULL)
                 list_add(names, host->name);
         if (json_array_size(names) > 0)
-            buffer_printf(text, "write the password of %s to %s on %s\n",
-                          kind == ACCOUNT_API ? "Patroni's REST API" : plan->accounts[kind].user,
-                          plan->accounts[kind].file, list_text(plan->arena, names, ", "));
+            add_to_line(plan->arena, lines, plan->accounts[kind].file, names,
+                        kind == ACCOUNT_API ? "Patroni's REST API" : plan->accounts[kind].user);
+    }
+    json_object_foreach(lines, end, labels)
+    {
+        buffer_printf(text, "write the password%s of %s to %s\n",
+                      json_array_size(labels) > 1 ? "s" : "", list_text(plan->arena, labels, ", "),
+                      end);
     }
 }
 
@@ -204,7 +226,8 @@ void passwords_write(struct database_plan *plan)
 void passwords_describe_removal(const struct database_plan *plan, struct buffer *text)
 {
     json_t *paths = json_own(plan->arena, json_object()), *names;
-    const char *path;
+    json_t *lines = json_own(plan->arena, json_object());
+    const char *path, *end;
 
     FOR_EACH_HOST (plan, host)
         for (size_t i = 0; site_host_ok(host->site) && i < json_array_size(host->records); i++) {
@@ -216,6 +239,10 @@ void passwords_describe_removal(const struct database_plan *plan, struct buffer 
         }
     json_object_foreach(paths, path, names)
     {
-        buffer_printf(text, "remove %s on %s\n", path, list_text(plan->arena, names, ", "));
+        add_to_line(plan->arena, lines, path, names, path_base(path));
+    }
+    json_object_foreach(lines, end, names)
+    {
+        buffer_printf(text, "remove %s from %s\n", list_text(plan->arena, names, ", "), end);
     }
 }
