@@ -18,10 +18,11 @@ exists() { [ -e "$1" ] || [ -L "$1" ]; }
 is_ours() { grep -qxF "own $1" "$added" 2>/dev/null; }
 policy_is_ours() { [ "$(sha256sum <"$policy")" = "$(cat "$records/policy.sha256" 2>/dev/null)" ]; }
 
-# A journal line is "1 CHECKSUM open|closed UID ...".
+# A journal line is "1 CHECKSUM open|closed UID ...", and an open one ends in a JSON object. A power
+# loss or a full disk may have cut it short; that fault never started, and is never closed.
 open_faults() {
     [ ! -f "$state/journal" ] || awk '
-        $3 == "open" { fault[$4] = match($0, /"fault":"[^"]*/) ? substr($0, RSTART + 9, RLENGTH - 9) : $4 }
+        $3 == "open" && /[}]$/ { fault[$4] = match($0, /"fault":"[^"]*/) ? substr($0, RSTART + 9, RLENGTH - 9) : $4 }
         $3 == "closed" { delete fault[$4] }
         END { for (uid in fault) print "fault", fault[uid] }' "$state/journal"
 }
@@ -142,6 +143,7 @@ remove_recorded() { # KIND COMMAND...
 remove() {
     [ -z "$(open_faults)" ] || { echo "the agent could not undo a fault as it stopped" >&2; exit 1; }
     recorded=$(cat "$added" 2>/dev/null || true)
+    ! is_ours "$config/ordeald.conf" || rm -f "$config/ordeald.conf.new"
     remove_recorded own rm -rf --one-file-system
     [ ! -f "$policy" ] || ! policy_is_ours || rm "$policy"
     rm -rf "$records" "$state.new/deployed"
