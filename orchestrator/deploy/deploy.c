@@ -61,6 +61,25 @@ static enum status check_vacant(struct arena *arena, const struct topology_node 
     return STATUS_EXISTS;
 }
 
+/* A host has one set of paths, and so one agent. */
+static enum status check_distinct(const struct deployment *deployment, size_t index,
+                                  struct error *err)
+{
+    const struct site *site = deployment->site;
+    const char *host = inspection_fact(site->arena, &deployment->inspections[index], "host", "");
+
+    for (size_t i = 0; i < index; i++) {
+        if (strcmp(inspection_fact(site->arena, &deployment->inspections[i], "host", "?"), host) !=
+            0)
+            continue;
+        error_set(err, STATUS_INVALID, "SSH leads to the same host as for %s",
+                  site->hosts[i].node->name);
+        error_hint(err, "Correct ssh in the topology, or merge the two nodes and their roles.");
+        return STATUS_INVALID;
+    }
+    return STATUS_OK;
+}
+
 static enum status check_host(const struct deployment *deployment, size_t index, struct error *err)
 {
     struct arena *arena = deployment->site->arena;
@@ -71,6 +90,8 @@ static enum status check_host(const struct deployment *deployment, size_t index,
                                            inspection_fact(arena, inspection, "machine", "unknown"),
                                            inspection_fact(arena, inspection, "libc", ""), err);
 
+    if (status == STATUS_OK)
+        status = check_distinct(deployment, index, err);
     if (status == STATUS_OK && noexec != NULL)
         status = error_set(err, STATUS_UNSUPPORTED,
                            "programs in " SITE_PROGRAMS " cannot run: %s is mounted with noexec",

@@ -78,8 +78,7 @@ static void refuse_busy(struct arena *arena, const struct inspection *inspection
                        "The agent is not running. `systemctl start ordeald` undoes the fault.");
         else
             error_hint(err, "The agent is not running. Start it as root to undo the fault: "
-                            ". " SITE_CONFIG "/ordeald.conf && " SITE_PROGRAMS
-                            "/ordeald --supervise $ORDEALD_OPTIONS");
+                            "sh " SITE_CONFIG "/ordeald.sh --supervise");
     } else if (inspection_has(inspection, "connected") && inspection->running) {
         error_set(err, STATUS_CONFLICT, "an orchestrator is connected to the agent");
         error_hint(err, "Wait until its run ends; `ordeal status` shows it.");
@@ -94,10 +93,11 @@ static void inspection_services(struct site *site, struct inspection *inspection
         commands[i] = SERVICE_COMMAND(site->arena, "status");
     site_run(site, commands, "could not query the agent's service");
     for (size_t i = 0; i < site->count; i++) {
-        if (!site_host_ok(&site->hosts[i]))
-            continue;
-        inspections[i].systemd = strstr(commands[i].output, "systemd") != NULL;
-        inspections[i].running = strstr(commands[i].output, "running") != NULL;
+        inspections[i].facts = site_host_ok(&site->hosts[i]) ? commands[i].output : "";
+        const char *service = inspection_fact(site->arena, &inspections[i], "service", "");
+
+        inspections[i].systemd = strstr(service, "systemd") != NULL;
+        inspections[i].running = strstr(service, "running") != NULL;
     }
 }
 
@@ -116,7 +116,10 @@ struct inspection *inspection_of_all(struct site *site)
     }
     site_run(site, commands, "could not inspect the host");
     for (size_t i = 0; i < site->count; i++) {
-        inspections[i].facts = site_host_ok(&site->hosts[i]) ? commands[i].output : "";
+        inspections[i].facts =
+            site_host_ok(&site->hosts[i])
+                ? arena_printf(arena, "%s%s", commands[i].output, inspections[i].facts)
+                : "";
         refuse_busy(arena, &inspections[i], &site->hosts[i].error);
     }
     return inspections;

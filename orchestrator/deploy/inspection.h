@@ -7,9 +7,10 @@
 #include "orchestrator/deploy/site.h"
 
 struct inspection {
-    const char *facts; /* the "KEY VALUE" lines of `inspect` in node.sh */
-    bool systemd;      /* is PID 1 */
-    bool running;      /* the agent's service */
+    const char
+        *facts;   /* the "KEY VALUE" lines of `inspect` in node.sh and `status` in service.sh */
+    bool systemd; /* is PID 1 */
+    bool running; /* the agent's service */
 };
 
 /* A function of node.sh or service.sh with its arguments; `words` ends with NULL. */

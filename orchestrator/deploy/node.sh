@@ -43,6 +43,7 @@ file_system() { # KEY PATH: its free KiB, and whether it runs programs
 
 # Prints "KEY VALUE" lines and changes nothing.
 inspect() { # ADDRESS PORT
+    echo "host $(cat /proc/sys/kernel/random/boot_id) $(readlink /proc/self/ns/mnt)"
     echo "machine $(uname -m)"
     echo "libc $(getconf GNU_LIBC_VERSION 2>/dev/null)"
     getent ahosts "$1" | awk 'NR == 1 { print "address", $1 }'

@@ -7,7 +7,7 @@
 #   stop                returns when it has stopped
 #   running             exits with 0 or 1
 #   kind                prints systemd or supervisor
-#   status              prints that, and running or stopped
+#   status              prints that, running or stopped, and "foreign PATH" for each file in the way
 #   remove              stops the agent and removes what install added
 #
 # Each action can be repeated, also after an interruption. Only install needs free disk space.
@@ -33,10 +33,10 @@ fail() {
 
 is_ours() { grep -qsxF "$mark" "$1"; }
 
+is_foreign() { { [ -e "$1" ] || [ -L "$1" ]; } && ! is_ours "$1"; }
+
 refuse_foreign() {
-    if [ -e "$1" ] || [ -L "$1" ]; then
-        is_ours "$1" || fail "$1 was not written by ordeal deploy; stop that agent and remove the file"
-    fi
+    ! is_foreign "$1" || fail "$1 was not written by ordeal deploy; stop that agent and remove the file"
 }
 
 # systemd and cron both ignore a file with the temporary name.
@@ -200,6 +200,14 @@ supervisor_remove() {
 kind=supervisor
 if [ -d /run/systemd/system ] && [ "$(cat /proc/1/comm)" = systemd ]; then kind=systemd; fi
 
+status() {
+    if "${kind}_running"; then echo "service $kind running"; else echo "service $kind stopped"; fi
+    if [ "$kind" = systemd ]; then set -- "$unit" "$drop_in"; else set -- "$launcher" "$crontab"; fi
+    for path; do
+        if is_foreign "$path"; then echo "foreign $path"; fi
+    done
+}
+
 case ${1-}:$# in
 install:[12]) fail "install needs the path of ordeald and the data directory" ;;
 install:*) shift && "${kind}_install" "$@" ;;
@@ -210,6 +218,6 @@ restart:1)
     ;;
 running:1) "${kind}_running" || exit 1 ;;
 kind:1) echo "$kind" ;;
-status:1) if "${kind}_running"; then echo "$kind running"; else echo "$kind stopped"; fi ;;
+status:1) status ;;
 *) fail "usage: service.sh install ORDEALD DATA_DIRECTORY [VOLUME...] | start | restart | stop | running | kind | status | remove" ;;
 esac
