@@ -84,6 +84,16 @@ int64_t agent_bytes_missing(struct arena *arena, const struct inspection *inspec
     return bytes;
 }
 
+bool agent_has_other_ca(const struct site *site, const struct inspection *inspection)
+{
+    struct payloads own = {0};
+
+    return strstr(inspection->facts, "  " CA "\n") != NULL &&
+           (payloads_add_file(site->arena, &own, CA, "644", site->topology->control.ca, NULL) !=
+                STATUS_OK ||
+            agent_bytes_missing(site->arena, inspection, &own) > 0);
+}
+
 static const char **installation_words(const struct site *site, size_t index)
 {
     const struct topology_node *node = site->hosts[index].node;

@@ -13,6 +13,8 @@ MUST_CHECK enum status agent_files(const struct site *site, const struct topolog
 /* The size of those that the host does not have. */
 int64_t agent_bytes_missing(struct arena *arena, const struct inspection *inspection,
                             const struct payloads *files);
+/* Does the host have the certificate of a CA that is not the topology's present one? */
+bool agent_has_other_ca(const struct site *site, const struct inspection *inspection);
 /* Is it running with exactly these files, and this service? If so, deploy leaves it alone. */
 bool agent_is_current(const struct site *site, size_t index, const struct inspection *inspection,
                       const struct payloads *files);

@@ -152,6 +152,10 @@ static void plan_host(const struct deployment *deployment, size_t index, struct 
                     arena_printf(arena, "%s the agent in " SITE_PROGRAMS " (%.1f MiB)",
                                  inspection_has(inspection, "started") ? "upgrade" : "install",
                                  (double) programs / MIB));
+    if (agent_has_other_ca(deployment->site, inspection))
+        changes_add(
+            arena, changes, node->name,
+            "TAKE OVER an agent that was deployed with another CA, whose users lose access");
     if (renewed || agent_bytes_missing(arena, inspection, files) > programs)
         changes_add(arena, changes, node->name,
                     "write its certificate and options to " SITE_CONFIG);
