@@ -280,6 +280,7 @@ enum status deploy(struct arena *arena, const struct topology *topology,
         status = agree(&deployment, err);
     if (status != STATUS_OK)
         return status;
+    site_begin_changes();
     status = apply(&deployment, err);
     if (status == STATUS_OK)
         print_outcome(&deployment);

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/deploy/site.h"
 
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 static void close_remote(void *remote)
 {
@@ -103,4 +105,26 @@ enum status site_report_unchanged(const struct site *site, enum status status, s
 enum status site_report_unfinished(const struct site *site, enum status status, struct error *err)
 {
     return add_remark(report(site, status, err), "run the command again to finish", err);
+}
+
+static void on_interruption(int number)
+{
+    static const char text[] = "\nordeal: interrupted; some hosts may be changed in part\n"
+                               "  hint: Run `ordeal deploy` to complete the deployment, or "
+                               "`ordeal undeploy` to remove it.\n";
+    ssize_t written = write(STDERR_FILENO, text, sizeof text - 1);
+
+    (void) written;
+    raise(number);
+}
+
+void site_begin_changes(void)
+{
+    static const int numbers[] = {SIGINT, SIGTERM, SIGHUP};
+    const struct sigaction action = {.sa_handler = on_interruption, .sa_flags = (int) SA_RESETHAND};
+    struct sigaction before;
+
+    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
+        if (sigaction(numbers[i], NULL, &before) == 0 && before.sa_handler == SIG_DFL)
+            sigaction(numbers[i], &action, NULL);
 }

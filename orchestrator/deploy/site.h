@@ -49,6 +49,9 @@ MUST_CHECK enum status site_report_unchanged(const struct site *site, enum statu
 MUST_CHECK enum status site_report_unfinished(const struct site *site, enum status status,
                                               struct error *err);
 
+/* From now on, SIGINT, SIGTERM and SIGHUP say how to go on before they end the process. */
+void site_begin_changes(void);
+
 static inline bool site_host_ok(const struct site_host *host)
 {
     return host->error.code == STATUS_OK;

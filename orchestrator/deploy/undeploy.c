@@ -67,6 +67,7 @@ static enum status apply(const struct removal *removal, struct error *err)
 {
     struct site *site = removal->site;
 
+    site_begin_changes();
     fputs("stopping the agents\n", stderr);
     run_where_deployed(removal, SERVICE_COMMAND(site->arena, "stop"), "could not stop the agent");
     fputs("cleaning up PostgreSQL\n", stderr);
@@ -79,7 +80,7 @@ static enum status apply(const struct removal *removal, struct error *err)
     run_where_deployed(removal, NODE_COMMAND(site->arena, "remove"),
                        "could not remove the agent's files");
     for (size_t i = 0; i < site->count; i++)
-        if (site_host_ok(&site->hosts[i]))
+        if (site_host_ok(&site->hosts[i]) && inspection_has(&removal->inspections[i], "deployed"))
             printf("%s: removed\n", site->hosts[i].node->name);
     fflush(stdout);
     return STATUS_OK;
