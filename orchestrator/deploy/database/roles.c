@@ -10,6 +10,9 @@
 #include "orchestrator/discovery/node_access.h"
 
 enum { SQL_MAX = 1 << 20, REPLAY_MS = 30000 };
+/* CREATE DATABASE and DROP DATABASE may wait for a checkpoint, which takes long on a busy server.
+ */
+enum { SQL_MS = 600000 };
 
 /* A commit must not wait for a synchronous standby that is gone, nor a lock be awaited for ever. */
 #define SETTINGS "SET synchronous_commit = local; SET lock_timeout = '20s';\n"
@@ -60,6 +63,7 @@ static enum status run_sql(struct database_plan *plan, const char *database, con
 
     if (!site_host_ok(plan->primary->site))
         return error_set(err, STATUS_FAILED, "the primary's host %s failed", plan->primary->name);
+    command.timeout_ms = SQL_MS;
     host_run(plan, plan->primary, &command, NULL);
     if (ret_output != NULL)
         *ret_output = command.output;
