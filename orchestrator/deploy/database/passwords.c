@@ -28,7 +28,10 @@ static const char *verifier_of(const struct database_plan *plan, const struct ac
     return json_text(json_object_get(roles, account->user), "verifier", "");
 }
 
-/* The best that a host has: one that works, then one from the user's file, then one of deploy. */
+/*
+ * The best that a host has: one that works, then one from the user's file, then one of deploy. A
+ * new role does not get the last, which on a shared client host is that of another cluster.
+ */
 static const char *existing_password(const struct database_plan *plan, enum account_kind kind)
 {
     const char *best = NULL;
@@ -40,7 +43,8 @@ static const char *existing_password(const struct database_plan *plan, enum acco
             continue;
         if (scram_secret_matches(verifier_of(plan, &plan->accounts[kind]), file->found))
             return file->found;
-        if (best == NULL || file->origin == ORIGIN_OTHER)
+        if (file->origin == ORIGIN_OTHER ||
+            (best == NULL && plan->accounts[kind].origin != ORIGIN_MISSING))
             best = file->found;
     }
     return best;
