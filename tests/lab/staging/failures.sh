@@ -46,6 +46,14 @@ staging on app-01 mount -o remount,size=200m,noexec /opt
 refused '^app-01: .*noexec'
 staging on app-01 umount /opt
 
+staging on app-01 touch /etc/cron.d/ordeald
+refused '^app-01: /etc/cron.d/ordeald exists, and deploy did not create it'
+staging on app-01 rm /etc/cron.d/ordeald
+
+staging runner sh -c 'sed s/deploy@app-01/deploy@pg-03/ site/topology.yaml >site/twice.yaml'
+expect 4 user deploy --yes -t site/twice.yaml
+says '^app-01: SSH leads to the same host as for pg-03'
+
 other_agent() { # SED_SCRIPT: a copy of the programs with ordeald changed by it
     rm -rf "$home/other"
     mkdir -p "$home/other/lib"
@@ -73,19 +81,21 @@ expect 0 site undeploy --yes
 staging on app-01 umount /opt
 is_as before
 
-interrupt() { # COMMAND CONDITION...: kill ordeal once the condition holds
-    "$cluster" "$root" runner "$ordeal" "$1" --yes -t site/topology.yaml >/dev/null 2>&1 &
+interrupt() { # SIGNAL CONDITION...: send it to deploy once the condition holds
+    "$cluster" "$root" runner "$ordeal" deploy --yes -t site/topology.yaml >"$work/out" 2>"$work/err" &
     local pid=$!
     until_ok 60 "${@:2}"
-    kill -KILL "$pid" || fail "$1 ended before it could be interrupted"
+    kill "-$1" "$pid" || fail "deploy ended before it could be interrupted"
     wait "$pid" 2>/dev/null || true
 }
-interrupt deploy has_file app-01 /opt/ordeal/ordeald.new
+interrupt TERM has_file app-01 /opt/ordeal/ordeald.new
+says 'interrupted; some hosts may be changed in part'
+staging on app-01 touch /etc/ordeal/ordeald.conf.new # as a moment later
 expect 0 site undeploy --yes
 is_as before
-interrupt deploy has_file app-01 /opt/ordeal/ordeald.new
-interrupt deploy has_file pg-01 /var/lib/ordeal/journal
-interrupt deploy has_file pg-01 /etc/ordeal/admin.pass
+interrupt KILL has_file app-01 /opt/ordeal/ordeald.new
+interrupt KILL has_file pg-01 /var/lib/ordeal/journal
+interrupt KILL has_file pg-01 /etc/ordeal/admin.pass
 expect 0 site deploy --yes -i .ssh/id_rsa
 says 'pg-03: ready; its own policy was kept'
 cmp "$work/policy" "$root/pg-03/changes$policy" || fail "an existing policy was changed"
@@ -96,6 +106,25 @@ first=$(agent_of pg-01)
 [ -n "$first" ] || fail "no agent"
 expect 0 site deploy </dev/null
 [ "$(agent_of pg-01)" = "$first" ] || fail "an agent was restarted for nothing"
+
+# Only a login shows the address of a proxy that is no node, so the plan is empty.
+sed 's/:5000/:5001/' "$root/app-01/haproxy.cfg" >"$home/haproxy.cfg"
+"$cluster" "$root" runner /usr/sbin/haproxy -db -f haproxy.cfg >/dev/null 2>&1 &
+proxy=$!
+staging runner sh -c "sed '/^endpoint:/,/^\$/{s/app-01/runner/; s/5000/5001/}' site/topology.yaml >site/proxy.yaml"
+until_ok 20 staging on pg-01 pg_isready -h runner -p 5001
+snapshot deployed
+expect 4 user deploy -t site/proxy.yaml </dev/null
+says 'needs the rule host ordeal ordeal_load 10.92.0.254/32'
+is_as deployed
+expect 0 user deploy -t site/proxy.yaml <<<yes
+kill "$proxy"
+
+password=$(staging on app-01 cat /etc/ordeal/replication.pass)
+staging sql 'DROP ROLE ordeal_replication'
+expect 0 site deploy --yes
+[ "$(staging on app-01 cat /etc/ordeal/replication.pass)" != "$password" ] || fail "a new role got an old password"
+! grep 'TAKE OVER' "$work/out" || fail "the CA is the same"
 
 staging on pg-02 sh -c 'echo old >/opt/ordeal/ordeal-http; echo old >/opt/ordeal/lib/libold.so'
 expect 0 site deploy --yes
@@ -128,6 +157,9 @@ rm -r "$home/site/pki"
 staging firewall bastion
 expect 0 site deploy --yes --jump deploy@bastion
 says 'create a CA'
+says 'TAKE OVER an agent that was deployed with another CA'
+# A line that a power loss cut short is no active fault.
+staging on pg-01 tee -a /var/lib/ordeal/journal <<<'1 0badc0de open 1234 boot 0 {"uid":"1234","fault":"disk.fi' >/dev/null
 expect 0 site undeploy --yes --ssh-config jump.config
 says 'keep /var/lib/ordeal/policy.yaml'
 is_as before
