@@ -122,9 +122,11 @@ static const char *attributes_of(const struct database_plan *plan, const char *u
 void roles_describe(const struct database_plan *plan, struct buffer *text)
 {
     for (const struct account *at = plan->accounts; at < plan->accounts + ACCOUNT_API; at++) {
-        if (at->set_password && at->origin == ORIGIN_MISSING)
+        if (at->user == NULL || !at->set_password)
+            continue;
+        if (at->origin == ORIGIN_MISSING)
             buffer_printf(text, "create role %s (%s)\n", at->user, attributes_of(plan, at->user));
-        else if (at->set_password)
+        else
             buffer_printf(text, "set the password of role %s\n", at->user);
     }
     if (plan->create_database)
@@ -216,7 +218,7 @@ enum status roles_create(struct database_plan *plan, struct error *err)
     const char *lsn = "";
 
     for (const struct account *at = plan->accounts; at < plan->accounts + ACCOUNT_API; at++)
-        if (at->set_password && status == STATUS_OK)
+        if (at->user != NULL && at->set_password && status == STATUS_OK)
             status = append_role(plan, at, &roles, err);
     if (status != STATUS_OK || (roles.length == 0 && !plan->create_database))
         return status;
