@@ -43,7 +43,7 @@ in_the_dcs() {
 
     echo "a repeated deploy keeps what works, and completes what is missing"
     deploy
-    does_not_say 'role|password|pg_hba'
+    does_not_say '^PostgreSQL:|was refused'
     staging on app-01 rm /etc/ordeal/load.pass
     staging on pg-01 sh -c 'echo wrong >/etc/ordeal/admin.pass'
     deploy
