@@ -206,7 +206,7 @@ static enum status agree(struct deployment *deployment, struct error *err)
         return status;
     deployment->agreed = changes.count > 0 || deployment->options->yes;
     if (changes.count == 0) {
-        puts("The agents, certificates and roles are up to date.");
+        puts("The hosts are up to date.");
         fflush(stdout);
         return STATUS_OK;
     }
