@@ -114,7 +114,8 @@ static const char *attributes_of(const struct database_plan *plan, const char *u
     const char *text = "LOGIN";
 
     for (enum account_kind kind = 0; kind < ACCOUNT_API; kind++)
-        if (plan->accounts[kind].user != NULL && strcmp(plan->accounts[kind].user, user) == 0)
+        if (user != NULL && plan->accounts[kind].user != NULL &&
+            strcmp(plan->accounts[kind].user, user) == 0)
             text = arena_printf(plan->arena, "%s%s", text, attributes[kind]);
     return text;
 }
