@@ -206,6 +206,9 @@ START_TEST(lost_samples_do_not_hide_a_broken_quorum)
     run = promising("quorum");
     run_event_in_time(run, 1, "samples.start", json_pack("{s:[s]}", "nodes", "n1"));
     expect(run, VERDICT_INCONCLUSIVE, "its samples are missing");
+    run = promising("quorum");
+    SAMPLE(run, "n1", {0, NULL, false}); /* only the header is left */
+    expect(run, VERDICT_INCONCLUSIVE, "its samples are cut off");
 }
 END_TEST
 
