@@ -98,10 +98,10 @@ static int64_t failover_s(struct describing *describing)
     }
     int64_t worst_ms = predicted_ms(describing);
     draft_guess(describing->draft, "promise.failover",
-                "Patroni's settings allow up to %.1f s, and a quarter was added; write the longest "
+                "Patroni's settings allow up to %.1f s, and half was added; write the longest "
                 "write outage that you accept",
                 (double) worst_ms / SECOND_MS);
-    return (worst_ms + worst_ms / 4 + ROUND_MS - 1) / ROUND_MS * ROUND_MS / SECOND_MS;
+    return (worst_ms + worst_ms / 2 + ROUND_MS - 1) / ROUND_MS * ROUND_MS / SECOND_MS;
 }
 
 void describe_promise(struct describing *describing)

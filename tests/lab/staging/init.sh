@@ -29,7 +29,7 @@ schema: ordeal/topology-1
 name: staging
 promise:
   durability: quorum
-  failover: 35s
+  failover: 40s
 ha:
   manager: patroni
   port: 8008

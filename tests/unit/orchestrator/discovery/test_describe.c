@@ -135,7 +135,7 @@ START_TEST(describes_a_patroni_cluster)
     ck_assert_int_eq(topology->ha.api.port, 8018);
     ck_assert_str_eq(topology->ha.api.password_file, "/etc/ordeal/patroni.pass");
     ck_assert_str_eq(topology->promise.durability, "quorum");
-    ck_assert_int_eq(topology->promise.failover_ms, 60000);
+    ck_assert_int_eq(topology->promise.failover_ms, 70000);
     ck_assert(guessed("promise.failover: Patroni's settings allow up to 44.5 s"));
     ck_assert_int_eq(topology->database.port, 5433);
     ck_assert_str_eq(topology->database.bin, "/usr/pgsql-16/bin");
