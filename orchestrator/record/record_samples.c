@@ -136,11 +136,11 @@ static const char *take_line(struct indexer *indexer, const char *text, size_t l
     int64_t t_ns = strtoll(text + strlen(LINE_START), &rest, 10);
     if (rest == text + strlen(LINE_START) || *rest != ',' || t_ns < 0 || t_ns > LATEST_NS)
         return "invalid timestamp";
+    indexer->stream->cut_off = !starts_with(rest, ",\"end\"");
     if (starts_with(rest, ",\"samples\""))
         return take_header(indexer, text);
     if (starts_with(rest, ",\"gap\""))
         return take_gap(indexer, text);
-    indexer->stream->cut_off = !starts_with(rest, ",\"end\"");
     if (!indexer->stream->cut_off)
         return take_end(indexer->stream, text);
     if (starts_with(rest, ",\"down\""))
