@@ -77,14 +77,30 @@ START_TEST(every_fault_is_listed)
 }
 END_TEST
 
+/* The text with each run of spaces and line ends as one space. */
+static const char *unwrapped(const char *text)
+{
+    static char line[256 * 1024];
+    size_t length = 0;
+
+    for (; *text != '\0'; text++)
+        if (*text != ' ' && *text != '\n')
+            line[length++] = *text;
+        else if (length > 0 && line[length - 1] != ' ')
+            line[length++] = ' ';
+    line[length] = '\0';
+    return line;
+}
+
 START_TEST(all_about_one)
 {
     for (const struct fault *const *fault = fault_list(); *fault != NULL; fault++) {
-        const char *text = run((*fault)->name, false, EXIT_PASS);
+        const char *text = unwrapped(run((*fault)->name, false, EXIT_PASS));
         ck_assert_ptr_nonnull(strstr(text, (*fault)->summary));
         ck_assert_ptr_nonnull(strstr(text, (*fault)->loses));
         for (const struct param *param = (*fault)->params; param->type != PARAM_END; param++)
-            ck_assert_ptr_nonnull(strstr(text, param->help));
+            ck_assert_msg(strstr(text, param->help) != NULL, "%s lacks the help of %s",
+                          (*fault)->name, param->name);
     }
 }
 END_TEST
