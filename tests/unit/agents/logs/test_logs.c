@@ -80,7 +80,8 @@ static const char *collect(const char *source)
     OWNED_FILE FILE *file =
         fopen(arena_printf(arena, "%s/runs/run-1/%s", agent_fixture_state(), name), "re");
     ck_assert_ptr_nonnull(file);
-    ck_assert_uint_gt(fread(text, 1, EXCERPT_MAX_BYTES - 1, file), 0);
+    text[fread(text, 1, EXCERPT_MAX_BYTES - 1, file)] = '\0';
+    ck_assert(!ferror(file));
     return text;
 }
 
