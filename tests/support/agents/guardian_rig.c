@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <poll.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/mount.h>
@@ -174,10 +175,12 @@ const char *rig_open(struct guardian_connection *connection, const char *uid, in
     return rig_ask(connection, request, record);
 }
 
+/* The lease starts last: one that lapsed while the record is flushed would kill this process. */
 void rig_inject(struct guardian_connection *connection, const char *uid, int lease_ms)
 {
-    ck_assert_str_eq(rig_open(connection, uid, lease_ms, 0), "");
+    ck_assert_str_eq(rig_open(connection, uid, LEASE_MS, 0), "");
     ASK(connection, "", "injected %s", uid);
+    ASK(connection, "", "renew %s %d", uid, lease_ms);
 }
 
 /* The next `closed` line on the rig_watching connection. */
@@ -239,6 +242,9 @@ void rig_setup(void)
 {
     strcpy(folder, "/tmp/ordeal-guardian-XXXXXX");
     ck_assert_ptr_nonnull(mkdtemp(folder));
+    /* in memory where that is allowed: the flushes of other tests would count against the leases */
+    if (unshare(CLONE_NEWNS) == 0 && mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0)
+        ck_assert_int_eq(mount("tmpfs", folder, "tmpfs", 0, "mode=700"), 0);
     rig_write("ordeald", script, 0700);
     rig_start();
     rig_watching = rig_dial();
@@ -262,6 +268,7 @@ void rig_teardown(void)
     rig_stop(SIGKILL);
     guardian_disconnect(&rig_watching);
     umount2(rig_path("state"), MNT_DETACH);
+    umount2(folder, MNT_DETACH);
     ck_assert_int_eq(
         process_run(&(struct process_spec){.argv = argv, .timeout_ms = 5000}, NULL, &err),
         STATUS_OK);
