@@ -173,12 +173,18 @@ static enum status check_count(const struct invocation *invocation, struct error
 
 static enum status parse(struct invocation *invocation, int argc, char **argv, struct error *err)
 {
+    bool options = true;
+
     for (int i = 0; i < argc; i++) {
-        if (strcmp(argv[i], "--") == 0) {
-            invocation->rest = (const char *const *) (argv + i + 1);
-            break;
+        if (options && strcmp(argv[i], "--") == 0) {
+            if (invocation->command->runs_program) {
+                invocation->rest = (const char *const *) (argv + i + 1);
+                break;
+            }
+            options = false;
+            continue;
         }
-        if (argv[i][0] == '-' && argv[i][1] != '\0') {
+        if (options && argv[i][0] == '-' && argv[i][1] != '\0') {
             enum status status = parse_option(invocation, argc, argv, &i, err);
             if (status != STATUS_OK)
                 return status;
@@ -197,23 +203,36 @@ static bool asks_for_help(int argc, char **argv)
     return false;
 }
 
-static int unknown_command(char **argv)
+static bool is_group(const char *word)
 {
-    const char *names[NAMES_MAX + 1] = {0};
+    for (const struct command *const *command = commands; *command != NULL; command++)
+        if (manual_in_group(*command, word))
+            return true;
+    return false;
+}
 
-    size_t count = 0;
-
-    for (const struct command *const *command = commands; *command != NULL && count < NAMES_MAX;
-         command++)
-        names[count++] = (*command)->name;
+/* `group`: the first word, which is known; NULL: the first word is the unknown one. */
+static int unknown_command(const char *group, const char *word)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *names[NAMES_MAX + 1] = {0}, *before = group != NULL ? group : "";
+    const char *space = group != NULL ? " " : "";
+    size_t count = 0, skipped = strlen(before) + strlen(space);
     struct error err;
-    error_set(&err, STATUS_USAGE, "unknown command \"%s\"", argv[1]);
-    const char *nearest = nearest_word(argv[1], names);
-    if (nearest != NULL)
-        error_hint(&err, "Did you mean \"ordeal %s\"? \"ordeal --help\" lists the commands.",
-                   nearest);
-    else
-        error_hint(&err, "\"ordeal --help\" lists the commands.");
+
+    if (group == NULL) /* first, so that "hlep" is not taken for the emergency stop */
+        names[count++] = "help";
+    for (size_t i = 0; commands[i] != NULL && count < NAMES_MAX; i++)
+        if (group == NULL || manual_in_group(commands[i], group))
+            names[count++] = arena_strndup(arena, commands[i]->name + skipped,
+                                           strcspn(commands[i]->name + skipped, " "));
+    const char *nearest = nearest_word(word, names);
+    error_set(&err, STATUS_USAGE, "unknown command \"%s%s%s\"", before, space, word);
+    error_hint(&err, "%s\"ordeal %s%s--help\" lists the commands.",
+               nearest == NULL ? ""
+                               : arena_printf(arena, "Did you mean \"ordeal %s%s%s\"? ", before,
+                                              space, nearest),
+               before, space);
     return command_fail(&err);
 }
 
@@ -237,6 +256,42 @@ static int print(void (*write)(const struct command *const *, struct buffer *))
     return finish(EXIT_PASS);
 }
 
+static int print_command(const struct command *command)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(1024 * 1024);
+
+    manual_command(command, &text);
+    fputs(buffer_text(&text), stdout);
+    return finish(EXIT_PASS);
+}
+
+/* For words that are no command: a group such as "lab" lists its commands. */
+static int list_or_refuse(int argc, char **argv, bool help)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(1024 * 1024);
+
+    if (!is_group(argv[0]))
+        return unknown_command(NULL, argv[0]);
+    if (argc > 1 && (asks_for_help(1, argv + 1) || strcmp(argv[1], "help") == 0))
+        help = true;
+    else if (argc > 1)
+        return unknown_command(argv[0], argv[1]);
+    manual_group(commands, argv[0], &text);
+    fputs(buffer_text(&text), help ? stdout : stderr);
+    return help ? finish(EXIT_PASS) : EXIT_USAGE;
+}
+
+/* `ordeal help [COMMAND]` */
+static int print_help(int argc, char **argv)
+{
+    int words = 0;
+
+    if (argc == 0 || asks_for_help(1, argv) || strcmp(argv[0], "help") == 0)
+        return print(manual_overview);
+    const struct command *command = find_command(argc, argv, &words);
+    return command != NULL ? print_command(command) : list_or_refuse(argc, argv, true);
+}
+
 static int run_command(const struct command *command, int argc, char **argv)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -246,12 +301,8 @@ static int run_command(const struct command *command, int argc, char **argv)
         .options = arena_array(arena, (size_t) argc, sizeof *invocation.options)};
     struct error err = {0};
 
-    if (asks_for_help(argc, argv)) {
-        OWNED_BUFFER struct buffer text = BUFFER(1024 * 1024);
-        manual_command(command, &text);
-        fputs(buffer_text(&text), stdout);
-        return finish(EXIT_PASS);
-    }
+    if (asks_for_help(argc, argv))
+        return print_command(command);
     if (parse(&invocation, argc, argv, &err) != STATUS_OK)
         return command_fail(&err);
     return finish(command->run(&invocation));
@@ -267,6 +318,8 @@ int command_main(int argc, char **argv)
         int code = print(manual_overview);
         return argc < 2 ? EXIT_USAGE : code;
     }
+    if (strcmp(argv[1], "help") == 0)
+        return print_help(argc - 2, argv + 2);
     if (strcmp(argv[1], "--manual") == 0)
         return print(manual_page);
     if (strcmp(argv[1], "--completion") == 0)
@@ -277,6 +330,6 @@ int command_main(int argc, char **argv)
     }
     const struct command *command = find_command(argc - 1, argv + 1, &words);
     if (command == NULL)
-        return unknown_command(argv);
+        return list_or_refuse(argc - 1, argv + 1, false);
     return run_command(command, argc - 1 - words, argv + 1 + words);
 }

@@ -26,6 +26,7 @@ struct command {
     const char *name;      /* "run", "lab up" */
     const char *arguments; /* "SCENARIO", "[NAME]", "FILE..." or "" */
     int minimum, maximum;  /* of positional arguments; maximum -1: any number */
+    bool runs_program;     /* what follows "--" is a program's argv, not arguments */
     const char *summary;   /* one line */
     const char *text;      /* paragraphs for help and manual page, or NULL */
     const struct command_option *options;
@@ -40,7 +41,7 @@ bool invocation_flag(const struct invocation *invocation, const char *name);
 /* The index-th value of a repeated option, NULL past the last. */
 const char *invocation_repeated(const struct invocation *invocation, const char *name,
                                 size_t index);
-/* Everything after "--", NULL-terminated; NULL when there was none. */
+/* With `runs_program`: everything after "--", NULL-terminated; NULL when there was none. */
 const char *const *invocation_rest(const struct invocation *invocation);
 
 /* The whole program: parse argv and run. */

@@ -267,6 +267,7 @@ static int run_exec(const struct invocation *invocation)
 
 const struct command command_lab_exec = {
     .name = "lab exec",
+    .runs_program = true,
     .arguments = "NODE",
     .minimum = 1,
     .maximum = 1,

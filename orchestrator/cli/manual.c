@@ -59,7 +59,8 @@ void manual_overview(const struct command *const *commands, struct buffer *text)
     for (; *commands != NULL; commands++)
         put_row(text, (*commands)->name, COMMAND_COLUMN, (*commands)->summary);
     buffer_puts(text, "\n");
-    put_row(text, "COMMAND --help", COMMAND_COLUMN, "describe a command and its options");
+    put_row(text, "help COMMAND", COMMAND_COLUMN,
+            "describe a command and its options, as does COMMAND --help");
     put_row(text, "--manual", COMMAND_COLUMN, "print the manual page (ordeal --manual | man -l -)");
     put_row(text, "--completion", COMMAND_COLUMN, "print the completion script for bash");
     put_row(text, "--version", COMMAND_COLUMN, "print the version");
@@ -70,6 +71,21 @@ void manual_overview(const struct command *const *commands, struct buffer *text)
         snprintf(code, sizeof code, "%2d", exit_codes[i].code);
         put_row(text, code, CODE_COLUMN, exit_codes[i].meaning);
     }
+}
+
+bool manual_in_group(const struct command *command, const char *group)
+{
+    size_t length = strlen(group);
+
+    return strncmp(command->name, group, length) == 0 && command->name[length] == ' ';
+}
+
+void manual_group(const struct command *const *commands, const char *group, struct buffer *text)
+{
+    buffer_printf(text, "usage: ordeal %s COMMAND [OPTION]... [ARGUMENT]...\n\n", group);
+    for (; *commands != NULL; commands++)
+        if (manual_in_group(*commands, group))
+            put_row(text, (*commands)->name, COMMAND_COLUMN, (*commands)->summary);
 }
 
 /* The summary as a sentence, then the paragraphs of the text. */

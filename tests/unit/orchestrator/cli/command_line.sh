@@ -23,6 +23,19 @@ expect 0 'not recovered' --help
 expect 0 'ordeal 0' --version
 expect 64 'Did you mean "ordeal run"' rnu
 expect 64 'lists the commands' qqqqqqqq
+expect 0 'usage: ordeal COMMAND' help
+expect 0 'usage: ordeal run' help run
+expect 0 'usage: ordeal lab up' help lab up
+expect 0 'lab status' help lab
+expect 0 'pki issue' pki --help
+expect 64 'lab status' lab
+expect 64 'Did you mean "ordeal lab status"' lab stauts
+expect 64 'Did you mean "ordeal lab"' lba up
+expect 64 'Did you mean "ordeal help"' hlep
+expect 64 'unknown command "qqqqqqqq"' help qqqqqqqq
+expect 4 'no-such-file.yaml' validate scenarios/baseline.yaml -- no-such-file.yaml
+expect 4 'could not open --help' validate -- --help
+expect 64 'too many arguments' lab down x -- y
 expect 64 'Did you mean --name' lab up --nmae x
 expect 64 'needs a value' lab up --name
 expect 64 'an argument is missing' run
