@@ -6,9 +6,7 @@
  * nothing else is linked with a client for HTTP. FILE says which controller is whose.
  */
 #include <curl/curl.h>
-#include <stddef.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -18,65 +16,15 @@
 /* An agent that waits for it ends it earlier. */
 enum { TIMEOUT_MS = 120000, EXIT_USAGE = 64 };
 
-static const char schema_name[] = "ordeal/redfish-1";
-
-struct file {
-    const char *schema;
-    const struct yaml_node *nodes;
-};
-
-static const struct yaml_field file_fields[] = {
-    {.name = "schema",
-     .type = YAML_TEXT,
-     .required = true,
-     .offset = offsetof(struct file, schema)},
-    {.name = "nodes", .type = YAML_NODE, .required = true, .offset = offsetof(struct file, nodes)},
-    {.type = YAML_END},
-};
-
-#define KEY(key, member, ...)                                                                      \
-    {                                                                                              \
-        .name = key, .type = YAML_TEXT, .offset = offsetof(struct redfish, member), __VA_ARGS__    \
-    }
-
-static const struct yaml_field node_fields[] = {
-    KEY("name", name, .required = true),
-    KEY("system", system, .required = true),
-    KEY("user", user, .required = true),
-    KEY("password-file", password_file, .required = true),
-    KEY("ca", ca),
-    {.type = YAML_END},
-};
-
-static void read_nodes(const struct file *file, const char *node, struct redfish *redfish,
-                       struct yaml_errors *errors)
-{
-    for (size_t i = 0; file->nodes != NULL && i < file->nodes->count; i++) {
-        struct redfish one = {0};
-
-        yaml_read(file->nodes->items[i], node_fields, &one, errors);
-        if (one.system != NULL && strncmp(one.system, "https://", 8) != 0)
-            yaml_complain(errors, file->nodes->items[i], "system must begin with https://");
-        if (one.name != NULL && strcmp(one.name, node) == 0)
-            *redfish = one;
-    }
-}
-
 static enum status find_node(struct arena *arena, const char *path, const char *node,
                              struct redfish *redfish, struct error *err)
 {
     struct yaml_errors errors = {.arena = arena};
     struct yaml_node *root = NULL;
-    struct file file = {0};
     enum status status = yaml_load(arena, path, &root, &errors, err);
 
-    if (status == STATUS_OK) {
-        yaml_read(root, file_fields, &file, &errors);
-        if (file.schema != NULL && strcmp(file.schema, schema_name) != 0)
-            yaml_complain(&errors, root, "unknown schema %s, expected %s", file.schema,
-                          schema_name);
-        read_nodes(&file, node, redfish, &errors);
-    }
+    if (status == STATUS_OK)
+        redfish_file_read(root, node, redfish, &errors);
     if (errors.count > 0)
         return error_set(err, STATUS_INVALID, "%s", errors.texts[0]);
     if (status == STATUS_OK && redfish->name == NULL)

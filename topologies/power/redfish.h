@@ -12,13 +12,7 @@
 #include <stdint.h>
 
 #include "lib/base/error.h"
-
-struct redfish {
-    const char *name;                 /* of the node */
-    const char *system;               /* "https://10.9.0.7/redfish/v1/Systems/1" */
-    const char *user, *password_file; /* the password is in no argument and in no message */
-    const char *ca; /* PEM file, the only one that may have signed for it; NULL: the host's own */
-};
+#include "topologies/redfish_file.h"
 
 /*
  * `word`: off, cut or on. Returns when the machine is in that state, at once when it is already. A
