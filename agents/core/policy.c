@@ -2,134 +2,17 @@
 #include "agents/core/policy.h"
 
 #include <errno.h>
-#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
-#include "faults/fault.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 #include "lib/base/units.h"
 #include "lib/data/json.h"
 #include "lib/data/yaml.h"
 
-enum { LONGEST_MS = 3600 * 1000, WORDS_MAX = 256 };
-
-static const char schema_name[] = "ordeal/policy-1";
-
 /* --- the file -------------------------------------------------------------------------------- */
-
-struct policy_file {
-    const char *schema;
-    const struct yaml_node *commands;
-    struct policy policy;
-};
-
-#define KEY(key, kind, member, ...)                                                                \
-    {                                                                                              \
-        .name = key, .type = kind, .offset = offsetof(struct policy_file, member), __VA_ARGS__     \
-    }
-
-static const struct yaml_field fields[] = {
-    KEY("schema", YAML_TEXT, schema, .required = true),
-    KEY("target", YAML_BOOLEAN, policy.target),
-    KEY("production", YAML_BOOLEAN, policy.production),
-    KEY("faults", YAML_TEXTS, policy.faults),
-    KEY("longest", YAML_DURATION, policy.longest_ms, .minimum = 1, .maximum = 24 * LONGEST_MS),
-    KEY("protected", YAML_TEXTS, policy.protected_paths),
-    KEY("load-user", YAML_TEXT, policy.load_user),
-    KEY("load-shell", YAML_BOOLEAN, policy.load_shell),
-    KEY("load-commands", YAML_NODE, commands),
-    {.type = YAML_END},
-};
-
-/* "process.kill" is itself; "process.*" is every fault of that group. */
-static bool fits(const char *word, const char *fault)
-{
-    size_t length = strlen(word);
-
-    if (length > 2 && strcmp(word + length - 2, ".*") == 0)
-        return strncmp(word, fault, length - 1) == 0;
-    return strcmp(word, fault) == 0;
-}
-
-static bool fits_any(const char *const *words, const char *fault)
-{
-    for (; *words != NULL; words++)
-        if (fits(*words, fault))
-            return true;
-    return false;
-}
-
-/* A slip would forbid what was meant to be allowed, and say so only in the middle of a run. */
-static void check_fault(struct yaml_errors *errors, const struct yaml_node *at, const char *word)
-{
-    const char *names[WORDS_MAX + 1] = {NULL};
-    const struct fault *const *list = fault_list();
-
-    for (size_t i = 0; i < WORDS_MAX && list[i] != NULL; i++) {
-        names[i] = list[i]->name;
-        if (fits(word, list[i]->name))
-            return;
-    }
-    const char *near = nearest_word(word, names);
-    yaml_complain(errors, at, "unknown fault %s%s%s", word, near != NULL ? ", did you mean " : "",
-                  near != NULL ? near : "");
-}
-
-static void check_values(const struct yaml_node *root, const struct policy_file *file,
-                         struct yaml_errors *errors)
-{
-    const struct policy *policy = &file->policy;
-
-    if (file->schema != NULL && strcmp(file->schema, schema_name) != 0)
-        yaml_complain(errors, yaml_get(root, "schema"), "unknown schema %s, expected %s",
-                      file->schema, schema_name);
-    for (size_t i = 0; policy->faults != NULL && policy->faults[i] != NULL; i++)
-        check_fault(errors, yaml_get(root, "faults"), policy->faults[i]);
-    for (size_t i = 0; policy->protected_paths != NULL && policy->protected_paths[i] != NULL; i++)
-        if (policy->protected_paths[i][0] != '/')
-            yaml_complain(errors, yaml_get(root, "protected"), "%s is not an absolute path",
-                          policy->protected_paths[i]);
-}
-
-static const char *const *read_command(const struct yaml_node *list, struct yaml_errors *errors)
-{
-    const char **words = arena_array(errors->arena, list->count + 1, sizeof *words);
-
-    if (list->kind != YAML_SEQUENCE || list->count == 0) {
-        yaml_complain(errors, list, "a command is a list, such as [/usr/local/bin/load, --fast]");
-        return words;
-    }
-    for (size_t i = 0; i < list->count; i++) {
-        const struct yaml_node *word = list->items[i];
-
-        if (word->kind != YAML_SCALAR)
-            yaml_complain(errors, word, "an argument must be a single value");
-        else if (i == 0 && word->text[0] != '/')
-            yaml_complain(errors, word, "%s is not an absolute path", word->text);
-        else if (i + 1 < list->count && strcmp(word->text, "...") == 0)
-            yaml_complain(errors, word, "... must be the last argument");
-        words[i] = word->text;
-    }
-    return words;
-}
-
-static void read_commands(const struct yaml_node *list, struct policy *policy,
-                          struct yaml_errors *errors)
-{
-    if (list == NULL)
-        return;
-    if (list->kind != YAML_SEQUENCE) {
-        yaml_complain(errors, list, "load-commands must be a list of commands");
-        return;
-    }
-    const char *const **commands = arena_array(errors->arena, list->count + 1, sizeof *commands);
-    for (size_t i = 0; i < list->count; i++)
-        commands[i] = read_command(list->items[i], errors);
-    policy->load_commands = commands;
-}
 
 /* Who may write it may allow himself everything. */
 static enum status check_owner(const char *path, const struct stat *info, struct error *err)
@@ -146,25 +29,18 @@ static enum status check_owner(const char *path, const struct stat *info, struct
 
 static enum status read_file(struct arena *arena, struct policy *policy, struct error *err)
 {
-    struct policy_file file = {.policy = *policy};
     struct yaml_errors errors = {.arena = arena};
     struct yaml_node *root = NULL;
     enum status status = yaml_load(arena, policy->path, &root, &errors, err);
 
-    if (status == STATUS_OK) {
-        yaml_read(root, fields, &file, &errors);
-        check_values(root, &file, &errors);
-        read_commands(file.commands, &file.policy, &errors);
-    }
+    if (status == STATUS_OK)
+        policy_file_read(root, policy, &errors);
     if (errors.count > 0) {
         status = error_set(err, STATUS_REFUSED, "%s", errors.texts[0]);
         if (errors.count > 1)
             error_detail(err, "the file has %zu errors in total", errors.count);
     }
-    if (status != STATUS_OK)
-        return status;
-    *policy = file.policy;
-    return STATUS_OK;
+    return status;
 }
 
 static enum status refuse_all(struct error *err)
@@ -180,9 +56,7 @@ static enum status refuse_all(struct error *err)
 enum status policy_load(struct arena *arena, const char *state_folder, struct policy *ret_policy,
                         struct error *err)
 {
-    struct policy policy = {.path = arena_printf(arena, "%s/policy.yaml", state_folder),
-                            .longest_ms = LONGEST_MS,
-                            .load_user = "nobody"};
+    struct policy policy = policy_default(arena_printf(arena, "%s/policy.yaml", state_folder));
     struct stat info;
     enum status status = STATUS_OK;
 
@@ -220,7 +94,7 @@ enum status policy_allows_change(const struct policy *policy, struct error *err)
     error_hint(err,
                "The node's administrator can allow faults by writing \"schema: %s\" and \"target: "
                "yes\" to that file.",
-               schema_name);
+               POLICY_SCHEMA);
     return STATUS_REFUSED;
 }
 
@@ -248,7 +122,7 @@ enum status policy_allows_fault(const struct policy *policy, const char *fault, 
 {
     char asked[32], allowed[32];
 
-    if (policy->faults != NULL && !fits_any(policy->faults, fault)) {
+    if (!policy_lists_fault(policy, fault)) {
         error_set(err, STATUS_REFUSED, "the policy of this node does not allow %s", fault);
         error_hint(err, "The node's administrator can add the fault to 'faults' in %s.",
                    policy->path);

@@ -13,21 +13,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "faults/policy_file.h"
 #include "lib/base/arena.h"
 #include "lib/base/error.h"
-
-struct policy {
-    const char *path; /* of the file */
-    bool there;
-    bool target;                             /* the node may be changed */
-    bool production;                         /* only by runs that were told so */
-    int64_t longest_ms;                      /* of a fault that holds */
-    const char *const *faults;               /* names and groups ("process.*"); NULL: all */
-    const char *const *protected_paths;      /* absolute; NULL: none */
-    const char *load_user;                   /* the operating system user that runs user loads */
-    bool load_shell;                         /* pgbench scripts may run shell commands */
-    const char *const *const *load_commands; /* patterns for their argv; NULL: none */
-};
 
 /*
  * Defaults when there is no file. One that is wrong, or that others than root may write, is

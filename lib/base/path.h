@@ -14,7 +14,9 @@
 bool path_is_within(const char *path, const char *folder);
 /* What follows the last slash. */
 const char *path_base(const char *path);
-/* Without symbolic links; as it is when it does not exist. */
+/* Without repeated slashes, "." components and a trailing slash. ".." stays: links decide it. */
+const char *path_normalized(struct arena *arena, const char *path);
+/* Without symbolic links and dots, as far as it exists; the rest is appended by its names. */
 const char *path_resolved(struct arena *arena, const char *path);
 
 #endif
