@@ -2,10 +2,10 @@
 /*
  * Numbers as people write them in topologies, scenarios and on the command line.
  *
- * durations "500ms" "30s" "5m" "2h" (a unit is compulsory, "0" excepted); sizes "64MiB" "1GiB"
- * "512KiB" "4096B" (powers of 1024); throughputs "20MiB/s" (a size and "/s"); rates "100/s" "6/m"
- * (events per second); percentages "80%". Fractions are allowed where they give a whole number of
- * the result's unit ("1.5s"). Every parser refuses negative numbers, trailing text and overflow.
+ * durations "500ms" "30 s" "5min" "1h30m" (a unit is compulsory, "0" excepted); sizes "64MiB"
+ * "64MB" (both powers of 1024); throughputs "20MB/s" "100Mbit/s"; rates "100/s" "6/min" "300" (per
+ * second); percentages "80%". docs/input-files.md lists all units. A duration must be a whole
+ * number of milliseconds. Every parser refuses negative numbers, trailing text and overflow.
  */
 #ifndef ORDEAL_LIB_UNITS_H
 #define ORDEAL_LIB_UNITS_H

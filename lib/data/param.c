@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
@@ -101,27 +102,68 @@ static bool is_choice(const char *choices, const char *text)
     return false;
 }
 
+bool param_boolean(const char *text, bool *ret_value)
+{
+    static const char *const words[] = {"no", "yes", "false", "true", "off", "on"};
+
+    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
+        if (strcasecmp(text, words[i]) == 0) {
+            *ret_value = i % 2 == 1;
+            return true;
+        }
+    }
+    return false;
+}
+
+bool param_same_word(const char *choice, const char *text)
+{
+    bool left, right;
+
+    return strcasecmp(choice, text) == 0 ||
+           (param_boolean(choice, &left) && param_boolean(text, &right) && left == right);
+}
+
+/* The choice as the table spells it; other text as it is, for check_value() to refuse. */
+static const char *spelling(struct arena *arena, const char *choices, const char *text)
+{
+    char *rest = arena_strdup(arena, choices);
+
+    for (const char *choice; (choice = strsep(&rest, "|")) != NULL;)
+        if (param_same_word(choice, text))
+            return choice;
+    return text;
+}
+
+static enum status parse_text(const struct param *param, const char *text, json_t **ret_value,
+                              struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    *ret_value =
+        json_string(param->type == PARAM_CHOICE ? spelling(arena, param->choices, text) : text);
+    return *ret_value != NULL ? STATUS_OK : error_set(err, STATUS_INVALID, "not valid UTF-8");
+}
+
 static enum status parse_boolean(const char *text, json_t **ret_value, struct error *err)
 {
-    if (strcmp(text, "yes") == 0 || strcmp(text, "true") == 0)
-        *ret_value = json_true();
-    else if (strcmp(text, "no") == 0 || strcmp(text, "false") == 0)
-        *ret_value = json_false();
-    else
+    bool value;
+
+    if (!param_boolean(text, &value))
         return error_set(err, STATUS_INVALID, "expected yes or no, not \"%s\"", text);
+    *ret_value = json_boolean(value);
     return STATUS_OK;
 }
 
-/* "n1,n2" */
+/* "n1,n2" or "n1, n2" */
 static json_t *parse_nodes(const char *text)
 {
     json_t *nodes = json_array();
 
     while (*text != '\0') {
-        size_t length = strcspn(text, ",");
+        size_t length = strcspn(text, ", ");
         if (length > 0)
             json_array_append_new(nodes, json_stringn(text, length));
-        text += length + (text[length] == ',');
+        text += length + (text[length] != '\0');
     }
     return nodes;
 }
@@ -176,10 +218,7 @@ static enum status parse_value(const struct param *param, const char *text, json
         return STATUS_OK;
     case PARAM_STRING:
     case PARAM_CHOICE:
-        *ret_value = json_string(text);
-        if (*ret_value == NULL)
-            return error_set(err, STATUS_INVALID, "not valid UTF-8");
-        return STATUS_OK;
+        return parse_text(param, text, ret_value, err);
     case PARAM_END:
         break;
     }

@@ -22,7 +22,7 @@ enum param_type {
     PARAM_END = 0,
     PARAM_STRING,
     PARAM_CHOICE,
-    PARAM_BOOLEAN, /* yes, no, true, false */
+    PARAM_BOOLEAN, /* see param_boolean() */
     PARAM_INTEGER,
     PARAM_DURATION,
     PARAM_SIZE,
@@ -37,6 +37,7 @@ struct param {
     enum param_type type;
     bool required;
     bool may_be_empty;        /* PARAM_NODES: a list without a node is a value */
+    bool settings;            /* PARAM_STRING: "a=1; b=2"; in a file also a mapping or a list */
     const char *choices;      /* PARAM_CHOICE: "in|out|both" */
     const char *fallback;     /* as a person would write it; NULL: absent when not given */
     int64_t minimum, maximum; /* in the type's unit; both 0: no bound */
@@ -55,6 +56,10 @@ void param_text(const struct param *param, const json_t *value, struct buffer *t
 MUST_CHECK enum status param_complete(const struct param *params, json_t *values,
                                       struct error *err);
 const struct param *param_find(const struct param *params, const char *name);
+/* yes, true and on, or no, false and off, in any case. Returns false for any other text. */
+bool param_boolean(const char *text, bool *ret_value);
+/* Whether `text` selects a choice: in any case, and a boolean in any of its spellings. */
+bool param_same_word(const char *choice, const char *text);
 /* Nearest of a NULL-terminated list by edit distance, or NULL when nothing is near. */
 const char *nearest_word(const char *word, const char *const *words);
 /* "duration", "choice" ... */

@@ -5,15 +5,24 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <yaml.h>
 
 #include "lib/base/buffer.h"
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
 
-enum { FILE_MAX = 1024 * 1024, DEPTH_MAX = 32, ITEMS_MAX = 10000, TEXT_MAX = 2048 };
+enum { TEXT_MAX = 2048, SETTINGS_BYTES_MAX = 64 * 1024 };
 
 /* ---- errors ---- */
+
+static void add_error(struct yaml_errors *errors, char *text)
+{
+    size_t count = errors->count++;
+
+    if ((count & (count - 1)) == 0)
+        errors->texts = arena_grow(errors->arena, errors->texts, count, count == 0 ? 1 : 2 * count,
+                                   sizeof errors->texts[0]);
+    errors->texts[count] = text;
+}
 
 void yaml_complain(struct yaml_errors *errors, const struct yaml_node *at, const char *format, ...)
 {
@@ -21,6 +30,12 @@ void yaml_complain(struct yaml_errors *errors, const struct yaml_node *at, const
     char message[TEXT_MAX / 2];
     va_list args;
 
+    if (errors->count >= YAML_ERRORS_MAX) {
+        static char untold[] = "too many errors";
+
+        add_error(errors, untold);
+        return;
+    }
     va_start(args, format);
     int length = vsnprintf(message, sizeof message, format, args);
     va_end(args);
@@ -32,265 +47,14 @@ void yaml_complain(struct yaml_errors *errors, const struct yaml_node *at, const
     else
         buffer_printf(&text, "%s: ", file);
     buffer_puts(&text, message);
-    errors->texts = arena_grow(errors->arena, errors->texts, errors->count, errors->count + 1,
-                               sizeof errors->texts[0]);
-    errors->texts[errors->count++] = arena_strdup(errors->arena, buffer_text(&text));
+    add_error(errors, arena_strdup(errors->arena, buffer_text(&text)));
 }
 
-/* ---- reading the file into a tree ---- */
+/* ---- the tree ---- */
 
-struct reader {
-    yaml_parser_t parser;
-    struct arena *arena;
-    struct yaml_errors *errors;
-    bool failed;
-};
-
-static void owned_event(yaml_event_t *event)
+const struct yaml_node *yaml_written(const struct yaml_node *mapping)
 {
-    yaml_event_delete(event);
-}
-
-#define OWNED_EVENT __attribute__((cleanup(owned_event)))
-
-static struct yaml_node *node_at(struct arena *arena, enum yaml_kind kind, yaml_mark_t mark)
-{
-    struct yaml_node *node = arena_alloc(arena, sizeof *node);
-
-    node->kind = kind;
-    node->line = (int) mark.line + 1;
-    node->column = (int) mark.column + 1;
-    node->text = "";
-    return node;
-}
-
-static void fail_at(struct reader *reader, yaml_mark_t mark, const char *text)
-{
-    yaml_complain(reader->errors, node_at(reader->arena, YAML_SCALAR, mark), "%s", text);
-    reader->failed = true;
-}
-
-static bool next_event(struct reader *reader, yaml_event_t *event)
-{
-    if (reader->failed)
-        return false;
-    if (yaml_parser_parse(&reader->parser, event))
-        return true;
-    const char *problem = reader->parser.problem;
-    fail_at(reader, reader->parser.problem_mark,
-            problem != NULL ? problem : "could not parse the file");
-    return false;
-}
-
-static struct yaml_node *read_node(struct reader *reader, const yaml_event_t *event, int depth);
-
-static void refuse_extras(struct reader *reader, const yaml_event_t *event)
-{
-    const yaml_char_t *anchor = NULL, *tag = NULL;
-
-    if (event->type == YAML_SCALAR_EVENT) {
-        anchor = event->data.scalar.anchor;
-        tag = event->data.scalar.tag;
-    } else if (event->type == YAML_SEQUENCE_START_EVENT) {
-        anchor = event->data.sequence_start.anchor;
-        tag = event->data.sequence_start.tag;
-    } else if (event->type == YAML_MAPPING_START_EVENT) {
-        anchor = event->data.mapping_start.anchor;
-        tag = event->data.mapping_start.tag;
-    }
-    if (anchor != NULL)
-        fail_at(reader, event->start_mark, "anchors are not allowed");
-    else if (tag != NULL)
-        fail_at(reader, event->start_mark, "tags are not allowed");
-}
-
-static struct yaml_node *read_scalar(struct reader *reader, const yaml_event_t *event)
-{
-    struct yaml_node *node = node_at(reader->arena, YAML_SCALAR, event->start_mark);
-    const char *text = (const char *) event->data.scalar.value;
-    size_t length = event->data.scalar.length;
-
-    if (memchr(text, '\0', length) != NULL) {
-        fail_at(reader, event->start_mark, "a NUL character is not allowed");
-        return node;
-    }
-    node->text = arena_strndup(reader->arena, text, length);
-    node->quoted = event->data.scalar.style != YAML_PLAIN_SCALAR_STYLE;
-    return node;
-}
-
-/* One more slot; capacities are powers of two, so that growing stays cheap. */
-static struct yaml_node **room(struct arena *arena, struct yaml_node **list, size_t count)
-{
-    if ((count & (count - 1)) != 0)
-        return list;
-    return arena_grow(arena, list, count, count == 0 ? 1 : count * 2, sizeof(struct yaml_node *));
-}
-
-static void add_item(struct reader *reader, struct yaml_node *node, struct yaml_node *key,
-                     struct yaml_node *value)
-{
-    if (node->count >= ITEMS_MAX) {
-        fail_at(reader, reader->parser.mark, "too many entries");
-        return;
-    }
-    node->items = room(reader->arena, node->items, node->count);
-    node->items[node->count] = value;
-    if (node->kind == YAML_MAPPING) {
-        node->keys = room(reader->arena, node->keys, node->count);
-        node->keys[node->count] = key;
-    }
-    node->count++;
-}
-
-static void read_items(struct reader *reader, struct yaml_node *node, int depth)
-{
-    for (;;) {
-        OWNED_EVENT yaml_event_t event = {0};
-
-        if (!next_event(reader, &event) || event.type == YAML_SEQUENCE_END_EVENT)
-            return;
-        struct yaml_node *item = read_node(reader, &event, depth + 1);
-        if (item == NULL)
-            return;
-        add_item(reader, node, NULL, item);
-    }
-}
-
-static void check_key(struct reader *reader, const struct yaml_node *mapping,
-                      const struct yaml_node *key)
-{
-    if (key->kind != YAML_SCALAR) {
-        yaml_complain(reader->errors, key, "a key must be a single word");
-        reader->failed = true;
-        return;
-    }
-    for (size_t i = 0; i < mapping->count; i++) {
-        if (strcmp(mapping->keys[i]->text, key->text) == 0) {
-            yaml_complain(reader->errors, key, "duplicate key %s, first on line %d", key->text,
-                          mapping->keys[i]->line);
-            return;
-        }
-    }
-}
-
-static void read_pairs(struct reader *reader, struct yaml_node *node, int depth)
-{
-    for (;;) {
-        OWNED_EVENT yaml_event_t key_event = {0};
-        OWNED_EVENT yaml_event_t value_event = {0};
-
-        if (!next_event(reader, &key_event) || key_event.type == YAML_MAPPING_END_EVENT)
-            return;
-        struct yaml_node *key = read_node(reader, &key_event, depth + 1);
-        if (key == NULL)
-            return;
-        check_key(reader, node, key);
-        if (!next_event(reader, &value_event))
-            return;
-        struct yaml_node *value = read_node(reader, &value_event, depth + 1);
-        if (value == NULL)
-            return;
-        add_item(reader, node, key, value);
-    }
-}
-
-/* NULL once something is wrong that makes the rest of the file unreadable. */
-static struct yaml_node *read_node(struct reader *reader, const yaml_event_t *event, int depth)
-{
-    struct yaml_node *node;
-
-    refuse_extras(reader, event);
-    if (!reader->failed && depth > DEPTH_MAX)
-        fail_at(reader, event->start_mark, "nested too deeply");
-    if (reader->failed)
-        return NULL;
-    switch (event->type) {
-    case YAML_SCALAR_EVENT:
-        node = read_scalar(reader, event);
-        break;
-    case YAML_SEQUENCE_START_EVENT:
-        node = node_at(reader->arena, YAML_SEQUENCE, event->start_mark);
-        read_items(reader, node, depth);
-        break;
-    case YAML_MAPPING_START_EVENT:
-        node = node_at(reader->arena, YAML_MAPPING, event->start_mark);
-        read_pairs(reader, node, depth);
-        break;
-    case YAML_ALIAS_EVENT:
-        fail_at(reader, event->start_mark, "aliases are not allowed");
-        return NULL;
-    default:
-        fail_at(reader, event->start_mark, "unexpected structure");
-        return NULL;
-    }
-    return reader->failed ? NULL : node;
-}
-
-/* Events of a file: stream start, document start, one node, document end, stream end. */
-static struct yaml_node *read_document(struct reader *reader)
-{
-    struct yaml_node *root = NULL;
-
-    while (!reader->failed) {
-        OWNED_EVENT yaml_event_t event = {0};
-
-        if (!next_event(reader, &event) || event.type == YAML_STREAM_END_EVENT)
-            break;
-        if (event.type == YAML_STREAM_START_EVENT || event.type == YAML_DOCUMENT_END_EVENT)
-            continue;
-        if (event.type == YAML_DOCUMENT_START_EVENT) {
-            if (root != NULL)
-                fail_at(reader, event.start_mark, "a second document is not allowed");
-            continue;
-        }
-        root = read_node(reader, &event, 0);
-    }
-    if (!reader->failed && root == NULL)
-        fail_at(reader, reader->parser.mark, "the file is empty");
-    return reader->failed ? NULL : root;
-}
-
-static enum status read_bytes(const char *path, struct buffer *bytes, struct error *err)
-{
-    OWNED_FILE FILE *file = fopen(path, "re");
-    char block[16384];
-    size_t count;
-
-    if (file == NULL)
-        return error_system(err, "could not open %s", path);
-    while ((count = fread(block, 1, sizeof block, file)) > 0)
-        buffer_append(bytes, block, count);
-    if (ferror(file))
-        return error_system(err, "could not read %s", path);
-    if (bytes->overflow)
-        return error_set(err, STATUS_INVALID, "%s is larger than %d bytes", path, FILE_MAX);
-    return STATUS_OK;
-}
-
-enum status yaml_load(struct arena *arena, const char *path, struct yaml_node **ret_root,
-                      struct yaml_errors *errors, struct error *err)
-{
-    OWNED_BUFFER struct buffer bytes = BUFFER(FILE_MAX);
-    struct reader reader = {.arena = arena, .errors = errors};
-    size_t before = errors->count;
-
-    if (errors->arena == NULL)
-        errors->arena = arena;
-    errors->file = arena_strdup(arena, path);
-    enum status status = read_bytes(path, &bytes, err);
-    if (status != STATUS_OK)
-        return status;
-    if (!yaml_parser_initialize(&reader.parser))
-        return error_set(err, STATUS_INTERNAL, "could not allocate the YAML parser");
-    yaml_parser_set_input_string(&reader.parser, (const unsigned char *) buffer_text(&bytes),
-                                 bytes.length);
-    struct yaml_node *root = read_document(&reader);
-    yaml_parser_delete(&reader.parser);
-    if (root == NULL || errors->count != before)
-        return error_set(err, STATUS_INVALID, "%s is not valid", path);
-    *ret_root = root;
-    return STATUS_OK;
+    return mapping->written != NULL ? mapping->written : mapping;
 }
 
 const struct yaml_node *yaml_get(const struct yaml_node *mapping, const char *key)
@@ -320,18 +84,27 @@ static void complain_error(const struct value *value, const struct error *error)
                   error->hint[0] != '\0' ? "; " : "", error->hint);
 }
 
+/* YAML reads an unquoted {node} as a mapping with one key and no value. */
+static bool is_placeholder(const struct yaml_node *node)
+{
+    return node->kind == YAML_MAPPING && node->count == 0 && yaml_written(node)->count == 1;
+}
+
 static bool want_scalar(const struct value *value)
 {
-    if (value->node->kind != YAML_SCALAR) {
-        yaml_complain(value->errors, value->node, "%s must be a single value, not a %s", value->key,
-                      value->node->kind == YAML_MAPPING ? "mapping" : "list");
-        return false;
-    }
-    if (value->node->text[0] == '\0' && !value->node->quoted) {
-        yaml_complain(value->errors, value->node, "%s has no value", value->key);
-        return false;
-    }
-    return true;
+    const struct yaml_node *node = value->node;
+
+    if (is_placeholder(node))
+        yaml_complain(value->errors, node, "%s: YAML reads braces as a mapping; quote it: \"{%s}\"",
+                      value->key, yaml_written(node)->keys[0]->text);
+    else if (node->kind != YAML_SCALAR)
+        yaml_complain(value->errors, node, "%s must be a single value, not a %s", value->key,
+                      node->kind == YAML_MAPPING ? "mapping; quote text that has braces or a colon"
+                                                 : "list");
+    else if (node->null)
+        yaml_complain(value->errors, node, "%s has an entry without a value%s", value->key,
+                      node->text[0] != '\0' ? "; quote null or ~ if it is meant as text" : "");
+    return node->kind == YAML_SCALAR && !node->null;
 }
 
 static void read_text(const struct value *value)
@@ -360,7 +133,7 @@ static void split_words(struct arena *arena, const char *choices, const char *wo
 void yaml_complain_unknown(struct yaml_errors *errors, const struct yaml_node *at, const char *what,
                            const char *name, const char *const *words)
 {
-    const char *near = nearest_word(name, words);
+    const char *near = errors->count < YAML_ERRORS_MAX ? nearest_word(name, words) : "";
     OWNED_BUFFER struct buffer list = BUFFER(TEXT_MAX);
 
     for (size_t i = 0; words[i] != NULL; i++)
@@ -380,7 +153,7 @@ static void read_choice(const struct value *value)
         return;
     split_words(value->errors->arena, value->field->choices, words);
     for (size_t i = 0; words[i] != NULL; i++) {
-        if (strcmp(words[i], value->node->text) == 0) {
+        if (param_same_word(words[i], value->node->text)) {
             *(const char **) value->target = words[i];
             return;
         }
@@ -390,18 +163,9 @@ static void read_choice(const struct value *value)
 
 static void read_boolean(const struct value *value)
 {
-    static const char *const yes[] = {"yes", "true", NULL}, *const no[] = {"no", "false", NULL};
-
-    if (!want_scalar(value))
-        return;
-    for (size_t i = 0; yes[i] != NULL; i++) {
-        if (strcmp(value->node->text, yes[i]) == 0 || strcmp(value->node->text, no[i]) == 0) {
-            *(bool *) value->target = strcmp(value->node->text, yes[i]) == 0;
-            return;
-        }
-    }
-    yaml_complain(value->errors, value->node, "%s must be yes or no, not %s", value->key,
-                  value->node->text);
+    if (want_scalar(value) && !param_boolean(value->node->text, value->target))
+        yaml_complain(value->errors, value->node, "%s must be yes or no, not %s", value->key,
+                      value->node->text);
 }
 
 /* Reports a number outside the field's range. A field without a minimum and a maximum has none. */
@@ -480,7 +244,7 @@ static void read_texts(const struct value *value)
     size_t count = node->kind == YAML_SEQUENCE ? node->count : 1;
     const char **texts = arena_array(value->errors->arena, count + 1, sizeof *texts);
 
-    if (node->kind == YAML_SCALAR) {
+    if (node->kind == YAML_SCALAR || is_placeholder(node)) {
         if (!want_scalar(value))
             return;
         texts[0] = node->text;
@@ -520,7 +284,7 @@ static const struct yaml_field *find_field(const struct yaml_field *fields, cons
 }
 
 static void complain_key(struct yaml_errors *errors, const struct yaml_node *key,
-                         const struct yaml_field *fields)
+                         const struct yaml_node *value, const struct yaml_field *fields)
 {
     const char *words[WORDS_MAX + 1];
     size_t count = 0;
@@ -528,7 +292,12 @@ static void complain_key(struct yaml_errors *errors, const struct yaml_node *key
     for (; fields->type != YAML_END && count < WORDS_MAX; fields++)
         words[count++] = fields->name;
     words[count] = NULL;
-    yaml_complain_unknown(errors, key, "key", key->text, words);
+    if (value->anchored && nearest_word(key->text, words) == NULL)
+        yaml_complain(errors, key,
+                      "unknown key %s; anchors can be defined under a top-level key such as x-%s",
+                      key->text, key->text);
+    else
+        yaml_complain_unknown(errors, key, "key", key->text, words);
 }
 
 void yaml_read(const struct yaml_node *mapping, const struct yaml_field *fields, void *base,
@@ -538,22 +307,23 @@ void yaml_read(const struct yaml_node *mapping, const struct yaml_field *fields,
         yaml_complain(errors, mapping, "expected a mapping (key: value) here");
         return;
     }
-    for (size_t i = 0; i < mapping->count; i++) {
-        const struct yaml_field *field = find_field(fields, mapping->keys[i]->text);
+    const struct yaml_node *written = yaml_written(mapping);
+    for (size_t i = 0; i < written->count; i++) {
+        const struct yaml_field *field = find_field(fields, written->keys[i]->text);
 
-        if (field == NULL) {
-            complain_key(errors, mapping->keys[i], fields);
-            continue;
-        }
-        readers[field->type](&(struct value){.key = field->name,
-                                             .node = mapping->items[i],
-                                             .field = field,
-                                             .target = (char *) base + field->offset,
-                                             .errors = errors});
+        if (field == NULL)
+            complain_key(errors, written->keys[i], written->items[i], fields);
+        else if (!written->items[i]->null)
+            readers[field->type](&(struct value){.key = field->name,
+                                                 .node = written->items[i],
+                                                 .field = field,
+                                                 .target = (char *) base + field->offset,
+                                                 .errors = errors});
     }
     for (; fields->type != YAML_END; fields++)
         if (fields->required && yaml_get(mapping, fields->name) == NULL)
-            yaml_complain(errors, mapping, "missing key %s", fields->name);
+            yaml_complain(errors, mapping, "missing key %s%s", fields->name,
+                          yaml_get(written, fields->name) != NULL ? ": it has no value" : "");
 }
 
 /* ---- parameters of faults, checks, workloads ---- */
@@ -574,6 +344,63 @@ static void complain_param(struct yaml_errors *errors, const struct yaml_node *k
         yaml_complain_unknown(errors, key, "parameter", key->text, words);
 }
 
+/* In the syntax of postgresql.conf, where quotes keep separators inside a value. */
+static void put_setting(struct buffer *text, const char *name, const char *value)
+{
+    bool plain = value[0] != '\0' && strpbrk(value, ";,'#= \t\r\n") == NULL;
+
+    buffer_printf(text, "%s=%s", name, plain ? "" : "'");
+    for (; *value != '\0'; value++)
+        buffer_append(text, *value == '\'' ? "''" : value, *value == '\'' ? 2 : 1);
+    buffer_puts(text, plain ? "" : "'");
+}
+
+/* { a: 1, b: 2 }, [a=1, b=2] and [a: 1, b: 2] are all "a=1; b=2"; { a: { b: 1 } } is "a.b=1". */
+static bool join_settings(const struct value *value, const char *name, struct buffer *text)
+{
+    const struct yaml_node *node = value->node;
+    struct value item = *value;
+    bool joined = true;
+
+    if (node->kind == YAML_SCALAR || is_placeholder(node) ||
+        (node->kind == YAML_SEQUENCE && name != NULL)) {
+        item.key = name != NULL ? name : value->key;
+        if (!want_scalar(&item))
+            return false;
+        buffer_puts(text, text->length > 0 ? "; " : "");
+        if (name != NULL)
+            put_setting(text, name, node->text);
+        else
+            buffer_puts(text, node->text);
+        return true;
+    }
+    for (size_t i = 0; joined && !text->overflow && i < node->count; i++) {
+        OWNED_ARENA struct arena *arena = arena_new();
+        const char *key = node->kind == YAML_MAPPING ? node->keys[i]->text : NULL;
+
+        item.node = node->items[i];
+        joined = join_settings(
+            &item, name != NULL ? arena_printf(arena, "%.200s.%s", name, key) : key, text);
+    }
+    return joined;
+}
+
+/* NULL after a complaint. */
+static const char *text_of_param(const struct value *value, const struct param *param)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(SETTINGS_BYTES_MAX);
+
+    if (!param->settings || value->node->kind == YAML_SCALAR)
+        return want_scalar(value) ? value->node->text : NULL;
+    if (!join_settings(value, NULL, &text))
+        return NULL;
+    if (!text.overflow)
+        return arena_strdup(value->errors->arena, buffer_text(&text));
+    yaml_complain(value->errors, value->node, "%s is longer than %d bytes", value->key,
+                  SETTINGS_BYTES_MAX);
+    return NULL;
+}
+
 static void read_param(const struct yaml_node *node, const struct param *param, json_t *object,
                        struct yaml_errors *errors)
 {
@@ -581,9 +408,10 @@ static void read_param(const struct yaml_node *node, const struct param *param, 
     struct error error = {0};
     json_t *parsed;
 
-    if (param->type == PARAM_NODES || !want_scalar(&value))
+    const char *text = param->type == PARAM_NODES ? NULL : text_of_param(&value, param);
+    if (text == NULL)
         return;
-    if (param_parse(param, node->text, &parsed, &error) != STATUS_OK) {
+    if (param_parse(param, text, &parsed, &error) != STATUS_OK) {
         yaml_complain(errors, node, "%s%s%s", error.message, error.hint[0] != '\0' ? "; " : "",
                       error.hint);
         return;
@@ -616,7 +444,7 @@ json_t *yaml_read_params(const struct yaml_node *mapping, const struct param *pa
 {
     json_t *object = json_object();
 
-    if (mapping->kind != YAML_MAPPING) {
+    if (mapping->kind != YAML_MAPPING && !mapping->null) {
         yaml_complain(errors, mapping, "expected a mapping of parameters here");
         return object;
     }
@@ -627,6 +455,12 @@ json_t *yaml_read_params(const struct yaml_node *mapping, const struct param *pa
             complain_param(errors, mapping->keys[i], params);
         else
             read_param(mapping->items[i], param, object, errors);
+    }
+    for (size_t i = 0; mapping->written != NULL && i < mapping->written->count; i++) {
+        const struct yaml_node *key = mapping->written->keys[i];
+
+        if (mapping->written->items[i]->null && param_find(params, key->text) == NULL)
+            complain_param(errors, key, params);
     }
     for (; params->type != PARAM_END; params++)
         default_param(mapping, params, object, errors);

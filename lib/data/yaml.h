@@ -5,7 +5,8 @@
  * yaml_load() gives a tree whose nodes know file, line and column. The readers below check a
  * mapping against a table and collect all errors in a list instead of stopping at the first:
  * unknown key (with the nearest known one), duplicate key, wrong type, value out of range, missing
- * key. Anchors, aliases, tags and several documents in a file are refused.
+ * key. In the tree, aliases and merge keys are resolved, and a key whose value is null is absent.
+ * docs/input-files.md has the syntax and the limits.
  */
 #ifndef ORDEAL_LIB_YAML_H
 #define ORDEAL_LIB_YAML_H
@@ -22,13 +23,20 @@ enum yaml_kind { YAML_SCALAR, YAML_SEQUENCE, YAML_MAPPING };
 
 struct yaml_node {
     enum yaml_kind kind;
-    int line, column;         /* from 1 */
-    const char *text;         /* scalar; "" for an empty one */
-    bool quoted;              /* scalar in quotes: a string whatever it looks like */
-    size_t count;             /* items or pairs */
-    struct yaml_node **items; /* sequence: items; mapping: values */
-    struct yaml_node **keys;  /* mapping: scalar keys, in file order */
+    int line, column; /* from 1 */
+    const char *text; /* scalar; "" for an empty one */
+    bool quoted;      /* scalar in quotes: a string whatever it looks like */
+    bool null;        /* unquoted null, ~ or nothing: in a list, or in `written` */
+    bool anchored;
+    int values;                      /* keys and values in it, with aliases expanded */
+    size_t count;                    /* items or pairs */
+    struct yaml_node **items;        /* sequence: items; mapping: values */
+    struct yaml_node **keys;         /* mapping: scalar keys, in file order, merged ones last */
+    const struct yaml_node *written; /* see yaml_written() */
 };
+
+/* Further errors are counted, but have no text of their own. */
+enum { YAML_ERRORS_MAX = 100 };
 
 struct yaml_errors {
     struct arena *arena;
@@ -47,6 +55,8 @@ void yaml_complain_unknown(struct yaml_errors *errors, const struct yaml_node *a
                            const char *name, const char *const *words);
 /* Value of a key, NULL when absent. */
 const struct yaml_node *yaml_get(const struct yaml_node *mapping, const char *key);
+/* The mapping with the keys whose value is null, for where the key alone has a meaning. */
+const struct yaml_node *yaml_written(const struct yaml_node *mapping);
 
 enum yaml_type {
     YAML_END = 0,

@@ -21,8 +21,10 @@ enum { CONNECT_MS = 10000, CONNECT_SOME_MS = 4000, LIST_MS = 5000 };
 
 void files_complain(const struct yaml_errors *errors)
 {
-    for (size_t i = 0; i < errors->count; i++)
+    for (size_t i = 0; i < errors->count && i < YAML_ERRORS_MAX; i++)
         fprintf(stderr, "%s\n", errors->texts[i]);
+    if (errors->count > YAML_ERRORS_MAX)
+        fprintf(stderr, "only the first %d errors are shown\n", YAML_ERRORS_MAX);
 }
 
 static enum status load_topology(struct arena *arena, const char *path,

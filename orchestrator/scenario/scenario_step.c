@@ -509,7 +509,6 @@ static void read_check(struct scenario_reading *reading, const struct yaml_node 
                        const struct yaml_node *value)
 {
     const struct check *check = check_find(key->text);
-    bool empty = value->kind == YAML_SCALAR && value->text[0] == '\0' && !value->quoted;
 
     if (check == NULL) {
         complain_check(reading, key);
@@ -518,8 +517,7 @@ static void read_check(struct scenario_reading *reading, const struct yaml_node 
     for (size_t i = 0; i < LIMITED_CHECKS; i++)
         if (strcmp(check->name, scenario_limited_checks[i]) == 0)
             value = read_named_max(reading, check, value, &reading->scenario->check_max[i]);
-    json_t *params = yaml_read_params(empty ? empty_at(reading->arena, value) : value,
-                                      check->params, reading->errors);
+    json_t *params = yaml_read_params(value, check->params, reading->errors);
     json_object_set_new(reading->scenario->checks, check->name, params);
 }
 
@@ -552,6 +550,7 @@ void scenario_read_checks(struct scenario_reading *reading, const struct yaml_no
                       "checks must be a mapping of check names to parameters");
         return;
     }
+    checks = yaml_written(checks); /* a name alone asks for the check with its defaults */
     for (size_t i = 0; i < checks->count; i++)
         read_check(reading, checks->keys[i], checks->items[i]);
 }

@@ -27,18 +27,38 @@ static void teardown(void)
     arena_free(arena);
 }
 
-static struct yaml_node *load(const char *text)
+static struct yaml_node *load_bytes(const char *bytes, size_t length)
 {
     struct yaml_node *root = NULL;
     struct error err = {0};
     FILE *file = fopen(path, "w");
 
     ck_assert_ptr_nonnull(file);
-    fputs(text, file);
+    fwrite(bytes, 1, length, file);
     fclose(file);
     enum status status = yaml_load(arena, path, &root, &errors, &err);
     ck_assert_int_eq(status, errors.count == 0 ? STATUS_OK : STATUS_INVALID);
     return status == STATUS_OK ? root : NULL;
+}
+
+static struct yaml_node *load(const char *text)
+{
+    return load_bytes(text, strlen(text));
+}
+
+/* In flow style; a null in a list is NULL. */
+static const char *flow(const struct yaml_node *node)
+{
+    const char *text = "";
+
+    ck_assert_msg(node != NULL, "%s", errors.texts[0]);
+    if (node->kind == YAML_SCALAR)
+        return node->null ? "NULL" : node->text;
+    for (size_t i = 0; i < node->count; i++)
+        text = arena_printf(arena, "%s%s%s%s%s", text, i > 0 ? ", " : "",
+                            node->kind == YAML_MAPPING ? node->keys[i]->text : "",
+                            node->kind == YAML_MAPPING ? ": " : "", flow(node->items[i]));
+    return arena_printf(arena, node->kind == YAML_MAPPING ? "{%s}" : "[%s]", text);
 }
 
 /* The index-th error is exactly "PATH:" and this. */
@@ -57,7 +77,7 @@ START_TEST(tree_knows_places)
 
     ck_assert_ptr_nonnull(root);
     ck_assert_int_eq(root->kind, YAML_MAPPING);
-    ck_assert_uint_eq(root->count, 3);
+    ck_assert_uint_eq(root->count, 2);
     const struct yaml_node *list = yaml_get(root, "b");
     ck_assert_int_eq(list->kind, YAML_SEQUENCE);
     ck_assert_uint_eq(list->count, 2);
@@ -66,15 +86,77 @@ START_TEST(tree_knows_places)
     ck_assert(inner->quoted);
     ck_assert_int_eq(inner->line, 4);
     ck_assert_int_eq(inner->column, 9);
-    ck_assert_str_eq(yaml_get(root, "empty")->text, "");
+    ck_assert_ptr_null(yaml_get(root, "empty"));
+    ck_assert(yaml_get(yaml_written(root), "empty")->null);
     ck_assert_ptr_null(yaml_get(root, "missing"));
 }
 END_TEST
 
+static const char *const accepted[][2] = {
+    {"a: null\nb: ~\nc:\n  # d: 1\ne: NULL\nf: 'null'\ng: [~]\n", "{f: null, g: [NULL]}"},
+    {"a: &x [1, 2]\nb: *x\nc: &x 3\nd: *x\n", "{a: [1, 2], b: [1, 2], c: 3, d: 3}"},
+    {"x-a: &a {k: 1, l: 2}\nb: {l: 3, <<: *a}\nc: {<<: *a, l: 4}\n",
+     "{b: {l: 3, k: 1}, c: {l: 4, k: 1}}"},
+    {"x-: [&a {k: 1}, &b {k: 2, l: 3}]\n<<: [*a, *b]\n", "{k: 1, l: 3}"},
+    {"x-: [&a {k: 1, l: 2}, &b {<<: *a, k: ~}]\nc: {<<: [*b, *a]}\n", "{c: {l: 2}}"},
+    {"a: {x-b: 1, '<<': 2}\n", "{a: {x-b: 1, <<: 2}}"},
+    {"!!map {a: !!int '1', b: !!str null, c: !!null '', d: !!seq [! ~]}",
+     "{a: 1, b: null, d: [~]}"},
+    {"%YAML 1.1\n---\na: 1\n...\n", "{a: 1}"},
+    {"---\n# first\n---\na: 1\n---\n", "{a: 1}"},
+    {"\xef\xbb\xbf# c\r\na: |\r\n  x\r\nb: 2\r\n", "{a: x\n, b: 2}"},
+    {"a:\t1\t# c\n\t\n\t# c\nb: 2\n \t", "{a: 1, b: 2}"},
+    {"{\n\t\"a\": 1\n}\n", "{a: 1}"},
+    {"true: 1\nFalse: 2\n", "{on: 1, off: 2}"},
+};
+
+START_TEST(accepts)
+{
+    ck_assert_str_eq(flow(load(accepted[_i][0])), accepted[_i][1]);
+}
+END_TEST
+
+/* Both byte orders, with and without the mark. */
+START_TEST(reads_utf16)
+{
+    static const unsigned units[] = {0xfeff, 'a', ':', ' ', 0xe9, 0x20ac, 0xd83d, 0xdc18, '\n'};
+    char bytes[2 * 9];
+    size_t skipped = _i < 2 ? 0 : 2, high = (size_t) _i % 2;
+
+    for (size_t i = 0; i < 9; i++) {
+        bytes[2 * i + high] = (char) (units[i] >> 8);
+        bytes[2 * i + 1 - high] = (char) units[i];
+    }
+    ck_assert_str_eq(flow(load_bytes(bytes + skipped, sizeof bytes - skipped)),
+                     "{a: \u00e9\u20ac\U0001f418}");
+}
+END_TEST
+
+#define TAB "; this line has a tab, and YAML is indented with spaces"
+#define NOT_UTF8 " is not valid UTF-8; save the file as UTF-8, not as Windows-1252 or Latin-1"
+
 static const char *const refused[][2] = {
-    {"a: &x 1\nb: 2\n", "1:4: anchors are not allowed"},
-    {"a: *x\n", "1:4: aliases are not allowed"},
-    {"a: !!int 1\n", "1:4: tags are not allowed"},
+    {"a: *x\n", "1:4: alias *x needs an anchor &x that ends before it"},
+    {"a: &x [*x]\n", "1:8: alias *x needs an anchor &x that ends before it"},
+    {"a: !vault 1\n", "1:4: tag !vault is not supported here; quote a value that begins with !"},
+    {"a: !!binary YQ==\n",
+     "1:4: tag !!binary is not supported here; quote a value that begins with !"},
+    {"<<: 1\n", "1:5: << takes a mapping or a list of mappings"},
+    {"<<: {}\n<<: {}\n", "2:1: duplicate key <<, first on line 1; write <<: [*first, *second]"},
+    {"a:\na: 1\n", "2:1: duplicate key a, first on line 1"},
+    {"a:\n\tb: 1\n", "2:1: found character that cannot start any token" TAB},
+    {"a: 1\nb: caf\xe9\nc: 1\n", "2:7: byte 0xE9" NOT_UTF8},
+    {"a: 1\r\n# \x96\r\n", "2:3: byte 0x96" NOT_UTF8},
+    {"a: 1\nb: \x1b\n", "2:4: control character U+001B is not allowed"},
+    {"a:\n\u00a0 b: 1\n", "2:1: this line has a no-break space (U+00A0), replace it with a space"},
+    {"a: \"x\nb: 1\n", "1:4: the closing quote is missing"},
+    {"a: 1\nb:2\nc: 3\n",
+     "2:1: could not find expected ':'; a key is followed by a colon and a space"},
+    {"a: @x\n",
+     "1:4: found character that cannot start any token; quote a value that begins with @"},
+    {"a: [root@{node}]\n", "1:10: did not find expected ',' or ']'; quote a value that contains "
+                           "braces, such as \"{node}\""},
+    {"---\n# nothing\n", "1:1: the file is empty"},
     {"a: 1\n---\nb: 2\n", "2:1: a second document is not allowed"},
     {"a: 1\nb: 2\na: 3\n", "3:1: duplicate key a, first on line 1"},
     {"", "1:1: the file is empty"},
@@ -164,6 +246,41 @@ START_TEST(reads_every_type)
 }
 END_TEST
 
+START_TEST(booleans_and_choices_in_any_spelling)
+{
+    static const char *const words[] = {"No", "YES", "False", "TRUE", "off", "On"};
+    static const struct yaml_field own[] = {
+        FIELD(flag, YAML_BOOLEAN), FIELD(choice, YAML_CHOICE, .choices = "any|yes|no"), {0}};
+    struct sample sample = {.flag = _i % 2 == 0};
+
+    yaml_read(load(arena_printf(arena, "flag: &a %s\nchoice: *a\n", words[_i])), own, &sample,
+              &errors);
+    ck_assert_uint_eq(errors.count, 0);
+    ck_assert_int_eq(sample.flag, _i % 2);
+    ck_assert_str_eq(sample.choice, _i % 2 == 1 ? "yes" : "no");
+}
+END_TEST
+
+START_TEST(null_is_absent_but_its_key_is_checked)
+{
+    struct sample sample = {.integer = 3};
+
+    yaml_read(load("text: null\ninteger:\nnode: ~\nflga:\nwords: [a, ~]\nsize: {node}\n"
+                   "defaults: &d {}\n"),
+              fields, &sample, &errors);
+    ck_assert_int_eq(sample.integer, 3);
+    ck_assert_ptr_null(sample.node);
+    ck_assert_uint_eq(errors.count, 5);
+    expect_error(0, "4:1: unknown key flga, did you mean flag?");
+    expect_error(1, "5:12: words has an entry without a value; quote null or ~ if it is meant as "
+                    "text");
+    expect_error(2, "6:7: size: YAML reads braces as a mapping; quote it: \"{node}\"");
+    expect_error(3, "7:1: unknown key defaults; anchors can be defined under a top-level key such "
+                    "as x-defaults");
+    expect_error(4, "1:1: missing key text: it has no value");
+}
+END_TEST
+
 START_TEST(collects_every_error)
 {
     struct sample sample = {.integer = 3, .duration = 5};
@@ -245,6 +362,10 @@ int main(void)
     tcase_add_checked_fixture(yaml, setup, teardown);
     tcase_add_test(yaml, tree_knows_places);
     tcase_add_loop_test(yaml, refuses, 0, sizeof refused / sizeof refused[0]);
+    tcase_add_loop_test(yaml, accepts, 0, sizeof accepted / sizeof accepted[0]);
+    tcase_add_loop_test(yaml, reads_utf16, 0, 4);
+    tcase_add_loop_test(yaml, booleans_and_choices_in_any_spelling, 0, 6);
+    tcase_add_test(yaml, null_is_absent_but_its_key_is_checked);
     tcase_add_test(yaml, refuses_depth);
     tcase_add_test(yaml, missing_file);
     tcase_add_test(yaml, reads_every_type);
