@@ -16,6 +16,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/file.h"
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 #include "lib/data/json.h"
 #include "lib/pg/slot_name.h"
 
@@ -203,18 +204,13 @@ enum status postgres_write_file(const struct session *session, const char *path,
     return status;
 }
 
-/* In a passfile ":" and "\" are escaped. */
 static void add_pass_line(struct buffer *text, const char *user, const char *password)
 {
-    buffer_puts(text, "*:*:*:");
-    for (const char *part = user; part != NULL; part = part == user ? password : NULL) {
-        for (const char *at = part; *at != '\0'; at++) {
-            if (*at == ':' || *at == '\\')
-                buffer_puts(text, "\\");
-            buffer_append(text, at, 1);
-        }
-        buffer_puts(text, part == user ? ":" : "\n");
-    }
+    OWNED_ARENA struct arena *arena = arena_new();
+    char *field = (char *) (uintptr_t) quote_passfile(arena, password);
+
+    buffer_printf(text, "*:*:*:%s:%s\n", quote_passfile(arena, user), field);
+    explicit_bzero(field, strlen(field));
 }
 
 static enum status pass_line(struct buffer *text, const char *user, const char *file,
@@ -267,15 +263,11 @@ enum status postgres_passfile_once(struct arena *arena, const struct session *se
 
 static void add_keyword(struct buffer *text, const char *keyword, const char *value)
 {
-    if (value == NULL)
-        return;
-    buffer_printf(text, "%s%s='", text->length == 0 ? "" : " ", keyword);
-    for (const char *at = value; *at != '\0'; at++) {
-        if (*at == '\'' || *at == '\\')
-            buffer_puts(text, "\\");
-        buffer_append(text, at, 1);
-    }
-    buffer_puts(text, "'");
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    if (value != NULL)
+        buffer_printf(text, "%s%s=%s", text->length == 0 ? "" : " ", keyword,
+                      quote_conninfo(arena, value));
 }
 
 const char *postgres_conninfo(struct arena *arena, const struct session *session,

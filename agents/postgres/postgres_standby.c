@@ -15,6 +15,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 #include "lib/data/json.h"
 #include "lib/pg/wal_segment.h"
 
@@ -34,14 +35,11 @@ static enum status require_standby(const struct method_call *call, PGconn *conne
 static enum status alter_system(PGconn *connection, const char *setting, const char *value,
                                 int64_t deadline_ns, struct error *err)
 {
-    OWNED_BUFFER struct buffer sql = BUFFER(16384);
-    char *literal = PQescapeLiteral(connection, value, strlen(value));
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *sql =
+        arena_printf(arena, "ALTER SYSTEM SET %s = %s", setting, quote_literal(arena, value));
 
-    if (literal == NULL)
-        return error_set(err, STATUS_INVALID, "the value of %s cannot be quoted", setting);
-    buffer_printf(&sql, "ALTER SYSTEM SET %s = %s", setting, literal);
-    PQfreemem(literal);
-    return pg_query(connection, buffer_text(&sql), deadline_ns, NULL, err);
+    return pg_query(connection, sql, deadline_ns, NULL, err);
 }
 
 /* Reload, and wait until a session sees the value. */

@@ -9,9 +9,10 @@
 
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
+#include "lib/base/quote.h"
 #include "lib/os/process.h"
 
-enum { VERSION_MS = 5000, FIXED_ARGUMENTS = 16, CONNINFO_MAX = 8192 };
+enum { VERSION_MS = 5000, FIXED_ARGUMENTS = 16 };
 
 struct search {
     struct arena *arena;
@@ -113,13 +114,9 @@ const char *pgbench_script_file(struct arena *arena, const struct load_spec *spe
 /* Without these timeouts a client would wait for many minutes on a host that has lost power. */
 static const char *conninfo(struct arena *arena, const char *database)
 {
-    OWNED_BUFFER struct buffer text = BUFFER(CONNINFO_MAX);
-
-    for (const char *at = database; *at != '\0'; at++)
-        buffer_printf(&text, "%s%c", strchr("'\\", *at) != NULL ? "\\" : "", *at);
     return arena_printf(arena,
-                        "dbname='%s' keepalives_idle=2 keepalives_interval=1 tcp_user_timeout=5000",
-                        buffer_text(&text));
+                        "dbname=%s keepalives_idle=2 keepalives_interval=1 tcp_user_timeout=5000",
+                        quote_conninfo(arena, database));
 }
 
 static const char *script_option(struct arena *arena, const struct load_spec *spec, size_t index)

@@ -17,6 +17,7 @@
 #include "agents/verify/postgres_checks.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 #include "lib/data/json.h"
 
 enum { SPARE_BYTES = 64 * 1024 * 1024, CLEAN_UP_MS = 60 * 1000 };
@@ -262,13 +263,14 @@ static enum status run_amcheck(const struct method_call *call, const char *datab
         return status;
     const char *conninfo =
         postgres_conninfo(arena, session, &here, SESSION_SUPERUSER, "ordeal-amcheck", passfile);
-    const char *argv[] = {postgres_program(arena, session, "pg_amcheck"),
-                          "--heapallindexed",
-                          "--no-password",
-                          "--progress",
-                          "--jobs=1",
-                          arena_printf(arena, "%s dbname='%s'", conninfo, database),
-                          NULL};
+    const char *argv[] = {
+        postgres_program(arena, session, "pg_amcheck"),
+        "--heapallindexed",
+        "--no-password",
+        "--progress",
+        "--jobs=1",
+        arena_printf(arena, "%s dbname=%s", conninfo, quote_conninfo(arena, database)),
+        NULL};
     status = postgres_run(session, argv, passfile, call->deadline_ns, &result, err);
     unlink(passfile);
     *ret_relations = count_relations(buffer_text(&result.errors));
@@ -294,8 +296,6 @@ enum status postgres_amcheck(const struct method_call *call, json_t **ret_result
     bool ours = false;
     struct error removal = {0};
 
-    if (database[strcspn(database, "'\\")] != '\0')
-        return error_set(err, STATUS_INVALID, "database \"%s\" has a quote in its name", database);
     enum status status =
         postgres_connect(call->session, NULL, database, call->deadline_ns, &connection, err);
     if (status == STATUS_OK)

@@ -59,8 +59,6 @@ static enum status shortened(struct arena *arena, const json_t *state, const cha
     if (strstr(own, "%p") == NULL)
         return error_set(err, STATUS_UNSUPPORTED,
                          "cannot substitute another file: archive_command does not contain %%p");
-    buffer_printf(&text, "mkdir -p " SCRATCH " && head -c %d %%p >" SCRATCH "/%%f && ( ",
-                  strcmp(kind, "cut") == 0 ? CUT_BYTES : 0);
     for (size_t length; *own != '\0'; own += length) {
         length = own[0] == '%' && own[1] != '\0' ? 2 : 1;
         if (strncmp(own, "%p", 2) == 0)
@@ -68,10 +66,11 @@ static enum status shortened(struct arena *arena, const json_t *state, const cha
         else
             buffer_append(&text, own, length);
     }
-    buffer_puts(&text, " ); rm -rf " SCRATCH);
     if (text.overflow)
         return error_set(err, STATUS_UNSUPPORTED, "the server's archive_command is too long");
-    *ret_command = arena_strdup(arena, buffer_text(&text));
+    *ret_command = arena_printf(
+        arena, "mkdir -p " SCRATCH " && head -c %d %%p >" SCRATCH "/%%f && %s; rm -rf " SCRATCH,
+        strcmp(kind, "cut") == 0 ? CUT_BYTES : 0, archive_subshell(arena, buffer_text(&text)));
     return STATUS_OK;
 }
 

@@ -5,6 +5,7 @@
 
 #include "faults/common/local_server.h"
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 #include "lib/data/json.h"
 
 static const char question[] =
@@ -39,6 +40,11 @@ enum status archive_state_command(const json_t *state, const char **ret_command,
     if (**ret_command == '\0' || strcmp(*ret_command, "(disabled)") == 0)
         return error_set(err, STATUS_UNSUPPORTED, "this server has no archive_command");
     return STATUS_OK;
+}
+
+const char *archive_subshell(struct arena *arena, const char *command)
+{
+    return arena_printf(arena, "( eval %s )", quote_shell(arena, command));
 }
 
 enum status archive_state_needs(const struct fault_context *context, struct error *err)

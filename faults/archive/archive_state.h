@@ -4,6 +4,7 @@
 #define ORDEAL_FAULTS_ARCHIVE_STATE_H
 
 #include "faults/fault.h"
+#include "lib/base/arena.h"
 
 /*
  * {"archived", "failed", "waiting", "command"}: segments and attempts that it has counted, segments
@@ -17,5 +18,7 @@ MUST_CHECK enum status archive_state_needs(const struct fault_context *context, 
 /* The archive_command in such a state; STATUS_UNSUPPORTED when there is none. */
 MUST_CHECK enum status archive_state_command(const json_t *state, const char **ret_command,
                                              struct error *err);
+/* An archive_command as a part of a longer one, also when it ends in a comment. */
+const char *archive_subshell(struct arena *arena, const char *command);
 
 #endif

@@ -104,8 +104,8 @@ static enum status supported(const struct fault_context *context, const json_t *
 static const char *detour(struct arena *arena, const char *uid, const json_t *way,
                           const char *command)
 {
-    return arena_printf(arena, "export " MARK "%s %s; ( %s ) || exit 1", uid,
-                        json_text(way, "through", ""), command);
+    return arena_printf(arena, "export " MARK "%s %s; %s || exit 1", uid,
+                        json_text(way, "through", ""), archive_subshell(arena, command));
 }
 
 static enum status prepare(const struct fault_context *context, const json_t *values,

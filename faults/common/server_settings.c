@@ -9,6 +9,7 @@
 #include "faults/common/local_server.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 #include "lib/data/json.h"
 
 enum { RELOAD_MS = 3000, TURN_MS = 10 };
@@ -108,13 +109,9 @@ enum status server_settings_alter(PGconn *connection, const char *name, const ch
     OWNED_ARENA struct arena *arena = arena_new();
     const char *sql = arena_printf(arena, "ALTER SYSTEM RESET %s", name);
 
-    if (value != NULL) {
-        char *literal = PQescapeLiteral(connection, value, strlen(value));
-        if (literal == NULL)
-            return error_set(err, STATUS_INVALID, "%s: the value is not a string", name);
-        sql = arena_printf(arena, "ALTER SYSTEM SET %s = %s", name, literal);
-        PQfreemem(literal);
-    }
+    if (value != NULL)
+        sql = arena_printf(arena, "ALTER SYSTEM SET %s = %s", name,
+                           quote_set_value(arena, name, value));
     return pg_query(connection, sql, deadline_ns, NULL, err);
 }
 

@@ -11,6 +11,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 #include "lib/data/json.h"
 #include "lib/os/process.h"
 #include "lib/os/title.h"
@@ -40,13 +41,8 @@ const char *stress_schema(struct arena *arena, const struct fault_context *conte
 
 const char *stress_own(struct arena *arena, const struct fault_context *context, const char *table)
 {
-    const char *name = context->database->workload.user;
-    char *quoted = arena_array(arena, 2 * strlen(name) + 1, 1);
-
-    for (char *at = quoted; *name != '\0'; *at++ = *name++)
-        if (*name == '"')
-            *at++ = '"';
-    return arena_printf(arena, "ALTER TABLE %s OWNER TO \"%s\"", table, quoted);
+    return arena_printf(arena, "ALTER TABLE %s OWNER TO %s", table,
+                        quote_identifier(arena, context->database->workload.user));
 }
 
 /* --- where it works -------------------------------------------------------------------------- */
@@ -129,7 +125,7 @@ static enum status fill_schema(struct arena *arena, PGconn *connection, const ch
                                const char *user, const struct stress *stress, int64_t deadline_ns,
                                struct error *err)
 {
-    char *grantee = PQescapeIdentifier(connection, user, strlen(user));
+    const char *grantee = quote_identifier(arena, user);
     const char *const frame[] = {
         "SET synchronous_commit = local",
         arena_printf(arena, "CREATE SCHEMA %s", schema),
@@ -137,13 +133,11 @@ static enum status fill_schema(struct arena *arena, PGconn *connection, const ch
         arena_printf(arena,
                      "ALTER DEFAULT PRIVILEGES IN SCHEMA %s GRANT"
                      " SELECT, INSERT, UPDATE, DELETE ON TABLES TO %s",
-                     schema, grantee != NULL ? grantee : "public"),
-        arena_printf(arena, "GRANT USAGE ON SCHEMA %s TO %s", schema,
-                     grantee != NULL ? grantee : "public"),
+                     schema, grantee),
+        arena_printf(arena, "GRANT USAGE ON SCHEMA %s TO %s", schema, grantee),
     };
     enum status status = STATUS_OK;
 
-    PQfreemem(grantee);
     for (size_t i = 0; i < sizeof frame / sizeof frame[0] && status == STATUS_OK; i++)
         status = stress_say(connection, frame[i], deadline_ns, err);
     KILL_POINT("inside-inject");

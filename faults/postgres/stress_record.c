@@ -8,6 +8,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 #include "lib/data/json.h"
 
 enum {
@@ -65,7 +66,8 @@ static enum status end_prepared(struct arena *arena, PGconn *connection, const c
     enum status status = pg_query(connection, sql, deadline_ns, &names, err);
 
     for (int i = 0; status == STATUS_OK && i < PQntuples(names); i++) {
-        sql = arena_printf(arena, "ROLLBACK PREPARED '%s'", PQgetvalue(names, i, 0));
+        sql = arena_printf(arena, "ROLLBACK PREPARED %s",
+                           quote_literal(arena, PQgetvalue(names, i, 0)));
         status = stress_say(connection, sql, deadline_ns, err);
     }
     return status;

@@ -13,6 +13,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 
 #define FILE_NAME "postgresql.auto.conf"
 enum { TURN_MS = 10 };
@@ -42,6 +43,24 @@ static size_t line_length(const char *line)
     return length + (line[length] == '\n');
 }
 
+/* The character that the backslash at `*at` stands for; `*at` moves to the escape's last byte. */
+static char unescape(const char **at)
+{
+    static const char letters[] = "bfnrt", meant[] = "\b\f\n\r\t";
+    const char *letter = strchr(letters, *++*at);
+    unsigned code = 0;
+    size_t digits = 0;
+
+    if (letter != NULL)
+        return meant[letter - letters];
+    for (; digits < 3 && (*at)[digits] >= '0' && (*at)[digits] <= '7'; digits++)
+        code = code * 8 + (unsigned) ((*at)[digits] - '0');
+    if (digits == 0)
+        return **at;
+    *at += digits - 1;
+    return (char) code;
+}
+
 /* Without the quotes around it, and those inside single again. */
 static const char *unquote(struct arena *arena, const char *value)
 {
@@ -55,7 +74,11 @@ static const char *unquote(struct arena *arena, const char *value)
     for (const char *from = text + 1; *from != '\0'; from++) {
         if (from[0] == '\'' && from[1] != '\'')
             break;
-        from += from[1] != '\0' && (from[0] == '\'' || from[0] == '\\');
+        if (from[0] == '\\' && from[1] != '\0') {
+            *to++ = unescape(&from);
+            continue;
+        }
+        from += from[0] == '\'';
         *to++ = *from;
     }
     *to = '\0';
@@ -75,6 +98,7 @@ const char *auto_conf_value(struct arena *arena, const char *text, const char *n
 void auto_conf_replace(const char *text, const char *name, const char *value,
                        struct buffer *ret_text)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     const char *unused = NULL;
 
     for (const char *line = text; *line != '\0'; line += line_length(line))
@@ -84,13 +108,7 @@ void auto_conf_replace(const char *text, const char *name, const char *value,
         return;
     if (ret_text->length > 0 && ret_text->data[ret_text->length - 1] != '\n')
         buffer_puts(ret_text, "\n");
-    buffer_printf(ret_text, "%s = '", name);
-    for (; *value != '\0'; value++) {
-        if (*value == '\'' || *value == '\\')
-            buffer_append(ret_text, value, 1);
-        buffer_append(ret_text, value, 1);
-    }
-    buffer_puts(ret_text, "'\n");
+    buffer_printf(ret_text, "%s = %s\n", name, quote_setting(arena, value));
 }
 
 /* --- the file -------------------------------------------------------------------------------- */

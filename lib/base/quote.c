@@ -5,6 +5,7 @@
 #include <string.h>
 
 #define LOWER "abcdefghijklmnopqrstuvwxyz"
+#define BLANKS " \t\n\r\f"
 #define DIGITS "0123456789"
 #define NAME LOWER "ABCDEFGHIJKLMNOPQRSTUVWXYZ" DIGITS "_"
 
@@ -117,6 +118,63 @@ const char *quote_identifier_if_needed(struct arena *arena, const char *name)
 
     return plain && !may_be_reserved(name) ? arena_strdup(arena, name)
                                            : quote_identifier(arena, name);
+}
+
+/* The settings that PostgreSQL marks with GUC_LIST_QUOTE; no catalog shows that flag. */
+static const struct list_setting {
+    const char *name;
+    bool folds; /* an element without quotes is read in lower case */
+} list_settings[] = {
+    {"search_path", true},
+    {"temp_tablespaces", true},
+    {"local_preload_libraries", false},
+    {"session_preload_libraries", false},
+    {"shared_preload_libraries", false},
+    {"oauth_validator_libraries", false},
+    {"unix_socket_directories", false},
+};
+
+/* These two copy an element to `to`, which is zeroed, and return what follows it. */
+static const char *read_quoted_element(const char *at, char *to)
+{
+    for (at++; *at != '\0' && (at[0] != '"' || at[1] == '"'); at++) {
+        at += *at == '"';
+        *to++ = *at;
+    }
+    return at + strcspn(at, ",");
+}
+
+static const char *read_plain_element(const char *at, bool folds, char *to)
+{
+    size_t whole = strcspn(at, ","), length = whole;
+
+    while (length > 0 && strchr(BLANKS, at[length - 1]) != NULL)
+        length--;
+    for (size_t i = 0; i < length; i++)
+        to[i] = (char) (folds && at[i] >= 'A' && at[i] <= 'Z' ? at[i] - 'A' + 'a' : at[i]);
+    return at + whole;
+}
+
+static const char *quote_elements(struct arena *arena, const char *at, bool folds)
+{
+    const char *list = NULL;
+
+    do {
+        char *element = arena_alloc(arena, strlen(at) + 1);
+        at += strspn(at, BLANKS);
+        at = *at == '"' ? read_quoted_element(at, element) : read_plain_element(at, folds, element);
+        const char *literal = quote_literal(arena, element);
+        list = list == NULL ? literal : arena_printf(arena, "%s, %s", list, literal);
+    } while (*at++ == ',');
+    return list;
+}
+
+const char *quote_set_value(struct arena *arena, const char *name, const char *value)
+{
+    for (size_t i = 0; i < sizeof list_settings / sizeof list_settings[0]; i++)
+        if (strcasecmp(name, list_settings[i].name) == 0)
+            return quote_elements(arena, value, list_settings[i].folds);
+    return quote_literal(arena, value);
 }
 
 const char *quote_setting(struct arena *arena, const char *value)

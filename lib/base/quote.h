@@ -32,6 +32,12 @@ const char *quote_identifier(struct arena *arena, const char *name);
 /* The same for people to read: without quotes where that cannot change the meaning. */
 const char *quote_identifier_if_needed(struct arena *arena, const char *name);
 
+/*
+ * What follows "name =" in SET and ALTER SYSTEM for the value that SHOW prints. A list such as
+ * search_path needs a string for each element: a single string would become a single element.
+ */
+const char *quote_set_value(struct arena *arena, const char *name, const char *value);
+
 /* A value in postgresql.conf; always in single quotes. */
 const char *quote_setting(struct arena *arena, const char *value);
 /* A value in a connection string of keywords and values; without quotes if it needs none. */

@@ -394,7 +394,7 @@ static void restore(struct engine *engine, const struct archiver *archiver,
                       "within_ms", (json_int_t) topology->archive.restore_ms, "timeout_ms",
                       (json_int_t) timeout_ms, "argv", archiver_argv(archiver->fetch, &use), "data",
                       data, "restore_command",
-                      archiver_text(arena, archiver->restore_command, &use), "examine",
+                      archiver_command(arena, archiver->restore_command, &use), "examine",
                       json_flag(check, "examine", true), "target", target, "rate",
                       json_object_get(check, "rate")),
             timeout_ms + ARCHIVE_ANSWER_MS, &result, &error);

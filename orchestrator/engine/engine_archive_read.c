@@ -107,7 +107,7 @@ static json_t *through_archiver(const struct engine *engine, const struct archiv
 
     return json_pack("{s:s, s:s, s:i, s:s}", "folder",
                      arena_printf(arena, "%s/ordeal-archived", archive_scratch(topology)), "fetch",
-                     archiver_text(arena, archiver->restore_command, &use), "missing",
+                     archiver_command(arena, archiver->restore_command, &use), "missing",
                      archiver->missing, "stranger",
                      arena_printf(arena, "%08X.history", range->primary->timeline + 1));
 }

@@ -57,9 +57,6 @@ bool residue_is_permanent_slot(const struct residue_item *item);
 const char *residue_patronictl(const struct residue_item *item, const char *command);
 
 /* ---- residue_words.c ---- */
-const char *residue_shell(struct arena *arena, const char *word);
-const char *residue_identifier(struct arena *arena, const char *name);
-const char *residue_literal(struct arena *arena, const char *text);
 /* psql as the superuser with the statement, and a second one when it is not NULL. `database` NULL:
  * the superuser's own. */
 const char *residue_psql(const struct residue_item *item, const char *database,

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 #include "lib/data/json.h"
 #include "orchestrator/residue/residue_class.h"
 
@@ -76,13 +77,13 @@ static const char *remount(const struct residue_item *item, const char *point)
                  strcmp(residue_member(item, "file_system"), "ro") == 0;
 
     return arena_printf(item->arena, "mount -o remount,%s%s %s", whole ? "" : "bind,",
-                        whole ? "rw" : residue_shell(item->arena, residue_old(item, "options")),
+                        whole ? "rw" : quote_shell(item->arena, residue_old(item, "options")),
                         point);
 }
 
 static const char *mount_remedy(const struct residue_item *item)
 {
-    const char *point = residue_shell(item->arena, unnumbered(item));
+    const char *point = quote_shell(item->arena, unnumbered(item));
     const char *source = residue_old(item, "source");
     bool loop = strncmp(source, "loop:", strlen("loop:")) == 0;
 
@@ -95,9 +96,8 @@ static const char *mount_remedy(const struct residue_item *item)
         return arena_printf(item->arena, "mount %s",
                             point); /* a bind mount: of fstab, or by hand */
     return arena_printf(item->arena, "mount -t %s -o %s%s %s %s", residue_old(item, "type"),
-                        loop ? "loop," : "",
-                        residue_shell(item->arena, residue_old(item, "options")),
-                        residue_shell(item->arena, source + (loop ? strlen("loop:") : 0)), point);
+                        loop ? "loop," : "", quote_shell(item->arena, residue_old(item, "options")),
+                        quote_shell(item->arena, source + (loop ? strlen("loop:") : 0)), point);
 }
 
 static const char *loop_what(const struct residue_item *item)
@@ -110,7 +110,7 @@ static const char *loop_remedy(const struct residue_item *item)
 {
     if (item->change == RESIDUE_ADDED)
         return arena_printf(item->arena, "losetup -d /dev/%s", residue_member(item, "_device"));
-    return arena_printf(item->arena, "losetup -f %s", residue_shell(item->arena, unnumbered(item)));
+    return arena_printf(item->arena, "losetup -f %s", quote_shell(item->arena, unnumbered(item)));
 }
 
 static const char *swap_what(const struct residue_item *item)
@@ -120,7 +120,7 @@ static const char *swap_what(const struct residue_item *item)
 
 static const char *swap_remedy(const struct residue_item *item)
 {
-    const char *name = residue_shell(item->arena, unnumbered(item));
+    const char *name = quote_shell(item->arena, unnumbered(item));
     const char *priority = residue_old(item, "priority");
     const char *on = strcmp(priority, "any") == 0 || priority[0] == '\0'
                          ? arena_printf(item->arena, "swapon %s", name)
@@ -148,7 +148,7 @@ static const char *volume_what(const struct residue_item *item)
 /* A dead one comes back only with a new mount; fstab has it, or whoever mounted it before. */
 static const char *volume_remedy(const struct residue_item *item)
 {
-    const char *point = residue_shell(item->arena, item->key);
+    const char *point = quote_shell(item->arena, item->key);
 
     return hangs(item) ? arena_printf(item->arena, "fsfreeze --unfreeze %s", point)
                        : arena_printf(item->arena, "umount %s && mount %s", point, point);
@@ -176,8 +176,8 @@ static const char *group_around(struct arena *arena, const char *group)
 
 static const char *group_remedy(const struct residue_item *item)
 {
-    const char *group = residue_shell(item->arena, item->key);
-    const char *around = residue_shell(item->arena, group_around(item->arena, item->key));
+    const char *group = quote_shell(item->arena, item->key);
+    const char *around = quote_shell(item->arena, group_around(item->arena, item->key));
 
     if (!json_flag(item->after, "_inhabited", false))
         return arena_printf(item->arena, "rmdir %s", group);
@@ -195,7 +195,7 @@ static const char *frozen_what(const struct residue_item *item)
 static const char *frozen_remedy(const struct residue_item *item)
 {
     return arena_printf(item->arena, "echo %s >%s", residue_member(item, "_thawed"),
-                        residue_shell(item->arena, residue_member(item, "_file")));
+                        quote_shell(item->arena, residue_member(item, "_file")));
 }
 
 static bool frozen_ours(const struct residue_item *item)
@@ -211,8 +211,8 @@ static const char *limit_what(const struct residue_item *item)
 static const char *limit_remedy(const struct residue_item *item)
 {
     return arena_printf(item->arena, "echo %s >%s",
-                        residue_shell(item->arena, residue_old(item, "value")),
-                        residue_shell(item->arena, item->key));
+                        quote_shell(item->arena, residue_old(item, "value")),
+                        quote_shell(item->arena, item->key));
 }
 
 static const char *io_remedy(const struct residue_item *item)
@@ -224,8 +224,9 @@ static const char *io_remedy(const struct residue_item *item)
         value = length > 7 && strcmp(file + length - 7, "/io.max") == 0
                     ? "rbps=max wbps=max riops=max wiops=max"
                     : "0";
-    return arena_printf(item->arena, "echo '%s %s' >%s", residue_member(item, "device"), value,
-                        residue_shell(item->arena, file));
+    const char *line = arena_printf(item->arena, "%s %s", residue_member(item, "device"), value);
+    return arena_printf(item->arena, "echo %s >%s", quote_shell(item->arena, line),
+                        quote_shell(item->arena, file));
 }
 
 /* ---- settings of the kernel ---- */
@@ -265,7 +266,7 @@ static const char *sysctl_remedy(const struct residue_item *item)
     for (char *at = words; *at != '\0'; at++)
         if (*at == '\t')
             *at = ' ';
-    return arena_printf(item->arena, "sysctl -w %s", residue_shell(item->arena, words));
+    return arena_printf(item->arena, "sysctl -w %s", quote_shell(item->arena, words));
 }
 
 /* ---- files, records ---- */
@@ -283,7 +284,7 @@ static bool file_alone(const struct residue_item *item)
 
 static const char *file_remedy(const struct residue_item *item)
 {
-    return arena_printf(item->arena, "rm -r -- %s", residue_shell(item->arena, item->key));
+    return arena_printf(item->arena, "rm -r -- %s", quote_shell(item->arena, item->key));
 }
 
 static const char *record_what(const struct residue_item *item)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 #include "lib/data/json.h"
 #include "orchestrator/residue/residue_class.h"
 
@@ -103,7 +104,7 @@ static const char *nft_remedy(const struct residue_item *item)
     OWNED_JSON json_t *input = json_pack("{s:o}", "nftables", nft_restore(item));
     OWNED_MEMORY char *text = json_dumps(input, JSON_COMPACT);
     return arena_printf(item->arena, "printf %%s %s | nft -j -f -",
-                        residue_shell(item->arena, text == NULL ? "" : text));
+                        quote_shell(item->arena, text == NULL ? "" : text));
 }
 
 /* ---- iptables ---- */

@@ -2,6 +2,7 @@
 /* Patroni's dynamic configuration as residue, and the remedies that go through patronictl. */
 #include <string.h>
 
+#include "lib/base/quote.h"
 #include "lib/data/json.h"
 #include "orchestrator/residue/residue_class.h"
 
@@ -51,8 +52,8 @@ static const char *scope_of(const struct residue_item *item)
 {
     const json_t *settings = json_object_get(item->question->after, "settings");
 
-    return residue_shell(item->arena,
-                         json_text(json_object_get(settings, "cluster_name"), "value", ""));
+    return quote_shell(item->arena,
+                       json_text(json_object_get(settings, "cluster_name"), "value", ""));
 }
 
 const char *residue_patronictl(const struct residue_item *item, const char *command)
@@ -62,7 +63,7 @@ const char *residue_patronictl(const struct residue_item *item, const char *comm
     if (node == NULL)
         return NULL;
     return arena_printf(item->arena, "patronictl %s --force %s %s", command, scope_of(item),
-                        residue_shell(item->arena, node->application_name));
+                        quote_shell(item->arena, node->application_name));
 }
 
 /* The key with which a fault claims its changes (faults/patroni/patroni_change.h). */
@@ -85,7 +86,7 @@ static const char *config_remedy(const struct residue_item *item)
         return NULL;
     return arena_printf(
         item->arena, "patronictl edit-config --force --set %s %s",
-        residue_shell(item->arena, arena_printf(item->arena, "%s=%s", item->key, value)),
+        quote_shell(item->arena, arena_printf(item->arena, "%s=%s", item->key, value)),
         scope_of(item));
 }
 

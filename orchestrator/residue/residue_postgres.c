@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 #include "lib/data/json.h"
 #include "lib/pg/slot_name.h"
 #include "orchestrator/residue/residue_class.h"
@@ -56,30 +57,17 @@ static bool file_setting_natural(const struct residue_item *item)
                                        is_default_recovery_target(item->key, item->after));
 }
 
-/* Lists are written as they are, everything else as a text. */
-static const char *setting_value(struct arena *arena, const char *name, const char *value)
-{
-    static const char *const lists[] = {"search_path", "temp_tablespaces",
-                                        "local_preload_libraries", "session_preload_libraries",
-                                        "shared_preload_libraries"};
-
-    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
-        if (strcmp(name, lists[i]) == 0 && value[0] != '\0')
-            return value;
-    return residue_literal(arena, value);
-}
-
 /* Of the view: a name of an extension has a dot, which the quoting must not swallow. */
 static const char *setting_name(struct arena *arena, const char *name)
 {
     const char *dot = strchr(name, '.');
 
     if (dot == NULL)
-        return residue_identifier(arena, name);
+        return quote_identifier_if_needed(arena, name);
     return arena_printf(
         arena, "%s.%s",
-        residue_identifier(arena, arena_strndup(arena, name, (size_t) (dot - name))),
-        residue_identifier(arena, dot + 1));
+        quote_identifier_if_needed(arena, arena_strndup(arena, name, (size_t) (dot - name))),
+        quote_identifier_if_needed(arena, dot + 1));
 }
 
 static const char *file_setting_what(const struct residue_item *item)
@@ -91,11 +79,11 @@ static const char *file_setting_what(const struct residue_item *item)
 static const char *append_line(const struct residue_item *item)
 {
     const char *line = arena_printf(item->arena, "%s = %s", item->key,
-                                    residue_literal(item->arena, residue_old(item, "value")));
+                                    quote_setting(item->arena, residue_old(item, "value")));
 
     return arena_printf(item->arena, "printf '%%s\\n' %s >>%s && %s",
-                        residue_shell(item->arena, line),
-                        residue_shell(item->arena, residue_old(item, "file")),
+                        quote_shell(item->arena, line),
+                        quote_shell(item->arena, residue_old(item, "file")),
                         residue_psql(item, NULL, reload, NULL));
 }
 
@@ -119,13 +107,13 @@ static const char *file_setting_remedy(const struct residue_item *item)
         return residue_psql(
             item, NULL,
             arena_printf(arena, "ALTER SYSTEM SET %s = %s", name,
-                         setting_value(arena, item->key, residue_old(item, "value"))),
+                         quote_set_value(arena, item->key, residue_old(item, "value"))),
             reload);
     if (item->change != RESIDUE_ADDED)
         return append_line(item);
     const char *program = arena_printf(arena, "/^[[:space:]]*%s[[:space:]=]/d", item->key);
-    return arena_printf(arena, "sed -i %s %s && %s", residue_shell(arena, program),
-                        residue_shell(arena, residue_member(item, "file")),
+    return arena_printf(arena, "sed -i %s %s && %s", quote_shell(arena, program),
+                        quote_shell(arena, residue_member(item, "file")),
                         residue_psql(item, NULL, reload, NULL));
 }
 
@@ -154,9 +142,9 @@ static const char *setting_remedy(const struct residue_item *item)
     if (residue_is_under_patroni(item->question))
         return residue_patronictl(item, "restart");
     return arena_printf(item->arena, "runuser -u $(stat -c %%U %s) -- %s/pg_ctl -D %s restart",
-                        residue_shell(item->arena, topology->database.data),
-                        residue_shell(item->arena, topology->database.bin),
-                        residue_shell(item->arena, topology->database.data));
+                        quote_shell(item->arena, topology->database.data),
+                        quote_shell(item->arena, topology->database.bin),
+                        quote_shell(item->arena, topology->database.data));
 }
 
 /* ---- slots, replay ---- */
@@ -201,13 +189,13 @@ static const char *slot_what(const struct residue_item *item)
 
 static const char *slot_remedy(const struct residue_item *item)
 {
-    const char *name = residue_literal(item->arena, item->key);
+    const char *name = quote_literal(item->arena, item->key);
     const char *drop = arena_printf(item->arena, "SELECT pg_drop_replication_slot(%s)", name);
     const char *database = residue_old(item, "database");
     const char *make =
         strcmp(residue_old(item, "type"), "logical") == 0
             ? arena_printf(item->arena, "SELECT pg_create_logical_replication_slot(%s, %s)", name,
-                           residue_literal(item->arena, residue_old(item, "plugin")))
+                           quote_literal(item->arena, residue_old(item, "plugin")))
             : arena_printf(item->arena, "SELECT pg_create_physical_replication_slot(%s, true)",
                            name);
 
@@ -263,7 +251,7 @@ static const char *role_remedy(const struct residue_item *item)
     static const char *const flags[][3] = {{"login", "LOGIN", "NOLOGIN"},
                                            {"superuser", "SUPERUSER", "NOSUPERUSER"},
                                            {"replication", "REPLICATION", "NOREPLICATION"}};
-    const char *name = residue_identifier(item->arena, item->key);
+    const char *name = quote_identifier_if_needed(item->arena, item->key);
     char *words = arena_strdup(item->arena, "");
 
     if (item->change == RESIDUE_ADDED)
@@ -271,13 +259,13 @@ static const char *role_remedy(const struct residue_item *item)
     for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++)
         words = arena_printf(item->arena, "%s %s", words,
                              flags[i][json_flag(item->before, flags[i][0], false) ? 1 : 2]);
-    return residue_psql(
-        item, NULL,
-        arena_printf(item->arena, "%s ROLE %s%s CONNECTION LIMIT %" PRId64 " VALID UNTIL %s",
-                     item->change == RESIDUE_REMOVED ? "CREATE" : "ALTER", name, words,
-                     json_number(item->before, "connection_limit", -1),
-                     residue_literal(item->arena, residue_old(item, "valid_until"))),
-        NULL);
+    return residue_psql(item, NULL,
+                        arena_printf(item->arena,
+                                     "%s ROLE %s%s CONNECTION LIMIT %" PRId64 " VALID UNTIL %s",
+                                     item->change == RESIDUE_REMOVED ? "CREATE" : "ALTER", name,
+                                     words, json_number(item->before, "connection_limit", -1),
+                                     quote_literal(item->arena, residue_old(item, "valid_until"))),
+                        NULL);
 }
 
 /* "ROLE x", "ROLE x IN DATABASE y", "DATABASE y", "ROLE ALL". */
@@ -286,12 +274,13 @@ static const char *owner_of(const struct residue_item *item)
     const char *role = residue_member(item, "role"), *database = residue_member(item, "database");
 
     if (role[0] == '\0' && database[0] != '\0')
-        return arena_printf(item->arena, "DATABASE %s", residue_identifier(item->arena, database));
-    role = role[0] == '\0' ? "ALL" : residue_identifier(item->arena, role);
+        return arena_printf(item->arena, "DATABASE %s",
+                            quote_identifier_if_needed(item->arena, database));
+    role = role[0] == '\0' ? "ALL" : quote_identifier_if_needed(item->arena, role);
     if (database[0] == '\0')
         return arena_printf(item->arena, "ROLE %s", role);
     return arena_printf(item->arena, "ROLE %s IN DATABASE %s", role,
-                        residue_identifier(item->arena, database));
+                        quote_identifier_if_needed(item->arena, database));
 }
 
 static const char *role_setting_what(const struct residue_item *item)
@@ -308,7 +297,7 @@ static const char *role_setting_remedy(const struct residue_item *item)
         item->change == RESIDUE_ADDED
             ? arena_printf(arena, "ALTER %s RESET %s", owner_of(item), name)
             : arena_printf(arena, "ALTER %s SET %s = %s", owner_of(item), name,
-                           setting_value(arena, setting, residue_old(item, "value")));
+                           quote_set_value(arena, setting, residue_old(item, "value")));
 
     return residue_psql(item, NULL, statement, NULL);
 }
@@ -320,7 +309,7 @@ static const char *database_what(const struct residue_item *item)
 
 static const char *database_remedy(const struct residue_item *item)
 {
-    const char *name = residue_identifier(item->arena, item->key);
+    const char *name = quote_identifier_if_needed(item->arena, item->key);
 
     if (item->change == RESIDUE_ADDED)
         return residue_psql(item, NULL, arena_printf(item->arena, "DROP DATABASE %s", name), NULL);
@@ -347,7 +336,7 @@ static const char *prepared_remedy(const struct residue_item *item)
 {
     return residue_psql(
         item, residue_member(item, "database"),
-        arena_printf(item->arena, "ROLLBACK PREPARED %s", residue_literal(item->arena, item->key)),
+        arena_printf(item->arena, "ROLLBACK PREPARED %s", quote_literal(item->arena, item->key)),
         NULL);
 }
 
@@ -390,11 +379,11 @@ static const char *schema_what(const struct residue_item *item)
 
 static const char *drop(const struct residue_item *item, const char *what, const char *end)
 {
-    return residue_psql(item, residue_member(item, "database"),
-                        arena_printf(item->arena, "DROP %s %s%s", what,
-                                     residue_identifier(item->arena, residue_member(item, "name")),
-                                     end),
-                        NULL);
+    return residue_psql(
+        item, residue_member(item, "database"),
+        arena_printf(item->arena, "DROP %s %s%s", what,
+                     quote_identifier_if_needed(item->arena, residue_member(item, "name")), end),
+        NULL);
 }
 
 static const char *schema_remedy(const struct residue_item *item)
@@ -419,7 +408,7 @@ static const char *subscription_what(const struct residue_item *item)
 
 static const char *subscription_remedy(const struct residue_item *item)
 {
-    const char *name = residue_identifier(item->arena, residue_member(item, "name"));
+    const char *name = quote_identifier_if_needed(item->arena, residue_member(item, "name"));
 
     if (item->change == RESIDUE_ADDED)
         return drop(item, "SUBSCRIPTION", "");

@@ -5,6 +5,7 @@
 
 #include "lib/base/buffer.h"
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 #include "lib/data/json.h"
 #include "topologies/topology.h"
 
@@ -33,7 +34,8 @@ const struct archiver *const *archiver_list(void)
     return archivers;
 }
 
-const char *archiver_text(struct arena *arena, const char *text, const struct archive_use *use)
+static const char *fill(struct arena *arena, const char *text, const struct archive_use *use,
+                        bool for_shell)
 {
     const struct {
         const char *name, *value;
@@ -49,13 +51,24 @@ const char *archiver_text(struct arena *arena, const char *text, const struct ar
             i++;
         if (i < PLACES) {
             length = strlen(places[i].name);
-            buffer_puts(&filled, places[i].value);
+            buffer_puts(&filled,
+                        for_shell ? quote_command_word(arena, places[i].value) : places[i].value);
         } else {
             buffer_append(&filled, text, 1);
         }
         text += length;
     }
     return arena_strdup(arena, buffer_text(&filled));
+}
+
+const char *archiver_text(struct arena *arena, const char *text, const struct archive_use *use)
+{
+    return fill(arena, text, use, false);
+}
+
+const char *archiver_command(struct arena *arena, const char *text, const struct archive_use *use)
+{
+    return fill(arena, text, use, true);
 }
 
 const char *archiver_version(struct arena *arena, const char *text)

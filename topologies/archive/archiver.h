@@ -104,6 +104,8 @@ const char *archiver_version(struct arena *arena, const char *text);
 const json_t *archiver_newest(const json_t *backups, size_t rank);
 /* A text with its places filled. */
 const char *archiver_text(struct arena *arena, const char *text, const struct archive_use *use);
+/* The same of `archive_command` or `restore_command`: each value is quoted as one word. */
+const char *archiver_command(struct arena *arena, const char *text, const struct archive_use *use);
 /* On the nodes of a cluster that has an archive. */
 struct archive_use archiver_use(const struct topology *topology);
 /* `use` for fetching a backup: without a name the last one. */

@@ -13,6 +13,7 @@
 
 #include "faults/common/tcp_probe.h"
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 #include "lib/base/units.h"
 #include "lib/rpc/relay.h"
 #include "topologies/cluster/cluster_link.h"
@@ -366,8 +367,10 @@ static void add_tunnel(struct link *link)
         cluster->no_ssh.code = STATUS_INVALID;
     tunnel->link = link;
     tunnel->pause_ms = PAUSE_FIRST_MS;
-    tunnel->command = arena_printf(cluster->arena, "exec sh -c '%s' '[%s]:%d'", relay_script,
-                                   link->resolved->address, (int) link->node->agent_port);
+    const char *agent = arena_printf(cluster->arena, "[%s]:%d", link->resolved->address,
+                                     (int) link->node->agent_port);
+    const char *const words[] = {"exec", "sh", "-c", relay_script, agent, NULL};
+    tunnel->command = quote_shell_words(cluster->arena, words);
     link->tunnel = tunnel;
     set_timer(tunnel, 0, log_in);
     tunnel_explain(link);

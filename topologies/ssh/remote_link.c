@@ -10,6 +10,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 
 enum { CHUNK = 64 * 1024 };
 
@@ -44,13 +45,10 @@ void link_put_code(struct remote *remote, const char *code)
 
 void link_put_word(struct remote *remote, const char *word)
 {
-    link_put_code(remote, " '");
-    for (const char *c = word; *c != '\0'; c++)
-        if (*c == '\'')
-            link_put_code(remote, "'\\''");
-        else
-            put_byte(remote, *c);
-    link_put_code(remote, "'");
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    link_put_code(remote, " ");
+    link_put_code(remote, quote_shell(arena, word));
 }
 
 void link_end_line(struct remote *remote)

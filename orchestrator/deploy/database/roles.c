@@ -4,6 +4,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 #include "lib/data/json.h"
 #include "lib/pgwire/scram.h"
 #include "orchestrator/deploy/database/plan.h"
@@ -22,18 +23,6 @@ static const char *const attributes[ACCOUNT_API] = {
     [ACCOUNT_WORKLOAD] = "",
     [ACCOUNT_REPLICATION] = " REPLICATION",
 };
-
-/* With `quote` '"' an identifier, and with '\'' a literal. */
-static const char *quoted(struct arena *arena, const char *text, char quote)
-{
-    char *result = arena_alloc(arena, 2 * strlen(text) + 3), *at = result;
-
-    for (*at++ = quote; *text != '\0'; *at++ = *text++)
-        if (*text == quote)
-            *at++ = quote;
-    *at = quote;
-    return result;
-}
 
 /* `catalog` is "roles" or "databases". */
 static const json_t *entry(const struct database_plan *plan, const char *catalog, const char *name)
@@ -138,7 +127,7 @@ void roles_describe(const struct database_plan *plan, struct buffer *text)
 static enum status append_role(const struct database_plan *plan, const struct account *account,
                                struct buffer *sql, struct error *err)
 {
-    const char *role = quoted(plan->arena, account->user, '"');
+    const char *role = quote_identifier(plan->arena, account->user);
     char verifier[SCRAM_SECRET_SIZE];
     enum status status = scram_secret(account->password, SCRAM_ITERATIONS, verifier, err);
 
@@ -152,7 +141,7 @@ static enum status append_role(const struct database_plan *plan, const struct ac
 /* Nobody can connect to it, and so prevent the renaming, before it is complete. */
 static void append_database(const struct database_plan *plan, struct buffer *sql)
 {
-    const char *name = quoted(plan->arena, plan->database, '"');
+    const char *name = quote_identifier(plan->arena, plan->database);
 
     if (entry(plan, "databases", DATABASE_UNFINISHED) == NULL)
         buffer_puts(sql, "CREATE DATABASE " DATABASE_UNFINISHED
@@ -161,8 +150,8 @@ static void append_database(const struct database_plan *plan, struct buffer *sql
                   "BEGIN; ALTER DATABASE " DATABASE_UNFINISHED " RENAME TO %s;"
                   "ALTER DATABASE %s OWNER TO %s; ALTER DATABASE %s ALLOW_CONNECTIONS true;"
                   "COMMENT ON DATABASE %s IS '" DATABASE_MARK "'; COMMIT;\n",
-                  name, name, quoted(plan->arena, plan->accounts[ACCOUNT_WORKLOAD].user, '"'), name,
-                  name);
+                  name, name, quote_identifier(plan->arena, plan->accounts[ACCOUNT_WORKLOAD].user),
+                  name, name);
 }
 
 static void fail_replay(struct database_host *host)
@@ -180,7 +169,7 @@ static void wait_for_replay(struct database_plan *plan, const char *lsn)
     struct remote_command *commands = hosts_commands(plan);
     int64_t deadline_ns = deadline_in_ms(REPLAY_MS);
     const char *sql = arena_printf(plan->arena, "SELECT pg_last_wal_replay_lsn() >= %s",
-                                   quoted(plan->arena, lsn, '\''));
+                                   quote_literal(plan->arena, lsn));
     bool waiting;
 
     for (size_t i = 0; i < plan->count; i++)
@@ -281,12 +270,13 @@ enum status roles_plan_drop(const struct database_plan *plan, struct buffer *tex
     return status;
 }
 
-static const char *quoted_list(struct arena *arena, const json_t *names, char quote)
+static const char *quoted_list(struct arena *arena, const json_t *names,
+                               const char *(*quote)(struct arena *, const char *) )
 {
     OWNED_JSON json_t *list = json_array();
 
     for (size_t i = 0; i < json_array_size(names); i++)
-        list_add(list, quoted(arena, json_string_value(json_array_get(names, i)), quote));
+        list_add(list, quote(arena, json_string_value(json_array_get(names, i))));
     return list_text(arena, list, ", ");
 }
 
@@ -297,7 +287,7 @@ static void end_sessions(struct database_plan *plan, const json_t *roles)
     const char *sql = arena_printf(plan->arena,
                                    "SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
                                    " WHERE usename IN (%s) AND pid <> pg_backend_pid()",
-                                   quoted_list(plan->arena, roles, '\''));
+                                   quoted_list(plan->arena, roles, quote_literal));
 
     for (size_t i = 0; i < plan->count; i++)
         if (host_serves(&plan->hosts[i]))
@@ -317,13 +307,14 @@ static enum status drop_failed(const struct database_plan *plan, struct error *e
 enum status roles_drop(struct database_plan *plan, struct error *err)
 {
     const json_t *databases = deployed(plan, "databases"), *roles = deployed(plan, "roles");
-    const char *names = quoted_list(plan->arena, roles, '"');
+    const char *names = quoted_list(plan->arena, roles, quote_identifier);
     const char *database = uses_other_database(plan) ? plan->database : NULL;
     OWNED_BUFFER struct buffer sql = BUFFER(SQL_MAX);
 
     for (size_t i = 0; i < json_array_size(databases); i++)
-        buffer_printf(&sql, "DROP DATABASE IF EXISTS %s WITH (FORCE);\n",
-                      quoted(plan->arena, json_string_value(json_array_get(databases, i)), '"'));
+        buffer_printf(
+            &sql, "DROP DATABASE IF EXISTS %s WITH (FORCE);\n",
+            quote_identifier(plan->arena, json_string_value(json_array_get(databases, i))));
     if (json_array_size(roles) > 0) {
         end_sessions(plan, roles);
         buffer_printf(&sql, "BEGIN; %s DROP ROLE %s; COMMIT;\n",

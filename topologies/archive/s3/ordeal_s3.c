@@ -193,7 +193,7 @@ static enum status reach(struct call *call, struct error *err)
                                : place->tls ? HTTPS
                                             : HTTP,
                                "tls", place->tls, "ca", place->ca, "through",
-                               archiver_text(call->arena, call->archiver->through, &use),
+                               archiver_command(call->arena, call->archiver->through, &use),
                                "through_tls", call->archiver->through_tls);
 
     if (answer == NULL)

@@ -67,7 +67,7 @@ static enum status fetch(struct runbook *runbook, int64_t deadline_ns, struct er
     const struct topology *topology = runbook->ha->topology;
     const struct archive_use use = archiver_use(topology);
     const char *command =
-        archiver_text(arena, archiver_find(topology->archive.tool)->restore_command, &use);
+        archiver_command(arena, archiver_find(topology->archive.tool)->restore_command, &use);
     json_t *more =
         json_pack("{s:o, s:s}", "argv", runbook_fetch(runbook), "restore_command", command);
     enum status status = call(runbook, "postgres.restore", more, deadline_ns, err);

@@ -5,6 +5,7 @@
 
 #include "lib/base/buffer.h"
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 #include "topologies/archive/archiver.h"
 #include "topologies/lab/services/postgres.h"
 #include "topologies/topology.h"
@@ -16,12 +17,11 @@ bool lab_makes_backups(const struct lab_spec *spec, const struct lab_node *node)
     return spec->archive.backup_every_ms > 0 && (node->roles & ROLE_DATABASE) != 0;
 }
 
-/* Paths and names of the lab: none of them has a quote. */
 static void put_words(struct arena *arena, const char *const *words, const struct archive_use *use,
                       struct buffer *script)
 {
     for (; *words != NULL; words++)
-        buffer_printf(script, "'%s' ", archiver_text(arena, *words, use));
+        buffer_printf(script, "%s ", quote_shell(arena, archiver_text(arena, *words, use)));
 }
 
 const char *const *lab_backups_argv(struct arena *arena, const struct lab_spec *spec)
@@ -36,8 +36,8 @@ const char *const *lab_backups_argv(struct arena *arena, const struct lab_spec *
                   "while sleep %.3f; do "
                   "[ \"$(%s/psql -XAtq -h /run/postgresql -p %d -U " USER_ADMIN
                   " -d postgres -c 'SELECT pg_is_in_recovery()')\" = f ] || continue; ",
-                  (double) spec->archive.backup_every_ms / 1000, lab_bin(arena, spec),
-                  (int) spec->port);
+                  (double) spec->archive.backup_every_ms / 1000,
+                  quote_shell(arena, lab_bin(arena, spec)), (int) spec->port);
     put_words(arena, archiver->backup, &use, &script);
     buffer_puts(&script, "&& ");
     put_words(arena, archiver->retain, &use, &script);

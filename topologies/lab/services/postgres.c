@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 #include "lib/os/process.h"
 #include "lib/pg/pg_processes.h"
 #include "lib/pg/slot_name.h"
@@ -87,34 +88,28 @@ static bool another_zone_is_there(const struct lab_spec *spec, const struct lab_
     return false;
 }
 
+static void put_setting(struct buffer *text, const char *name, const char *value)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    buffer_printf(text, "%s = %s\n", name, quote_setting(arena, value));
+}
+
 static void put_sync_names(const struct lab_spec *spec, const struct lab_node *node,
                            struct buffer *text)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     bool elsewhere = another_zone_is_there(spec, node);
-    const char *separator = "";
+    const char *names = "";
 
-    buffer_puts(text, "synchronous_standby_names = 'ANY 1 (");
     for (size_t i = 0; i < spec->node_count; i++) {
         if ((spec->nodes[i].roles & ROLE_DATABASE) == 0 || &spec->nodes[i] == node ||
             (elsewhere && strcmp(spec->nodes[i].zone, node->zone) == 0))
             continue;
-        /* Quoted, since a node's name may have a '-'. */
-        buffer_printf(text, "%s\"%s\"", separator, spec->nodes[i].name);
-        separator = ", ";
+        names = arena_printf(arena, "%s%s%s", names, names[0] != '\0' ? ", " : "",
+                             quote_identifier(arena, spec->nodes[i].name));
     }
-    buffer_puts(text, ")'\n");
-}
-
-/* A value of postgresql.conf in quotes. */
-static void put_quoted(struct buffer *text, const char *value)
-{
-    buffer_puts(text, "'");
-    for (; *value != '\0'; value++) {
-        if (*value == '\'' || *value == '\\')
-            buffer_append(text, value, 1);
-        buffer_append(text, value, 1);
-    }
-    buffer_puts(text, "'");
+    put_setting(text, "synchronous_standby_names", arena_printf(arena, "ANY 1 (%s)", names));
 }
 
 static json_t *command_json(const struct lab_spec *spec, const char *command)
@@ -122,7 +117,7 @@ static json_t *command_json(const struct lab_spec *spec, const char *command)
     OWNED_ARENA struct arena *arena = arena_new();
     const struct archive_use use = lab_archive_use(arena, spec);
 
-    return json_string(archiver_text(arena, command, &use));
+    return json_string(archiver_command(arena, command, &use));
 }
 
 json_t *lab_postgres_parameters(const struct lab_spec *spec)
@@ -163,9 +158,7 @@ void lab_postgres_settings(const struct lab_spec *spec, const struct lab_node *n
         put_sync_names(spec, node, text);
     json_object_foreach(parameters, name, value)
     {
-        buffer_printf(text, "%s = ", name);
-        put_quoted(text, json_string_value(value));
-        buffer_puts(text, "\n");
+        put_setting(text, name, json_string_value(value));
     }
 }
 
@@ -198,14 +191,17 @@ static void put_slot(struct buffer *text, const char *node)
 void lab_postgres_follow(const struct lab_spec *spec, const struct lab_node *standby,
                          const struct lab_node *primary, struct buffer *text)
 {
-    buffer_printf(text,
-                  "primary_conninfo = 'host=%s port=%d user=" USER_REPLICATION
-                  " passfile=" NODE_POSTGRES "/replication.pgpass sslmode=verify-ca "
-                  "sslrootcert=" NODE_PKI "/ca.crt application_name=%s'\n",
-                  primary->address, (int) spec->port, standby->name);
-    buffer_puts(text, "primary_slot_name = '");
-    put_slot(text, standby->name);
-    buffer_puts(text, "'\n");
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *conninfo =
+        arena_printf(arena,
+                     "host=%s port=%d user=" USER_REPLICATION " passfile=" NODE_POSTGRES
+                     "/replication.pgpass sslmode=verify-ca "
+                     "sslrootcert=" NODE_PKI "/ca.crt application_name=%s",
+                     quote_conninfo(arena, primary->address), (int) spec->port,
+                     quote_conninfo(arena, standby->name));
+
+    put_setting(text, "primary_conninfo", conninfo);
+    put_setting(text, "primary_slot_name", slot_name_of(arena, standby->name));
 }
 
 /* What pg_rewind reads through, when it is not a superuser's connection. */
