@@ -97,6 +97,12 @@ static void check_values(const struct yaml_node *root, const struct policy_file 
     if (file->schema != NULL && strcmp(file->schema, POLICY_SCHEMA) != 0)
         yaml_complain(errors, yaml_get(root, "schema"), "unknown schema %s, expected %s",
                       file->schema, POLICY_SCHEMA);
+    const struct yaml_node *faults = yaml_get(yaml_written(root), "faults");
+    /* with its entries commented out, it would allow every fault */
+    if (faults != NULL && faults->null && faults->text[0] == '\0')
+        yaml_complain(errors, faults,
+                      "faults has no entries: write faults: [] to allow none, or remove the key to "
+                      "allow all");
     for (size_t i = 0; policy->faults != NULL && policy->faults[i] != NULL; i++)
         check_fault(errors, yaml_get(root, "faults"), policy->faults[i]);
     for (size_t i = 0; policy->protected_paths != NULL && policy->protected_paths[i] != NULL; i++)

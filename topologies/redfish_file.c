@@ -30,7 +30,12 @@ const struct yaml_field redfish_file_fields[] = {
      .type = YAML_TEXT,
      .required = true,
      .offset = offsetof(struct file, schema)},
-    {.name = "nodes", .type = YAML_NODE, .required = true, .offset = offsetof(struct file, nodes)},
+    {.name = "nodes",
+     .type = YAML_NODE,
+     .fields = node_fields,
+     .list = true,
+     .required = true,
+     .offset = offsetof(struct file, nodes)},
     {.type = YAML_END},
 };
 

@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+#include "lib/data/yaml_schema.h"
+
 const struct topology_node *topology_node(const struct topology *topology, const char *name)
 {
     for (size_t i = 0; i < topology->node_count; i++)
@@ -53,6 +55,11 @@ json_t *topology_role_names(unsigned mask)
     return list;
 }
 
+json_t *topology_roles_schema(void)
+{
+    return yaml_schema_one_or_list(json_pack("{s:o}", "enum", topology_role_names(~0U)));
+}
+
 unsigned topology_read_role(struct yaml_errors *errors, const struct yaml_node *at,
                             const char *name)
 {
@@ -69,7 +76,9 @@ unsigned topology_read_role(struct yaml_errors *errors, const struct yaml_node *
 
 bool topology_name_is_valid(const char *name, size_t longest)
 {
-    size_t length = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-");
+    size_t length =
+        strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-");
 
-    return length > 0 && length <= longest && name[length] == '\0' && name[0] != '-';
+    return length > 0 && length <= longest && name[length] == '\0' && name[0] != '-' &&
+           name[0] != '.';
 }

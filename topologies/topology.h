@@ -127,6 +127,10 @@ struct topology {
 MUST_CHECK enum status topology_load(struct arena *arena, const char *path,
                                      struct topology **ret_topology, struct yaml_errors *errors,
                                      struct error *err);
+/* The same for a file that is loaded already; NULL after an error. */
+struct topology *topology_read(struct arena *arena, const char *path, const struct yaml_node *root,
+                               struct yaml_errors *errors);
+extern const struct yaml_field topology_file_fields[];
 const struct topology_node *topology_node(const struct topology *topology, const char *name);
 /* First node with the role, or NULL. */
 const struct topology_node *topology_first(const struct topology *topology,
@@ -135,10 +139,12 @@ const struct topology_node *topology_first(const struct topology *topology,
 const struct topology_node *topology_member(const struct topology *topology, const char *name);
 /* The names of these roles, as a topology file has them. */
 json_t *topology_role_names(unsigned mask);
+json_t *topology_roles_schema(void);
 /* The role with this name; 0, with a complaint, when there is none. */
 unsigned topology_read_role(struct yaml_errors *errors, const struct yaml_node *at,
                             const char *name);
-/* 1 to `longest` of the characters a-z, 0-9 and -, and no - at the start. */
+/* 1 to `longest` characters, and not beginning like an option or a hidden file. */
+#define TOPOLOGY_NAME_RULE "letters, digits, _, . and -, and not begin with . or -"
 bool topology_name_is_valid(const char *name, size_t longest);
 /* A host name that `address` accepts; false for an IP address. */
 bool topology_is_host_name(const char *name);

@@ -8,6 +8,7 @@
 
 #include "lib/base/buffer.h"
 #include "lib/base/owned.h"
+#include "lib/base/path.h"
 #include "lib/base/units.h"
 
 enum { TEXT_MAX = 2048, SETTINGS_BYTES_MAX = 64 * 1024 };
@@ -263,6 +264,49 @@ static void read_texts(const struct value *value)
     *(const char *const **) value->target = texts;
 }
 
+const char *yaml_path(struct yaml_errors *errors, const char *key, const struct yaml_node *node)
+{
+    if (!want_scalar(&(struct value){.key = key, .node = node, .errors = errors}))
+        return NULL;
+    if (node->text[0] != '/')
+        yaml_complain(errors, node, "%s: %s must be an absolute path", key, node->text);
+    else if (strchr(node->text, '\n') != NULL)
+        yaml_complain(errors, node, "%s: the path contains a line break; write it without | or >",
+                      key);
+    else
+        return path_normalized(errors->arena, node->text);
+    return NULL;
+}
+
+static void read_path(const struct value *value)
+{
+    *(const char **) value->target = yaml_path(value->errors, value->key, value->node);
+}
+
+/* A space belongs to a path in a directory's name, or where a quoted list item says so. */
+static bool is_command_line(const struct yaml_node *node, const char *program)
+{
+    if (strpbrk(program, " \t\n") == NULL)
+        return false;
+    if (program[0] != '/' || strstr(program, " -") != NULL || strstr(program, " /") != NULL)
+        return true;
+    return strpbrk(path_base(program), " \t\n") != NULL &&
+           !(node->kind == YAML_SEQUENCE && node->items[0]->quoted);
+}
+
+static void read_command(const struct value *value)
+{
+    read_texts(value);
+    const char *const *argv = *(const char *const **) value->target;
+
+    if (argv != NULL &&
+        (argv[0] == NULL || argv[0][0] == '\0' || is_command_line(value->node, argv[0])))
+        yaml_complain(value->errors, value->node,
+                      "%s: expected a list with the program and its arguments, one item each, as "
+                      "in [systemctl, start, postgresql]; no shell splits a command line",
+                      value->key);
+}
+
 static void read_subtree(const struct value *value)
 {
     *(const struct yaml_node **) value->target = value->node;
@@ -272,7 +316,7 @@ static void (*const readers[])(const struct value *value) = {
     [YAML_TEXT] = read_text,       [YAML_CHOICE] = read_choice,     [YAML_BOOLEAN] = read_boolean,
     [YAML_INTEGER] = read_integer, [YAML_DURATION] = read_duration, [YAML_SIZE] = read_size,
     [YAML_RATE] = read_rate,       [YAML_PERCENT] = read_percent,   [YAML_TEXTS] = read_texts,
-    [YAML_NODE] = read_subtree,
+    [YAML_PATH] = read_path,       [YAML_COMMAND] = read_command,   [YAML_NODE] = read_subtree,
 };
 
 static const struct yaml_field *find_field(const struct yaml_field *fields, const char *name)

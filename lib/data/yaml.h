@@ -53,6 +53,8 @@ void yaml_complain(struct yaml_errors *errors, const struct yaml_node *at, const
 /* Suggests the nearest of the NULL-terminated `words` for `name`, or lists them all. */
 void yaml_complain_unknown(struct yaml_errors *errors, const struct yaml_node *at, const char *what,
                            const char *name, const char *const *words);
+/* `node` as YAML_PATH reads it; NULL after a complaint. */
+const char *yaml_path(struct yaml_errors *errors, const char *key, const struct yaml_node *node);
 /* Value of a key, NULL when absent. */
 const struct yaml_node *yaml_get(const struct yaml_node *mapping, const char *key);
 /* The mapping with the keys whose value is null, for where the key alone has a meaning. */
@@ -69,6 +71,8 @@ enum yaml_type {
     YAML_RATE,     /* double, per second */
     YAML_PERCENT,  /* double */
     YAML_TEXTS,    /* const char **, NULL-terminated; a single scalar is a list of one */
+    YAML_PATH,     /* const char *: an absolute path, normalized */
+    YAML_COMMAND,  /* const char **, as YAML_TEXTS: a program and its arguments */
     YAML_NODE      /* const struct yaml_node *: for the caller to read further */
 };
 
@@ -79,6 +83,10 @@ struct yaml_field {
     size_t offset; /* offsetof() in the struct that is filled */
     const char *choices;
     int64_t minimum, maximum; /* both 0: no bound */
+    /* What the value looks like, where the type does not say; only JSON schemas use these. */
+    const struct yaml_field *fields; /* a mapping with these keys */
+    json_t *(*schema)(void);         /* anything else */
+    bool list;                       /* a list of these */
 };
 
 /*

@@ -10,6 +10,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/base/directories.h"
 #include "orchestrator/scenario/plan.h"
+#include "orchestrator/scenario/scenario_schema.h"
 #include "orchestrator/scenario/suggestion.h"
 
 enum {
@@ -45,23 +46,24 @@ struct sections {
         .name = key, .type = kind, .offset = offsetof(struct sections, member), __VA_ARGS__        \
     }
 
-static const struct yaml_field section_fields[] = {
+const struct yaml_field scenario_file_fields[] = {
     SECTION("schema", YAML_TEXT, schema, .required = true),
     SECTION("title", YAML_TEXT, title, .required = true),
     SECTION("description", YAML_TEXT, description),
     SECTION("seed", YAML_INTEGER, seed),
-    SECTION("repeat", YAML_NODE, repeat),
-    SECTION("workload", YAML_NODE, workload),
-    SECTION("loads", YAML_NODE, loads),
-    SECTION("probes", YAML_NODE, probes),
-    SECTION("steady-state", YAML_NODE, steady),
-    SECTION("baseline", YAML_NODE, baseline),
-    SECTION("method", YAML_NODE, method, .required = true),
-    SECTION("recovery", YAML_NODE, recovery),
-    SECTION("stop-conditions", YAML_NODE, stops),
+    SECTION("repeat", YAML_NODE, repeat, .schema = scenario_schema_repeat),
+    SECTION("workload", YAML_NODE, workload, .schema = scenario_schema_workload),
+    SECTION("loads", YAML_NODE, loads, .fields = scenario_load_fields, .list = true),
+    SECTION("probes", YAML_NODE, probes, .schema = scenario_schema_probes),
+    SECTION("steady-state", YAML_NODE, steady, .fields = scenario_steady_fields, .list = true),
+    SECTION("baseline", YAML_NODE, baseline, .fields = scenario_baseline_fields),
+    SECTION("method", YAML_NODE, method, .schema = scenario_schema_step, .list = true,
+            .required = true),
+    SECTION("recovery", YAML_NODE, recovery, .fields = scenario_recovery_fields),
+    SECTION("stop-conditions", YAML_NODE, stops, .fields = scenario_stop_fields, .list = true),
     SECTION("minimum-exposure", YAML_INTEGER, minimum_exposure),
-    SECTION("ha", YAML_NODE, ha),
-    SECTION("checks", YAML_NODE, checks),
+    SECTION("ha", YAML_NODE, ha, .fields = scenario_ha_fields),
+    SECTION("checks", YAML_NODE, checks, .schema = scenario_schema_checks),
     {.type = YAML_END},
 };
 
@@ -70,13 +72,13 @@ static const struct yaml_field section_fields[] = {
         .name = key, .type = kind, .offset = offsetof(struct scenario, member), __VA_ARGS__        \
     }
 
-static const struct yaml_field repeat_fields[] = {
+const struct yaml_field scenario_repeat_fields[] = {
     MEMBER("times", YAML_INTEGER, repeat, .required = true, .minimum = 1, .maximum = REPEAT_MAX),
     MEMBER("spread", YAML_DURATION, spread_ms, .minimum = 0, .maximum = HOUR_MS),
     {.type = YAML_END},
 };
 
-static const struct yaml_field baseline_fields[] = {
+const struct yaml_field scenario_baseline_fields[] = {
     MEMBER("for", YAML_DURATION, baseline_ms, .minimum = 1000, .maximum = HOUR_MS),
     {.type = YAML_END},
 };
@@ -92,7 +94,7 @@ static void read_repeat(struct scenario_reading *reading, const struct yaml_node
     if (node == NULL)
         return;
     if (node->kind == YAML_MAPPING) {
-        yaml_read(node, repeat_fields, reading->scenario, reading->errors);
+        yaml_read(node, scenario_repeat_fields, reading->scenario, reading->errors);
         return;
     }
     /* `repeat: 5` is short for `repeat: { times: 5 }` */
@@ -121,22 +123,23 @@ struct recovery_fields {
     int64_t settle_ms;
 };
 
+const struct yaml_field scenario_recovery_fields[] = {
+    {.name = "timeout", .type = YAML_NODE, .offset = offsetof(struct recovery_fields, timeout)},
+    {.name = "settle",
+     .type = YAML_DURATION,
+     .offset = offsetof(struct recovery_fields, settle_ms),
+     .maximum = HOUR_MS},
+    {.type = YAML_END},
+};
+
 static void read_recovery(struct scenario_reading *reading, const struct yaml_node *node)
 {
     static const struct limit_field timeout = {"timeout", 1000, 24 * HOUR_MS};
-    static const struct yaml_field fields[] = {
-        {.name = "timeout", .type = YAML_NODE, .offset = offsetof(struct recovery_fields, timeout)},
-        {.name = "settle",
-         .type = YAML_DURATION,
-         .offset = offsetof(struct recovery_fields, settle_ms),
-         .maximum = HOUR_MS},
-        {.type = YAML_END},
-    };
     struct scenario *scenario = reading->scenario;
     struct recovery_fields given = {.settle_ms = SETTLE_MS};
 
     if (node != NULL)
-        yaml_read(node, fields, &given, reading->errors);
+        yaml_read(node, scenario_recovery_fields, &given, reading->errors);
     scenario->settle_ms = given.settle_ms;
     if (given.timeout != NULL)
         scenario->recovery_ms = limit_read(given.timeout, &timeout, reading->topology,
@@ -147,16 +150,17 @@ struct ha_fields {
     bool acts;
 };
 
+const struct yaml_field scenario_ha_fields[] = {
+    {.name = "acts", .type = YAML_BOOLEAN, .offset = offsetof(struct ha_fields, acts)},
+    {.type = YAML_END},
+};
+
 static void read_ha(struct scenario_reading *reading, const struct yaml_node *node)
 {
-    static const struct yaml_field fields[] = {
-        {.name = "acts", .type = YAML_BOOLEAN, .offset = offsetof(struct ha_fields, acts)},
-        {.type = YAML_END},
-    };
     struct ha_fields ha = {.acts = true};
 
     if (node != NULL)
-        yaml_read(node, fields, &ha, reading->errors);
+        yaml_read(node, scenario_ha_fields, &ha, reading->errors);
     reading->scenario->manager_must = !ha.acts;
 }
 
@@ -199,7 +203,7 @@ const struct param scenario_workload_params[] = {
     {.name = NULL},
 };
 
-static const struct param load_probe_params[] = {
+const struct param scenario_probe_params[] = {
     {.name = "interval",
      .type = PARAM_DURATION,
      .fallback = "4ms",
@@ -273,8 +277,8 @@ static void read_workload(struct scenario_reading *reading, const struct yaml_no
 static void read_load_probes(struct scenario_reading *reading, const struct yaml_node *node,
                              const struct yaml_node *root)
 {
-    OWNED_JSON json_t *given =
-        yaml_read_params(or_empty(reading->arena, node, root), load_probe_params, reading->errors);
+    OWNED_JSON json_t *given = yaml_read_params(or_empty(reading->arena, node, root),
+                                                scenario_probe_params, reading->errors);
     json_t *probes =
         json_pack("{s:I, s:I, s:I}", "interval_ms", (json_int_t) json_number(given, "interval", 0),
                   "connections", (json_int_t) json_number(given, "connections", 0),
@@ -295,15 +299,15 @@ struct use_fields {
         .name = key, .type = kind, .offset = offsetof(struct use_fields, member), __VA_ARGS__      \
     }
 
-static const struct yaml_field steady_fields[] = {
-    USE("probe", YAML_TEXT, probe, .required = true),
+const struct yaml_field scenario_steady_fields[] = {
+    USE("probe", YAML_TEXT, probe, .schema = scenario_schema_probe_name, .required = true),
     USE("at-least", YAML_TEXT, least),
     USE("at-most", YAML_TEXT, most),
     {.type = YAML_END},
 };
 
-static const struct yaml_field stop_fields[] = {
-    USE("probe", YAML_TEXT, probe, .required = true),
+const struct yaml_field scenario_stop_fields[] = {
+    USE("probe", YAML_TEXT, probe, .schema = scenario_schema_probe_name, .required = true),
     USE("at-least", YAML_TEXT, least),
     USE("at-most", YAML_TEXT, most),
     USE("false-for", YAML_NODE, false_for, .required = true),
@@ -356,7 +360,7 @@ static void read_use(struct scenario_reading *reading, const struct yaml_node *n
     static const struct limit_field false_for = {"false-for", 200, HOUR_MS};
     struct use_fields fields = {0};
 
-    yaml_read(node, stop ? stop_fields : steady_fields, &fields, reading->errors);
+    yaml_read(node, stop ? scenario_stop_fields : scenario_steady_fields, &fields, reading->errors);
     if (fields.false_for != NULL)
         use->false_for_ms = limit_read(fields.false_for, &false_for, reading->topology,
                                        reading->errors, &use->false_for);
@@ -414,7 +418,7 @@ static void read_sections(struct scenario_reading *reading, const struct yaml_no
     struct scenario *scenario = reading->scenario;
     struct sections sections = {.seed = -1, .minimum_exposure = -1};
 
-    yaml_read(root, section_fields, &sections, reading->errors);
+    yaml_read(root, scenario_file_fields, &sections, reading->errors);
     scenario->title = sections.title;
     scenario->description = sections.description;
     scenario->has_seed = sections.seed >= 0;
@@ -427,7 +431,7 @@ static void read_sections(struct scenario_reading *reading, const struct yaml_no
     read_load_probes(reading, sections.probes, root);
     scenario->steady = read_uses(reading, sections.steady, false, &scenario->steady_count);
     scenario->stops = read_uses(reading, sections.stops, true, &scenario->stop_count);
-    read_part(reading, sections.baseline, baseline_fields);
+    read_part(reading, sections.baseline, scenario_baseline_fields);
     read_recovery(reading, sections.recovery);
     read_ha(reading, sections.ha);
     if (sections.method != NULL)
@@ -470,12 +474,12 @@ struct profile_fields {
         .name = key, .type = kind, .offset = offsetof(struct profile_fields, member), __VA_ARGS__  \
     }
 
-static const struct yaml_field profile_fields[] = {
+const struct yaml_field profile_file_fields[] = {
     PROFILE("schema", YAML_TEXT, schema, .required = true),
     PROFILE("title", YAML_TEXT, title, .required = true),
     PROFILE("scenarios", YAML_TEXTS, scenarios, .required = true),
     PROFILE("optional", YAML_TEXTS, optional),
-    PROFILE("checks", YAML_NODE, checks),
+    PROFILE("checks", YAML_NODE, checks, .schema = scenario_schema_checks),
     {.type = YAML_END},
 };
 
@@ -569,7 +573,7 @@ static struct profile *read_profile(struct arena *arena, const char *path,
     struct scenario_reading reading = {
         .arena = arena, .errors = errors, .topology = topology, .scenario = &bounds};
 
-    yaml_read(root, profile_fields, &fields, errors);
+    yaml_read(root, profile_file_fields, &fields, errors);
     if (fields.checks != NULL)
         scenario_read_checks(&reading, fields.checks);
     profile->file = arena_strdup(arena, path);
@@ -597,9 +601,9 @@ static struct profile *read_profile(struct arena *arena, const char *path,
 
 /* ---- either ---- */
 
-static void read_either(struct arena *arena, const char *path, const struct yaml_node *root,
-                        const struct topology *topology, struct yaml_errors *errors,
-                        struct scenario_file *file)
+void scenario_read(struct arena *arena, const char *path, const struct yaml_node *root,
+                   const struct topology *topology, struct yaml_errors *errors,
+                   struct scenario_file *file)
 {
     const struct yaml_node *schema = yaml_get(root, "schema");
     const char *name = schema != NULL && schema->kind == YAML_SCALAR ? schema->text : "";
@@ -625,7 +629,7 @@ enum status scenario_load(struct arena *arena, const char *path, const struct to
     enum status status = yaml_load(arena, path, &root, errors, err);
 
     if (status == STATUS_OK) {
-        read_either(arena, path, root, topology, errors, &file);
+        scenario_read(arena, path, root, topology, errors, &file);
         if (errors->count != before)
             status = error_set(err, STATUS_INVALID, "%s is not valid: %zu error%s", path,
                                errors->count - before, errors->count - before == 1 ? "" : "s");

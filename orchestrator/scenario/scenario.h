@@ -100,6 +100,10 @@ MUST_CHECK enum status scenario_load(struct arena *arena, const char *path,
                                      const struct topology *topology,
                                      struct scenario_file *ret_file, struct yaml_errors *errors,
                                      struct error *err);
+/* The same for a file that is loaded already. */
+void scenario_read(struct arena *arena, const char *path, const struct yaml_node *root,
+                   const struct topology *topology, struct yaml_errors *errors,
+                   struct scenario_file *file);
 /*
  * A copy as it runs on this cluster: named durations have their values (`settings` as for
  * limits_of()), and steps whose `only-if` does not hold are left out.

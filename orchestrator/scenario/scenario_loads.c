@@ -13,6 +13,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/scenario/scenario.h"
+#include "orchestrator/scenario/scenario_schema.h"
 
 enum {
     LOADS_MAX = 8,
@@ -207,9 +208,9 @@ struct load_fields {
     const char *const *command;
 };
 
-static const struct yaml_field load_fields[] = {
+const struct yaml_field scenario_load_fields[] = {
     KEY(load_fields, "name", YAML_TEXT, name, .required = true),
-    KEY(load_fields, "pgbench", YAML_NODE, pgbench),
+    KEY(load_fields, "pgbench", YAML_NODE, pgbench, .fields = pgbench_fields),
     KEY(load_fields, "command", YAML_TEXTS, command),
     KEY(load_fields, "node", YAML_TEXT, node),
     KEY(load_fields, "database", YAML_TEXT, database),
@@ -262,7 +263,7 @@ static void read_load(struct loads_reading *reading, const struct yaml_node *nod
 {
     struct load_fields given = {0};
 
-    yaml_read(node, load_fields, &given, reading->errors);
+    yaml_read(node, scenario_load_fields, &given, reading->errors);
     if (given.name == NULL)
         return;
     check_name(reading->errors, yaml_get(node, "name"), loads);

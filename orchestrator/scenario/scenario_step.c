@@ -13,6 +13,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/checks/check.h"
 #include "orchestrator/scenario/scenario.h"
+#include "orchestrator/scenario/scenario_schema.h"
 #include "orchestrator/scenario/suggestion.h"
 
 enum { STEPS_MAX = 200, NODES_PARAMS_MAX = 4, WORDS_MAX = 200 };
@@ -31,19 +32,19 @@ struct step_fields {
         .name = key, .type = kind, .offset = offsetof(struct step_fields, member), __VA_ARGS__     \
     }
 
-static const struct yaml_field step_fields[] = {
+const struct yaml_field scenario_step_fields[] = {
     FIELD("name", YAML_TEXT, name),
-    FIELD("fault", YAML_TEXT, fault),
+    FIELD("fault", YAML_TEXT, fault, .schema = scenario_schema_fault_name),
     FIELD("power", YAML_CHOICE, power, .choices = "on"),
     FIELD("pause", YAML_NODE, pause),
     FIELD("switchover", YAML_NODE, switchover),
-    FIELD("target", YAML_NODE, target),
+    FIELD("target", YAML_NODE, target, .schema = scenario_schema_target),
     FIELD("with", YAML_NODE, with),
     FIELD("for", YAML_NODE, hold),
     FIELD("at", YAML_TEXT, at),
     FIELD("after", YAML_TEXT, after),
     FIELD("with-step", YAML_TEXT, with_step),
-    FIELD("expect", YAML_NODE, expect),
+    FIELD("expect", YAML_NODE, expect, .fields = scenario_expect_fields),
     FIELD("optional", YAML_BOOLEAN, optional),
     FIELD("only-if", YAML_CHOICE, only_if, .choices = "manager"),
     {.type = YAML_END},
@@ -51,7 +52,7 @@ static const struct yaml_field step_fields[] = {
 
 /* ---- expectations ---- */
 
-static const struct yaml_field expect_fields[] = {
+const struct yaml_field scenario_expect_fields[] = {
     {.name = "failover",
      .type = YAML_CHOICE,
      .offset = offsetof(struct step, expect_failover),
@@ -424,7 +425,7 @@ static void read_step(struct scenario_reading *reading, struct step *step,
     step->expect_failover = fields->switchover != NULL ? "yes" : "any";
     step->expect_writes = "any";
     if (fields->expect != NULL)
-        yaml_read(fields->expect, expect_fields, step, reading->errors);
+        yaml_read(fields->expect, scenario_expect_fields, step, reading->errors);
     read_timing(reading, step, fields);
     if (fields->fault != NULL) {
         step->kind = STEP_FAULT;
@@ -457,7 +458,7 @@ void scenario_read_steps(struct scenario_reading *reading, const struct yaml_nod
         struct step *step = &scenario->steps[i];
 
         step->at = method->items[i];
-        yaml_read(step->at, step_fields, &fields[i], reading->errors);
+        yaml_read(step->at, scenario_step_fields, &fields[i], reading->errors);
         step->name = fields[i].name != NULL ? fields[i].name
                                             : arena_printf(reading->arena, "step-%zu", i + 1);
         check_name(reading, step, i);

@@ -10,6 +10,7 @@
 #include "lib/base/units.h"
 #include "lib/data/param.h"
 #include "orchestrator/scenario/role_text.h"
+#include "orchestrator/scenario/scenario_schema.h"
 #include "orchestrator/scenario/suggestion.h"
 #include "topologies/ha/quorum.h"
 
@@ -217,7 +218,7 @@ struct target_fields {
         .name = key, .type = kind, .offset = offsetof(struct target_fields, member)                \
     }
 
-static const struct yaml_field fields[] = {
+const struct yaml_field scenario_target_fields[] = {
     FIELD("node", YAML_TEXTS, nodes),
     FIELD("role", YAML_TEXT, role),
     FIELD("zone", YAML_TEXT, zone),
@@ -332,7 +333,7 @@ void target_read(const struct yaml_node *node, const struct topology *topology,
     } else if (node->kind == YAML_SEQUENCE) {
         take_list(&reading, node);
     } else {
-        yaml_read(node, fields, &given, errors);
+        yaml_read(node, scenario_target_fields, &given, errors);
         take_fields(&reading, &given);
     }
 }
@@ -346,7 +347,8 @@ static bool set_pair(struct arena *arena, struct target_fields *given, char *pai
     if (equals == NULL)
         return false;
     *equals = '\0';
-    for (const struct yaml_field *field = fields; field->type != YAML_END; field++) {
+    for (const struct yaml_field *field = scenario_target_fields; field->type != YAML_END;
+         field++) {
         if (strcmp(field->name, pair) != 0)
             continue;
         if (field->type == YAML_TEXTS) {

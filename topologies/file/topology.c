@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/path.h"
 #include "topologies/archive/archiver.h"
 #include "topologies/file/topology_reading.h"
 
-enum { NAME_MAX_LENGTH = 32 };
 enum { MINUTE_MS = 60000, BACKUP_MS = 10 * MINUTE_MS, RESTORE_MS = 30 * MINUTE_MS };
 enum { DAY_MS = 24 * 60 * MINUTE_MS };
 
@@ -25,23 +25,6 @@ struct sections {
     {                                                                                              \
         .name = #key, .type = kind, .offset = offsetof(struct sections, key), __VA_ARGS__          \
     }
-
-static const struct yaml_field section_fields[] = {
-    SECTION(schema, YAML_TEXT, .required = true),
-    SECTION(name, YAML_TEXT, .required = true),
-    SECTION(kind, YAML_CHOICE, .choices = "external|lab"),
-    SECTION(promise, YAML_NODE),
-    SECTION(ha, YAML_NODE),
-    SECTION(control, YAML_NODE, .required = true),
-    SECTION(ssh, YAML_NODE),
-    SECTION(database, YAML_NODE),
-    SECTION(endpoint, YAML_NODE),
-    SECTION(power, YAML_NODE),
-    SECTION(archive, YAML_NODE),
-    SECTION(logs, YAML_NODE),
-    SECTION(nodes, YAML_NODE, .required = true),
-    {.type = YAML_END},
-};
 
 static const struct yaml_field promise_fields[] = {
     MEMBER("durability", YAML_CHOICE, promise.durability, .choices = "quorum|no-loss|local|none"),
@@ -70,21 +53,21 @@ static const struct yaml_field ssh_fields[] = {
 
 static const struct yaml_field archive_fields[] = {
     MEMBER("tool", YAML_TEXT, archive.tool, .required = true),
-    MEMBER("program", YAML_TEXT, archive.program, .required = true),
-    MEMBER("config", YAML_TEXT, archive.config, .required = true),
+    MEMBER("program", YAML_PATH, archive.program, .required = true),
+    MEMBER("config", YAML_PATH, archive.config, .required = true),
     MEMBER("stanza", YAML_TEXT, archive.stanza),
-    MEMBER("files", YAML_TEXT, archive.files),
+    MEMBER("files", YAML_PATH, archive.files),
     MEMBER("zone", YAML_TEXT, archive.zone),
-    MEMBER("scratch", YAML_TEXT, archive.scratch),
+    MEMBER("scratch", YAML_PATH, archive.scratch),
     MEMBER("backup-within", YAML_DURATION, archive.backup_ms, .minimum = 1000, .maximum = DAY_MS),
     MEMBER("restore-within", YAML_DURATION, archive.restore_ms, .minimum = 1000, .maximum = DAY_MS),
     {.type = YAML_END},
 };
 
 static const struct yaml_field power_fields[] = {
-    MEMBER("off", YAML_TEXTS, power.off, .required = true),
-    MEMBER("cut", YAML_TEXTS, power.cut),
-    MEMBER("on", YAML_TEXTS, power.on, .required = true),
+    MEMBER("off", YAML_COMMAND, power.off, .required = true),
+    MEMBER("cut", YAML_COMMAND, power.cut),
+    MEMBER("on", YAML_COMMAND, power.on, .required = true),
     {.type = YAML_END},
 };
 
@@ -93,29 +76,31 @@ static const struct yaml_field power_fields[] = {
 void topology_want_name(struct loading *loading, const struct yaml_node *at, const char *name,
                         const char *what)
 {
-    if (name != NULL && !topology_name_is_valid(name, NAME_MAX_LENGTH))
-        yaml_complain(loading->errors, at,
-                      "%s %s must have 1 to %d of the characters a-z, 0-9 and -, and not begin "
-                      "with -",
-                      what, name, NAME_MAX_LENGTH);
-}
-
-/* A path on a node must be absolute; there is no folder that it could be relative to. */
-void topology_want_absolute(struct loading *loading, const struct yaml_node *section,
-                            const char *key, const char *path)
-{
-    if (path != NULL && path[0] != '/')
-        yaml_complain(loading->errors, yaml_get(section, key), "%s: %s must be an absolute path",
-                      key, path);
+    if (name != NULL && !topology_name_is_valid(name, TOPOLOGY_NAME_MAX))
+        yaml_complain(loading->errors, at, "%s %s must have 1 to %d " TOPOLOGY_NAME_RULE, what,
+                      name, TOPOLOGY_NAME_MAX);
 }
 
 /* A path on the orchestrator's host may be relative to the topology file, or to "~/". */
-static const char *local_path(const struct loading *loading, const char *path)
+static const char *local_path(const struct loading *loading, const struct yaml_node *section,
+                              const char *key)
 {
-    if (path == NULL || path[0] == '/')
+    const struct yaml_node *at = yaml_get(section, key);
+    const char *home = getenv("HOME");
+
+    if (at == NULL || at->kind != YAML_SCALAR)
+        return NULL;
+    const char *path = path_normalized(loading->arena, at->text);
+    if (path[0] == '/')
         return path;
-    if (strncmp(path, "~/", 2) == 0 && getenv("HOME") != NULL)
-        return arena_printf(loading->arena, "%s%s", getenv("HOME"), path + 1);
+    if (strncmp(at->text, "~/", 2) == 0 && home != NULL)
+        return path_normalized(loading->arena,
+                               arena_printf(loading->arena, "%s%s", home, path + 1));
+    if (at->text[0] == '~' || at->text[0] == '$')
+        yaml_complain(loading->errors, at,
+                      "%s: %s is not expanded; write an absolute path, one relative to this file, "
+                      "or ~/PATH with HOME set",
+                      key, at->text);
     return arena_printf(loading->arena, "%s/%s", loading->folder, path);
 }
 
@@ -145,10 +130,10 @@ static void read_control(struct loading *loading, const struct yaml_node *sectio
     if (section == NULL)
         return;
     yaml_read(section, control_fields, topology, loading->errors);
-    topology->control.ca = local_path(loading, topology->control.ca);
-    topology->control.certificate = local_path(loading, topology->control.certificate);
-    topology->control.key = local_path(loading, topology->control.key);
-    topology->control.network_namespace = local_path(loading, topology->control.network_namespace);
+    topology->control.ca = local_path(loading, section, "ca");
+    topology->control.certificate = local_path(loading, section, "certificate");
+    topology->control.key = local_path(loading, section, "key");
+    topology->control.network_namespace = local_path(loading, section, "network-namespace");
 }
 
 static void read_ssh(struct loading *loading, const struct yaml_node *section)
@@ -157,9 +142,9 @@ static void read_ssh(struct loading *loading, const struct yaml_node *section)
 
     ssh->given = true;
     yaml_read(section, ssh_fields, loading->topology, loading->errors);
-    ssh->key = local_path(loading, ssh->key);
-    ssh->known_hosts = local_path(loading, ssh->known_hosts);
-    ssh->config = local_path(loading, ssh->config);
+    ssh->key = local_path(loading, section, "key");
+    ssh->known_hosts = local_path(loading, section, "known-hosts");
+    ssh->config = local_path(loading, section, "config");
 }
 
 struct database_section {
@@ -174,36 +159,37 @@ struct database_section {
         __VA_ARGS__                                                                                \
     }
 
-static const struct yaml_field database_fields[] = {
-    DATABASE_MEMBER("version", YAML_INTEGER, version, .required = true, .minimum = 13,
-                    .maximum = 18),
-    DATABASE_MEMBER("port", YAML_INTEGER, port, .minimum = 1, .maximum = 65535),
-    DATABASE_MEMBER("data", YAML_TEXT, data, .required = true),
-    DATABASE_MEMBER("bin", YAML_TEXT, bin),
-    DATABASE_MEMBER("ssl-root", YAML_TEXT, ssl_root),
-    DATABASE_MEMBER("service", YAML_NODE, service),
-    DATABASE_MEMBER("superuser", YAML_NODE, superuser, .required = true),
-    DATABASE_MEMBER("workload", YAML_NODE, workload, .required = true),
-    DATABASE_MEMBER("replication", YAML_NODE, replication),
-    {.type = YAML_END},
-};
-
 static const struct yaml_field service_fields[] = {
-    MEMBER("start", YAML_TEXTS, database.start, .required = true),
-    MEMBER("stop", YAML_TEXTS, database.stop, .required = true),
+    MEMBER("start", YAML_COMMAND, database.start, .required = true),
+    MEMBER("stop", YAML_COMMAND, database.stop, .required = true),
     {.type = YAML_END},
 };
 
-#define CREDENTIAL(key, member, ...)                                                               \
+#define CREDENTIAL(key, kind, member, ...)                                                         \
     {                                                                                              \
-        .name = key, .type = YAML_TEXT, .offset = offsetof(struct topology_credential, member),    \
+        .name = key, .type = kind, .offset = offsetof(struct topology_credential, member),         \
         __VA_ARGS__                                                                                \
     }
 
 static const struct yaml_field credential_fields[] = {
-    CREDENTIAL("user", user, .required = true),
-    CREDENTIAL("password-file", password_file),
-    CREDENTIAL("database", database),
+    CREDENTIAL("user", YAML_TEXT, user, .required = true),
+    CREDENTIAL("password-file", YAML_PATH, password_file),
+    CREDENTIAL("database", YAML_TEXT, database),
+    {.type = YAML_END},
+};
+
+static const struct yaml_field database_fields[] = {
+    DATABASE_MEMBER("version", YAML_INTEGER, version, .required = true, .minimum = 13,
+                    .maximum = 18),
+    DATABASE_MEMBER("port", YAML_INTEGER, port, .minimum = 1, .maximum = 65535),
+    DATABASE_MEMBER("data", YAML_PATH, data, .required = true),
+    DATABASE_MEMBER("bin", YAML_PATH, bin),
+    DATABASE_MEMBER("ssl-root", YAML_PATH, ssl_root),
+    DATABASE_MEMBER("service", YAML_NODE, service, .fields = service_fields),
+    DATABASE_MEMBER("superuser", YAML_NODE, superuser, .fields = credential_fields,
+                    .required = true),
+    DATABASE_MEMBER("workload", YAML_NODE, workload, .fields = credential_fields, .required = true),
+    DATABASE_MEMBER("replication", YAML_NODE, replication, .fields = credential_fields),
     {.type = YAML_END},
 };
 
@@ -212,30 +198,9 @@ static struct topology_credential read_credential(struct loading *loading,
 {
     struct topology_credential credential = {0};
 
-    if (section == NULL)
-        return credential;
-    yaml_read(section, credential_fields, &credential, loading->errors);
-    topology_want_absolute(loading, section, "password-file", credential.password_file);
+    if (section != NULL)
+        yaml_read(section, credential_fields, &credential, loading->errors);
     return credential;
-}
-
-static void want_program(struct loading *loading, const struct yaml_node *section, const char *key,
-                         const char *const *argv)
-{
-    if (argv != NULL && (argv[0] == NULL || argv[0][0] == '\0'))
-        yaml_complain(loading->errors, yaml_get(section, key),
-                      "%s: expected a list with the program and its arguments, one item each", key);
-}
-
-static void read_service(struct loading *loading, const struct yaml_node *section)
-{
-    struct topology *topology = loading->topology;
-
-    if (section == NULL)
-        return;
-    yaml_read(section, service_fields, topology, loading->errors);
-    want_program(loading, section, "start", topology->database.start);
-    want_program(loading, section, "stop", topology->database.stop);
 }
 
 static void read_database(struct loading *loading, const struct yaml_node *section)
@@ -246,9 +211,6 @@ static void read_database(struct loading *loading, const struct yaml_node *secti
     if (section == NULL)
         return;
     yaml_read(section, database_fields, &database, loading->errors);
-    topology_want_absolute(loading, section, "data", database.data);
-    topology_want_absolute(loading, section, "bin", database.bin);
-    topology_want_absolute(loading, section, "ssl-root", database.ssl_root);
     if (database.bin == NULL)
         database.bin =
             arena_printf(loading->arena, "/usr/lib/postgresql/%d/bin", (int) database.version);
@@ -257,7 +219,8 @@ static void read_database(struct loading *loading, const struct yaml_node *secti
     topology->database.data = database.data;
     topology->database.bin = database.bin;
     topology->database.ssl_root = database.ssl_root;
-    read_service(loading, database.service);
+    if (database.service != NULL)
+        yaml_read(database.service, service_fields, topology, loading->errors);
     topology->database.superuser = read_credential(loading, database.superuser);
     topology->database.workload = read_credential(loading, database.workload);
     struct topology_credential replication = read_credential(loading, database.replication);
@@ -325,32 +288,24 @@ static void read_archive(struct loading *loading, const struct yaml_node *sectio
     topology->archive.backup_ms = BACKUP_MS;
     topology->archive.restore_ms = RESTORE_MS;
     yaml_read(section, archive_fields, topology, loading->errors);
-    const struct {
-        const char *key, *path;
-    } paths[] = {{"program", topology->archive.program},
-                 {"config", topology->archive.config},
-                 {"files", topology->archive.files},
-                 {"scratch", topology->archive.scratch}};
-
     if (topology->archive.tool != NULL && archiver_find(topology->archive.tool) == NULL)
         yaml_complain(loading->errors, yaml_get(section, "tool"),
                       "unknown tool %s, expected one of: wal-g, pgbackrest",
                       topology->archive.tool);
-    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++)
-        topology_want_absolute(loading, section, paths[i].key, paths[i].path);
 }
+
+static const struct yaml_field log_fields[] = {
+    MEMBER("postgresql", YAML_TEXT, logs.postgresql),
+    MEMBER("patroni", YAML_TEXT, logs.patroni),
+    {.type = YAML_END},
+};
 
 static void read_logs(struct loading *loading, const struct yaml_node *section)
 {
-    static const struct yaml_field fields[] = {
-        MEMBER("postgresql", YAML_TEXT, logs.postgresql),
-        MEMBER("patroni", YAML_TEXT, logs.patroni),
-        {.type = YAML_END},
-    };
     static const char journal[] = "journal:";
 
-    yaml_read(section, fields, loading->topology, loading->errors);
-    for (const struct yaml_field *field = fields; field->type != YAML_END; field++) {
+    yaml_read(section, log_fields, loading->topology, loading->errors);
+    for (const struct yaml_field *field = log_fields; field->type != YAML_END; field++) {
         const struct yaml_node *source = yaml_get(section, field->name);
 
         if (source != NULL && source->kind == YAML_SCALAR && source->text[0] != '/' &&
@@ -362,11 +317,28 @@ static void read_logs(struct loading *loading, const struct yaml_node *section)
     }
 }
 
+const struct yaml_field topology_file_fields[] = {
+    SECTION(schema, YAML_TEXT, .required = true),
+    SECTION(name, YAML_TEXT, .required = true),
+    SECTION(kind, YAML_CHOICE, .choices = "external|lab"),
+    SECTION(promise, YAML_NODE, .fields = promise_fields),
+    SECTION(ha, YAML_NODE, .fields = topology_ha_fields),
+    SECTION(control, YAML_NODE, .fields = control_fields, .required = true),
+    SECTION(ssh, YAML_NODE, .fields = ssh_fields),
+    SECTION(database, YAML_NODE, .fields = database_fields),
+    SECTION(endpoint, YAML_NODE, .fields = topology_endpoint_fields),
+    SECTION(power, YAML_NODE, .fields = power_fields),
+    SECTION(archive, YAML_NODE, .fields = archive_fields),
+    SECTION(logs, YAML_NODE, .fields = log_fields),
+    SECTION(nodes, YAML_NODE, .fields = topology_node_fields, .list = true, .required = true),
+    {.type = YAML_END},
+};
+
 static void read_root(struct loading *loading, const struct yaml_node *root)
 {
     struct sections sections = {.kind = "external"};
 
-    yaml_read(root, section_fields, &sections, loading->errors);
+    yaml_read(root, topology_file_fields, &sections, loading->errors);
     if (root->kind != YAML_MAPPING)
         return;
     check_schema(loading, root, sections.schema);
@@ -390,24 +362,33 @@ static void read_root(struct loading *loading, const struct yaml_node *root)
     check_whole(loading, root);
 }
 
-enum status topology_load(struct arena *arena, const char *path, struct topology **ret_topology,
-                          struct yaml_errors *errors, struct error *err)
+struct topology *topology_read(struct arena *arena, const char *path, const struct yaml_node *root,
+                               struct yaml_errors *errors)
 {
     struct loading loading = {.arena = arena,
                               .errors = errors,
                               .topology = arena_alloc(arena, sizeof(struct topology)),
                               .folder = folder_of(arena, path)};
     size_t before = errors->count;
+
+    loading.topology->file = arena_strdup(arena, path);
+    read_root(&loading, root);
+    return errors->count == before ? loading.topology : NULL;
+}
+
+enum status topology_load(struct arena *arena, const char *path, struct topology **ret_topology,
+                          struct yaml_errors *errors, struct error *err)
+{
+    size_t before = errors->count;
     struct yaml_node *root;
     enum status status = yaml_load(arena, path, &root, errors, err);
 
     if (status != STATUS_OK)
         return status;
-    loading.topology->file = arena_strdup(arena, path);
-    read_root(&loading, root);
-    if (errors->count != before)
+    struct topology *topology = topology_read(arena, path, root, errors);
+    if (topology == NULL)
         return error_set(err, STATUS_INVALID, "%s is not valid: %zu error%s", path,
                          errors->count - before, errors->count - before == 1 ? "" : "s");
-    *ret_topology = loading.topology;
+    *ret_topology = topology;
     return STATUS_OK;
 }

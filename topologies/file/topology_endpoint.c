@@ -16,7 +16,7 @@ struct endpoint_section {
         __VA_ARGS__                                                                                \
     }
 
-static const struct yaml_field endpoint_fields[] = {
+const struct yaml_field topology_endpoint_fields[] = {
     ENDPOINT("hosts", YAML_TEXTS, hosts),
     ENDPOINT("routing", YAML_CHOICE, routing, .choices = "hosts|manager"),
     ENDPOINT("address", YAML_TEXT, address),
@@ -101,7 +101,7 @@ void topology_read_endpoint(struct loading *loading, const struct yaml_node *sec
         default_endpoint(loading);
         return;
     }
-    yaml_read(section, endpoint_fields, &endpoint, loading->errors);
+    yaml_read(section, topology_endpoint_fields, &endpoint, loading->errors);
     if (endpoint.address != NULL) {
         read_address(loading, section, &endpoint);
         return;
@@ -115,6 +115,8 @@ void topology_read_endpoint(struct loading *loading, const struct yaml_node *sec
     while (endpoint.hosts != NULL && endpoint.hosts[count] != NULL)
         count++;
     const struct yaml_node *list = yaml_get(section, "hosts");
+    if (endpoint.hosts != NULL && count == 0)
+        yaml_complain(loading->errors, list, "hosts must list at least one database node");
     const struct topology_node **hosts =
         arena_array(loading->arena, count + 1, sizeof(struct topology_node *));
     for (size_t i = 0; i < count; i++)

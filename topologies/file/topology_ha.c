@@ -21,24 +21,24 @@ struct ha_section {
         .name = key, .type = kind, .offset = offsetof(struct ha_section, member), __VA_ARGS__      \
     }
 
-static const struct yaml_field ha_fields[] = {
+const struct yaml_field topology_ha_fields[] = {
     HA_MEMBER("manager", YAML_TEXT, manager, .required = true),
     HA_MEMBER("fence", YAML_CHOICE, fence, .choices = "control|power|script|none"),
     HA_MEMBER("promote", YAML_CHOICE, promote, .choices = "safe|allow-loss"),
     HA_MEMBER("rebuild", YAML_CHOICE, rebuild, .choices = "primary|archive"),
     HA_MEMBER("management-network", YAML_BOOLEAN, management_network),
     HA_MEMBER("detect", YAML_DURATION, detect_ms, .minimum = 50, .maximum = 600000),
-    HA_MEMBER("fence-script", YAML_TEXTS, fence_script),
-    HA_MEMBER("paused-script", YAML_TEXTS, paused_script),
+    HA_MEMBER("fence-script", YAML_COMMAND, fence_script),
+    HA_MEMBER("paused-script", YAML_COMMAND, paused_script),
     HA_MEMBER("dcs", YAML_TEXTS, dcs),
     HA_MEMBER("dcs-port", YAML_INTEGER, dcs_port, .minimum = 1, .maximum = 65535),
     HA_MEMBER("port", YAML_INTEGER, api.port, .minimum = 1, .maximum = 65535),
     HA_MEMBER("tls", YAML_BOOLEAN, api.tls),
-    HA_MEMBER("ca", YAML_TEXT, api.ca),
-    HA_MEMBER("certificate", YAML_TEXT, api.certificate),
-    HA_MEMBER("key", YAML_TEXT, api.key),
+    HA_MEMBER("ca", YAML_PATH, api.ca),
+    HA_MEMBER("certificate", YAML_PATH, api.certificate),
+    HA_MEMBER("key", YAML_PATH, api.key),
     HA_MEMBER("user", YAML_TEXT, api.user),
-    HA_MEMBER("password-file", YAML_TEXT, api.password_file),
+    HA_MEMBER("password-file", YAML_PATH, api.password_file),
     {.type = YAML_END},
 };
 
@@ -52,7 +52,7 @@ static void want_both(struct loading *loading, const struct yaml_node *section, 
 static void refuse_api_keys(struct loading *loading, const struct yaml_node *section,
                             const char *manager)
 {
-    for (const struct yaml_field *field = ha_fields; field->type != YAML_END; field++)
+    for (const struct yaml_field *field = topology_ha_fields; field->type != YAML_END; field++)
         if (field->offset >= offsetof(struct ha_section, api) &&
             yaml_get(section, field->name) != NULL)
             yaml_complain(loading->errors, yaml_get(section, field->name),
@@ -72,10 +72,6 @@ static void read_api(struct loading *loading, const struct yaml_node *section,
         refuse_api_keys(loading, section, driver->name);
         return;
     }
-    topology_want_absolute(loading, section, "ca", api->ca);
-    topology_want_absolute(loading, section, "certificate", api->certificate);
-    topology_want_absolute(loading, section, "key", api->key);
-    topology_want_absolute(loading, section, "password-file", api->password_file);
     want_both(loading, section, "certificate", "key");
     want_both(loading, section, "user", "password-file");
     if (api->ca != NULL || api->certificate != NULL) {
@@ -100,7 +96,7 @@ void topology_read_ha(struct loading *loading, const struct yaml_node *section)
                             .dcs_port = ETCD_PORT};
 
     if (section != NULL) {
-        yaml_read(section, ha_fields, &ha, loading->errors);
+        yaml_read(section, topology_ha_fields, &ha, loading->errors);
         read_api(loading, section, &ha);
     }
     for (size_t i = 0; ha.dcs != NULL && ha.dcs[i] != NULL; i++)

@@ -3,12 +3,11 @@
 #include <arpa/inet.h>
 #include <string.h>
 
+#include "lib/base/path.h"
 #include "lib/pg/slot_name.h"
 #include "topologies/file/topology_reading.h"
 
 enum { AGENT_PORT = 7432, HOST_NAME_LENGTH = 253 };
-
-#define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 
 struct node_section {
     struct topology_node node;
@@ -21,7 +20,7 @@ struct node_section {
         .name = key, .type = kind, .offset = offsetof(struct node_section, member), __VA_ARGS__    \
     }
 
-static const struct yaml_field node_fields[] = {
+const struct yaml_field topology_node_fields[] = {
     NODE_MEMBER("name", YAML_TEXT, node.name, .required = true),
     NODE_MEMBER("address", YAML_TEXT, node.address, .required = true),
     NODE_MEMBER("application-name", YAML_TEXT, node.application_name),
@@ -29,7 +28,7 @@ static const struct yaml_field node_fields[] = {
     NODE_MEMBER("ssh", YAML_TEXT, node.ssh),
     NODE_MEMBER("zone", YAML_TEXT, node.zone),
     NODE_MEMBER("cgroup", YAML_TEXT, node.cgroup),
-    NODE_MEMBER("roles", YAML_TEXTS, roles, .required = true),
+    NODE_MEMBER("roles", YAML_TEXTS, roles, .schema = topology_roles_schema, .required = true),
     NODE_MEMBER("volumes", YAML_NODE, volumes),
     {.type = YAML_END},
 };
@@ -46,29 +45,19 @@ static void read_volumes(struct loading *loading, const struct yaml_node *mappin
     struct topology_volume *volumes = arena_array(loading->arena, mapping->count, sizeof *volumes);
     for (size_t i = 0; i < mapping->count; i++) {
         volumes[i].name = mapping->keys[i]->text;
-        volumes[i].path = mapping->items[i]->text;
+        volumes[i].path =
+            yaml_path(loading->errors, arena_printf(loading->arena, "volume %s", volumes[i].name),
+                      mapping->items[i]);
         topology_want_name(loading, mapping->keys[i], volumes[i].name, "volume");
-        if (mapping->items[i]->kind != YAML_SCALAR || volumes[i].path[0] != '/')
-            yaml_complain(loading->errors, mapping->items[i], "volume %s must be an absolute path",
-                          volumes[i].name);
     }
     node->volume_count = mapping->count;
     node->volumes = volumes;
 }
 
-/* Letters, digits, `_`, `.` and `-`, and not beginning like an option or a hidden file. */
-static bool is_host_like(const char *name, size_t longest)
-{
-    size_t length = strspn(name, ALPHANUMERIC "_.-");
-
-    return length > 0 && length <= longest && name[length] == '\0' && name[0] != '-' &&
-           name[0] != '.';
-}
-
 bool topology_is_host_name(const char *name)
 {
     /* digits and dots alone are a mistyped IPv4 address */
-    return is_host_like(name, HOST_NAME_LENGTH) && strstr(name, "..") == NULL &&
+    return topology_name_is_valid(name, HOST_NAME_LENGTH) && strstr(name, "..") == NULL &&
            name[strspn(name, "0123456789.")] != '\0';
 }
 
@@ -82,15 +71,6 @@ void topology_want_address(struct loading *loading, const struct yaml_node *at, 
     if (!topology_is_host_name(address))
         yaml_complain(loading->errors, at,
                       "address %s is not an IPv4 or IPv6 address or a host name", address);
-}
-
-static void want_node_name(struct loading *loading, const struct yaml_node *at, const char *name)
-{
-    if (name != NULL && !is_host_like(name, TOPOLOGY_NAME_MAX))
-        yaml_complain(loading->errors, at,
-                      "node name %s must have 1 to %d letters, digits, _, . and -, and not begin "
-                      "with . or -",
-                      name, TOPOLOGY_NAME_MAX);
 }
 
 /* PostgreSQL cuts a longer one, and replaces other characters. */
@@ -111,8 +91,8 @@ static struct topology_node read_node(struct loading *loading, const struct yaml
 {
     struct node_section section = {.node = {.agent_port = AGENT_PORT, .zone = ""}};
 
-    yaml_read(at, node_fields, &section, loading->errors);
-    want_node_name(loading, yaml_get(at, "name"), section.node.name);
+    yaml_read(at, topology_node_fields, &section, loading->errors);
+    topology_want_name(loading, yaml_get(at, "name"), section.node.name, "node name");
     want_application_name(loading, yaml_get(at, "application-name"), section.node.application_name);
     topology_want_name(loading, yaml_get(at, "zone"),
                        *section.node.zone != '\0' ? section.node.zone : NULL, "zone");
@@ -121,6 +101,8 @@ static struct topology_node read_node(struct loading *loading, const struct yaml
     for (size_t i = 0; section.roles != NULL && section.roles[i] != NULL; i++)
         section.node.roles |= topology_read_role(
             loading->errors, list->kind == YAML_SEQUENCE ? list->items[i] : list, section.roles[i]);
+    if (section.node.cgroup != NULL && section.node.cgroup[0] != '\0')
+        section.node.cgroup = path_normalized(loading->arena, section.node.cgroup);
     read_volumes(loading, section.volumes, &section.node);
     if (section.node.name == NULL)
         section.node.name = "";

@@ -22,11 +22,12 @@ struct loading {
         .name = key, .type = kind, .offset = offsetof(struct topology, member), __VA_ARGS__        \
     }
 
+extern const struct yaml_field topology_ha_fields[], topology_endpoint_fields[],
+    topology_node_fields[];
+
 /* Each of these complains when its value is given (not NULL) and malformed. */
 void topology_want_name(struct loading *loading, const struct yaml_node *at, const char *name,
                         const char *what);
-void topology_want_absolute(struct loading *loading, const struct yaml_node *section,
-                            const char *key, const char *path);
 void topology_want_address(struct loading *loading, const struct yaml_node *at,
                            const char *address);
 

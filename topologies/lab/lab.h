@@ -108,6 +108,10 @@ struct lab_choice {
 MUST_CHECK enum status lab_spec_load(struct arena *arena, const char *path,
                                      struct lab_choice choice, struct lab_spec **ret_spec,
                                      struct yaml_errors *errors, struct error *err);
+/* The same for a file that is loaded already. The result is of no use after an error. */
+struct lab_spec *lab_spec_read(struct arena *arena, const char *path, const struct yaml_node *root,
+                               const char *manager, struct yaml_errors *errors);
+extern const struct yaml_field lab_file_fields[];
 MUST_CHECK enum status lab_check_name(const char *name, struct error *err);
 const struct lab_node *lab_spec_node(const struct lab_spec *spec, const char *name);
 const struct lab_node *lab_first(const struct lab_spec *spec, enum topology_role role);

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* The lab file, schema ordeal/lab-1. */
+#include <ctype.h>
 #include <stddef.h>
 #include <string.h>
 
+#include "lib/pg/slot_name.h"
 #include "topologies/archive/archiver.h"
 #include "topologies/lab/spec_ha.h"
 #include "topologies/topology.h"
@@ -29,18 +31,6 @@ struct sections {
         .name = key, .type = kind, .offset = offsetof(of, member), __VA_ARGS__                     \
     }
 
-static const struct yaml_field section_fields[] = {
-    FIELD(struct sections, "schema", YAML_TEXT, schema, .required = true),
-    FIELD(struct sections, "name", YAML_TEXT, name, .required = true),
-    FIELD(struct sections, "storage", YAML_CHOICE, storage, .choices = "auto|memory|disk"),
-    FIELD(struct sections, "promise", YAML_NODE, promise),
-    FIELD(struct sections, "ha", YAML_NODE, ha),
-    FIELD(struct sections, "database", YAML_NODE, database, .required = true),
-    FIELD(struct sections, "archive", YAML_NODE, archive),
-    FIELD(struct sections, "nodes", YAML_NODE, nodes, .required = true),
-    {.type = YAML_END},
-};
-
 static const struct yaml_field promise_fields[] = {
     FIELD(struct lab_spec, "durability", YAML_CHOICE, durability,
           .choices = "quorum|no-loss|local|none"),
@@ -56,18 +46,6 @@ struct database_section {
     const struct yaml_node *settings, *pooler;
 };
 
-static const struct yaml_field database_fields[] = {
-    FIELD(struct database_section, "version", YAML_INTEGER, version, .required = true,
-          .minimum = 13, .maximum = 18),
-    FIELD(struct database_section, "port", YAML_INTEGER, port, .minimum = 1024, .maximum = 65535),
-    FIELD(struct database_section, "bin", YAML_TEXT, bin),
-    FIELD(struct database_section, "member-space", YAML_PERCENT, member_space, .minimum = 0,
-          .maximum = 90),
-    FIELD(struct database_section, "settings", YAML_NODE, settings),
-    FIELD(struct database_section, "pooler", YAML_NODE, pooler),
-    {.type = YAML_END},
-};
-
 struct pooler_section {
     int64_t port;
     const struct yaml_node *settings;
@@ -79,28 +57,24 @@ static const struct yaml_field pooler_fields[] = {
     {.type = YAML_END},
 };
 
+static const struct yaml_field database_fields[] = {
+    FIELD(struct database_section, "version", YAML_INTEGER, version, .required = true,
+          .minimum = 13, .maximum = 18),
+    FIELD(struct database_section, "port", YAML_INTEGER, port, .minimum = 1024, .maximum = 65535),
+    FIELD(struct database_section, "bin", YAML_PATH, bin),
+    FIELD(struct database_section, "member-space", YAML_PERCENT, member_space, .minimum = 0,
+          .maximum = 90),
+    FIELD(struct database_section, "settings", YAML_NODE, settings),
+    FIELD(struct database_section, "pooler", YAML_NODE, pooler, .fields = pooler_fields),
+    {.type = YAML_END},
+};
+
 struct node_section {
     const char *name, *zone;
     const char *const *roles;
     int64_t memory, swap, boot_clock_offset, link;
     double cpu;
     const struct yaml_node *volumes;
-};
-
-static const struct yaml_field node_fields[] = {
-    FIELD(struct node_section, "name", YAML_TEXT, name, .required = true),
-    FIELD(struct node_section, "zone", YAML_TEXT, zone, .required = true),
-    FIELD(struct node_section, "roles", YAML_TEXTS, roles, .required = true),
-    FIELD(struct node_section, "memory", YAML_SIZE, memory, .minimum = 128 * MIB,
-          .maximum = INT64_MAX / 2),
-    FIELD(struct node_section, "swap", YAML_SIZE, swap, .minimum = 0, .maximum = INT64_MAX / 2),
-    FIELD(struct node_section, "cpu", YAML_PERCENT, cpu, .minimum = 5, .maximum = 100000),
-    FIELD(struct node_section, "boot-clock-offset", YAML_DURATION, boot_clock_offset, .minimum = 0,
-          .maximum = INT64_C(31536000000)),
-    FIELD(struct node_section, "link", YAML_SIZE, link, .minimum = 64 * 1024,
-          .maximum = INT64_C(1) << 40),
-    FIELD(struct node_section, "volumes", YAML_NODE, volumes),
-    {.type = YAML_END},
 };
 
 /* mkfs.xfs makes nothing smaller than 300 MB. */
@@ -114,13 +88,28 @@ static const struct yaml_field volume_fields[] = {
     {.type = YAML_END},
 };
 
+static const struct yaml_field node_fields[] = {
+    FIELD(struct node_section, "name", YAML_TEXT, name, .required = true),
+    FIELD(struct node_section, "zone", YAML_TEXT, zone, .required = true),
+    FIELD(struct node_section, "roles", YAML_TEXTS, roles, .schema = topology_roles_schema,
+          .required = true),
+    FIELD(struct node_section, "memory", YAML_SIZE, memory, .minimum = 128 * MIB,
+          .maximum = INT64_MAX / 2),
+    FIELD(struct node_section, "swap", YAML_SIZE, swap, .minimum = 0, .maximum = INT64_MAX / 2),
+    FIELD(struct node_section, "cpu", YAML_PERCENT, cpu, .minimum = 5, .maximum = 100000),
+    FIELD(struct node_section, "boot-clock-offset", YAML_DURATION, boot_clock_offset, .minimum = 0,
+          .maximum = INT64_C(31536000000)),
+    FIELD(struct node_section, "link", YAML_SIZE, link, .minimum = 64 * 1024,
+          .maximum = INT64_C(1) << 40),
+    FIELD(struct node_section, "volumes", YAML_NODE, volumes, .fields = volume_fields),
+    {.type = YAML_END},
+};
+
 enum status lab_check_name(const char *name, struct error *err)
 {
     if (topology_name_is_valid(name, LAB_NAME_MAX))
         return STATUS_OK;
-    return error_set(err, STATUS_INVALID,
-                     "lab name \"%s\" must have 1 to %d of the characters a-z, 0-9 and -, and not "
-                     "begin with -",
+    return error_set(err, STATUS_INVALID, "lab name \"%s\" must have 1 to %d " TOPOLOGY_NAME_RULE,
                      name, LAB_NAME_MAX);
 }
 
@@ -140,8 +129,10 @@ struct lab_settings lab_read_settings(struct arena *arena, const struct yaml_nod
     settings.names = arena_array(arena, mapping->count + 1, sizeof(char *));
     settings.values = arena_array(arena, mapping->count + 1, sizeof(char *));
     for (size_t i = 0; i < mapping->count; i++) {
-        const char *name = mapping->keys[i]->text;
+        char *name = arena_strdup(arena, mapping->keys[i]->text);
 
+        for (char *letter = name; *letter != '\0'; letter++) /* names have no case */
+            *letter = (char) tolower((unsigned char) *letter);
         if (name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_.")] != '\0')
             yaml_complain(errors, mapping->keys[i], "\"%s\" is not a setting of %s", name, program);
         if (mapping->items[i]->kind != YAML_SCALAR || strchr(mapping->items[i]->text, '\n') != NULL)
@@ -177,9 +168,6 @@ static void read_database(struct arena *arena, const struct yaml_node *section,
     spec->port = database.port;
     spec->bin = database.bin;
     spec->member_space = database.member_space;
-    if (database.bin != NULL && database.bin[0] != '/')
-        yaml_complain(errors, yaml_get(section, "bin"), "bin must be an absolute path, not %s",
-                      database.bin);
     spec->settings = lab_read_settings(arena, database.settings, "PostgreSQL", errors);
     if (database.pooler != NULL)
         read_pooler(arena, database.pooler, spec, errors);
@@ -192,19 +180,19 @@ struct archive_section {
     const struct yaml_node *backups;
 };
 
-static const struct yaml_field archive_fields[] = {
-    FIELD(struct archive_section, "tool", YAML_TEXT, tool, .required = true),
-    FIELD(struct archive_section, "program", YAML_TEXT, program),
-    FIELD(struct archive_section, "storage", YAML_CHOICE, storage, .choices = "files|s3"),
-    FIELD(struct archive_section, "backups", YAML_NODE, backups),
-    {.type = YAML_END},
-};
-
 static const struct yaml_field backup_fields[] = {
     FIELD(struct lab_spec, "every", YAML_DURATION, archive.backup_every_ms, .required = true,
           .minimum = 1000, .maximum = 86400000),
     FIELD(struct lab_spec, "keep", YAML_INTEGER, archive.backup_keep, .minimum = 1,
           .maximum = 1000),
+    {.type = YAML_END},
+};
+
+static const struct yaml_field archive_fields[] = {
+    FIELD(struct archive_section, "tool", YAML_TEXT, tool, .required = true),
+    FIELD(struct archive_section, "program", YAML_PATH, program),
+    FIELD(struct archive_section, "storage", YAML_CHOICE, storage, .choices = "files|s3"),
+    FIELD(struct archive_section, "backups", YAML_NODE, backups, .fields = backup_fields),
     {.type = YAML_END},
 };
 
@@ -225,9 +213,6 @@ static void read_archive(const struct yaml_node *section, struct lab_spec *spec,
     if (archive.tool != NULL && !spec->archive.any && spec->archive.archiver == NULL)
         yaml_complain(errors, yaml_get(section, "tool"),
                       "unknown tool %s, expected one of: auto, wal-g, pgbackrest", archive.tool);
-    if (archive.program != NULL && archive.program[0] != '/')
-        yaml_complain(errors, yaml_get(section, "program"),
-                      "program must be an absolute path, not %s", archive.program);
 }
 
 /* ---- nodes ---- */
@@ -277,12 +262,13 @@ static void read_node(const struct yaml_node *at, struct lab_node *node, struct 
 
     yaml_read(at, node_fields, &section, errors);
     if (!topology_name_is_valid(section.name, NODE_NAME_MAX) || strcmp(section.name, "switch") == 0)
-        yaml_complain(errors, at,
-                      "node name \"%s\" must have 1 to %d of the characters a-z, 0-9 and -, and "
-                      "not be \"switch\"",
-                      section.name, NODE_NAME_MAX);
+        yaml_complain(
+            errors, at,
+            "node name \"%s\" must not be \"switch\", and must have 1 to %d " TOPOLOGY_NAME_RULE,
+            section.name, NODE_NAME_MAX);
     if (!topology_name_is_valid(section.zone, LAB_NAME_MAX))
-        yaml_complain(errors, at, "zone \"%s\" must be made of a-z, 0-9 and -", section.zone);
+        yaml_complain(errors, at, "zone \"%s\" must have 1 to %d " TOPOLOGY_NAME_RULE, section.zone,
+                      LAB_NAME_MAX);
     *node = (struct lab_node){.name = section.name,
                               .zone = section.zone,
                               .roles = read_roles(at, section.roles, errors),
@@ -321,6 +307,10 @@ static void check_whole(const struct yaml_node *list, const struct lab_spec *spe
             if (strcmp(spec->nodes[i].name, spec->nodes[j].name) == 0)
                 yaml_complain(errors, list->items[i], "node %s is already defined",
                               spec->nodes[i].name);
+            else if (strcmp(slot_name_of(errors->arena, spec->nodes[i].name),
+                            slot_name_of(errors->arena, spec->nodes[j].name)) == 0)
+                yaml_complain(errors, list->items[i], "nodes %s and %s have the same slot name",
+                              spec->nodes[j].name, spec->nodes[i].name);
     }
     if (databases < 2 || databases > FIRST_OTHER - FIRST_DATABASE)
         yaml_complain(errors, list, "a lab needs 2 to %d database nodes, not %d",
@@ -353,18 +343,32 @@ static void read_nodes(struct arena *arena, const struct yaml_node *list, struct
 
 /* ---- the whole ---- */
 
+const struct yaml_field lab_file_fields[] = {
+    FIELD(struct sections, "schema", YAML_TEXT, schema, .required = true),
+    FIELD(struct sections, "name", YAML_TEXT, name, .required = true),
+    FIELD(struct sections, "storage", YAML_CHOICE, storage, .choices = "auto|memory|disk"),
+    FIELD(struct sections, "promise", YAML_NODE, promise, .fields = promise_fields),
+    FIELD(struct sections, "ha", YAML_NODE, ha, .fields = lab_ha_fields),
+    FIELD(struct sections, "database", YAML_NODE, database, .fields = database_fields,
+          .required = true),
+    FIELD(struct sections, "archive", YAML_NODE, archive, .fields = archive_fields),
+    FIELD(struct sections, "nodes", YAML_NODE, nodes, .fields = node_fields, .list = true,
+          .required = true),
+    {.type = YAML_END},
+};
+
 static void read_root(struct arena *arena, const struct yaml_node *root, const char *manager,
                       struct lab_spec *spec, struct yaml_errors *errors)
 {
     struct sections sections = {.storage = "auto"};
 
-    yaml_read(root, section_fields, &sections, errors);
+    yaml_read(root, lab_file_fields, &sections, errors);
     if (sections.schema != NULL && strcmp(sections.schema, "ordeal/lab-1") != 0)
         yaml_complain(errors, yaml_get(root, "schema"), "unknown schema %s, expected ordeal/lab-1",
                       sections.schema);
     if (sections.name != NULL && !topology_name_is_valid(sections.name, LAB_NAME_MAX))
-        yaml_complain(errors, yaml_get(root, "name"),
-                      "name must have 1 to %d of the characters a-z, 0-9 and -", LAB_NAME_MAX);
+        yaml_complain(errors, yaml_get(root, "name"), "name must have 1 to %d " TOPOLOGY_NAME_RULE,
+                      LAB_NAME_MAX);
     spec->name = sections.name;
     spec->storage = sections.storage;
     if (sections.promise != NULL)
@@ -378,17 +382,11 @@ static void read_root(struct arena *arena, const struct yaml_node *root, const c
     lab_read_ha(arena, root, manager, spec, errors);
 }
 
-enum status lab_spec_load(struct arena *arena, const char *path, struct lab_choice choice,
-                          struct lab_spec **ret_spec, struct yaml_errors *errors, struct error *err)
+struct lab_spec *lab_spec_read(struct arena *arena, const char *path, const struct yaml_node *root,
+                               const char *manager, struct yaml_errors *errors)
 {
-    struct yaml_node *root = NULL;
     struct lab_spec *spec = arena_alloc(arena, sizeof(*spec));
-    enum status status = lab_check_manager(choice.manager, err);
 
-    if (status == STATUS_OK)
-        status = yaml_load(arena, path, &root, errors, err);
-    if (status != STATUS_OK)
-        return status;
     *spec = (struct lab_spec){.file = arena_strdup(arena, path),
                               .durability = "quorum",
                               .ha = {.manager = "manual",
@@ -397,7 +395,21 @@ enum status lab_spec_load(struct arena *arena, const char *path, struct lab_choi
                                      .rebuild = "primary",
                                      .management_network = true,
                                      .detect_ms = 1000}};
-    read_root(arena, root, choice.manager, spec, errors);
+    read_root(arena, root, manager, spec, errors);
+    return spec;
+}
+
+enum status lab_spec_load(struct arena *arena, const char *path, struct lab_choice choice,
+                          struct lab_spec **ret_spec, struct yaml_errors *errors, struct error *err)
+{
+    struct yaml_node *root = NULL;
+    enum status status = lab_check_manager(choice.manager, err);
+
+    if (status == STATUS_OK)
+        status = yaml_load(arena, path, &root, errors, err);
+    if (status != STATUS_OK)
+        return status;
+    struct lab_spec *spec = lab_spec_read(arena, path, root, choice.manager, errors);
     if (errors->count > 0)
         return error_set(err, STATUS_INVALID, "%s has %zu %s", path, errors->count,
                          errors->count == 1 ? "error" : "errors");

@@ -19,7 +19,7 @@ struct ha_section {
         .name = key, .type = kind, .offset = offsetof(struct ha_section, member), __VA_ARGS__      \
     }
 
-static const struct yaml_field fields[] = {
+const struct yaml_field lab_ha_fields[] = {
     FIELD("manager", YAML_TEXT, spec.ha.manager),
     FIELD("fence", YAML_CHOICE, spec.ha.fence, .choices = "control|power|none"),
     FIELD("promote", YAML_CHOICE, spec.ha.promote, .choices = "safe|allow-loss"),
@@ -106,7 +106,7 @@ void lab_read_ha(struct arena *arena, const struct yaml_node *root, const char *
     struct error problem = {0};
 
     if (section != NULL)
-        yaml_read(section, fields, &read, errors);
+        yaml_read(section, lab_ha_fields, &read, errors);
     spec->ha = read.spec.ha;
     spec->ha.settings = lab_read_settings(arena, read.settings, "Patroni", errors);
     if (lab_check_manager(spec->ha.manager, &problem) != STATUS_OK) {

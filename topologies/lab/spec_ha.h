@@ -14,4 +14,6 @@ MUST_CHECK enum status lab_check_manager(const char *manager, struct error *err)
 void lab_read_ha(struct arena *arena, const struct yaml_node *root, const char *manager,
                  struct lab_spec *spec, struct yaml_errors *errors);
 
+extern const struct yaml_field lab_ha_fields[];
+
 #endif
