@@ -15,7 +15,7 @@
 # make oldest         build into build-oldest/ with the oldest supported compiler and libraries
 # make deps           install the packages listed below and, if Go is installed, the S3 server
 # make patroni        install Patroni, etcd and HAProxy for the Patroni lab
-# make postgresql-17  download PostgreSQL 17 for topologies/lab-quorum-17.yaml
+# make postgresql-N   download PostgreSQL N, from 13 to 18, for `ordeal lab up --postgres N`
 # make s3             build the S3 server for topologies/lab-archive-s3.yaml; requires Go
 #
 # T=PATTERN               with check or check-full: run only the matching tests, fast or not
@@ -43,9 +43,9 @@ PACKAGES_LINTIAN := lintian
 PACKAGES_ARM64 := gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user
 PACKAGES_LINT := git clang-format clang-tidy cppcheck universal-ctags python3-clang shellcheck pyflakes3
 
-# PostgreSQL of the release after that, in a directory that outlives the tree; the lab file names it, too.
-NEWER_RELEASE := trixie
-NEWER_FOLDER := /var/cache/ordeal/debian-13
+# Other versions of PostgreSQL, from conda-forge or Debian 13, in a directory that outlives the tree.
+POSTGRES_VERSIONS := 13 14 15 16 17 18
+POSTGRES_FOLDER := /var/cache/ordeal/postgresql
 
 # The lab's server for S3, from the proxy for Go's modules.
 STORE := github.com/versity/versitygw/cmd/versitygw@v1.8.0
@@ -124,7 +124,7 @@ KILL_SOURCES := lib/base/kill_point.c $(shell grep -l '^\#include "lib/base/kill
 KILL_PROGRAMS := $(addprefix $(KILL)/,ordeal ordeald ordeal-guardian $(HELPERS))
 kill_objects = $(foreach source,$(1),$(if $(filter $(source),$(KILL_SOURCES)),$(KILL),$(BUILD))/$(source:.c=.o))
 
-.PHONY: all deps demo check check-full selected-programs test-programs bench-programs lint bench soak vm mutate patroni postgresql-17 s3 clean
+.PHONY: all deps demo check check-full selected-programs test-programs bench-programs lint bench soak vm mutate patroni s3 clean
 .DELETE_ON_ERROR:
 .PRECIOUS: $(BUILD)/%.o $(KILL)/%.o
 
@@ -262,9 +262,11 @@ patroni: deps
 	@PACKAGES="$(PACKAGES_PATRONI)" tests/install-packages
 	@tests/install-patroni $(PATRONI_FOLDER) '$(PATRONI)'
 
-postgresql-17:
-	@PACKAGES="$(PACKAGES_NEWER)" tests/install-packages
-	@topologies/lab/postgres-tree $(NEWER_RELEASE) 17 $(NEWER_FOLDER)
+.PHONY: $(POSTGRES_VERSIONS:%=postgresql-%)
+$(POSTGRES_VERSIONS:%=postgresql-%): postgresql-%:
+	@PACKAGES_NEWER="$(PACKAGES_NEWER)" topologies/lab/install-postgres $(POSTGRES_FOLDER) $*
+
+postgresql-15: deps
 
 s3:
 	@[ -x $(STORE_FOLDER)/versitygw ] || GOBIN=$(STORE_FOLDER) go install $(STORE)

@@ -12,7 +12,7 @@ EMULATOR :=
 pass = $(foreach name,$(1),$(name)='$(subst ','\'',$($(name)))')
 
 FILES = $(call pass,BUILD PROGRAMS PREFIX DESTDIR EMULATOR PACKAGES_RUN PACKAGES_PATRONI PACKAGES_NEWER \
-	PATRONI PATRONI_FOLDER STORE STORE_FOLDER NEWER_RELEASE NEWER_FOLDER) packaging/files
+	PATRONI PATRONI_FOLDER STORE STORE_FOLDER POSTGRES_FOLDER) packaging/files
 
 # The names of the packages are those of one release, and only root can install them.
 CAN_INSTALL_PACKAGES = $(shell [ "$$(id -u)" = 0 ] && grep -sx VERSION_CODENAME=$(DEBIAN_RELEASE) /etc/os-release)

@@ -9,7 +9,6 @@ ha: { manager: manual, fence: control, management-network: yes, detect: 1s, prom
 
 database:
   version: 17
-  bin: /var/cache/ordeal/debian-13/usr/lib/postgresql/17/bin
   port: 5432
   # Same as in lab-quorum.yaml, which explains them.
   settings:

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: MIT
-# The default lab (lab-quorum.yaml) with PostgreSQL 17 from the next Debian release. `make
-# postgresql-17` downloads it.
+# The default lab (lab-quorum.yaml) with PostgreSQL 17, which `make postgresql-17` downloads.
 schema: ordeal/lab-1
 name: quorum-17
 
@@ -9,7 +8,6 @@ ha: { manager: manual, fence: control, management-network: yes, detect: 1s, prom
 
 database:
   version: 17
-  bin: /var/cache/ordeal/debian-13/usr/lib/postgresql/17/bin
   port: 5432
   # Same as in lab-quorum.yaml, which explains them.
   settings:

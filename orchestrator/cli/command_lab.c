@@ -12,6 +12,7 @@
 #include "orchestrator/cli/command.h"
 #include "orchestrator/cli/files.h"
 #include "topologies/lab/lab.h"
+#include "topologies/lab/services/postgres_programs.h"
 
 #define OPTION_FILE                                                                                \
     {                                                                                              \
@@ -106,9 +107,12 @@ static int run_up(const struct invocation *invocation)
     };
     struct lab_spec *spec = NULL;
     struct error err = {0};
+    const char *version = invocation_option(invocation, "postgres");
     enum status status =
         load_spec(arena, invocation, invocation_option(invocation, "manager"), &spec, &err);
 
+    if (status == STATUS_OK && version != NULL)
+        status = lab_postgres_choose(spec, version, &err);
     if (status == STATUS_OK)
         status = lab_up(spec, &programs, started_ns, &err);
     if (status != STATUS_OK)
@@ -124,6 +128,9 @@ static const struct command_option up_options[] = {
     {.name = "manager",
      .value = "NAME",
      .help = "HA manager to use instead of the one in the lab file; patroni adds etcd and HAProxy"},
+    {.name = "postgres",
+     .value = "VERSION",
+     .help = "major version of PostgreSQL, 13 to 18, to use instead of the one in the lab file"},
     {.name = NULL}};
 
 const struct command command_lab_up = {

@@ -166,7 +166,7 @@ sed 's/memory: 768MiB/memory: 90000GiB/' topologies/lab-quorum.yaml >"$work/fat.
 expect 4 "$ordeal" lab up -t "$work/fat.yaml" --name "$lab"
 says 'not enough memory'
 sed 's/version: 15/version: 13/' topologies/lab-quorum.yaml >"$work/old.yaml"
-if [ ! -e /usr/lib/postgresql/13/bin ]; then
+if [ ! -e /usr/lib/postgresql/13/bin ] && [ ! -e /var/cache/ordeal/postgresql/13/bin ]; then
     expect 4 "$ordeal" lab up -t "$work/old.yaml" --name "$lab"
     says 'package postgresql-13'
 fi

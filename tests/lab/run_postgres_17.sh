@@ -6,7 +6,7 @@
 # May run beside others.
 . tests/support/lab.sh "$1" "t-17-$$"
 
-bin=$(sed -n 's/^  bin: //p' topologies/lab-quorum-17.yaml)
+bin=/var/cache/ordeal/postgresql/17/bin
 [ -x "$bin/postgres" ] || skip "PostgreSQL 17 is not in $bin: make postgresql-17 fetches it"
 
 cat >"$work/kill.yaml" <<END

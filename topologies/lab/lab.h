@@ -79,7 +79,7 @@ struct lab_spec {
     } ha;
     const char *storage; /* where the volumes lie: "memory", "disk", or "auto" until lab_up() */
     int64_t version, port;
-    const char *bin; /* folder of PostgreSQL's programs; NULL: that of Debian's package */
+    const char *bin; /* folder of PostgreSQL's programs; NULL: where the host has that version */
     struct lab_settings settings; /* of postgresql.conf */
     double member_space; /* percent of the space for members of multixacts that are used up */
     struct {

@@ -6,6 +6,7 @@
 
 #include "lib/pg/slot_name.h"
 #include "topologies/archive/archiver.h"
+#include "topologies/lab/services/postgres_programs.h"
 #include "topologies/lab/spec_ha.h"
 #include "topologies/topology.h"
 
@@ -449,9 +450,10 @@ size_t lab_count(const struct lab_spec *spec, enum topology_role role)
 
 const char *lab_bin(struct arena *arena, const struct lab_spec *spec)
 {
-    if (spec->bin != NULL)
-        return spec->bin;
-    return arena_printf(arena, "/usr/lib/postgresql/%d/bin", (int) spec->version);
+    const char *bin = spec->bin != NULL ? spec->bin : lab_postgres_find(arena, (int) spec->version);
+
+    return bin != NULL ? bin
+                       : arena_printf(arena, "/usr/lib/postgresql/%d/bin", (int) spec->version);
 }
 
 const char *lab_archiver(struct arena *arena, const struct lab_spec *spec)

@@ -24,6 +24,7 @@
 #include "lib/os/process.h"
 #include "lib/pg/pg.h"
 #include "lib/pg/pg_processes.h"
+#include "tests/support/postgres/postgres_version.h"
 
 #define OWNER "postgres"
 #define CHECKED(call)                                                                              \
@@ -36,29 +37,11 @@
 
 enum { STEP_MS = 30000, WAIT_MS = 20000, KILL_MS = 10000 };
 
-static const char *const bin_folders[] = {
-    "/usr/lib/postgresql/15/bin", "/usr/lib/postgresql/16/bin", "/usr/lib/postgresql/17/bin",
-    "/usr/lib/postgresql/18/bin", "/usr/lib/postgresql/14/bin", "/usr/lib/postgresql/13/bin",
-};
-
-static const char *find_bin(void)
-{
-    char path[128];
-
-    for (size_t i = 0; i < sizeof bin_folders / sizeof bin_folders[0]; i++) {
-        snprintf(path, sizeof path, "%s/initdb", bin_folders[i]);
-        if (access(path, X_OK) == 0)
-            return bin_folders[i];
-    }
-    return NULL;
-}
-
 bool postgres_fixture_possible(const char **ret_reason)
 {
     *ret_reason = geteuid() != 0            ? "not root"
-                  : find_bin() == NULL      ? "PostgreSQL's programs are not installed"
                   : getpwnam(OWNER) == NULL ? "there is no user " OWNER
-                                            : NULL;
+                                            : test_postgres_missing();
     return *ret_reason == NULL;
 }
 
@@ -350,8 +333,8 @@ struct postgres_fixture *postgres_fixture_new(size_t servers)
     ck_assert_ptr_nonnull(mkdtemp(folder));
     ck_assert_int_eq(chmod(folder, 0755), 0);
     fixture->folder = folder;
-    fixture->bin = find_bin();
-    fixture->version = atoi(fixture->bin + strlen("/usr/lib/postgresql/"));
+    fixture->bin = test_postgres_bin();
+    fixture->version = test_postgres_version();
     fixture->count = servers;
     fixture->port = free_port(servers);
     for (size_t i = 0; i < servers; i++)

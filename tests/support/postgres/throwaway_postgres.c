@@ -24,12 +24,10 @@
 #include "lib/os/cgroup.h"
 #include "lib/os/process.h"
 #include "lib/pg/pg_processes.h"
+#include "tests/support/postgres/postgres_version.h"
 
-#define PROGRAMS "/usr/lib/postgresql/15/bin/"
 #define TEMPLATE "/tmp/ordeal-template"
 #define NAME "ordeal-throwaway-"
-
-static const char initdb[] = PROGRAMS "initdb", pg_ctl[] = PROGRAMS "pg_ctl";
 
 static void must_run(const char *const *argv, const char *user)
 {
@@ -115,8 +113,10 @@ const char *throwaway_isolate(void)
 
     if (geteuid() != 0)
         return "this needs root";
-    if (access(PROGRAMS "postgres", X_OK) != 0 || getpwnam("postgres") == NULL)
-        return "PostgreSQL 15 of Debian is not installed";
+    if (test_postgres_missing() != NULL)
+        return test_postgres_missing();
+    if (getpwnam("postgres") == NULL)
+        return "there is no user postgres";
     if (cgroup_has("freezer")) {
         snprintf(group, sizeof group, "ordeal-throwaway-%d", (int) getpid());
         snprintf(program, sizeof program, "%s/program", group);
@@ -173,19 +173,20 @@ static void configure(const struct throwaway *server)
             THROWAWAY_PORT, server->folder);
 }
 
-/* initdb once a program, since /tmp is its own; its tests begin with copies. */
-static void make_template(const struct passwd *owner)
+/* initdb once a program and version, since /tmp is its own; its tests begin with copies. */
+static void make_template(const struct passwd *owner, const char *template)
 {
+    const char *initdb = test_postgres_program("initdb");
     const char *argv[] = {initdb,       "--no-sync",       "--auth=trust",
                           "--locale=C", "--encoding=UTF8", "--username=postgres",
                           "--pgdata",   TEMPLATE "/new",   NULL};
 
-    if (access(TEMPLATE "/data", F_OK) == 0)
+    if (access(template, F_OK) == 0)
         return;
     ck_assert(mkdir(TEMPLATE, 0755) == 0 || errno == EEXIST);
     ck_assert_int_eq(chown(TEMPLATE, owner->pw_uid, owner->pw_gid), 0);
     must_run(argv, "postgres");
-    ck_assert_int_eq(rename(TEMPLATE "/new", TEMPLATE "/data"), 0);
+    ck_assert_int_eq(rename(TEMPLATE "/new", template), 0);
 }
 
 /* Of a test that failed: its teardown did not run, and its server has the port. */
@@ -211,14 +212,15 @@ void throwaway_start(struct throwaway *server)
 void throwaway_start_in(struct throwaway *server, const char *folder)
 {
     const struct passwd *owner = getpwnam("postgres");
-    char path[sizeof server->folder];
+    char path[sizeof server->folder], template[48];
 
-    make_template(owner);
+    snprintf(template, sizeof template, TEMPLATE "/%d", test_postgres_version());
+    make_template(owner, template);
     snprintf(path, sizeof path, "%s/" NAME "XXXXXX", folder);
     ck_assert_ptr_nonnull(mkdtemp(path));
     name_folders(server, path);
     ck_assert_int_eq(chown(server->folder, owner->pw_uid, owner->pw_gid), 0);
-    const char *argv[] = {"cp", "-a", TEMPLATE "/data", server->data, NULL};
+    const char *argv[] = {"cp", "-a", template, server->data, NULL};
     must_run(argv, NULL);
     trust_neighbours(server);
     configure(server);
@@ -227,6 +229,7 @@ void throwaway_start_in(struct throwaway *server, const char *folder)
 
 void throwaway_restart(struct throwaway *server)
 {
+    const char *pg_ctl = test_postgres_program("pg_ctl");
     char log[128];
 
     snprintf(log, sizeof log, "%s/log", server->folder);

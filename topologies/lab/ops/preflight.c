@@ -197,11 +197,12 @@ static enum status want_postgres(const struct question *question, struct error *
         error_set(err, STATUS_REFUSED, "%s is missing", path);
         if (question->spec->bin != NULL)
             error_hint(err,
-                       "Check database.bin in the lab file. \"%s postgresql-17\" installs "
-                       "the directory that lab-quorum-17.yaml uses.",
-                       installer());
+                       "Correct database.bin in the lab file, or remove it and run "
+                       "\"%s postgresql-%d\".",
+                       installer(), version);
         else
-            error_hint(err, "Install the package postgresql-%d.", version);
+            error_hint(err, "Run \"%s postgresql-%d\", or install the package postgresql-%d.",
+                       installer(), version, version);
         return STATUS_REFUSED;
     }
     if (getpwnam("postgres") == NULL || access(NODE_DATA, F_OK) < 0) {

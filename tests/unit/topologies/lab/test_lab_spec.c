@@ -9,6 +9,7 @@
 #include "tests/support/suite.h"
 #include "topologies/lab/lab.h"
 #include "topologies/lab/ops/preflight.h"
+#include "topologies/lab/services/postgres_programs.h"
 #include "topologies/topology.h"
 
 #define MIB (INT64_C(1024) * 1024)
@@ -94,7 +95,6 @@ START_TEST(the_shipped_lab_for_profile_node_is_whole)
 }
 END_TEST
 
-/* Its programs are not where Debian's package of the host has them. */
 START_TEST(the_shipped_lab_for_postgresql_17_is_whole)
 {
     struct lab_spec *spec = NULL;
@@ -103,10 +103,26 @@ START_TEST(the_shipped_lab_for_postgresql_17_is_whole)
                                 &spec, &errors, NULL) == STATUS_OK,
                   "%s", errors.count > 0 ? errors.texts[0] : "?");
     ck_assert_int_eq(spec->version, 17);
-    ck_assert_str_eq(lab_bin(arena, spec), "/var/cache/ordeal/debian-13/usr/lib/postgresql/17/bin");
     ck_assert_str_eq(lab_data(arena, spec), "/var/lib/postgresql/17/main");
-    ck_assert_int_eq(load("{version: 17}", GOOD_NODES, &spec), STATUS_OK);
-    ck_assert_str_eq(lab_bin(arena, spec), "/usr/lib/postgresql/17/bin");
+}
+END_TEST
+
+START_TEST(a_chosen_version_drops_the_programs_of_another)
+{
+    static const char *const wrong[] = {"12", "19", "17.2", "", "seventeen", "17 "};
+    struct lab_spec *spec = NULL;
+    struct error err = {0};
+
+    ck_assert_int_eq(load("{version: 17, bin: /opt/17/bin}", GOOD_NODES, &spec), STATUS_OK);
+    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
+        ck_assert_int_eq(lab_postgres_choose(spec, wrong[i], &err), STATUS_INVALID);
+        ck_assert_ptr_nonnull(strstr(err.message, "a major version from 13 to 18"));
+    }
+    ck_assert_int_eq(lab_postgres_choose(spec, "17", NULL), STATUS_OK);
+    ck_assert_str_eq(lab_bin(arena, spec), "/opt/17/bin");
+    ck_assert_int_eq(lab_postgres_choose(spec, "15", NULL), STATUS_OK);
+    ck_assert_str_eq(lab_bin(arena, spec), "/usr/lib/postgresql/15/bin");
+    ck_assert_str_eq(lab_data(arena, spec), "/var/lib/postgresql/15/main");
 }
 END_TEST
 
@@ -277,6 +293,7 @@ int main(void)
     tcase_add_test(cases, the_shipped_lab_is_whole);
     tcase_add_test(cases, the_shipped_lab_for_profile_node_is_whole);
     tcase_add_test(cases, the_shipped_lab_for_postgresql_17_is_whole);
+    tcase_add_test(cases, a_chosen_version_drops_the_programs_of_another);
     tcase_add_test(cases, volumes_lie_in_memory_where_all_of_them_fit);
     tcase_add_test(cases, the_shipped_lab_with_a_pooler_is_whole);
     tcase_add_test(cases, a_pooler_comes_only_when_asked_for);
