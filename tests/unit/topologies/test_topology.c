@@ -234,6 +234,33 @@ START_TEST(reads_names_roles_logs_and_no_loss)
 }
 END_TEST
 
+#define START "start: [pg_ctlcluster, \"15\", main, start]"
+
+START_TEST(paths_are_normalized)
+{
+    const struct topology *topology =
+        must_load(changed("data: /var/lib/postgresql }", "data: /var//lib/./postgresql/ }"));
+
+    ck_assert_str_eq(topology->nodes[0].volumes[0].path, "/var/lib/postgresql");
+    topology = must_load(changed("15/main", "15/main/"));
+    ck_assert_str_eq(topology->database.data, "/var/lib/postgresql/15/main");
+    topology = must_load(changed("cgroup: demo/n1", "cgroup: demo/n1/"));
+    ck_assert_str_eq(topology->nodes[0].cgroup, "demo/n1");
+    setenv("HOME", "/home/u/", 1);
+    topology = must_load(changed("ca: pki/ca.crt", "ca: ~/pki/ca.crt"));
+    ck_assert_str_eq(topology->control.ca, "/home/u/pki/ca.crt");
+}
+END_TEST
+
+START_TEST(a_program_may_have_a_space_in_its_path)
+{
+    ck_assert_str_eq(must_load(changed(START, "start: /opt/db tools/start"))->database.start[0],
+                     "/opt/db tools/start");
+    ck_assert_str_eq(must_load(changed(START, "start: ['/opt/start db']"))->database.start[0],
+                     "/opt/start db");
+}
+END_TEST
+
 static const char *const mistakes[][3] = {
     {"ordeal/topology-1", "ordeal/topology-9", ":1:9: unknown schema ordeal/topology-9"},
     {"hosts: [n1, n2]", "hosts: [n1, n22]", "unknown node n22, did you mean n2?"},
@@ -276,7 +303,8 @@ static const char *const mistakes[][3] = {
      "patroni: patroni.log is neither an absolute path nor journal:UNIT"},
     {"nodes:", "logs: { postgresql: \"journal:\" }\nnodes:", "postgresql: journal: is neither"},
     {"10.77.0.11", "10.77.0.1", "nodes n1 and c1 have the same address 10.77.0.1"},
-    {"data: /var/lib/postgresql }", "data: postgresql }", "volume data must be an absolute path"},
+    {"data: /var/lib/postgresql }", "data: postgresql }",
+     "volume data: postgresql must be an absolute path"},
     {"  version: 15", "  version: 12", "version: 12 is out of range, it must be from 13 to 18"},
     {"data: /var/lib/postgresql/15", "data: var/lib",
      "data: var/lib/main must be an absolute path"},
@@ -298,6 +326,17 @@ static const char *const mistakes[][3] = {
      "fence: control needs management-network: yes"},
     {"start: [pg_ctlcluster, \"15\", main, start]", "start: []",
      "start: expected a list with the program and its"},
+    {START, "start: systemctl start postgresql", "start: expected a list"},
+    {START, "start: [systemctl start postgresql]", "start: expected a list"},
+    {START, "start: /usr/bin/systemctl start postgresql", "start: expected a list"},
+    {START, "start: [\"/usr/bin/pg_ctl -D /data\"]", "start: expected a list"},
+    {"on: [prog, on, \"{node}\"]", "on: []", "on: expected a list with the program"},
+    {"power: {", "power: { cut: prog cut,", "cut: expected a list"},
+    {"fence: control", "fence: script, fence-script: []", "fence-script: expected a list"},
+    {"fence: control", "fence: control, paused-script: is it", "paused-script: expected a list"},
+    {"hosts: [n1, n2]", "hosts: []", "hosts must list at least one database node"},
+    {"ca: pki/ca.crt", "ca: ~deploy/ca.crt", "ca: ~deploy/ca.crt is not expanded"},
+    {"ca: pki/ca.crt", "ca: $HOME/ca.crt", "ca: $HOME/ca.crt is not expanded"},
     {"roles: [database], agent-port", "roles: [database, client], agent-port",
      "n2 has the roles database and client: the ledger would be lost"},
     {"roles: [database], agent-port", "roles: [database, power], agent-port",
@@ -387,6 +426,8 @@ int main(void)
     tcase_add_test(topology, reads_how_patroni_and_its_dcs_are_reached);
     tcase_add_test(topology, an_endpoint_address_keeps_every_database_node_in_view);
     tcase_add_test(topology, reads_names_roles_logs_and_no_loss);
+    tcase_add_test(topology, paths_are_normalized);
+    tcase_add_test(topology, a_program_may_have_a_space_in_its_path);
     tcase_add_loop_test(topology, names_the_mistake, 0, sizeof mistakes / sizeof mistakes[0]);
     tcase_add_test(topology, power_fence_needs_power);
     tcase_add_test(topology, reports_all_mistakes_at_once);

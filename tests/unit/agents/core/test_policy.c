@@ -180,6 +180,11 @@ START_TEST(a_link_hides_nothing)
     snprintf(text, sizeof text, HEAD "protected: [%s]\n", kept);
     struct policy policy = load(text);
     expect_path(&policy, link, "is protected");
+    /* neither exists yet */
+    snprintf(text, sizeof text, HEAD "protected: [%s//later/./x/../wal/]\n", link);
+    policy = load(text);
+    expect_path(&policy, arena_printf(arena, "%s/later/wal/1", kept), "is protected");
+    expect_path(&policy, arena_printf(arena, "%s/later/x", kept), NULL);
 }
 END_TEST
 
