@@ -138,6 +138,9 @@ struct lab_settings lab_read_settings(struct arena *arena, const struct yaml_nod
             yaml_complain(errors, mapping->keys[i], "\"%s\" is not a setting of %s", name, program);
         if (mapping->items[i]->kind != YAML_SCALAR || strchr(mapping->items[i]->text, '\n') != NULL)
             yaml_complain(errors, mapping->items[i], "%s must be a single value", name);
+        for (size_t j = 0; j < i && errors->count == 0; j++)
+            if (strcmp(settings.names[j], name) == 0)
+                yaml_complain(errors, mapping->keys[i], "%s is set twice", name);
         settings.names[i] = name;
         settings.values[i] = mapping->items[i]->text;
     }

@@ -13,14 +13,11 @@
 static json_t *typed(const char *text)
 {
     int64_t number;
+    bool flag;
 
     if (units_integer(text, &number, NULL) == STATUS_OK)
         return json_integer(number);
-    if (strcmp(text, "true") == 0 || strcmp(text, "on") == 0 || strcmp(text, "yes") == 0)
-        return json_true();
-    if (strcmp(text, "false") == 0 || strcmp(text, "off") == 0 || strcmp(text, "no") == 0)
-        return json_false();
-    return json_string(text);
+    return param_boolean(text, &flag) ? json_boolean(flag) : json_string(text);
 }
 
 /* Patroni knows no zones: with as many synchronous standbys, one of them is always in another. */
