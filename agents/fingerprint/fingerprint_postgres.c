@@ -58,7 +58,7 @@ enum { CONNECT_MS = 5000 };
 static const char server_query[] =
     "SELECT json_build_object('in_recovery', pg_is_in_recovery(), 'settings', " SETTINGS
     ", 'file_settings', " FILE_SETTINGS ", 'slots', " SLOTS ", 'replay', " REPLAY
-    ", 'receiver', " RECEIVER ")";
+    ", 'receiver', " RECEIVER ", 'slot', current_setting('primary_slot_name'))";
 
 #define ROLES                                                                                      \
     "(SELECT json_object_agg(rolname, json_build_object('login', rolcanlogin, 'superuser',"        \
@@ -189,9 +189,11 @@ enum status fingerprint_postgres(const struct method_call *call, json_t *fingerp
     if (call->session == NULL || !call->session->is_database)
         return STATUS_OK;
     enum status status = ask_server(call, known, &why);
-    json_object_set_new(
-        fingerprint_of(fingerprint, "postgres"), "server",
-        json_pack("{s:s}", "answer", status == STATUS_OK ? "answers" : why.message));
+    json_object_set_new(fingerprint_of(fingerprint, "postgres"), "server",
+                        json_pack("{s:s, s:s}", "answer",
+                                  status == STATUS_OK ? "answers" : why.message, "_slot",
+                                  json_text(known, "slot", "")));
+    json_object_del(known, "slot");
     if (status == STATUS_OK)
         json_object_update(fingerprint, known);
     return STATUS_OK;

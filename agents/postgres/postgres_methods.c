@@ -7,10 +7,15 @@ static const struct method_param none[] = {{0}};
 static const struct method_param timed[] = {{"run", 's', true}, {"timeout_ms", 'i', false}, {0}};
 static const struct method_param stop_params[] = {
     {"run", 's', true}, {"mode", 's', false}, {"timeout_ms", 'i', false}, {0}};
-static const struct method_param receiver_params[] = {
-    {"run", 's', true}, {"source", 's', false}, {"timeout_ms", 'i', false}, {0}};
+static const struct method_param receiver_params[] = {{"run", 's', true},
+                                                      {"source", 's', false},
+                                                      {"slot", 's', false},
+                                                      {"timeout_ms", 'i', false},
+                                                      {0}};
 static const struct method_param slots_params[] = {{"run", 's', true},
                                                    {"ensure", 'a', false},
+                                                   {"unreserved", 'a', false},
+                                                   {"drop", 'a', false},
                                                    {"drop_others", 'b', false},
                                                    {"timeout_ms", 'i', false},
                                                    {0}};

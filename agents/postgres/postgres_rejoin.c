@@ -17,6 +17,7 @@
 #include "agents/postgres/postgres_methods.h"
 #include "agents/postgres/postgres_slots.h"
 #include "agents/postgres/postgres_stopped.h"
+#include "agents/postgres/postgres_upstream.h"
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/base/owned.h"
@@ -119,13 +120,18 @@ static enum status begin(struct rejoin *rejoin, int *ret_lock, struct error *err
 static enum status finish(struct rejoin *rejoin, struct error *err)
 {
     int64_t deadline_ns = rejoin->call->deadline_ns;
-    const char *conninfo = postgres_conninfo(rejoin->arena, rejoin->session, rejoin->source,
-                                             SESSION_REPLICATION, NULL, rejoin->passfile);
     enum status status = postgres_files_restore(rejoin->arena, rejoin->session, deadline_ns, err);
 
+    if (status != STATUS_OK)
+        return status;
+    const char *own =
+        postgres_stopped_setting(rejoin->arena, rejoin->session, "primary_conninfo", deadline_ns);
+    const char *conninfo =
+        postgres_upstream(rejoin->arena, rejoin->call, rejoin->source, own, rejoin->passfile);
+    status =
+        postgres_files_make_standby(rejoin->arena, rejoin->session, conninfo, deadline_ns, err);
     if (status == STATUS_OK)
-        status =
-            postgres_files_make_standby(rejoin->arena, rejoin->session, conninfo, deadline_ns, err);
+        postgres_upstream_forget(rejoin->session);
     return status;
 }
 

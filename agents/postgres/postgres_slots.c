@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * postgres.slots: the physical slots that this server should have. A slot that nobody uses keeps
- * WAL for ever, and an old primary keeps those that it had: both are dropped with `drop_others`.
- * Logical slots are left alone.
+ * WAL for ever, and an old primary keeps those that it had: `drop` names such slots.
+ * `drop_others` drops every physical slot that is not in `ensure`.
  */
 #include <string.h>
 
@@ -18,22 +18,34 @@ static bool same_state(enum status status, const struct error *err, const char *
     return status == STATUS_DATABASE && strcmp(err->detail, sqlstate) == 0;
 }
 
-/* The position is reserved at once, so that WAL is kept before the standby connects. */
-enum status postgres_slot_ensure(PGconn *connection, const char *name, int64_t deadline_ns,
-                                 struct error *err)
+static enum status create(PGconn *connection, const char *name, bool reserve, int64_t deadline_ns,
+                          struct error *err)
 {
-    const char *values[] = {name};
+    const char *values[] = {name, reserve ? "true" : "false"};
     enum status status =
         pg_query_params(connection,
-                        "SELECT pg_create_physical_replication_slot($1, true) WHERE NOT EXISTS"
+                        "SELECT pg_create_physical_replication_slot($1, $2) WHERE NOT EXISTS"
                         " (SELECT FROM pg_replication_slots WHERE slot_name = $1)",
-                        1, values, deadline_ns, NULL, err);
+                        2, values, deadline_ns, NULL, err);
 
     if (same_state(status, err, "42710")) /* somebody was faster */
         return STATUS_OK;
     if (status != STATUS_OK)
         return error_context(err, "could not create slot %s", name);
     return STATUS_OK;
+}
+
+/* The position is reserved at once, so that WAL is kept before the standby connects. */
+enum status postgres_slot_ensure(PGconn *connection, const char *name, int64_t deadline_ns,
+                                 struct error *err)
+{
+    return create(connection, name, true, deadline_ns, err);
+}
+
+static enum status create_unreserved(PGconn *connection, const char *name, int64_t deadline_ns,
+                                     struct error *err)
+{
+    return create(connection, name, false, deadline_ns, err);
 }
 
 /* A slot in use (55006) is free when its walsender has ended: wait for that. */
@@ -72,9 +84,14 @@ static bool contains(const json_t *names, const char *name)
     return false;
 }
 
-static enum status ensure_all(PGconn *connection, const json_t *names, int64_t deadline_ns,
-                              struct error *err)
+typedef enum status slot_action(PGconn *connection, const char *name, int64_t deadline_ns,
+                                struct error *err);
+
+/* For each name in the parameter `key`. */
+static enum status for_each(const struct method_call *call, PGconn *connection, const char *key,
+                            slot_action *action, struct error *err)
 {
+    const json_t *names = json_object_get(call->params, key);
     enum status status = STATUS_OK;
     size_t i;
     const json_t *item;
@@ -82,12 +99,12 @@ static enum status ensure_all(PGconn *connection, const json_t *names, int64_t d
     json_array_foreach(names, i, item)
     {
         if (!json_is_string(item))
-            return error_set(err, STATUS_INVALID, "ensure[%zu] is not a valid slot name", i);
+            return error_set(err, STATUS_INVALID, "%s[%zu] is not a valid slot name", key, i);
     }
     json_array_foreach(names, i, item)
     {
         if (status == STATUS_OK)
-            status = postgres_slot_ensure(connection, json_string_value(item), deadline_ns, err);
+            status = action(connection, json_string_value(item), call->deadline_ns, err);
     }
     return status;
 }
@@ -123,7 +140,11 @@ enum status postgres_slots(const struct method_call *call, json_t **ret_result, 
         postgres_connect(call->session, NULL, NULL, call->deadline_ns, &connection, err);
 
     if (status == STATUS_OK)
-        status = ensure_all(connection, ensure, call->deadline_ns, err);
+        status = for_each(call, connection, "ensure", postgres_slot_ensure, err);
+    if (status == STATUS_OK)
+        status = for_each(call, connection, "unreserved", create_unreserved, err);
+    if (status == STATUS_OK)
+        status = for_each(call, connection, "drop", drop, err);
     if (status == STATUS_OK && json_flag(call->params, "drop_others", false))
         status = drop_others(connection, ensure, call->deadline_ns, dropped, err);
     if (status == STATUS_OK)

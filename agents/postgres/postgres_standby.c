@@ -12,6 +12,7 @@
 
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/postgres_methods.h"
+#include "agents/postgres/postgres_upstream.h"
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/base/owned.h"
@@ -19,7 +20,7 @@
 #include "lib/data/json.h"
 #include "lib/pg/wal_segment.h"
 
-enum { STILL_MS = 150, SHORT_MS = 2000 };
+enum { STILL_MS = 150, SHORT_MS = 2000, CONNINFO_SIZE = 4096 };
 
 static enum status require_standby(const struct method_call *call, PGconn *connection,
                                    struct error *err)
@@ -60,6 +61,23 @@ static enum status reload_until(PGconn *connection, const char *setting, const c
                                "the new value of %s did not take effect after the reload", setting);
     }
     return status;
+}
+
+static enum status read_conninfo(PGconn *connection, int64_t deadline_ns,
+                                 char conninfo[CONNINFO_SIZE], struct error *err)
+{
+    return pg_query_text(connection, "SHOW primary_conninfo", deadline_ns, conninfo, CONNINFO_SIZE,
+                         err);
+}
+
+static enum status set_conninfo(PGconn *connection, const char *conninfo, int64_t deadline_ns,
+                                struct error *err)
+{
+    enum status status = alter_system(connection, "primary_conninfo", conninfo, deadline_ns, err);
+
+    return status == STATUS_OK
+               ? reload_until(connection, "primary_conninfo", conninfo, deadline_ns, err)
+               : status;
 }
 
 struct receiver_view {
@@ -141,10 +159,13 @@ static enum status stop_receiver(const struct method_call *call, PGconn *connect
 {
     struct receiver_view view = {0};
     OWNED_JSON json_t *state = NULL;
-    enum status status = alter_system(connection, "primary_conninfo", "", call->deadline_ns, err);
+    char current[CONNINFO_SIZE];
+    enum status status = read_conninfo(connection, call->deadline_ns, current, err);
 
     if (status == STATUS_OK)
-        status = reload_until(connection, "primary_conninfo", "", call->deadline_ns, err);
+        status = postgres_upstream_save(call->session, current, err);
+    if (status == STATUS_OK)
+        status = set_conninfo(connection, "", call->deadline_ns, err);
     if (status == STATUS_OK)
         status = wait_still(connection, call->deadline_ns, &view, err);
     if (status == STATUS_OK)
@@ -165,25 +186,26 @@ static enum status point_receiver(const struct method_call *call, PGconn *connec
     const struct session *session = call->session;
     const struct fault_peer *peer = NULL;
     const char *passfile = NULL;
+    const char *slot = json_text(call->params, "slot", postgres_slot_name(arena, session));
+    char current[CONNINFO_SIZE];
     struct receiver_view view = {0};
     enum status status = postgres_peer(session, source, &peer, err);
 
     if (status == STATUS_OK)
         status = postgres_passfile(arena, session, &passfile, err);
+    if (status == STATUS_OK)
+        status = read_conninfo(connection, call->deadline_ns, current, err);
     if (status != STATUS_OK)
         return status;
-    const char *conninfo =
-        postgres_conninfo(arena, session, peer, SESSION_REPLICATION, NULL, passfile);
-    status = alter_system(connection, "primary_slot_name", postgres_slot_name(arena, session),
-                          call->deadline_ns, err);
+    const char *conninfo = postgres_upstream(arena, call, peer, current, passfile);
+    status = alter_system(connection, "primary_slot_name", slot, call->deadline_ns, err);
     if (status == STATUS_OK)
-        status = alter_system(connection, "primary_conninfo", conninfo, call->deadline_ns, err);
-    if (status == STATUS_OK)
-        status = reload_until(connection, "primary_conninfo", conninfo, call->deadline_ns, err);
+        status = set_conninfo(connection, conninfo, call->deadline_ns, err);
     if (status == STATUS_OK)
         status = view_receiver(connection, call->deadline_ns, &view, err);
     if (status != STATUS_OK)
         return status;
+    postgres_upstream_forget(session);
     *ret_result = json_pack("{s:s, s:b, s:s, s:s}", "source", source, "streaming",
                             strcmp(view.status, "streaming") == 0, "receive_lsn", view.receive_lsn,
                             "replay_lsn", view.replay_lsn);
@@ -289,6 +311,19 @@ static enum status mark_last_segment(const struct method_call *call, PGconn *con
                                "", 0, err);
 }
 
+/* A primary ignores the setting, and needs the owner's options when it is a standby again. */
+static void restore_conninfo(const struct method_call *call, PGconn *connection)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *saved = postgres_upstream_saved(arena, call->session);
+    struct error error = {0};
+
+    if (saved[0] != '\0' && set_conninfo(connection, saved, call->deadline_ns, &error) != STATUS_OK)
+        log_error(&error);
+    else
+        postgres_upstream_forget(call->session);
+}
+
 enum status postgres_promote(const struct method_call *call, json_t **ret_result, struct error *err)
 {
     const struct session *session = call->session;
@@ -313,6 +348,7 @@ enum status postgres_promote(const struct method_call *call, json_t **ret_result
     if (pg_lsn_parse(fork_lsn(history)) % WAL_SEGMENT_LEAST == 0 &&
         mark_last_segment(call, connection, history, &unmarked) != STATUS_OK)
         log_error(&unmarked);
+    restore_conninfo(call, connection);
     checkpoint_behind(connection);
     if (fork_lsn(history)[0] == '\0')
         return error_set(err, STATUS_FAILED, "%s was promoted, but timeline %u has no history file",

@@ -21,6 +21,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/os/cgroup.h"
+#include "lib/pg/conninfo.h"
 
 enum { ASK_MS = 2000, FIRST_TRY_MS = 1200 };
 
@@ -32,6 +33,8 @@ static const char state_query[] =
     "'receive_lsn', CASE WHEN r THEN pg_last_wal_receive_lsn()::text END,"
     "'replay_lsn', CASE WHEN r THEN pg_last_wal_replay_lsn()::text END,"
     "'replay_paused', CASE WHEN r THEN pg_is_wal_replay_paused() END,"
+    "'awaits_wal', EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'startup'"
+    " AND wait_event IN ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream')),"
     "'current_lsn', CASE WHEN NOT r THEN pg_current_wal_lsn()::text END,"
     "'time', clock_timestamp()," /* not before the position: see
                                     orchestrator/engine/engine_archive.c */
@@ -53,6 +56,7 @@ static const char state_query[] =
     " AND wait_event IN ('DataFileExtend', 'DataFileWrite', 'SLRUWrite')"
     " AND state_change < clock_timestamp() - interval '1 second'),"
     "'slots', (SELECT coalesce(json_agg(json_build_object('name', slot_name, 'active', active,"
+    " 'logical', slot_type = 'logical', 'temporary', temporary,"
     " 'restart_lsn', restart_lsn::text) ORDER BY slot_name), '[]') FROM pg_replication_slots),"
     "'settings', (SELECT json_object_agg(name, reset_val) FROM pg_settings WHERE name IN"
     " ('archive_mode', 'data_checksums', 'fsync', 'full_page_writes', 'hot_standby',"
@@ -151,6 +155,15 @@ static bool socket_folder(const struct session *session, char *folder, size_t si
     return postgres_file_line(path, 5, folder, size) && folder[0] == '/';
 }
 
+/* The eighth line of postmaster.pid is "standby" only in a recovery with hot_standby = off. */
+static bool is_warm_standby(const struct session *session)
+{
+    char path[4096], status[16];
+
+    snprintf(path, sizeof path, "%s/postmaster.pid", session->database.data);
+    return postgres_file_line(path, 8, status, sizeof status) && strcmp(status, "standby ") == 0;
+}
+
 /* The node's own address first, as clients come; the socket when the network is what is broken. */
 static enum status ask(const struct session *session, int64_t deadline_ns, json_t **ret_answer,
                        struct error *err)
@@ -175,14 +188,12 @@ static enum status ask(const struct session *session, int64_t deadline_ns, json_
 
 static json_t *conninfo_host(const char *conninfo)
 {
-    PQconninfoOption *options = PQconninfoParse(conninfo, NULL);
-    json_t *host = NULL;
+    OWNED_ARENA struct arena *arena = arena_new();
+    const json_t *options = conninfo_parse(arena, conninfo);
 
-    for (PQconninfoOption *option = options; option != NULL && option->keyword != NULL; option++)
-        if (strcmp(option->keyword, "host") == 0 && option->val != NULL)
-            host = json_string(option->val);
-    PQconninfoFree(options);
-    return host != NULL ? host : json_null();
+    if (conninfo[0] == '\0')
+        return json_null();
+    return json_lossy_string(json_text(options, "host", json_text(options, "hostaddr", "")));
 }
 
 static void set_position(const struct session *session, json_t *state, const json_t *answer)
@@ -254,6 +265,9 @@ static void describe_disk(const struct session *session, json_t *state, int64_t 
     char text[PG_LSN_TEXT_SIZE];
 
     set(state, "in_recovery", json_boolean(file_exists(session, "standby.signal")));
+    set(state, "warm_standby",
+        json_boolean(json_flag(state, "running", false) && json_flag(state, "in_recovery", false) &&
+                     is_warm_standby(session)));
     if (postgres_control(arena, session, deadline_ns, &control, &err) != STATUS_OK) {
         if (json_is_null(json_object_get(state, "error")))
             set(state, "error", json_string(err.message));

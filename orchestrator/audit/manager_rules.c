@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Rules about the HA manager, its DCS and the health of the members. */
 #include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "orchestrator/audit/audit.h"
 
 static double seconds(int64_t ms)
@@ -156,9 +157,14 @@ static void postgres_down(const struct audit *audit)
         const struct ha_member *member = &state->members[i];
 
         if (member->reachable && !member->running)
-            audit_found_with(audit, member->node, NULL, "%s",
-                             member->problem != NULL ? member->problem
-                                                     : "PostgreSQL does not accept connections");
+            audit_found_with(
+                audit, member->node,
+                json_flag(member->state, "warm_standby", false)
+                    ? "Set hot_standby = on there, or leave the node out of the topology."
+                    : NULL,
+                "%s",
+                member->problem != NULL ? member->problem
+                                        : "PostgreSQL does not accept connections");
     }
 }
 

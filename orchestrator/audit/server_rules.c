@@ -86,9 +86,17 @@ static void primary_commit(const struct audit *audit)
         check_commit(audit);
 }
 
+/* A delayed standby is not there to be promoted. */
+static bool may_be_promoted(const struct audit *audit)
+{
+    const struct ha_member *member = ha_member_of(&audit->facts->state, audit->node);
+
+    return member == NULL || (!member->primary && !member->delayed);
+}
+
 static void standby_commit(const struct audit *audit)
 {
-    if (!is_primary(audit))
+    if (may_be_promoted(audit))
         check_commit(audit);
 }
 
@@ -112,7 +120,7 @@ static void primary_sync_set(const struct audit *audit)
 
 static void standby_sync_set(const struct audit *audit)
 {
-    if (!is_primary(audit))
+    if (may_be_promoted(audit))
         check_sync_set(audit);
 }
 
@@ -165,8 +173,17 @@ static void apply_delay(const struct audit *audit)
 {
     const char *delay = json_text(part(audit, "settings"), "recovery_min_apply_delay", "0");
     int64_t delay_ms = strtoll(delay, NULL, 10);
+    const struct ha_member *member = ha_member_of(&audit->facts->state, audit->node);
 
-    if (!is_primary(audit) && delay_ms > 0)
+    if (member != NULL && member->delayed && member->sync)
+        audit_found_with(audit, NULL, "Remove it from synchronous_standby_names on every node.",
+                         "this standby is delayed, but synchronous: after a failover it "
+                         "acknowledges no commit until it has replayed the WAL that it has");
+    else if (member != NULL && member->delayed)
+        audit_found_with(audit, NULL, "Keep the HA manager from promoting this standby.",
+                         "this standby is delayed (recovery_min_apply_delay), so its data are "
+                         "not compared with the primary's");
+    else if (!is_primary(audit) && delay_ms > 0)
         audit_found(audit,
                     "recovery_min_apply_delay = %" PRId64 " ms: this standby returns stale rows, "
                     "and its promotion waits for the delayed WAL",

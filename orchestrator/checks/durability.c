@@ -149,11 +149,22 @@ static void check_scans(struct durability *d, const struct event_present *event)
                     event->node);
 }
 
+static bool is_delayed(const struct record *record, const char *node)
+{
+    RECORD_EACH (record, replication, event)
+        EACH (standby, event->standbys)
+            if (standby->delayed && strcmp(standby->node, node) == 0)
+                return true;
+    return false;
+}
+
 static void check_standby(struct durability *d, const char *node)
 {
     const struct record_present *present = present_of(d->record, node);
 
-    if (present == NULL) {
+    if (present == NULL && is_delayed(d->record, node)) {
+        check_unjudged(d->result, "%s: it is a delayed standby", node);
+    } else if (present == NULL) {
         reasons_add(&d->doubtful, "the transactions on %s were not read", node);
         check_unjudged(d->result, "%s: its transactions were not read", node);
     } else if (present->problem != NULL) {

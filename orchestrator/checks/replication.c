@@ -21,7 +21,7 @@ struct replication {
     const char *primary;
     uint32_t timeline;
     bool synchronous; /* the promise counts on a standby */
-    size_t standbys, streaming;
+    size_t standbys, streaming, delayed;
     struct reasons bad, doubtful;
 };
 
@@ -41,10 +41,32 @@ static struct opt_lsn own_position(const struct run_standby *standby)
     return received.known && received.value >= replayed.value ? received : replayed;
 }
 
-static void check_standby(struct replication *all, const char *node)
+/* Its WAL receiver starts only when it has replayed what it has, which a run cannot wait for. */
+static void note_holding(struct replication *all, const struct run_standby *standby,
+                         struct check_result *result)
+{
+    all->delayed++;
+    if (standby->past_fork)
+        check_warning(result,
+                      "delayed standby %s has received WAL beyond the end of timeline %" PRId64
+                      ", and may be unable to follow %s",
+                      standby->node, standby->timeline, all->primary);
+    else if (!standby->streaming)
+        check_warning(result,
+                      "delayed standby %s does not stream until it has replayed the WAL that it "
+                      "has; its upstream server must retain WAL until then",
+                      standby->node);
+    check_unjudged(result, "%s: it is a delayed standby", standby->node);
+}
+
+static void check_standby(struct replication *all, const char *node, struct check_result *result)
 {
     const struct run_standby *standby = standby_of(all->event, node);
 
+    if (standby != NULL && standby->holding) {
+        note_holding(all, standby, result);
+        return;
+    }
     all->standbys++;
     if (standby == NULL) {
         reasons_add(&all->doubtful, "the replication state of %s was not recorded", node);
@@ -70,7 +92,7 @@ static void check_sync_set(struct replication *all)
     const char *sync_set = all->event->sync_set;
     struct quorum_set set;
     struct error problem = {0};
-    int64_t got = 0;
+    int64_t got = all->event->foreign_sync.value;
 
     if (quorum_parse(all->arena, sync_set, &set, &problem) != STATUS_OK) {
         reasons_add(&all->doubtful, "%s", problem.message);
@@ -119,16 +141,97 @@ static bool is_member_slot(const struct replication *all, const char *slot, cons
     return false;
 }
 
+/* The standby whose primary_slot_name it is, or NULL. Older journals do not record that setting. */
+static const struct run_standby *user_of(const struct replication *all, const char *slot,
+                                         const char *holder)
+{
+    EACH (standby, all->event->standbys) {
+        const char *upstream = standby->upstream != NULL ? standby->upstream : all->primary;
+
+        if (standby->slot != NULL && strcmp(standby->slot, slot) == 0 &&
+            strcmp(upstream, holder) == 0)
+            return standby;
+    }
+    return NULL;
+}
+
+static const struct run_slot *slot_before(const struct replication *all, const char *name,
+                                          const char *holder)
+{
+    RECORD_EACH (all->record, slots, event)
+        EACH (slot, event->slots)
+            if (strcmp(event->node, holder) == 0 && strcmp(slot->name, name) == 0)
+                return slot;
+    return NULL;
+}
+
+/* Is it the primary_slot_name of a standby, or named after a member? */
+static bool is_of_a_member(const struct replication *all, const char *slot, const char *holder)
+{
+    EACH (standby, all->event->standbys)
+        if (standby->slot != NULL && strcmp(standby->slot, slot) == 0)
+            return true;
+    return is_member_slot(all, slot, holder);
+}
+
+/* The run is not to blame for a slot that was idle before it, or that another program uses. */
+static bool warn_of_old_slot(const struct replication *all, const struct run_slot *slot,
+                             const char *holder, struct check_result *result)
+{
+    const struct run_slot *before = slot_before(all, slot->name, holder);
+
+    if (slot->active || before == NULL ||
+        (before->active && is_of_a_member(all, slot->name, holder)))
+        return false;
+    check_warning(result, "slot %s on %s is not in use%s; it was %s before the run", slot->name,
+                  holder, slot->restart_lsn.known ? " and retains WAL" : "",
+                  before->active ? "in use" : "already idle");
+    return true;
+}
+
+static bool has_slot(const struct replication *all, const char *name, const char *holder)
+{
+    const struct run_standby *standby = standby_of(all->event, holder);
+
+    for (size_t i = 0; standby != NULL && i < standby->slots.count; i++)
+        if (strcmp(standby->slots.items[i], name) == 0)
+            return true;
+    EACH (slot, all->event->slots)
+        if (standby == NULL && strcmp(slot->name, name) == 0)
+            return true;
+    return false;
+}
+
+static void warn_of_lost_slots(const struct replication *all, struct check_result *result)
+{
+    RECORD_EACH (all->record, slots, event)
+        EACH (slot, event->slots)
+            if (!is_of_a_member(all, slot->name, event->node) &&
+                !has_slot(all, slot->name, event->node) && !has_slot(all, slot->name, all->primary))
+                check_warning(result, "slot %s, which %s had before the run, no longer exists",
+                              slot->name, event->node);
+}
+
+static void check_primary_slot(struct replication *all, const struct run_slot *slot,
+                               struct check_result *result)
+{
+    const struct run_standby *user = user_of(all, slot->name, all->primary);
+
+    if (user != NULL ? user->holding : warn_of_old_slot(all, slot, all->primary, result))
+        return;
+    if (user == NULL && !is_member_slot(all, slot->name, all->primary))
+        check_unjudged(result, "slot %s: it belongs to no standby of the topology", slot->name);
+    else if (!slot->active)
+        reasons_add(&all->bad, "slot %s is not active", slot->name);
+}
+
 static void check_slots(struct replication *all, struct check_result *result)
 {
     if (all->event->slots.items == NULL)
         check_unjudged(result, "replication slots: their state was not recorded");
-    EACH (slot, all->event->slots) {
-        if (!is_member_slot(all, slot->name, all->primary))
-            check_unjudged(result, "slot %s: it belongs to no standby of the topology", slot->name);
-        else if (!slot->active)
-            reasons_add(&all->bad, "slot %s is not active", slot->name);
-    }
+    EACH (slot, all->event->slots)
+        check_primary_slot(all, slot, result);
+    warn_of_lost_slots(all, result);
 }
 
 /*
@@ -139,13 +242,17 @@ static void check_idle_slot(struct replication *all, const char *node, const str
                             struct check_result *result)
 {
     const struct run_ha *ha = &all->record->topology->ha;
+    const struct run_standby *user = user_of(all, slot->name, node);
+    bool managed = ha->uses_dcs && is_member_slot(all, slot->name, node);
     char lsn[PG_LSN_TEXT_SIZE] = "an unknown LSN";
 
+    if ((user != NULL && user->holding) || (!managed && warn_of_old_slot(all, slot, node, result)))
+        return;
     if (slot->restart_lsn.known)
         pg_lsn_text(slot->restart_lsn.value, lsn);
     if (ha->ordeal_repoints)
         reasons_add(&all->bad, "unused slot %s on %s retains WAL from %s", slot->name, node, lsn);
-    else if (!ha->uses_dcs || !is_member_slot(all, slot->name, node))
+    else if (!managed)
         check_unjudged(result,
                        "unused slot %s on standby %s: it retains WAL from %s unless the HA manager "
                        "advances it",
@@ -203,10 +310,12 @@ static void conclude(struct replication *all, struct check_result *result)
     else if (all->doubtful.count > 0)
         check_conclude(result, VERDICT_INCONCLUSIVE, "%s", reasons_text(&all->doubtful));
     else
-        check_conclude(result, VERDICT_PASS, "%zu/%zu standbys streaming on timeline %u%s%s",
-                       all->streaming, all->standbys, all->timeline,
-                       all->synchronous ? "; commits wait for " : "",
-                       all->synchronous ? all->event->sync_set : "");
+        check_conclude(
+            result, VERDICT_PASS, "%zu/%zu standbys streaming on timeline %u%s%s%s", all->streaming,
+            all->standbys, all->timeline,
+            all->delayed > 0 ? arena_printf(all->arena, ", and %zu delayed", all->delayed) : "",
+            all->synchronous ? "; commits wait for " : "",
+            all->synchronous ? all->event->sync_set : "");
 }
 
 static void check_state(struct replication *all, const char *const *nodes,
@@ -216,7 +325,7 @@ static void check_state(struct replication *all, const char *const *nodes,
         reasons_add(&all->doubtful, "the WAL position of %s is unknown", all->primary);
     for (size_t i = 0; nodes[i] != NULL; i++)
         if (strcmp(nodes[i], all->primary) != 0)
-            check_standby(all, nodes[i]);
+            check_standby(all, nodes[i], result);
     if (all->synchronous) {
         check_sync_set(all);
         check_quorum_wait(all);

@@ -25,7 +25,7 @@ static void print_member(const struct ha_member *member)
     char lsn[PG_LSN_TEXT_SIZE];
 
     pg_lsn_text(member->lsn, lsn);
-    printf("%-12s %-13s timeline %" PRIu32 "  %-14s %s\n", member->node->name,
+    printf("%-12s %-15s timeline %" PRIu32 "  %-14s %s\n", member->node->name,
            role_text_of_member(member), member->timeline, lsn,
            member->problem != NULL ? member->problem
            : member->streaming     ? "streaming"

@@ -416,8 +416,10 @@ static enum status work(struct engine *engine, struct error *err)
     expect_duration(engine); /* again: the preflight has resolved the named durations */
     engine_phase(engine, "prepare");
     samples_begin(engine);
-    enum status status = settings_begin(engine, err);
+    enum status status = collect_slots(engine, err);
 
+    if (status == STATUS_OK)
+        status = settings_begin(engine, err);
     /* Before the load: while all of its clients log in, a server answers nobody else in time. A
        driver that routes opens the endpoint here, and the load finds it open. */
     if (status == STATUS_OK) {

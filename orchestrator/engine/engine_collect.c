@@ -17,6 +17,7 @@
 #include "lib/pg/pg.h"
 #include "orchestrator/checks/check.h"
 #include "orchestrator/engine/engine_state.h"
+#include "topologies/ha/layout.h"
 
 enum {
     FILE_MS = 20000,
@@ -175,7 +176,7 @@ static bool all_replayed(const struct ha_state *state, uint64_t lsn)
     for (size_t i = 0; i < state->count; i++) {
         const struct ha_member *member = &state->members[i];
 
-        if (!member->primary && member->running &&
+        if (!member->primary && member->running && !member->delayed &&
             pg_lsn_parse(json_text(member->state, "replay_lsn", "")) < lsn)
             return false;
     }
@@ -206,27 +207,47 @@ static enum status wait_replayed(struct engine *engine, uint64_t lsn, struct err
     }
 }
 
-static const json_t *row_of(const struct ha_member *primary, const char *application_name)
+/* Those of the member's slots that outlive a session. */
+static json_t *permanent_slots(const struct ha_member *member)
 {
-    const json_t *row;
+    json_t *slots = json_array();
+    const json_t *slot;
     size_t index;
 
-    json_array_foreach(json_object_get(primary->state, "standbys"), index, row)
+    json_array_foreach(json_object_get(member->state, "slots"), index, slot)
     {
-        if (strcasecmp(json_text(row, "name", ""), application_name) == 0)
-            return row;
+        if (!json_flag(slot, "temporary", false))
+            json_array_append_new(slots,
+                                  json_pack("{s:s, s:b, s:s?}", "name", json_text(slot, "name", ""),
+                                            "active", json_flag(slot, "active", false),
+                                            "restart_lsn", json_text(slot, "restart_lsn", NULL)));
     }
-    return NULL;
+    return slots;
+}
+
+enum status collect_slots(struct engine *engine, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct ha_state state;
+    enum status status = ha_ask(&engine->ha, arena, &state, err);
+
+    for (size_t i = 0; status == STATUS_OK && i < state.count; i++)
+        if (state.members[i].running)
+            journal_event(engine->journal, EVENT_slots,
+                          json_pack("{s:s, s:o}", "node", state.members[i].node->name, "slots",
+                                    permanent_slots(&state.members[i])));
+    return status;
 }
 
 /* Slots that nobody uses keep WAL until the disk is full. */
 static json_t *idle_slots(const struct ha_member *member)
 {
+    OWNED_JSON json_t *slots = permanent_slots(member);
     json_t *idle = json_array();
     json_t *slot;
     size_t index;
 
-    json_array_foreach(json_object_get(member->state, "slots"), index, slot)
+    json_array_foreach(slots, index, slot)
     {
         if (!json_flag(slot, "active", false) && json_text(slot, "restart_lsn", "")[0] != '\0')
             json_array_append(idle, slot);
@@ -234,18 +255,46 @@ static json_t *idle_slots(const struct ha_member *member)
     return idle;
 }
 
+static bool is_past_fork(const struct ha_member *primary, const struct ha_member *member)
+{
+    const json_t *end;
+    size_t index;
+
+    json_array_foreach(json_object_get(primary->state, "history"), index, end)
+    {
+        if (json_number(end, "timeline", 0) == member->timeline)
+            return member->lsn > pg_lsn_parse(json_text(end, "lsn", ""));
+    }
+    return false;
+}
+
+static json_t *layout_json(const struct ha_member *primary, const struct ha_member *member)
+{
+    const json_t *slots = json_object_get(member->state, "slots");
+    json_t *names = json_array();
+
+    for (size_t i = 0; i < json_array_size(slots); i++)
+        json_array_append(names, json_object_get(json_array_get(slots, i), "name"));
+    return json_pack("{s:s*, s:s*, s:o, s:b, s:b, s:b}", "upstream",
+                     member->cascading ? member->upstream->node->name : NULL, "slot",
+                     layout_slot(member), "slots", names, "delayed", member->delayed, "holding",
+                     member->holding, "past_fork", is_past_fork(primary, member));
+}
+
 /* What the primary says of a standby, and what the standby says of itself. */
 static json_t *standby_json(const struct ha_member *primary, const struct ha_member *member)
 {
-    const json_t *row = row_of(primary, member->node->application_name);
+    const json_t *row = layout_sender_row(primary, member->node->application_name);
+    json_t *json =
+        json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:b, s:I, s:o}", "node", member->node->name,
+                  "state", json_text(row, "state", ""), "sync_state",
+                  json_text(row, "sync_state", ""), "flush_lsn", json_text(row, "flush_lsn", ""),
+                  "own_receive_lsn", json_text(member->state, "receive_lsn", ""), "own_replay_lsn",
+                  json_text(member->state, "replay_lsn", ""), "streaming", member->streaming,
+                  "timeline", (json_int_t) member->timeline, "idle_slots", idle_slots(member));
 
-    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:b, s:I, s:o}", "node", member->node->name,
-                     "state", json_text(row, "state", ""), "sync_state",
-                     json_text(row, "sync_state", ""), "flush_lsn", json_text(row, "flush_lsn", ""),
-                     "own_receive_lsn", json_text(member->state, "receive_lsn", ""),
-                     "own_replay_lsn", json_text(member->state, "replay_lsn", ""), "streaming",
-                     member->streaming, "timeline", (json_int_t) member->timeline, "idle_slots",
-                     idle_slots(member));
+    json_object_update_new(json, layout_json(primary, member));
+    return json;
 }
 
 /* `lsn` is a position that every standby has had the time to reach. */
@@ -259,11 +308,11 @@ static void journal_replication(struct engine *engine, const struct ha_state *st
     for (size_t i = 0; i < state->count; i++)
         if (&state->members[i] != primary)
             json_array_append_new(standbys, standby_json(primary, &state->members[i]));
-    const json_t *slots = json_object_get(primary->state, "slots");
     journal_event(engine->journal, EVENT_replication,
-                  json_pack("{s:s, s:s, s:s, s:o, s:O?}", "primary", primary->node->name, "lsn",
+                  json_pack("{s:s, s:s, s:s, s:o, s:o, s:I}", "primary", primary->node->name, "lsn",
                             lsn, "sync_set", state->sync_set, "standbys", standbys, "slots",
-                            slots));
+                            permanent_slots(primary), "foreign_sync",
+                            (json_int_t) layout_foreign_sync(state, primary)));
 }
 
 static void journal_timeline(struct engine *engine, const struct ha_member *primary)
@@ -326,7 +375,7 @@ static void collect_database(struct engine *engine)
     }
     journal_replication(engine, &state, primary, reached);
     for (size_t i = 0; i < state.count; i++)
-        if (state.members[i].running)
+        if (state.members[i].running && !state.members[i].delayed)
             journal_present(engine, &state.members[i]);
     archive_collect(engine, primary);
 }

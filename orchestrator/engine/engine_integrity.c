@@ -191,6 +191,8 @@ static void check_pages(struct examination *all, const char *primary)
             skip_checksums(all, node, "data_checksums is off, so damaged pages cannot be detected");
         else if (strcmp(node, primary) == 0)
             continue;
+        else if (state.members[i].delayed)
+            skip_checksums(all, node, "a delayed standby would not stream again after a restart");
         else if (ha_may(engine->ha.driver, HA_STOP_SERVER))
             checksums(all, node);
         else

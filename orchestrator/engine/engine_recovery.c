@@ -83,7 +83,7 @@ static json_t *missing_json(const struct ha_state *state, const struct error *wh
     for (size_t i = 0; i < state->count; i++) {
         const struct ha_member *member = &state->members[i];
 
-        if (member->primary || (member->running && member->streaming))
+        if (member->primary || member->holding || (member->running && member->streaming))
             continue;
         json_array_append_new(
             missing, json_pack("{s:s, s:s}", "node", member->node->name, "text",

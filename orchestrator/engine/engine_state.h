@@ -152,6 +152,8 @@ void collect_ledgers(struct engine *engine);
 /* A file of a node's spool into a folder of the run directory. */
 MUST_CHECK enum status collect_file(struct engine *engine, const char *node, const char *name,
                                     const char *folder, struct error *err);
+/* Before the run, so that the checks can tell which slots it left behind. */
+MUST_CHECK enum status collect_slots(struct engine *engine, struct error *err);
 void collect_run(struct engine *engine);
 void collect_integrity(struct engine *engine);
 void integrity_run(struct engine *engine, const char *primary);

@@ -251,6 +251,31 @@ static void look_at_plan(struct looking *looking)
                      "`ordeal plan` shows what each step would act on.", "%s", error.message);
 }
 
+static bool may_fail_over(const struct scenario *scenario)
+{
+    for (size_t i = 0; i < scenario->step_count; i++) {
+        const struct step *step = &scenario->steps[i];
+        const char *expected = step->expect_failover != NULL ? step->expect_failover : "no";
+
+        if (strcmp(expected, "yes") == 0 ||
+            (strcmp(expected, "any") == 0 && target_has_role(&step->target, "primary")))
+            return true;
+    }
+    return false;
+}
+
+static void look_at_failover(struct looking *looking)
+{
+    struct engine *engine = looking->engine;
+    const struct ha_driver *driver = engine->ha.driver;
+    const struct ha_state *state = &looking->facts->state;
+    struct error error = {0};
+
+    if (driver->check_failover != NULL && may_fail_over(engine->scenario) &&
+        ha_healthy(state, NULL) && driver->check_failover(&engine->ha, state, &error) != STATUS_OK)
+        preflight_refuse(engine, "failover", NULL, error.hint, "%s", error.message);
+}
+
 enum status preflight_run(struct engine *engine, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -274,6 +299,7 @@ enum status preflight_run(struct engine *engine, struct error *err)
     if (status != STATUS_OK)
         return status;
     look_at_plan(&looking);
+    look_at_failover(&looking);
     facts_ask_servers(looking.facts);
     apply_rules(&looking, FACT_SERVER);
     if (engine->refusals == 0)

@@ -26,6 +26,7 @@ struct residue_question {
     const json_t *after;
     /* What was known of the cluster before, by the server that was primary then; NULL: nothing. */
     const json_t *cluster_before;
+    const json_t *all_before; /* `before` of every node, by name; may be NULL */
     const struct topology *topology;
     const struct topology_node *node; /* the one that is compared; NULL: remedies name none */
     const struct ha_driver *manager;  /* the HA driver of the run: what it changes is natural */

@@ -48,6 +48,7 @@ static json_t *compare(struct residue_audit *audit, const struct cluster_request
                                                   json_object_get(audit->before, request->node),
                                               .after = request->result,
                                               .cluster_before = cluster_before(audit),
+                                              .all_before = audit->before,
                                               .topology = audit->topology,
                                               .node = topology_node(audit->topology, request->node),
                                               .manager = audit->manager};

@@ -154,17 +154,33 @@ static bool is_slot_of(const struct residue_item *item, const char *member)
     return member != NULL && strcmp(slot_name_of(item->arena, member), item->key) == 0;
 }
 
+static bool was_primary_slot_name(const struct residue_item *item, const char *node)
+{
+    const json_t *before = json_object_get(item->question->all_before, node);
+    const json_t *server = json_object_get(json_object_get(before, "postgres"), "server");
+
+    return strcmp(json_text(server, "_slot", ""), item->key) == 0;
+}
+
+/* A primary loses them when it is rewound, for good. The check `replication` warns of that. */
+static bool is_lost_in_failover(const struct residue_item *item)
+{
+    return item->change == RESIDUE_REMOVED && residue_tells_cluster(item->question->before) &&
+           !residue_tells_cluster(item->question->after);
+}
+
 /* The manager creates and drops the slots of members, on the primary and on standbys. */
 static bool slot_natural(const struct residue_item *item)
 {
     const struct topology *topology = item->question->topology;
 
-    if (residue_is_permanent_slot(item))
+    if (residue_is_permanent_slot(item) || is_lost_in_failover(item))
         return true;
     if (strcmp(residue_member(item, "type"), "physical") != 0)
         return false;
     for (size_t i = 0; i < topology->node_count; i++)
         if (is_slot_of(item, topology->nodes[i].name) ||
+            was_primary_slot_name(item, topology->nodes[i].name) ||
             is_slot_of(item, topology->nodes[i].application_name))
             return true;
     return false;

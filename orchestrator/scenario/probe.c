@@ -74,7 +74,7 @@ static double lag_bytes(const struct probe_view *view)
     for (size_t i = 0; view->state != NULL && i < view->state->count; i++) {
         const struct ha_member *member = &view->state->members[i];
 
-        if (member->node == view->state->primary)
+        if (member->node == view->state->primary || member->delayed)
             continue;
         int64_t gap = survey_gap_bytes(view->state, member);
         if (gap < 0)

@@ -7,6 +7,8 @@ const char *role_text_of_member(const struct ha_member *member)
         return "down";
     if (member->primary)
         return "primary";
+    if (member->delayed)
+        return "delayed standby";
     return member->sync ? "sync standby" : "standby";
 }
 

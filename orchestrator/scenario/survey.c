@@ -6,9 +6,11 @@
 #include "lib/data/json.h"
 #include "lib/pg/pg.h"
 #include "orchestrator/scenario/scenario.h"
+#include "topologies/ha/layout.h"
 
 struct survey {
     struct arena *arena; /* owns this, freed after the call */
+    const struct cluster *cluster;
     struct ha_state state;
     size_t open;
     survey_done *done;
@@ -49,23 +51,10 @@ static void read_member(struct ha_member *member, const json_t *state)
                         strcmp(json_text(receiver, "status", ""), "streaming") == 0;
 }
 
-static const json_t *standby_row(const struct ha_member *primary, const char *name)
-{
-    const json_t *row;
-    size_t index;
-
-    json_array_foreach(json_object_get(primary->state, "standbys"), index, row)
-    {
-        if (strcasecmp(json_text(row, "name", ""), name) == 0)
-            return row;
-    }
-    return NULL;
-}
-
 /* In the sync set by the primary's own word. */
 static bool is_sync(const struct ha_member *primary, const struct ha_member *member)
 {
-    const json_t *row = standby_row(primary, member->node->application_name);
+    const json_t *row = layout_sender_row(primary, member->node->application_name);
     const char *sync = json_text(row, "sync_state", "");
 
     return (strcmp(sync, "sync") == 0 || strcmp(sync, "quorum") == 0) &&
@@ -111,6 +100,7 @@ static void on_state(void *argument, enum status status, const json_t *result,
     if (--survey->open > 0)
         return;
     conclude(&survey->state);
+    layout_read(survey->cluster, &survey->state);
     survey->done(survey->argument, &survey->state);
     arena_free(survey->arena);
 }
@@ -121,7 +111,8 @@ void survey_start(struct cluster *cluster, const struct topology *topology, int6
     struct arena *arena = arena_new();
     struct survey *survey = arena_alloc(arena, sizeof *survey);
 
-    *survey = (struct survey){.arena = arena, .done = done, .argument = argument};
+    *survey =
+        (struct survey){.arena = arena, .cluster = cluster, .done = done, .argument = argument};
     survey->state.arena = arena;
     survey->state.members = arena_array(arena, topology->node_count, sizeof(struct ha_member));
     for (size_t i = 0; i < topology->node_count; i++)

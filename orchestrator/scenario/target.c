@@ -27,9 +27,16 @@ static bool is_primary(const struct candidate *candidate)
     return candidate->member != NULL && candidate->member->primary;
 }
 
+/* A delayed standby cannot recover within a run, and its copy of the past cannot be rebuilt. */
+static bool is_delayed(const struct candidate *candidate)
+{
+    return candidate->member != NULL && candidate->member->delayed;
+}
+
 static bool is_standby(const struct candidate *candidate)
 {
-    return candidate->member != NULL && candidate->member->running && !candidate->member->primary;
+    return candidate->member != NULL && candidate->member->running && !candidate->member->primary &&
+           !is_delayed(candidate);
 }
 
 static bool is_sync_standby(const struct candidate *candidate)
@@ -48,6 +55,8 @@ static bool is_spare_standby(const struct candidate *candidate)
     struct quorum_set set;
 
     for (size_t i = 0; i < state->count; i++) {
+        if (state->members[i].delayed)
+            continue;
         standbys += state->members[i].running && !state->members[i].primary;
         synchronous += state->members[i].sync;
     }
@@ -58,6 +67,11 @@ static bool is_spare_standby(const struct candidate *candidate)
 static bool is_database(const struct candidate *candidate)
 {
     return (candidate->node->roles & ROLE_DATABASE) != 0;
+}
+
+static bool is_any(const struct candidate *candidate)
+{
+    return is_database(candidate) && !is_delayed(candidate);
 }
 
 static bool is_client(const struct candidate *candidate)
@@ -100,7 +114,7 @@ static const struct {
     {"sync-standby", is_sync_standby, is_database},
     {"standby", is_standby, is_database},
     {"spare-standby", is_spare_standby, is_database},
-    {"any", is_database, is_database},
+    {"any", is_any, is_database},
     {"database", is_database, is_database},
     {"client", is_client, is_client},
     {"dcs", is_dcs, is_dcs},

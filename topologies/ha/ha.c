@@ -11,6 +11,7 @@
 #include "lib/base/utf8.h"
 #include "lib/data/json.h"
 #include "lib/pg/pg.h"
+#include "topologies/ha/layout.h"
 #include "topologies/ha/quorum.h"
 
 /* An agent gives a hung server two seconds and then describes it from outside. */
@@ -109,6 +110,8 @@ static const char *problem_of(struct arena *arena, const json_t *state, bool acc
 
     if (accepting)
         return NULL;
+    if (json_flag(state, "warm_standby", false))
+        return "PostgreSQL accepts no connections because hot_standby is off";
     const char *what = !json_flag(state, "data_exists", true) ? "data directory is missing"
                        : json_flag(state, "running", false)
                            ? "PostgreSQL is running but not responding"
@@ -214,20 +217,6 @@ static const struct ha_member *find_primary(struct ha_state *state)
     return primary;
 }
 
-static bool connected_to(const struct ha_member *primary, const char *standby)
-{
-    const json_t *item;
-    size_t index;
-
-    json_array_foreach(json_object_get(primary->state, "standbys"), index, item)
-    {
-        if (strcasecmp(json_text(item, "name", ""), standby) == 0 &&
-            strcmp(json_text(item, "state", ""), "streaming") == 0)
-            return true;
-    }
-    return false;
-}
-
 /* A setting that cannot be read names nobody; ha_healthy() complains about it. */
 static void mark_sync(struct arena *arena, struct ha_state *state, const struct ha_member *primary)
 {
@@ -239,7 +228,7 @@ static void mark_sync(struct arena *arena, struct ha_state *state, const struct 
     for (size_t i = 0; i < state->count; i++) {
         struct ha_member *member = &state->members[i];
         member->sync = member != primary && quorum_names(&set, member->node->application_name) &&
-                       connected_to(primary, member->node->application_name);
+                       layout_sends_to(primary, member->node->application_name);
     }
 }
 
@@ -253,6 +242,7 @@ enum status ha_ask(struct ha *ha, struct arena *arena, struct ha_state *ret_stat
     if (status != STATUS_OK)
         return status;
     mark_sync(arena, &state, find_primary(&state));
+    layout_read(ha->cluster, &state);
     *ret_state = state;
     return STATUS_OK;
 }
@@ -332,20 +322,29 @@ static void look_at_standby(const struct ha_member *member, const struct ha_memb
                             struct buffer *missing)
 {
     const char *name = member->node->name;
+    const char *application_name = member->node->application_name;
     const json_t *receiver = json_object_get(member->state, "receiver");
+    const struct ha_member *sender = member->cascading ? member->upstream : primary;
 
     if (!member->reachable || !member->running)
         miss(missing, name, "%s", member->problem);
+    else if (json_flag(member->state, "replay_paused", false))
+        miss(missing, name, "WAL replay is paused (resume it with pg_wal_replay_resume())");
+    else if (member->holding)
+        return;
     else if (!member->streaming)
         miss(missing, name, "not streaming (walreceiver: %s)%s",
              json_text(receiver, "status", "none"), hindrance_of(member->state));
     else if (member->timeline != primary->timeline)
         miss(missing, name, "on timeline %u, but the primary %s is on timeline %u",
              member->timeline, primary->node->name, primary->timeline);
-    else if (!connected_to(primary, member->node->application_name))
-        miss_name(missing, name, primary);
-    else if (json_flag(member->state, "replay_paused", false))
-        miss(missing, name, "WAL replay is paused (resume it with pg_wal_replay_resume())");
+    else if (member->upstream == NULL && !layout_sends_to(primary, application_name))
+        miss(missing, name,
+             "streams from %s, which is no database node of the topology, or its "
+             "application_name is not %s",
+             json_text(receiver, "sender_host", "a server"), application_name);
+    else if (!layout_sends_to(sender, application_name))
+        miss_name(missing, name, sender);
 }
 
 static void look_at_sync_set(const struct ha_state *state, const struct ha_member *primary,
@@ -354,12 +353,12 @@ static void look_at_sync_set(const struct ha_state *state, const struct ha_membe
     OWNED_ARENA struct arena *arena = arena_new();
     struct quorum_set set;
     struct error err;
-    size_t connected = 0;
 
     if (quorum_parse(arena, state->sync_set, &set, &err) != STATUS_OK) {
         miss(missing, primary->node->name, "%s", err.message);
         return;
     }
+    size_t connected = layout_foreign_sync(state, primary);
     for (size_t i = 0; i < state->count; i++)
         connected += state->members[i].sync;
     if (connected < set.k)
@@ -422,7 +421,7 @@ bool ha_caught_up(const struct ha_state *state, struct error *why)
         const struct ha_member *member = &state->members[i];
         uint64_t replayed = lsn_of(member->state, "replay_lsn");
 
-        if (member == primary || replayed + HA_REPLAY_LAG_MAX >= primary->lsn)
+        if (member == primary || member->delayed || replayed + HA_REPLAY_LAG_MAX >= primary->lsn)
             continue;
         error_set(why, STATUS_FAILED, "%s has %" PRIu64 " MiB of WAL to replay", member->node->name,
                   (primary->lsn - replayed) >> 20);

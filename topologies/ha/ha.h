@@ -21,6 +21,12 @@ struct ha_member {
     bool sync;           /* named by the primary's sync set and connected */
     const json_t *state; /* whole answer of postgres.state, or NULL */
     const char *problem; /* in words, why it is not reachable or not running; NULL: it is */
+    /* Of a standby that runs (layout.h): */
+    const struct ha_member *upstream; /* whom it streams from or is pointed to; NULL: no member */
+    bool cascading;                   /* that one is a running standby */
+    int64_t delay_ms;                 /* recovery_min_apply_delay */
+    bool delayed; /* by too much to wait for, or it is downstream of such a standby */
+    bool holding; /* delayed, with WAL left to replay: it opens no new connection before that */
 };
 
 struct ha_state {
@@ -106,6 +112,9 @@ struct ha_driver {
     /* Optional. Asks for a planned switchover and never blocks; `to` may be NULL: any standby. */
     void (*switchover)(struct ha *ha, const struct topology_node *from,
                        const struct topology_node *to, ha_switched *done, void *argument);
+    /* Optional. STATUS_REFUSED if the driver could not complete a failover of this cluster. */
+    enum status (*check_failover)(const struct ha *ha, const struct ha_state *state,
+                                  struct error *err);
     /* Once, when the cluster is known to be healthy. */
     enum status (*begin)(struct ha *ha, struct error *err);
     /*
@@ -158,9 +167,9 @@ const struct ha_member *ha_primary(const struct ha_state *state);
 const char *ha_fork_lsn(const struct ha_member *member);
 /* Its server is up, does not accept and is not frozen: it may be in crash recovery. */
 bool ha_starting(const struct ha_member *member);
-/* One primary, every other member streaming from it on its timeline, sync set satisfied. */
+/* One primary, every other member streaming on its timeline or holding, sync set satisfied. */
 bool ha_healthy(const struct ha_state *state, struct error *why);
-/* Of a healthy one: no standby has more than that to replay, or it would answer from the past. */
+/* Of a healthy one: no standby has more than that to replay, unless it is delayed. */
 enum { HA_REPLAY_LAG_MAX = 16 * 1024 * 1024 };
 bool ha_caught_up(const struct ha_state *state, struct error *why);
 

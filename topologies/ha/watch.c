@@ -216,7 +216,7 @@ static bool has_recovered(const struct ha_state *state, uint64_t *mark_lsn, stru
     if (*mark_lsn == 0)
         *mark_lsn = ha_primary(state)->lsn;
     for (size_t i = 0; i < state->count; i++)
-        if (state->members[i].lsn < *mark_lsn) {
+        if (!state->members[i].holding && state->members[i].lsn < *mark_lsn) {
             error_set(why, STATUS_FAILED, "%s reports streaming, but receives no WAL",
                       state->members[i].node->name);
             return false;

@@ -101,8 +101,8 @@ static void describe_roles(struct describing *describing, const struct described
         text_list_append(describing->arena, &roles, "proxy");
     if (host->cascades)
         draft_guess(describing->draft, key_of(describing->arena, node, "roles"),
-                    "this server streams from a standby; runs are refused until it follows the "
-                    "primary or is removed from this file");
+                    "this server streams from a standby; runs are refused unless that one is in "
+                    "this file, too");
     draft_list(describing->draft, "roles", &roles);
 }
 

@@ -55,7 +55,7 @@ size_t decide_able(const struct memory *memory, const struct ha_state *state)
         return 0;
     for (size_t i = 0; i < state->count; i++)
         able += state->members[i].running && !state->members[i].primary &&
-                state->members[i].node != memory->primary &&
+                state->members[i].node != memory->primary && !state->members[i].cascading &&
                 quorum_names(&set, state->members[i].node->application_name);
     return able;
 }

@@ -61,11 +61,16 @@ enum repair {
 /* What is remembered of a member that is being brought back. */
 struct patient {
     const struct topology_node *node;
-    bool deposed;                /* its data folder is that of a replaced primary, or half a copy */
-    unsigned failed;             /* steps that failed, and starts, since another one worked */
-    enum repair last;            /* step that was taken last since it last followed */
-    int64_t since_ms;            /* how long ago that was, or since it last moved forward */
-    const char *primary_address; /* what the primary's host name resolves to, or NULL */
+    bool deposed;     /* its data folder is that of a replaced primary, or half a copy */
+    unsigned failed;  /* steps that failed, and starts, since another one worked */
+    enum repair last; /* step that was taken last since it last followed */
+    int64_t since_ms; /* how long ago that was, or since it last moved forward */
+    const char
+        *primary_address; /* what the host name of whom it must follow resolves to, or NULL */
+    const struct ha_member *upstream; /* whom it must follow, in this look; NULL: the primary */
+    const char *slot;                 /* through which slot; NULL: any */
+    bool delayed;                     /* its data are never replaced while it has any */
+    bool archive_only;                /* it follows nobody */
 };
 
 /*
@@ -76,6 +81,8 @@ struct patient {
  */
 enum repair repair_next(const struct patient *patient, const struct ha_member *member,
                         const struct ha_member *primary, bool has_power, int64_t patience_ms);
+/* It cascades from a standby that is not back itself. */
+bool repair_awaits_upstream(const struct patient *patient, const struct ha_member *primary);
 /* "start", "rewind" ... */
 const char *repair_name(enum repair repair);
 

@@ -13,16 +13,69 @@ static bool is_candidate(const struct memory *memory, const struct ha_member *me
     return member->running && !member->primary && member->node != memory->primary;
 }
 
+/* Written to disk by the walreceiver, as far as it was replayed or further. */
+static bool received(const struct ha_member *member)
+{
+    uint64_t receive_lsn = pg_lsn_parse(json_text(member->state, "receive_lsn", ""));
+
+    return receive_lsn > 0 &&
+           receive_lsn >= pg_lsn_parse(json_text(member->state, "replay_lsn", ""));
+}
+
+static bool is_named(const struct memory *memory, struct arena *arena,
+                     const struct ha_member *member)
+{
+    struct quorum_set set;
+
+    for (size_t i = 0; i < memory->set_count; i++)
+        if (quorum_parse(arena, memory->sets[i], &set, NULL) == STATUS_OK &&
+            quorum_names(&set, member->node->application_name))
+            return true;
+    return false;
+}
+
+/* Outside the quorum, any delay or the lack of a sync set of its own shows that it is not to lead.
+ */
+static bool is_eligible(const struct memory *memory, const struct ha_member *member, bool named)
+{
+    bool synchronous = memory->set_count > 0 && memory->sets[memory->set_count - 1][0] != '\0';
+
+    if (member->delayed || named || !synchronous)
+        return !member->delayed;
+    return member->delay_ms == 0 && json_text(member->state, "sync_set", "")[0] != '\0';
+}
+
+static bool is_ahead(const struct ha_member *a, const struct ha_member *b)
+{
+    return a->timeline != b->timeline ? a->timeline > b->timeline : a->lsn > b->lsn;
+}
+
 static int compare(const void *left, const void *right)
 {
-    const struct ha_member *a = ((const struct candidate *) left)->member;
-    const struct ha_member *b = ((const struct candidate *) right)->member;
+    const struct candidate *first = left, *second = right;
+    const struct ha_member *a = first->member, *b = second->member;
 
-    if (a->timeline != b->timeline)
-        return a->timeline > b->timeline ? -1 : 1;
-    if (a->lsn != b->lsn)
-        return a->lsn > b->lsn ? -1 : 1;
+    if (is_ahead(a, b) || is_ahead(b, a))
+        return is_ahead(a, b) ? -1 : 1;
+    if (a->cascading != b->cascading)
+        return b->cascading ? -1 : 1;
+    if (first->named != second->named)
+        return first->named ? -1 : 1;
     return strcmp(a->node->name, b->node->name);
+}
+
+/* `early`: before the failover, in which the chosen one first gets what another has more. */
+static void choose(struct election *election, bool early)
+{
+    for (size_t i = 0; i < election->count && election->chosen == NULL; i++)
+        if (election->candidates[i].eligible)
+            election->chosen = election->candidates[i].member;
+    for (size_t i = 0; i < election->count && election->chosen != NULL; i++) {
+        if (!is_ahead(election->candidates[i].member, election->chosen))
+            break;
+        election->candidates[i].vote = election->candidates[i].vote && early;
+        election->ahead = election->candidates[0].member;
+    }
 }
 
 static void list_candidates(const struct memory *memory, const struct ha_state *state,
@@ -34,12 +87,17 @@ static void list_candidates(const struct memory *memory, const struct ha_state *
         if (!is_candidate(memory, member))
             continue;
         bool silent = fenced || stopped == NULL || stopped[i];
-        election->candidates[election->count++] = (struct candidate){
-            .member = member, .vote = silent && member->lsn > 0 && memory_votes(memory, member)};
+        bool named = is_named(memory, state->arena, member);
+        /* after a restart, a delayed standby does not know how much WAL it has */
+        bool known = member->lsn > 0 && (!member->delayed || received(member));
+        election->candidates[election->count++] =
+            (struct candidate){.member = member,
+                               .vote = silent && known && memory_votes(memory, member),
+                               .named = named,
+                               .eligible = is_eligible(memory, member, named)};
     }
     qsort(election->candidates, election->count, sizeof *election->candidates, compare);
-    if (election->count > 0)
-        election->chosen = election->candidates[0].member;
+    choose(election, stopped == NULL);
 }
 
 static size_t heard_of(const struct election *election, const struct quorum_set *set)
@@ -120,25 +178,19 @@ void elect_best(const struct memory *memory, const struct ha_state *state, const
     }
     if (election.chosen == NULL) {
         election.safe = false;
-        snprintf(election.reason, sizeof election.reason, "no standby accepts connections");
+        snprintf(election.reason, sizeof election.reason, "%s",
+                 election.count == 0 ? "no standby accepts connections"
+                                     : "the only standbys that accept connections are delayed, or "
+                                       "are not set up to be promoted");
     }
     *ret_election = election;
-}
-
-/* Written to disk by the walreceiver, as far as it was replayed or further. */
-static bool received(const struct ha_member *member)
-{
-    uint64_t receive_lsn = pg_lsn_parse(json_text(member->state, "receive_lsn", ""));
-
-    return receive_lsn > 0 &&
-           receive_lsn >= pg_lsn_parse(json_text(member->state, "replay_lsn", ""));
 }
 
 bool elect_settled(const struct ha_state *before, const struct ha_state *now)
 {
     for (size_t i = 0; i < now->count; i++) {
         const struct ha_member *member = &now->members[i];
-        if (!member->running || member->primary)
+        if (!member->running || member->primary || member->delayed)
             continue;
         const struct ha_member *earlier =
             before == NULL ? NULL : ha_member_of(before, member->node);

@@ -10,13 +10,16 @@
 
 struct candidate {
     const struct ha_member *member;
-    bool vote; /* it certainly holds all that it acknowledged, and can acknowledge no more */
+    bool vote;     /* it certainly holds all that it acknowledged, and can acknowledge no more */
+    bool named;    /* by a sync set that was in force */
+    bool eligible; /* it may be promoted */
 };
 
 struct election {
     size_t count;
     struct candidate *candidates;   /* standbys that accept, best first */
-    const struct ha_member *chosen; /* the best, or NULL: there is none */
+    const struct ha_member *chosen; /* the best that is eligible, or NULL: there is none */
+    const struct ha_member *ahead;  /* one that is not eligible and has more WAL, or NULL */
     bool safe;                      /* no acknowledged commit can be lost */
     size_t needed, heard;           /* of the sync set that lacks most; QUORUM_IMPOSSIBLE: any */
     const char *set;                /* that set */
@@ -28,7 +31,9 @@ struct election {
  * stopped; NULL: they will be. `fenced`: the old primary is or will be fenced, so that no standby
  * can acknowledge more to it; without that only a stopped walreceiver makes a vote.
  *
- * Best: highest timeline, then highest position written to disk or replayed, then first by name.
+ * Best: highest timeline, then highest position written to disk or replayed, then a standby of the
+ * primary before a cascading one, then a synchronous one, then first by name. A delayed standby is
+ * never eligible, and a standby that is ahead of the chosen one has no vote.
  * Safe: of every set that was in force, N - k + 1 members have a vote (quorum_needed()).
  */
 void elect_best(const struct memory *memory, const struct ha_state *state, const bool *stopped,

@@ -232,6 +232,8 @@ static enum status gather_votes(struct runbook *runbook, struct error *err)
 
 static enum status start(struct runbook *runbook, const struct ha_state *state, struct error *err)
 {
+    for (size_t i = 0; i < state->count; i++)
+        runbook->cares[i].place = place_of(runbook->arena, state, &state->members[i]);
     runbook_remember(runbook, state, ha_primary(state));
     runbook->accepted_ns = clock_boot_ns();
     enum status status = gather_votes(runbook, err);
@@ -407,6 +409,7 @@ const struct ha_driver ha_manual = {
         "Ordeal's built-in failover: fences, elects a standby by quorum, promotes and rejoins",
     .ordeal_may = HA_ROUTE | HA_POWER_ON | HA_STOP_SERVER | HA_REPOINT | HA_RESTORE,
     .whose = "Ordeal's built-in failover (ha: manual)",
+    .check_failover = place_check_failover,
     .begin = manual_begin,
     .resume = manual_resume,
     .state = ha_ask,

@@ -135,7 +135,8 @@ bool memory_complete(const struct memory *memory, const struct ha_state *state,
                      const char **ret_missing)
 {
     for (size_t i = 0; i < state->count; i++) {
-        if (state->members[i].node == memory->primary || memory_votes(memory, &state->members[i]))
+        if (state->members[i].node == memory->primary || state->members[i].delayed ||
+            memory_votes(memory, &state->members[i]))
             continue;
         *ret_missing = state->members[i].node->name;
         return false;

@@ -47,7 +47,7 @@ void memory_learn(struct memory *memory, const struct ha_state *state);
 bool memory_votes(const struct memory *memory, const struct ha_member *member);
 /* Take a member's vote away: its data folder is about to be changed. */
 void memory_distrust(struct memory *memory, const struct topology_node *node);
-/* True when every member but the primary has a vote; else the first one without is named. */
+/* True when every standby that is not delayed has a vote; else the first without is named. */
 bool memory_complete(const struct memory *memory, const struct ha_state *state,
                      const char **ret_missing);
 /* All that another process must know to go on: {primary, timeline, incarnation, sync_sets, weak,

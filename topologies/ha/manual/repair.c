@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "lib/data/json.h"
+#include "topologies/ha/layout.h"
 #include "topologies/ha/manual/decide.h"
 
 enum { START_TRIES = 2, POINT_TRIES = 3 };
@@ -12,9 +13,26 @@ static bool points_to(const struct patient *patient, const struct ha_member *mem
 {
     const char *host = json_text(member->state, "primary_conninfo_host", "");
 
-    return strcasecmp(host, primary->node->address) == 0 ||
+    return (member->streaming && member->upstream == primary) ||
+           strcasecmp(host, primary->node->address) == 0 ||
            strcasecmp(host, primary->node->name) == 0 ||
            (patient->primary_address != NULL && strcmp(host, patient->primary_address) == 0);
+}
+
+static bool uses_its_slot(const struct patient *patient, const struct ha_member *member)
+{
+    const char *slot = layout_slot(member);
+
+    return patient->slot == NULL || slot == NULL || strcmp(slot, patient->slot) == 0;
+}
+
+bool repair_awaits_upstream(const struct patient *patient, const struct ha_member *primary)
+{
+    const struct ha_member *upstream = patient->upstream;
+
+    if (upstream == NULL || upstream == primary || upstream->holding)
+        return false;
+    return primary == NULL || !upstream->streaming || upstream->timeline != primary->timeline;
 }
 
 /* A server that does not come up or does not follow: rewind it, and then build it anew. */
@@ -35,19 +53,23 @@ static enum repair repair_down(const struct patient *patient, const struct ha_me
         return REPAIR_REBUILD;
     if (patient->deposed)
         return harder(patient);
-    return patient->failed < START_TRIES ? REPAIR_START : harder(patient);
+    return patient->failed < START_TRIES || patient->delayed ? REPAIR_START : harder(patient);
 }
 
 static enum repair repair_standby(const struct patient *patient, const struct ha_member *member,
                                   const struct ha_member *primary, bool fresh)
 {
-    if (primary == NULL)
-        return REPAIR_WAIT;
-    if (!points_to(patient, member, primary))
-        return patient->failed < POINT_TRIES ? REPAIR_POINT : harder(patient);
-    if (member->streaming && member->timeline == primary->timeline)
+    const struct ha_member *source = patient->upstream != NULL ? patient->upstream : primary;
+
+    if (patient->archive_only)
         return REPAIR_NOTHING;
-    return fresh ? REPAIR_WAIT : harder(patient);
+    if (primary == NULL || repair_awaits_upstream(patient, primary))
+        return REPAIR_WAIT;
+    if (!points_to(patient, member, source) || !uses_its_slot(patient, member))
+        return patient->failed < POINT_TRIES || patient->delayed ? REPAIR_POINT : harder(patient);
+    if (member->holding || (member->streaming && member->timeline == primary->timeline))
+        return REPAIR_NOTHING;
+    return fresh || patient->delayed ? REPAIR_WAIT : harder(patient);
 }
 
 enum repair repair_next(const struct patient *patient, const struct ha_member *member,
@@ -65,7 +87,7 @@ enum repair repair_next(const struct patient *patient, const struct ha_member *m
     if (member->running)
         return repair_standby(patient, member, primary, fresh);
     if (json_flag(member->state, "running", false))
-        return fresh ? REPAIR_WAIT : REPAIR_FENCE;
+        return fresh || (patient->delayed && ha_starting(member)) ? REPAIR_WAIT : REPAIR_FENCE;
     return repair_down(patient, member, primary);
 }
 

@@ -11,6 +11,7 @@
 #define ORDEAL_TOPOLOGIES_HA_RUNBOOK_H
 
 #include "topologies/ha/manual/decide.h"
+#include "topologies/ha/manual/place.h"
 
 enum stage {
     STAGE_CALM,      /* the remembered primary is the primary, or nothing was done about it yet */
@@ -31,6 +32,8 @@ struct said {
 /* A member that is being brought back, and when something was last done or seen to move. */
 struct care {
     struct patient patient;
+    struct place place;
+    bool copied; /* it was rewound or rebuilt in this run */
     int64_t moved_ns;
     uint32_t timeline; /* of the last look */
     uint64_t lsn;
@@ -70,7 +73,7 @@ void runbook_tell_once(struct runbook *runbook, const char *event, const char *n
 /* {"run": ...} for a method that changes a node; with a timeout for the agent, too. */
 json_t *runbook_params(struct runbook *runbook);
 json_t *runbook_timed_params(struct runbook *runbook, int64_t timeout_ms);
-/* The slot of a standby: its name with "-" turned into "_". */
+/* The slot of a standby that names no other: its name with "-" turned into "_". */
 char *runbook_slot(struct arena *arena, const struct topology_node *node);
 /* A step failed: pass an abort on in `err`; report any other problem once, for a later retry. */
 MUST_CHECK enum status runbook_hold(struct runbook *runbook, const char *node, const char *what,
@@ -104,6 +107,24 @@ void runbook_note(struct runbook *runbook);
 /* Know what that event told. */
 MUST_CHECK enum status runbook_recall(struct runbook *runbook, const struct ha_state *state,
                                       const json_t *told, struct error *err);
+
+/* ---- layout ---- */
+
+/* Whom a standby follows in the healthy cluster. */
+const struct topology_node *runbook_upstream(struct runbook *runbook,
+                                             const struct topology_node *node);
+/* Its primary_slot_name while it follows `upstream`; "" for none. */
+const char *runbook_slot_on(struct runbook *runbook, struct arena *arena,
+                            const struct topology_node *node, const struct topology_node *upstream);
+bool runbook_is_delayed(struct runbook *runbook, const struct ha_member *member);
+/* It follows the standby that it followed before the run, and that one runs. */
+bool runbook_cascades(struct runbook *runbook, const struct ha_member *member);
+/* Tell the member's patient where it belongs, for repair_next() on this look. */
+void runbook_place_patient(struct runbook *runbook, const struct ha_state *state,
+                           const struct ha_member *member, const struct ha_member *primary);
+/* Create and drop slots as the places require; says whether nothing was left to do. */
+MUST_CHECK enum status runbook_tidy_slots(struct runbook *runbook, const struct ha_state *state,
+                                          bool *ret_right, struct error *err);
 
 /* ---- endpoint ---- */
 

@@ -15,6 +15,7 @@ enum {
     RECEIVER_TIMEOUT_MS = 2000,
     SETTLE_TIMEOUT_MS = 5000,
     SETTLE_LOOK_MS = 100,
+    CATCH_UP_MS = 5000,
     PROMOTE_TIMEOUT_MS = 30000,
     SLOTS_TIMEOUT_MS = 5000,
     COMMIT_TIMEOUT_MS = 5000
@@ -38,7 +39,10 @@ static json_t *receiver_params(struct runbook *runbook, const struct topology_no
     return params;
 }
 
-/* On all standbys that accept, at once; says by member which ones were seen to stop. */
+/*
+ * On all standbys that accept, at once; says by member which ones can acknowledge no more. A
+ * cascading standby never could. A delayed one would not stop before it has replayed all its WAL.
+ */
 static enum status stop_receivers(struct runbook *runbook, const struct ha_state *state,
                                   bool *stopped, struct error *err)
 {
@@ -50,6 +54,9 @@ static enum status stop_receivers(struct runbook *runbook, const struct ha_state
     for (size_t i = 0; i < state->count; i++) {
         const struct ha_member *member = &state->members[i];
         if (!member->running || member->primary || member->node == runbook->memory.primary)
+            continue;
+        stopped[i] = runbook_cascades(runbook, member);
+        if (stopped[i] || runbook_is_delayed(runbook, member))
             continue;
         of[count] = i;
         requests[count++] =
@@ -92,6 +99,56 @@ static enum status settle(struct runbook *runbook, struct arena *arena, struct h
         if (status != STATUS_OK)
             return status;
     }
+}
+
+static enum status set_source(struct runbook *runbook, const struct topology_node *node,
+                              const struct topology_node *source, struct error *err)
+{
+    json_t *params = receiver_params(runbook, source, COMMIT_TIMEOUT_MS);
+
+    json_object_set_new(params, "slot", json_string(""));
+    return cluster_call(runbook->ha->cluster, node->name, "postgres.receiver", params,
+                        COMMIT_TIMEOUT_MS + ANSWER_MARGIN_MS, NULL, err);
+}
+
+static enum status await_position(struct runbook *runbook, const struct topology_node *node,
+                                  uint64_t lsn, struct error *err)
+{
+    int64_t deadline_ns = deadline_in_ms(CATCH_UP_MS);
+    enum status status = STATUS_OK;
+
+    while (status == STATUS_OK && !deadline_passed(deadline_ns)) {
+        OWNED_ARENA struct arena *arena = arena_new();
+        struct ha_state state;
+
+        status = runbook_look(runbook, arena, &state, err);
+        if (status != STATUS_OK || ha_member_of(&state, node)->lsn >= lsn)
+            return status;
+        status = cluster_pause(runbook->ha->cluster, SETTLE_LOOK_MS, err);
+    }
+    return status;
+}
+
+/*
+ * A standby that must not be promoted has received more than the chosen one, which streams the rest
+ * from it. Otherwise it could never follow the new timeline, and might hold a commit alone.
+ */
+static enum status catch_up(struct runbook *runbook, const struct election *election,
+                            struct error *err)
+{
+    const struct topology_node *chosen = election->chosen->node, *ahead = election->ahead->node;
+    struct error problem = {0};
+
+    runbook_tell_once(runbook, "ha.wait", chosen->name, NULL,
+                      "streaming the last WAL from %s, which is not to be promoted", ahead->name);
+    enum status status = set_source(runbook, chosen, ahead, &problem);
+    if (status == STATUS_OK)
+        status = await_position(runbook, chosen, election->ahead->lsn, &problem);
+    if (status != STATUS_ABORTED)
+        status = set_source(runbook, chosen, NULL, &problem);
+    if (status == STATUS_OK)
+        return STATUS_OK;
+    return runbook_hold(runbook, chosen->name, "could not stop the walreceiver", &problem, err);
 }
 
 /* ---- elect ---- */
@@ -217,16 +274,41 @@ static enum status note_promoted(struct runbook *runbook, const struct ha_state 
 
 /* ---- open ---- */
 
-static json_t *slot_params(struct runbook *runbook, struct arena *arena)
+/* A cascading standby follows the primary only while its own upstream server is down. */
+static bool follows_primary(struct runbook *runbook, const struct ha_member *member)
+{
+    const struct place *place = &runbook_care(runbook, member->node)->place;
+
+    if (member->node == runbook->memory.primary || place->archive_only)
+        return false;
+    if (runbook_upstream(runbook, member->node) == runbook->memory.primary)
+        return true;
+    return member->running && !place->delayed && !runbook_cascades(runbook, member);
+}
+
+static json_t *slot_params(struct runbook *runbook, const struct ha_state *state)
 {
     json_t *params = runbook_timed_params(runbook, SLOTS_TIMEOUT_MS), *ensure = json_array();
 
-    for (size_t i = 0; i < runbook->memory.count; i++)
-        if (runbook->memory.voters[i].node != runbook->memory.primary)
-            json_array_append_new(ensure,
-                                  json_string(runbook_slot(arena, runbook->memory.voters[i].node)));
+    for (size_t i = 0; i < state->count; i++) {
+        const char *slot =
+            runbook_slot_on(runbook, state->arena, state->members[i].node, runbook->memory.primary);
+
+        if (slot[0] != '\0' && follows_primary(runbook, &state->members[i]))
+            json_array_append_new(ensure, json_string(slot));
+    }
     json_object_set_new(params, "ensure", ensure);
-    json_object_set_new(params, "drop_others", json_false());
+    return params;
+}
+
+static json_t *follow_params(struct runbook *runbook, struct arena *arena,
+                             const struct topology_node *node)
+{
+    const struct topology_node *primary = runbook->memory.primary;
+    json_t *params = receiver_params(runbook, primary, COMMIT_TIMEOUT_MS);
+
+    json_object_set_new(params, "slot",
+                        json_string(runbook_slot_on(runbook, arena, node, primary)));
     return params;
 }
 
@@ -245,11 +327,12 @@ static size_t commit_and_point(struct runbook *runbook, const struct ha_state *s
                                  .params = runbook_timed_params(runbook, COMMIT_TIMEOUT_MS),
                                  .timeout_ms = COMMIT_TIMEOUT_MS + ANSWER_MARGIN_MS};
     for (size_t i = 0; i < state->count; i++)
-        if (state->members[i].running && !state->members[i].primary)
+        if (state->members[i].running && !state->members[i].primary &&
+            follows_primary(runbook, &state->members[i]))
             requests[count++] = (struct cluster_request){
                 .node = state->members[i].node->name,
                 .method = "postgres.receiver",
-                .params = receiver_params(runbook, runbook->memory.primary, COMMIT_TIMEOUT_MS),
+                .params = follow_params(runbook, state->arena, state->members[i].node),
                 .timeout_ms = COMMIT_TIMEOUT_MS + ANSWER_MARGIN_MS};
     cluster_call_all(runbook->ha->cluster, requests, count);
     return count;
@@ -286,7 +369,8 @@ static enum status tell_followers(struct runbook *runbook, struct error *err)
         if (state.members[i].streaming && state.members[i].timeline == runbook->memory.timeline)
             runbook_tell(runbook, "ha.rejoin", state.members[i].node->name,
                          json_pack("{s:s}", "how", "streaming"), "streaming from %s",
-                         runbook->memory.primary->name);
+                         state.members[i].cascading ? state.members[i].upstream->node->name
+                                                    : runbook->memory.primary->name);
     return STATUS_OK;
 }
 
@@ -315,9 +399,8 @@ static enum status open_new_primary(struct runbook *runbook, const struct ha_sta
     OWNED_JSON json_t *commit = NULL;
     struct error problem = {0};
 
-    if (cluster_call(runbook->ha->cluster, primary, "postgres.slots",
-                     slot_params(runbook, state->arena), SLOTS_TIMEOUT_MS + ANSWER_MARGIN_MS, NULL,
-                     &problem) != STATUS_OK)
+    if (cluster_call(runbook->ha->cluster, primary, "postgres.slots", slot_params(runbook, state),
+                     SLOTS_TIMEOUT_MS + ANSWER_MARGIN_MS, NULL, &problem) != STATUS_OK)
         return runbook_hold(runbook, primary, "could not create replication slots for the standbys",
                             &problem, err);
     size_t count = commit_and_point(runbook, state, requests);
@@ -361,6 +444,14 @@ static enum status elect_and_promote(struct runbook *runbook, const bool *stoppe
     if (status != STATUS_OK)
         return status;
     elect_best(&runbook->memory, &state, stopped, fenced, &election);
+    if (settled && election.ahead != NULL) {
+        status = catch_up(runbook, &election, err);
+        if (status == STATUS_OK)
+            status = settle(runbook, arena, &state, &settled, err);
+        if (status != STATUS_OK)
+            return status;
+        elect_best(&runbook->memory, &state, stopped, fenced, &election);
+    }
     if (!settled)
         return refuse(runbook, old, "the WAL positions of the standbys are still changing");
     if (election.chosen == NULL || (!election.safe && !runbook->ha->topology->ha.allow_loss))

@@ -12,6 +12,26 @@
 static const char *const stages[] = {
     [STAGE_CALM] = "calm", [STAGE_PROMOTING] = "promoting", [STAGE_OPENING] = "opening"};
 
+static json_t *places(const struct runbook *runbook)
+{
+    json_t *all = json_object();
+
+    for (size_t i = 0; i < runbook->care_count; i++)
+        json_object_set_new(all, runbook->cares[i].patient.node->name,
+                            place_tell(&runbook->cares[i].place));
+    return all;
+}
+
+static void recall_places(struct runbook *runbook, const struct ha_state *state, const json_t *told)
+{
+    for (size_t i = 0; i < state->count; i++) {
+        const struct ha_member *member = &state->members[i];
+
+        runbook_care(runbook, member->node)->place =
+            place_recall(runbook->arena, state, member, json_object_get(told, member->node->name));
+    }
+}
+
 static json_t *known(const struct runbook *runbook)
 {
     json_t *deposed = json_array(), *all = memory_tell(&runbook->memory);
@@ -20,6 +40,7 @@ static json_t *known(const struct runbook *runbook)
         if (runbook->cares[i].patient.deposed)
             json_array_append_new(deposed, json_string(runbook->cares[i].patient.node->name));
     json_object_set_new(all, "deposed", deposed);
+    json_object_set_new(all, "places", places(runbook));
     json_object_set_new(all, "stage", json_string(stages[runbook->stage]));
     if (runbook->stage != STAGE_CALM) {
         json_object_set_new(all, "chosen", json_string(runbook->chosen->name));
@@ -97,6 +118,7 @@ enum status runbook_recall(struct runbook *runbook, const struct ha_state *state
         if (member != NULL)
             runbook_care(runbook, member->node)->patient.deposed = true;
     }
+    recall_places(runbook, state, json_object_get(told, "places"));
     runbook->accepted_ns = clock_boot_ns();
     return heed_primary(runbook, state, err);
 }

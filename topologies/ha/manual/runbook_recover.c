@@ -18,7 +18,6 @@ enum {
     STOP_TIMEOUT_MS = 10000,
     FENCE_TIMEOUT_MS = 5000,
     POINT_TIMEOUT_MS = 5000,
-    SLOTS_TIMEOUT_MS = 5000,
     COMMIT_TIMEOUT_MS = 5000,
     COPY_TIMEOUT_MS = 120000
 };
@@ -80,7 +79,13 @@ static enum status do_start(const struct step *step, struct error *err)
 
 static enum status do_point(const struct step *step, struct error *err)
 {
-    return call(step, "postgres.receiver", source_params(step), POINT_TIMEOUT_MS, err);
+    const struct place *place = &runbook_care(step->runbook, step->node)->place;
+    json_t *params = source_params(step);
+
+    if (place->upstream != NULL)
+        json_object_set_new(params, "source", json_string(place->upstream->name));
+    json_object_set_new(params, "slot", json_string(place->slot));
+    return call(step, "postgres.receiver", params, POINT_TIMEOUT_MS, err);
 }
 
 /* A server that cannot be stopped in order is killed. */
@@ -107,6 +112,7 @@ static enum status copy_from_primary(const struct step *step, const char *method
     /* half a copy must not be started, neither by us nor by who ends this run in our place */
     memory_distrust(&step->runbook->memory, step->node);
     runbook_care(step->runbook, step->node)->patient.deposed = true;
+    runbook_care(step->runbook, step->node)->copied = true;
     runbook_note(step->runbook);
     if (status == STATUS_OK)
         status = call(step, method, json_incref(params), COPY_TIMEOUT_MS, err);
@@ -164,10 +170,10 @@ static void note_follows(struct runbook *runbook, struct care *care)
 
     if (care->patient.last == REPAIR_NOTHING)
         return;
-    runbook_tell(runbook, "ha.rejoin", care->patient.node->name,
-                 json_pack("{s:s}", "how", how[care->patient.last]),
-                 "following %s again (method: %s)", runbook->memory.primary->name,
-                 repair_name(care->patient.last));
+    runbook_tell(
+        runbook, "ha.rejoin", care->patient.node->name,
+        json_pack("{s:s}", "how", how[care->patient.last]), "following %s again (method: %s)",
+        runbook_upstream(runbook, care->patient.node)->name, repair_name(care->patient.last));
     care->patient.last = REPAIR_NOTHING;
     care->patient.failed = 0;
     care->problem[0] = '\0';
@@ -209,8 +215,6 @@ static enum status treat(struct runbook *runbook, const struct ha_member *member
     note_movement(care, member);
     bool has_power = runbook->ha->topology->power.on != NULL &&
                      !cluster_connected(runbook->ha->cluster, member->node->name);
-    care->patient.primary_address =
-        primary != NULL ? cluster_address(runbook->ha->cluster, primary->node->name) : NULL;
     enum repair repair = repair_next(&care->patient, member, primary, has_power, PATIENCE_MS);
     if (repair == REPAIR_NOTHING && member != primary)
         note_follows(runbook, care);
@@ -281,70 +285,6 @@ static enum status settle_primary(struct runbook *runbook, const struct ha_state
     return STATUS_OK;
 }
 
-/* ---- slots ---- */
-
-static bool has_slot(struct arena *arena, const struct ha_member *member,
-                     const struct topology_node *node)
-{
-    const char *wanted = runbook_slot(arena, node);
-    const json_t *slot;
-    size_t index;
-
-    json_array_foreach(json_object_get(member->state, "slots"), index, slot)
-    {
-        if (strcmp(json_text(slot, "name", ""), wanted) == 0)
-            return true;
-    }
-    return false;
-}
-
-/* The primary keeps one for each other member, a standby keeps none for anybody. */
-static bool slots_are_right(const struct ha_state *state, const struct ha_member *member)
-{
-    for (size_t i = 0; i < state->count; i++)
-        if (&state->members[i] != member &&
-            has_slot(state->arena, member, state->members[i].node) != member->primary)
-            return false;
-    return true;
-}
-
-static json_t *slots_wanted(struct runbook *runbook, const struct ha_state *state,
-                            const struct ha_member *member)
-{
-    json_t *params = runbook_timed_params(runbook, SLOTS_TIMEOUT_MS), *ensure = json_array();
-
-    for (size_t i = 0; member->primary && i < state->count; i++)
-        if (&state->members[i] != member)
-            json_array_append_new(ensure,
-                                  json_string(runbook_slot(state->arena, state->members[i].node)));
-    json_object_set_new(params, "ensure", ensure);
-    json_object_set_new(params, "drop_others", json_boolean(!member->primary));
-    return params;
-}
-
-static enum status tidy_slots(struct runbook *runbook, const struct ha_state *state,
-                              bool *ret_right, struct error *err)
-{
-    struct error problem = {0};
-
-    *ret_right = true;
-    for (size_t i = 0; i < state->count; i++) {
-        const struct ha_member *member = &state->members[i];
-        if (!member->running || slots_are_right(state, member))
-            continue;
-        *ret_right = false;
-        enum status status = cluster_call(runbook->ha->cluster, member->node->name,
-                                          "postgres.slots", slots_wanted(runbook, state, member),
-                                          SLOTS_TIMEOUT_MS + ANSWER_MARGIN_MS, NULL, &problem);
-        if (status != STATUS_OK)
-            status = runbook_hold(runbook, member->node->name, "could not update replication slots",
-                                  &problem, err);
-        if (status != STATUS_OK)
-            return status;
-    }
-    return STATUS_OK;
-}
-
 /* ---- the endpoint ---- */
 
 static enum status open_on_primary(struct runbook *runbook, struct error *err)
@@ -374,6 +314,8 @@ static enum status treat_all(struct runbook *runbook, const struct ha_state *sta
     const struct ha_member *primary = ha_member_of(state, runbook->memory.primary);
 
     for (size_t i = 0; i < state->count; i++) {
+        runbook_place_patient(runbook, state, &state->members[i],
+                              primary->primary ? primary : NULL);
         enum status status =
             treat(runbook, &state->members[i], primary->primary ? primary : NULL, deadline_ns, err);
         if (status != STATUS_OK)
@@ -396,7 +338,7 @@ static enum status pass(struct runbook *runbook, int64_t deadline_ns, bool *ret_
     if (status == STATUS_OK)
         status = runbook_look(runbook, arena, &state, err);
     if (status == STATUS_OK)
-        status = tidy_slots(runbook, &state, &slots_right, err);
+        status = runbook_tidy_slots(runbook, &state, &slots_right, err);
     if (status == STATUS_OK)
         status = treat_all(runbook, &state, deadline_ns, err);
     if (status != STATUS_OK)

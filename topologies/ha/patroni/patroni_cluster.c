@@ -121,12 +121,15 @@ const char *patroni_problem(struct arena *arena, const json_t *cluster,
         const struct topology_node *node = state->members[i].node;
         const json_t *member = find(cluster, "name", node->application_name);
 
+        if (state->members[i].holding &&
+            !state->members[i].sync) /* Patroni cannot make it stream, or count on it */
+            continue;
         if (!follows(member))
             return arena_printf(arena, "%s: Patroni reports it as %s", node->name,
                                 json_text(member, "state", "no member"));
         if (node == state->primary)
             continue;
-        wanted += may_be_synchronous(member);
+        wanted += may_be_synchronous(member) && !state->members[i].cascading;
         /* only a standby that the DCS and the primary both count can be promoted safely */
         synchronous += is_synchronous(member) && state->members[i].sync;
     }

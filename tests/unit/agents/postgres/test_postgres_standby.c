@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
 #include <check.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "lib/base/clock.h"
@@ -96,6 +97,72 @@ START_TEST(test_receiver_of_a_standby_that_restarted)
 }
 END_TEST
 
+static void set_conninfo(size_t server, const char *more)
+{
+    const char *old = postgres_fixture_query(fixture, server, "SHOW primary_conninfo");
+    const char *text = arena_printf(fixture->arena, "%s %s", old, more);
+
+    postgres_fixture_query(
+        fixture, server,
+        arena_printf(fixture->arena, "ALTER SYSTEM SET primary_conninfo = $$%s$$", text));
+    postgres_fixture_query(fixture, server, "SELECT pg_reload_conf()");
+    postgres_fixture_wait(fixture, server, "SHOW primary_conninfo", text);
+}
+
+/* Stops the receiver of n3 as a failover does, and lets it stream again. */
+static const char *conninfo_after_failover(void)
+{
+    json_decref(call(2, "postgres.receiver", NULL));
+    json_decref(call(2, "postgres.receiver", json_pack("{s:s}", "source", "n1")));
+    postgres_fixture_wait(fixture, 2, "SELECT status FROM pg_stat_wal_receiver", "streaming");
+    return postgres_fixture_query(fixture, 2, "SHOW primary_conninfo");
+}
+
+START_TEST(test_receiver_keeps_the_owners_options)
+{
+    set_conninfo(2, "connect_timeout = 17 options='-c work_mem=5MB'");
+    const char *conninfo = conninfo_after_failover();
+    ck_assert_ptr_nonnull(strstr(conninfo, "connect_timeout=17 options='-c work_mem=5MB'"));
+    ck_assert_ptr_nonnull(strstr(conninfo, "dbname=postgres"));
+    set_conninfo(2, "dbname=ordeal");
+    ck_assert_ptr_nonnull(strstr(conninfo_after_failover(), "dbname=ordeal"));
+}
+END_TEST
+
+START_TEST(test_receiver_replaces_a_login_that_does_not_work)
+{
+    set_conninfo(2, "keepalives_count=7 passfile=/nonexistent");
+    const char *conninfo = conninfo_after_failover();
+    ck_assert_ptr_nonnull(strstr(conninfo, "keepalives_count=7"));
+    ck_assert_ptr_null(strstr(conninfo, "nonexistent"));
+    set_conninfo(2, "password=hidden");
+    ck_assert_ptr_null(strstr(conninfo_after_failover(), "hidden"));
+}
+END_TEST
+
+static void restart_with_hot_standby(const char *value)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    FILE *file =
+        fopen(arena_printf(arena, "%s/postgresql.auto.conf", fixture->servers[2].data), "a");
+
+    ck_assert_ptr_nonnull(file);
+    fprintf(file, "hot_standby = %s\n", value);
+    ck_assert_int_eq(fclose(file), 0);
+    postgres_fixture_stop(fixture, 2, "fast");
+    postgres_fixture_start(fixture, 2);
+}
+
+START_TEST(test_a_standby_without_hot_standby_is_recognized)
+{
+    restart_with_hot_standby("off");
+    OWNED_JSON json_t *state = call(2, "postgres.state", NULL);
+    restart_with_hot_standby("on");
+    ck_assert(!json_flag(state, "accepting", true));
+    ck_assert(json_flag(state, "warm_standby", false));
+}
+END_TEST
+
 START_TEST(test_receiver_refuses)
 {
     struct error err = {0};
@@ -152,6 +219,9 @@ int main(void)
     tcase_set_timeout(servers, 60);
     tcase_add_test(servers, test_receiver_stops_and_positions_stay);
     tcase_add_test(servers, test_receiver_of_a_standby_that_restarted);
+    tcase_add_test(servers, test_receiver_keeps_the_owners_options);
+    tcase_add_test(servers, test_receiver_replaces_a_login_that_does_not_work);
+    tcase_add_test(servers, test_a_standby_without_hot_standby_is_recognized);
     tcase_add_test(servers, test_receiver_refuses);
     tcase_add_test(servers, test_promote_and_follow);
     suite_add_tcase(suite, servers);

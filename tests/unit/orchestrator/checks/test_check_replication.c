@@ -205,6 +205,60 @@ START_TEST(a_slot_of_somebody_else)
 }
 END_TEST
 
+static json_t *barman(bool active)
+{
+    return json_pack("[{s:s, s:b, s:s}]", "name", "barman", "active", active, "restart_lsn",
+                     "0/3000148");
+}
+
+static void expect_warning(struct run_builder *run, const char *part)
+{
+    struct judged judged = run_judge(run, "replication", NULL);
+    const char *warning = json_string_value(json_array_get(judged.result.warnings, 0));
+
+    ck_assert_msg(judged.result.verdict == VERDICT_PASS, "%s", judged.result.text);
+    ck_assert_ptr_nonnull(warning);
+    ck_assert_msg(strstr(warning, part) != NULL, "%s", warning);
+    judged_free(&judged);
+    run_free(run);
+}
+
+static struct run_builder *with_barman_on(const char *node)
+{
+    struct run_builder *run = standard();
+
+    run_event_in_time(run, 100, "slots",
+                      json_pack("{s:s, s:o}", "node", node, "slots", barman(false)));
+    return run;
+}
+
+START_TEST(a_slot_that_was_there_before_is_a_warning)
+{
+    struct run_builder *run = with_barman_on("n3");
+
+    json_object_set_new(standby(run, "n3"), "idle_slots", barman(false));
+    expect_warning(run, "slot barman on n3 is not in use and retains WAL; it was already idle");
+    expect_warning(with_barman_on("n1"), "slot barman, which n1 had before the run, no longer");
+    run = with_barman_on("n1");
+    json_object_set_new(standby(run, "n3"), "idle_slots", barman(false));
+    expect(run, VERDICT_FAIL, "unused slot barman on n3");
+}
+END_TEST
+
+START_TEST(a_delayed_standby_must_stream_once_it_has_replayed_its_wal)
+{
+    struct run_builder *run = standard();
+
+    json_object_update_new(standby(run, "n1"), json_pack("{s:b, s:b, s:b}", "streaming", 0,
+                                                         "delayed", 1, "holding", 1));
+    expect_warning(run, "delayed standby n1 does not stream");
+    run = standard();
+    json_object_update_new(standby(run, "n1"),
+                           json_pack("{s:b, s:b}", "streaming", 0, "delayed", 1));
+    expect(run, VERDICT_FAIL, "the WAL receiver of n1 is not streaming");
+}
+END_TEST
+
 START_TEST(no_promise_of_a_quorum)
 {
     struct run_builder *run = run_standard(&(struct run_plan){.promise = "none"});
@@ -343,7 +397,9 @@ TEST_MAIN("check replication", 30, NULL, NULL, whole, degraded_until_the_quorum_
           a_receiver_that_does_not_stream, the_wrong_timeline, behind_by_its_own_word,
           received_goes_back_after_a_restart, no_position_of_its_own, a_standby_was_not_asked,
           empty_sync_set, too_few_synchronous_standbys, a_commit_that_did_not_wait,
-          no_commit_was_watched, an_inactive_slot, a_slot_of_somebody_else, no_promise_of_a_quorum,
+          no_commit_was_watched, an_inactive_slot, a_slot_of_somebody_else,
+          a_slot_that_was_there_before_is_a_warning,
+          a_delayed_standby_must_stream_once_it_has_replayed_its_wal, no_promise_of_a_quorum,
           not_recorded, another_node_was_watched, positions_beyond_four_gibibytes,
           patroni_keeps_member_slots_on_standbys, patroni_without_slots,
           patroni_forms_of_the_sync_set, no_loss_needs_a_synchronous_standby_in_the_end,

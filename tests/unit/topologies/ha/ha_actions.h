@@ -14,9 +14,9 @@ static inline void fake_repoint(struct model_node *node, const char *source)
 {
     struct model_node *from = source == NULL ? NULL : model_at(source);
 
-    node->receiving = source != NULL;
+    node->receiving = source != NULL && node->delay == NULL;
     node->source = from == NULL ? NULL : from->name;
-    if (from != NULL && from->timeline > node->timeline)
+    if (node->receiving && from != NULL && from->timeline > node->timeline)
         node->timeline = from->timeline;
     model_flow();
 }
@@ -32,17 +32,56 @@ static inline void fake_copy(struct model_node *node, const json_t *params, cons
     node->lsn = from->lsn;
     node->source = from->name;
     node->receiving = true;
+    node->slot = node->slot == NULL ? NULL : node->name;
+    memset(node->slots, 0, sizeof node->slots);
     if (strcmp(method, "postgres.rebuild") == 0)
         node->incarnation = "rebuilt";
 }
 
+static inline const char *fake_keep(const char *text)
+{
+    static char kept[32][32];
+    size_t i = 0;
+
+    while (kept[i][0] != '\0' && strcmp(kept[i], text) != 0)
+        i++;
+    snprintf(kept[i], sizeof kept[i], "%s", text);
+    return text[0] == '\0' ? "" : kept[i];
+}
+
+static inline bool fake_lists(const json_t *names, const char *name)
+{
+    for (size_t i = 0; i < json_array_size(names); i++)
+        if (strcmp(json_string_value(json_array_get(names, i)), name) == 0)
+            return true;
+    return false;
+}
+
 static inline void fake_take_slots(struct model_node *node, const json_t *params)
 {
-    const json_t *ensure = json_object_get(params, "ensure");
+    json_t *names = json_array();
 
+    for (size_t i = 0; i < 4 && node->slots[i] != NULL; i++)
+        if (!json_flag(params, "drop_others", false) &&
+            !fake_lists(json_object_get(params, "drop"), node->slots[i]) &&
+            !fake_lists(json_object_get(params, "unreserved"), node->slots[i]) &&
+            !fake_lists(json_object_get(params, "ensure"), node->slots[i]))
+            json_array_append_new(names, json_string(node->slots[i]));
+    json_array_extend(names, json_object_get(params, "ensure"));
+    json_array_extend(names, json_object_get(params, "unreserved"));
     memset(node->slots, 0, sizeof node->slots);
-    for (size_t i = 0; i < json_array_size(ensure); i++)
-        node->slots[i] = model_at(json_string_value(json_array_get(ensure, i)))->name;
+    for (size_t i = 0; i < json_array_size(names); i++)
+        node->slots[i] = fake_keep(json_string_value(json_array_get(names, i)));
+    json_decref(names);
+}
+
+static inline void fake_receiver(struct model_node *node, const json_t *params)
+{
+    const char *source = json_text(params, "source", NULL);
+
+    if (source != NULL && node->slot != NULL)
+        node->slot = fake_keep(json_text(params, "slot", node->name));
+    fake_repoint(node, source);
 }
 
 static inline void fake_power(const json_t *params)
@@ -97,7 +136,7 @@ static inline json_t *fake_do(struct model_node *node, const char *method, const
     else if (strcmp(method, "postgres.start") == 0)
         fake_start(node);
     else if (strcmp(method, "postgres.receiver") == 0)
-        fake_repoint(node, json_text(params, "source", NULL));
+        fake_receiver(node, params);
     else if (strcmp(method, "postgres.slots") == 0)
         fake_take_slots(node, params);
     else if (strcmp(method, "postgres.rewind") == 0 || strcmp(method, "postgres.rebuild") == 0)

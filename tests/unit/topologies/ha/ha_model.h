@@ -36,6 +36,9 @@ struct model_node {
     const char *incarnation, *sync_set, *level;
     const char *refusal; /* SQLSTATE with which the server turns everybody away, or NULL */
     const char *slots[4];
+    const char *slot;  /* primary_slot_name; NULL: not reported */
+    const char *delay; /* recovery_min_apply_delay: once disconnected, it stays so */
+    bool cascades;     /* it streams from a standby, too */
 };
 
 static struct model_node model[3];
@@ -96,16 +99,21 @@ static inline bool model_streams(const struct model_node *node)
     const struct model_node *source = node->source == NULL ? NULL : model_at(node->source);
 
     return source != NULL && node->accepting && node->standby && node->receiving && !node->cut &&
-           source->accepting && !source->standby && !source->cut &&
+           source->accepting && (!source->standby || node->cascades) && !source->cut &&
            source->timeline == node->timeline;
 }
 
 /* Everybody who streams has everything. */
 static inline void model_flow(void)
 {
-    for (size_t i = 0; i < 3; i++)
-        if (model_streams(&model[i]) && model[i].lsn < model_at(model[i].source)->lsn)
-            model[i].lsn = model_at(model[i].source)->lsn;
+    for (size_t i = 0; i < 3; i++) {
+        const struct model_node *source = model[i].source ? model_at(model[i].source) : NULL;
+
+        if (source != NULL && model[i].cascades && source->timeline > model[i].timeline)
+            model[i].timeline = source->timeline;
+        if (source != NULL && model_streams(&model[i]) && model[i].lsn < source->lsn)
+            model[i].lsn = source->lsn;
+    }
 }
 
 static inline json_t *model_lsn(uint64_t lsn)
@@ -140,7 +148,7 @@ static inline json_t *model_state(const struct model_node *node)
 {
     const struct model_node *source = node->source == NULL ? NULL : model_at(node->source);
     bool receiver = node->standby && node->receiving && source != NULL && source->accepting &&
-                    !source->standby; /* a silent cut leaves it "streaming" */
+                    (!source->standby || node->cascades); /* a silent cut leaves it "streaming" */
     json_t *state = json_pack(
         "{s:b, s:i, s:b, s:b, s:b, s:b, s:s, s:I, s:o, s:s, s:s, s:o, s:o, s:[{s:i, s:s}]}",
         "running", node->running, "orphans", node->orphans, "accepting", node->accepting, "frozen",
@@ -150,6 +158,10 @@ static inline json_t *model_state(const struct model_node *node)
         model_standbys(node), "slots", model_slots(node), "history", "timeline", 1, "lsn",
         "0/5000000");
 
+    json_object_set_new(state, "settings",
+                        json_pack("{s:s*, s:s*}", "primary_slot_name", node->slot,
+                                  "recovery_min_apply_delay", node->delay));
+    json_object_set_new(state, "awaits_wal", json_boolean(node->delay == NULL));
     if (node->room_bytes > 0)
         json_object_set_new(state, "room_bytes", json_integer(node->room_bytes));
     json_object_set_new(state, "hung_writes", json_integer(node->hung_writes));

@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: MIT */
+#include "topologies/ha/layout.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/data/json.h"
+
+static bool is_streaming(const json_t *row)
+{
+    return strcmp(json_text(row, "state", ""), "streaming") == 0;
+}
+
+/* A walsender whose standby has reconnected may still be listed. */
+const json_t *layout_sender_row(const struct ha_member *sender, const char *application_name)
+{
+    const json_t *row, *found = NULL;
+    size_t index;
+
+    json_array_foreach(json_object_get(sender->state, "standbys"), index, row)
+    {
+        if (strcasecmp(json_text(row, "name", ""), application_name) == 0 && !is_streaming(found))
+            found = row;
+    }
+    return found;
+}
+
+bool layout_sends_to(const struct ha_member *sender, const char *application_name)
+{
+    return is_streaming(layout_sender_row(sender, application_name));
+}
+
+const char *layout_slot(const struct ha_member *member)
+{
+    return json_text(json_object_get(member->state, "settings"), "primary_slot_name", NULL);
+}
+
+const struct ha_member *layout_member(const struct ha_state *state, const char *application_name)
+{
+    for (size_t i = 0; i < state->count; i++)
+        if (strcasecmp(state->members[i].node->application_name, application_name) == 0)
+            return &state->members[i];
+    return NULL;
+}
+
+size_t layout_foreign_sync(const struct ha_state *state, const struct ha_member *primary)
+{
+    const json_t *row;
+    size_t index, count = 0;
+
+    json_array_foreach(json_object_get(primary->state, "standbys"), index, row)
+    {
+        const char *sync = json_text(row, "sync_state", "");
+
+        count += is_streaming(row) && layout_member(state, json_text(row, "name", "")) == NULL &&
+                 (strcmp(sync, "sync") == 0 || strcmp(sync, "quorum") == 0);
+    }
+    return count;
+}
+
+static bool is_host_of(const struct cluster *cluster, const char *host,
+                       const struct topology_node *node)
+{
+    const char *address = cluster_address(cluster, node->name);
+
+    return strcasecmp(host, node->address) == 0 || strcasecmp(host, node->name) == 0 ||
+           (address != NULL && strcmp(host, address) == 0);
+}
+
+/* The host may be an alias, a virtual address or a proxy: then only the sender can tell. */
+static const struct ha_member *find_upstream(const struct cluster *cluster,
+                                             const struct ha_state *state,
+                                             const struct ha_member *member)
+{
+    const char *host = json_text(json_object_get(member->state, "receiver"), "sender_host",
+                                 json_text(member->state, "primary_conninfo_host", ""));
+    const struct ha_member *sender = NULL;
+
+    for (size_t i = 0; i < state->count; i++) {
+        const struct ha_member *other = &state->members[i];
+
+        if (other == member)
+            continue;
+        if (is_host_of(cluster, host, other->node))
+            return other;
+        if (member->streaming && layout_sends_to(other, member->node->application_name) &&
+            (sender == NULL || other->primary))
+            sender = other;
+    }
+    return sender;
+}
+
+static void read_standby(const struct cluster *cluster, const struct ha_state *state,
+                         struct ha_member *member)
+{
+    const json_t *settings = json_object_get(member->state, "settings");
+    bool archive_only = json_is_null(json_object_get(member->state, "primary_conninfo_host"));
+
+    member->upstream = find_upstream(cluster, state, member);
+    member->cascading =
+        member->upstream != NULL && member->upstream->running && !member->upstream->primary;
+    member->delay_ms = strtoll(json_text(settings, "recovery_min_apply_delay", "0"), NULL, 10);
+    member->delayed = member->delay_ms > LAYOUT_SHORT_DELAY_MS;
+    member->holding =
+        member->delayed && (archive_only || !json_flag(member->state, "awaits_wal", true));
+}
+
+/* A standby gets no further than its upstream server. */
+static void inherit_delay(struct ha_member *member)
+{
+    if (!member->cascading)
+        return;
+    member->delayed = member->delayed || member->upstream->delayed;
+    member->holding = member->holding || (member->streaming && member->upstream->holding);
+}
+
+void layout_read(const struct cluster *cluster, struct ha_state *state)
+{
+    for (size_t i = 0; i < state->count; i++)
+        if (state->members[i].running && !state->members[i].primary)
+            read_standby(cluster, state, &state->members[i]);
+    for (size_t depth = 1; depth < state->count; depth++)
+        for (size_t i = 0; i < state->count; i++)
+            inherit_delay(&state->members[i]);
+}

@@ -1,0 +1,194 @@
+/* SPDX-License-Identifier: MIT */
+/* Whom each standby must follow and through which slot, and the slots that this requires. */
+#include <string.h>
+
+#include "lib/data/json.h"
+#include "topologies/ha/layout.h"
+#include "topologies/ha/manual/runbook.h"
+
+enum { SLOTS_TIMEOUT_MS = 5000 };
+
+static const struct place *place(struct runbook *runbook, const struct topology_node *node)
+{
+    return &runbook_care(runbook, node)->place;
+}
+
+const struct topology_node *runbook_upstream(struct runbook *runbook,
+                                             const struct topology_node *node)
+{
+    const struct topology_node *upstream = place(runbook, node)->upstream;
+
+    return upstream != NULL ? upstream : runbook->memory.primary;
+}
+
+bool runbook_is_delayed(struct runbook *runbook, const struct ha_member *member)
+{
+    return place(runbook, member->node)->delayed || member->delay_ms > LAYOUT_SHORT_DELAY_MS;
+}
+
+bool runbook_cascades(struct runbook *runbook, const struct ha_member *member)
+{
+    return member->cascading && member->upstream->node == place(runbook, member->node)->upstream;
+}
+
+/* A cascading standby's slot name may be another member's on the primary. */
+const char *runbook_slot_on(struct runbook *runbook, struct arena *arena,
+                            const struct topology_node *node, const struct topology_node *upstream)
+{
+    const char *slot = place(runbook, node)->slot;
+
+    return slot[0] == '\0' || upstream == runbook_upstream(runbook, node)
+               ? slot
+               : runbook_slot(arena, node);
+}
+
+void runbook_place_patient(struct runbook *runbook, const struct ha_state *state,
+                           const struct ha_member *member, const struct ha_member *primary)
+{
+    struct care *care = runbook_care(runbook, member->node);
+    const struct ha_member *upstream = ha_member_of(state, care->place.upstream);
+    const struct ha_member *source = upstream != NULL ? upstream : primary;
+
+    care->patient.upstream = upstream;
+    care->patient.slot = care->place.slot;
+    care->patient.delayed = runbook_is_delayed(runbook, member);
+    care->patient.archive_only = care->place.archive_only;
+    care->patient.primary_address =
+        source != NULL ? cluster_address(runbook->ha->cluster, source->node->name) : NULL;
+    if (member->running && repair_awaits_upstream(&care->patient, primary))
+        care->moved_ns = 0; /* the patience with it begins when it has somebody to follow */
+}
+
+/* ---- slots ---- */
+
+struct slot_changes {
+    json_t *create, *create_unreserved, *drop;
+    bool pending; /* one must go that a standby still uses */
+};
+
+static bool has_slot(const struct ha_member *member, const char *name)
+{
+    const json_t *slot;
+    size_t index;
+
+    json_array_foreach(json_object_get(member->state, "slots"), index, slot)
+    {
+        if (strcmp(json_text(slot, "name", ""), name) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool is_wanted(struct runbook *runbook, const struct ha_state *state,
+                      const struct ha_member *holder, const char *name)
+{
+    for (size_t i = 0; i < state->count; i++) {
+        const struct ha_member *member = &state->members[i];
+        const struct place *own = place(runbook, member->node);
+
+        if (member != holder && !member->primary && strcmp(own->slot, name) == 0 &&
+            (own->upstream != NULL ? own->upstream == holder->node : holder->primary))
+            return true;
+    }
+    return false;
+}
+
+static bool is_in_use(const struct ha_state *state, const struct ha_member *holder,
+                      const char *name)
+{
+    for (size_t i = 0; i < state->count; i++) {
+        const char *slot = layout_slot(&state->members[i]);
+
+        if (state->members[i].upstream == holder && slot != NULL && strcmp(slot, name) == 0)
+            return true;
+    }
+    return false;
+}
+
+static void plan_member_slot(struct runbook *runbook, const struct ha_state *state,
+                             const struct ha_member *holder, const char *name,
+                             struct slot_changes *changes)
+{
+    bool exists = has_slot(holder, name);
+
+    if (name[0] == '\0' || exists == is_wanted(runbook, state, holder, name))
+        return;
+    if (!exists)
+        json_array_append_new(changes->create, json_string(name));
+    else if (json_object_get(place(runbook, holder->node)->foreign, name) != NULL)
+        return;
+    else if (is_in_use(state, holder, name))
+        changes->pending = true;
+    else
+        json_array_append_new(changes->drop, json_string(name));
+}
+
+/* A rewind or a rebuild removes all slots of a node, also those of backup tools. */
+static void plan_foreign_slots(const struct care *care, const struct ha_member *holder,
+                               struct slot_changes *changes)
+{
+    const char *name;
+    const json_t *reserved;
+
+    json_object_foreach(care->place.foreign, name, reserved)
+    {
+        if (care->copied && !has_slot(holder, name))
+            json_array_append_new(json_is_true(reserved) ? changes->create
+                                                         : changes->create_unreserved,
+                                  json_string(name));
+    }
+}
+
+/* Only slots that members use are ever dropped, or that a copy of a member was made through. */
+static struct slot_changes plan_slots(struct runbook *runbook, const struct ha_state *state,
+                                      const struct ha_member *holder)
+{
+    struct slot_changes changes = {.create = json_own(state->arena, json_array()),
+                                   .create_unreserved = json_own(state->arena, json_array()),
+                                   .drop = json_own(state->arena, json_array())};
+
+    for (size_t i = 0; i < state->count; i++) {
+        const char *own = place(runbook, state->members[i].node)->slot;
+        const char *standard = runbook_slot(state->arena, state->members[i].node);
+
+        plan_member_slot(runbook, state, holder, own, &changes);
+        if (strcmp(own, standard) != 0)
+            plan_member_slot(runbook, state, holder, standard, &changes);
+    }
+    plan_foreign_slots(runbook_care(runbook, holder->node), holder, &changes);
+    return changes;
+}
+
+static enum status change_slots(struct runbook *runbook, const char *node,
+                                const struct slot_changes *changes, struct error *err)
+{
+    json_t *params = runbook_timed_params(runbook, SLOTS_TIMEOUT_MS);
+    struct error problem = {0};
+
+    json_object_set(params, "ensure", changes->create);
+    json_object_set(params, "unreserved", changes->create_unreserved);
+    json_object_set(params, "drop", changes->drop);
+    if (cluster_call(runbook->ha->cluster, node, "postgres.slots", params,
+                     SLOTS_TIMEOUT_MS + ANSWER_MARGIN_MS, NULL, &problem) == STATUS_OK)
+        return STATUS_OK;
+    return runbook_hold(runbook, node, "could not update replication slots", &problem, err);
+}
+
+enum status runbook_tidy_slots(struct runbook *runbook, const struct ha_state *state,
+                               bool *ret_right, struct error *err)
+{
+    enum status status = STATUS_OK;
+
+    *ret_right = true;
+    for (size_t i = 0; status == STATUS_OK && i < state->count; i++) {
+        if (!state->members[i].running)
+            continue;
+        struct slot_changes changes = plan_slots(runbook, state, &state->members[i]);
+        size_t count = json_array_size(changes.create) + json_array_size(changes.drop) +
+                       json_array_size(changes.create_unreserved);
+        *ret_right = *ret_right && count == 0 && !changes.pending;
+        if (count > 0)
+            status = change_slots(runbook, state->members[i].node->name, &changes, err);
+    }
+    return status;
+}
