@@ -10,7 +10,7 @@
 enum { NAME_LENGTH_MAX = 32, ITEMS_MAX = 256 };
 
 static const char name_characters[] =
-    "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-";
+    "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-";
 
 static enum status read_texts(struct arena *arena, const json_t *array, const char *what,
                               const char *const **ret_texts, struct error *err)
@@ -77,7 +77,8 @@ static bool is_name(const char *name)
 {
     size_t length = strlen(name);
 
-    return length > 0 && length <= NAME_LENGTH_MAX && strspn(name, name_characters) == length;
+    return length > 0 && length <= NAME_LENGTH_MAX && name[0] != '.' &&
+           strspn(name, name_characters) == length;
 }
 
 enum status load_spec_read(struct arena *arena, const json_t *json, struct load_spec *ret_spec,

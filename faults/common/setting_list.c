@@ -10,6 +10,8 @@
 
 enum { SETTINGS_MAX = 16, NAME_MAX_LENGTH = 63 };
 
+#define BLANKS " \t\r\n"
+#define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_."
 #define UNREACHABLE "Ordeal must be able to reach the server to restore the setting"
 #define LOADS_CODE "it names code that PostgreSQL runs"
 #define TAKES_LIST "ALTER SYSTEM would treat the list as a single name"
@@ -44,7 +46,7 @@ enum status setting_list_check_name(const char *name, struct error *err)
     size_t length = strlen(name);
 
     if (length == 0 || length > NAME_MAX_LENGTH || strchr("0123456789.", name[0]) != NULL ||
-        strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.") != length)
+        strspn(name, NAME_CHARACTERS) != length)
         return error_set(err, STATUS_INVALID, "settings: '%.64s' is not a valid setting name",
                          name);
     for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++)
@@ -54,55 +56,129 @@ enum status setting_list_check_name(const char *name, struct error *err)
     return STATUS_OK;
 }
 
-/* Without blanks, then without quotes around it. */
-static char *trimmed(char *text)
+/* Separators, blanks and comments. */
+static const char *skip_between(const char *text)
 {
-    text += strspn(text, " \t\n");
-    size_t length = strlen(text);
-
-    while (length > 0 && strchr(" \t\n", text[length - 1]) != NULL)
-        text[--length] = '\0';
-    if (length >= 2 && text[0] == '\'' && text[length - 1] == '\'') {
-        text[length - 1] = '\0';
-        text++;
-    }
+    while (*(text += strspn(text, ";" BLANKS)) == '#')
+        text += strcspn(text, "\n");
     return text;
 }
 
-static enum status add_setting(char *pair, setting_name_check *check_name, json_t *list,
-                               struct error *err)
+static const char *trimmed(struct arena *arena, const char *text, size_t length)
 {
-    char *equals = strchr(pair, '=');
+    while (length > 0 && strchr(BLANKS, text[length - 1]) != NULL)
+        length--;
+    return arena_strndup(arena, text, length);
+}
 
-    if (equals == NULL)
-        return error_set(err, STATUS_INVALID, "settings: '%.64s' is not NAME=VALUE", trimmed(pair));
-    *equals = '\0';
-    const char *name = trimmed(pair), *value = trimmed(equals + 1);
-    enum status status = check_name(name, err);
-    for (size_t i = 0; status == STATUS_OK && i < json_array_size(list); i++)
+static bool ends_value(char character)
+{
+    return strchr(";\n#", character) != NULL;
+}
+
+/* As in postgresql.conf, '' stands for a quote. NULL without the closing quote. */
+static const char *take_quoted(struct arena *arena, const char **at)
+{
+    const char *start = *at + 1, *end = start;
+
+    while ((end = strchr(end, '\'')) != NULL && end[1] == '\'')
+        end += 2;
+    if (end == NULL)
+        return NULL;
+    char *value = arena_alloc(arena, (size_t) (end - start) + 1);
+    for (char *to = value; start < end; start += *start == '\'' ? 2 : 1)
+        *to++ = *start;
+    *at = end + 1 + strspn(end + 1, " \t\r");
+    return value;
+}
+
+/* A line that ends with a comma goes on in the next; a # begins a comment only after a blank. */
+static const char *take_plain(struct arena *arena, const char **at)
+{
+    const char *start = *at, *end = start;
+
+    for (char last = '\0'; *end != '\0' && *end != ';'; end++) {
+        if ((*end == '\n' && last != ',') || (*end == '#' && strchr(BLANKS, end[-1]) != NULL))
+            break;
+        if (strchr(BLANKS, *end) == NULL)
+            last = *end;
+    }
+    *at = end;
+    return trimmed(arena, start, (size_t) (end - start));
+}
+
+/* Whether NAME= follows a comma or a blank. "user=%u,db=%d" is one log_line_prefix. */
+static bool holds_another(const char *value)
+{
+    for (const char *at = value; (at = strpbrk(at, "," BLANKS)) != NULL;) {
+        at += strspn(at, "," BLANKS);
+        size_t length = strspn(at, NAME_CHARACTERS);
+        const char *after = at + length + strspn(at + length, BLANKS);
+
+        if (length > 0 && after[0] == '=' && after[1] != '%')
+            return true;
+    }
+    return false;
+}
+
+static enum status take_value(struct arena *arena, const char *name, const char **at,
+                              const char **ret_value, struct error *err)
+{
+    *at += strspn(*at, " \t");
+    bool quoted = **at == '\'';
+    const char *value = quoted ? take_quoted(arena, at) : take_plain(arena, at);
+
+    if (value == NULL)
+        return error_set(err, STATUS_INVALID, "settings: the value of %s has no closing quote",
+                         name);
+    if (quoted ? !ends_value(**at) : holds_another(value))
+        return error_set(err, STATUS_INVALID,
+                         "settings: %s is followed by more than one value; separate settings with "
+                         "a semicolon, or put the whole value in single quotes",
+                         name);
+    *ret_value = value;
+    return STATUS_OK;
+}
+
+static enum status add_setting(const char *name, const char *value, json_t *list, struct error *err)
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
         if (strcasecmp(json_text(json_array_get(list, i), "name", ""), name) == 0)
-            status = error_set(err, STATUS_INVALID, "settings: %s is given twice", name);
+            return error_set(err, STATUS_INVALID, "settings: %s is given twice", name);
+    if (json_array_append_new(list, json_pack("{s:s, s:s}", "name", name, "value", value)) != 0)
+        return error_set(err, STATUS_INVALID, "settings: the value of %s is not UTF-8", name);
+    return STATUS_OK;
+}
+
+static enum status take_setting(const char **at, setting_name_check *check_name, json_t *list,
+                                struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    size_t length = strcspn(*at, "=;\n");
+    const char *name = trimmed(arena, *at, length), *value = "";
+
+    if ((*at)[length] != '=')
+        return error_set(err, STATUS_INVALID, "settings: '%.64s' is not NAME=VALUE", name);
+    *at += length + 1;
+    enum status status = check_name(name, err);
     if (status == STATUS_OK)
-        json_array_append_new(list, json_pack("{s:s, s:s}", "name", name, "value", value));
-    return status;
+        status = take_value(arena, name, at, &value, err);
+    return status == STATUS_OK ? add_setting(name, value, list, err) : status;
 }
 
 enum status setting_list_split(const char *text, setting_name_check *check_name, json_t **ret_list,
                                struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *list = json_array();
-    char *rest = arena_strdup(arena, text);
-    enum status status = STATUS_OK;
 
-    for (char *pair; status == STATUS_OK && (pair = strsep(&rest, ";")) != NULL;)
-        if (pair[strspn(pair, " \t\n")] != '\0')
-            status = add_setting(pair, check_name, list, err);
-    if (status != STATUS_OK)
-        return status;
-    if (json_array_size(list) == 0 || json_array_size(list) > SETTINGS_MAX)
-        return error_set(err, STATUS_INVALID, "settings: 1 to %d settings are allowed, not %zu",
-                         SETTINGS_MAX, json_array_size(list));
+    while (*(text = skip_between(text)) != '\0' && json_array_size(list) < SETTINGS_MAX) {
+        enum status status = take_setting(&text, check_name, list, err);
+        if (status != STATUS_OK)
+            return status;
+    }
+    if (json_array_size(list) == 0 || *text != '\0')
+        return error_set(err, STATUS_INVALID, "settings: 1 to %d settings are allowed, not %s",
+                         SETTINGS_MAX, *text != '\0' ? "more" : "0");
     *ret_list = json_incref(list);
     return STATUS_OK;
 }

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Settings of PostgreSQL as a person writes them: "work_mem = 64kB; jit = off". Those after which
- * nobody could put them back, and those that are an HA manager's, are refused by name.
+ * Settings of PostgreSQL as a person writes them: "work_mem = 64kB; jit = off", or lines of
+ * postgresql.conf. Those after which nobody could put them back, and those that are an HA
+ * manager's, are refused by name.
  */
 #ifndef ORDEAL_FAULTS_SETTING_LIST_H
 #define ORDEAL_FAULTS_SETTING_LIST_H

@@ -99,6 +99,9 @@ static enum status validate(const json_t *values, struct error *err)
 {
     bool open_loop = json_number_value(json_object_get(values, "rate")) > 0;
 
+    if (!open_loop && json_object_get(values, "rate") != NULL)
+        return error_set(err, STATUS_INVALID,
+                         "rate must be above 0; without it, each client reconnects at once");
     if (!json_flag(values, "saturate", false) || (open_loop && kind_of(values) == STORM_RECONNECT))
         return STATUS_OK;
     error_set(err, STATUS_INVALID, "saturate requires rate and kind: reconnect");

@@ -22,6 +22,7 @@ enum { TEXT_MAX = 200, READ_MS = 2000 };
 static const struct param params[] = {
     {.name = "settings",
      .type = PARAM_STRING,
+     .settings = true,
      .required = true,
      .help = "KEY=VALUE, separated by commas or semicolons; nested keys have dots"},
     {0},

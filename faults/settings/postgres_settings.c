@@ -31,6 +31,7 @@ enum { TEXT_MAX = 200 };
 static const struct param params[] = {
     {.name = "settings",
      .type = PARAM_STRING,
+     .settings = true,
      .required = true,
      .help = "NAME=VALUE pairs, separated by semicolons"},
     {.name = "restart",

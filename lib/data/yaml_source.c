@@ -202,7 +202,7 @@ static const char *likely_cause(struct arena *arena, const char *line, const yam
     if (found == '\t' || memchr(line, '\t', strspn(line, " \t")) != NULL)
         return "; this line has a tab, and YAML is indented with spaces";
     if (strstr(line, YAML_NO_BREAK_SPACE) != NULL)
-        return "; this line has a no-break space (U+00A0), replace it with a space";
+        return "; " YAML_NO_BREAK_SPACE_FOUND;
     if (strstr(parser->problem, "cannot start any token") != NULL)
         return arena_printf(arena, "; quote a value that begins with %c", found);
     if (has_placeholder(line))
@@ -236,13 +236,25 @@ static void complain_syntax(const char *text, const yaml_parser_t *parser,
                       likely_cause(errors->arena, line_at(errors->arena, text, mark.line), parser));
 }
 
+/* After a colon it joins key and value, and libyaml fails only on a later line. */
+static void complain_space(const char *text, const char *space, struct yaml_errors *errors)
+{
+    struct yaml_node place = place_of(text, (size_t) (space - text));
+
+    yaml_complain(errors, &place, "%s", YAML_NO_BREAK_SPACE_FOUND);
+}
+
 void yaml_source_complain(const struct buffer *text, const yaml_parser_t *parser,
                           struct yaml_errors *errors)
 {
+    const char *glued = strstr(buffer_text(text), ":" YAML_NO_BREAK_SPACE);
+
     if (parser->problem == NULL)
         yaml_complain(errors, NULL, "could not parse the file");
     else if (parser->error == YAML_READER_ERROR)
         complain_byte(buffer_text(text), parser, errors);
+    else if (glued != NULL)
+        complain_space(buffer_text(text), glued + 1, errors);
     else
         complain_syntax(buffer_text(text), parser, errors);
 }

@@ -9,6 +9,7 @@
 #include "lib/data/yaml.h"
 
 #define YAML_NO_BREAK_SPACE "\xc2\xa0"
+#define YAML_NO_BREAK_SPACE_FOUND "this line has a no-break space (U+00A0), replace it with a space"
 
 /* Sets up `ret_text`, which the caller frees in any case: UTF-8 without a byte order mark. */
 MUST_CHECK enum status yaml_source_read(const char *path, struct buffer *ret_text,

@@ -181,7 +181,7 @@ static struct yaml_node *next_key(struct reader *reader, int depth)
         FAIL(reader, key, "a key must be a single word%s",
              key->kind == YAML_MAPPING ? "; quote a value that contains braces" : "");
     else if (strstr(key->text, YAML_NO_BREAK_SPACE) != NULL)
-        FAIL(reader, key, "this line has a no-break space (U+00A0), replace it with a space");
+        FAIL(reader, key, YAML_NO_BREAK_SPACE_FOUND);
     else if (strcasecmp(key->text, "true") == 0) /* YAML 1.1 tools rewrite the keys on and off */
         key->text = "on";
     else if (strcasecmp(key->text, "false") == 0)

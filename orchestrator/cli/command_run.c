@@ -210,10 +210,13 @@ static enum status run_repeats(struct running *running, const struct scenario *s
 
 /* ---- profiles ---- */
 
+/* `times` is that of --repeat, or 0: as each scenario says. */
 static enum status run_profile(struct running *running, const struct profile *profile,
-                               int *ret_exit_code, struct error *err)
+                               int64_t times, int *ret_exit_code, struct error *err)
 {
-    struct part *parts = arena_array(running->arena, profile->count + 1, sizeof *parts);
+    size_t wanted;
+    const struct planned_part *planned = part_plan(running->arena, profile, times, &wanted);
+    struct part *parts = arena_array(running->arena, wanted + 1, sizeof *parts);
     const char *folder;
     size_t count = 0;
     enum status status =
@@ -224,18 +227,19 @@ static enum status run_profile(struct running *running, const struct profile *pr
         return status;
     fprintf(stderr, "run directory %s\n", folder);
     junit_write_unfinished(folder, profile->name, "the profile did not finish");
-    running->count = profile->count;
-    for (size_t i = 0; i < profile->count; i++) {
+    running->count = wanted;
+    for (size_t i = 0; i < wanted; i++) {
         const char *inner =
-            arena_printf(running->arena, "%s/%02zu-%s", folder, i + 1, profile->scenarios[i]->name);
+            arena_printf(running->arena, "%s/%02zu-%s", folder, i + 1, planned[i].scenario->name);
 
-        status = run_part(running, profile->scenarios[i], inner, 0, &parts[count], err);
+        status =
+            run_part(running, planned[i].scenario, inner, planned[i].delay_ms, &parts[count], err);
         if (status != STATUS_OK)
             break;
         if (part_ends_all(&parts[count++]))
             break;
     }
-    *ret_exit_code = worst_of(parts, count, profile->count);
+    *ret_exit_code = worst_of(parts, count, wanted);
     if (running->json) {
         OWNED_JSON json_t *all =
             json_pack("{s:s, s:s, s:o, s:i}", "profile", profile->name, "folder", folder, "runs",
@@ -244,13 +248,12 @@ static enum status run_profile(struct running *running, const struct profile *pr
     } else {
         print_table(parts, count);
     }
-    if (count < profile->count)
-        fprintf(stderr, "%zu of %zu scenarios did not run\n", profile->count - count,
-                profile->count);
+    if (count < wanted)
+        fprintf(stderr, "%zu of %zu scenarios did not run\n", wanted - count, wanted);
     fprintf(stderr, "run directory %s\n", folder);
-    const char **remaining = arena_array(running->arena, profile->count + 1, sizeof *remaining);
-    for (size_t i = count; i < profile->count; i++)
-        remaining[i - count] = profile->scenarios[i]->name;
+    const char **remaining = arena_array(running->arena, wanted + 1, sizeof *remaining);
+    for (size_t i = count; i < wanted; i++)
+        remaining[i - count] = planned[i].scenario->name;
     return write_junit(folder, profile->name, parts, count, remaining, *ret_exit_code, status, err);
 }
 
@@ -268,12 +271,12 @@ static enum status run_any(struct running *running, int *ret_exit_code, struct e
     if (status != STATUS_OK)
         return status;
     running->topology = topology;
-    if (file.profile != NULL)
-        return run_profile(running, file.profile, ret_exit_code, err);
-    int64_t times = file.scenario->repeat;
+    int64_t times = file.profile != NULL ? 0 : file.scenario->repeat;
     status = files_number(running->invocation, "repeat", 1, REPEATS_MAX, &times, err);
     if (status != STATUS_OK)
         return status;
+    if (file.profile != NULL)
+        return run_profile(running, file.profile, times, ret_exit_code, err);
     if (times > 1)
         return run_repeats(running, file.scenario, times, ret_exit_code, err);
     return run_single(running, file.scenario, ret_exit_code, err);
@@ -299,7 +302,8 @@ static const struct command_option options[] = {
     OPTION_SEED,
     {.name = "repeat",
      .value = "N",
-     .help = "run N times, spreading the injection time over the HA manager's loop interval"},
+     .help = "run each scenario N times, spreading the injection time over the HA manager's loop "
+             "interval"},
     {.name = "set",
      .value = "SETTINGS",
      .help = "PostgreSQL settings for all database nodes during the run, such as 'work_mem=64kB; "

@@ -105,6 +105,25 @@ enum status part_run(struct arena *arena, const struct engine_options *options, 
     return status;
 }
 
+const struct planned_part *part_plan(struct arena *arena, const struct profile *profile,
+                                     int64_t times, size_t *ret_count)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < profile->count; i++)
+        count += (size_t) (times > 0 ? times : profile->scenarios[i]->repeat);
+    struct planned_part *parts = arena_array(arena, count + 1, sizeof *parts), *next = parts;
+    for (size_t i = 0; i < profile->count; i++) {
+        const struct scenario *scenario = profile->scenarios[i];
+        int64_t own = times > 0 ? times : scenario->repeat;
+
+        for (int64_t j = 0; j < own; j++)
+            *next++ = (struct planned_part){scenario, scenario->spread_ms * j / own};
+    }
+    *ret_count = count;
+    return parts;
+}
+
 /* ---- JUnit ---- */
 
 static const char *overall_reason(struct arena *arena, const struct part *parts, size_t count,

@@ -50,6 +50,14 @@ struct part {
     struct junit_suite junit;
 };
 
+struct planned_part {
+    const struct scenario *scenario;
+    int64_t delay_ms; /* of its method */
+};
+
+/* The runs of a profile: each scenario `times` times in a row, or for 0 as its `repeat` says. */
+const struct planned_part *part_plan(struct arena *arena, const struct profile *profile,
+                                     int64_t times, size_t *ret_count);
 /*
  * Of several runs, the worst last; what is not in the list counts as worse than all. What one run
  * found is not hidden by another that never began, or was ended.

@@ -93,9 +93,13 @@ static bool exclude(const struct scenario *scenario, const struct plan_span *spa
 }
 
 /* The same words name the same nodes; anything else is known only when the step starts. */
-static bool same_target(struct arena *arena, const struct target *left, const struct target *right)
+static const char **target_texts(struct arena *arena, const struct scenario *scenario)
 {
-    return strcmp(target_text(arena, left), target_text(arena, right)) == 0;
+    const char **texts = arena_array(arena, scenario->step_count + 1, sizeof *texts);
+
+    for (size_t i = 0; i < scenario->step_count; i++)
+        texts[i] = target_text(arena, &scenario->steps[i].target);
+    return texts;
 }
 
 void plan_check(struct arena *arena, const struct scenario *scenario, struct yaml_errors *errors)
@@ -108,10 +112,10 @@ void plan_check(struct arena *arena, const struct scenario *scenario, struct yam
                       error.message);
         return;
     }
+    const char **targets = target_texts(arena, scenario);
     for (size_t a = 0; a < scenario->step_count; a++)
         for (size_t b = a + 1; b < scenario->step_count; b++)
-            if (exclude(scenario, spans, a, b) &&
-                same_target(arena, &scenario->steps[a].target, &scenario->steps[b].target))
+            if (exclude(scenario, spans, a, b) && strcmp(targets[a], targets[b]) == 0)
                 yaml_complain(errors, scenario->steps[b].at,
                               "steps %s and %s would be active on the same node at the same time, "
                               "and their faults exclude each other (%s)",

@@ -5,20 +5,23 @@
 #include <limits.h>
 #include <stddef.h>
 #include <string.h>
+#include <strings.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/path.h"
 #include "lib/data/json.h"
 #include "orchestrator/base/directories.h"
 #include "orchestrator/scenario/plan.h"
 #include "orchestrator/scenario/scenario_schema.h"
-#include "orchestrator/scenario/suggestion.h"
 
 enum {
     BASELINE_MS = 5000,
     SETTLE_MS = 3000,
     SPREAD_MS = 2000,
     REPEAT_MAX = 1000,
-    SCENARIOS_MAX = 100
+    SCENARIOS_MAX = 100,
+    FAILED_PARTS_MAX = 5,       /* after so many, the other scenarios of a profile are not read */
+    PROFILE_VALUES_MAX = 500000 /* of all its scenarios, which stay in memory */
 };
 
 #define HOUR_MS 3600000
@@ -243,11 +246,13 @@ json_t *scenario_read_rate(struct scenario_reading *reading, const struct yaml_n
     struct error error = {0};
     json_t *value = NULL;
 
-    if (strcmp(text, "max") == 0)
+    if (strcasecmp(text, "max") == 0)
         return json_real(0);
     if (param_parse(&rate, text, &value, &error) != STATUS_OK)
-        yaml_complain(reading->errors, at, "rate: %s is neither a rate such as 300/s nor max",
-                      text);
+        yaml_complain(reading->errors, at,
+                      "rate: %s is neither a rate such as 300/s, up to 1000000/s, nor max", text);
+    else if (!(json_number_value(value) > 0))
+        yaml_complain(reading->errors, at, "rate must be above 0; write max for no limit");
     return value;
 }
 
@@ -256,7 +261,10 @@ static void set_rate(struct scenario_reading *reading, const struct yaml_node *a
     const char *text = arena_strdup(reading->arena, json_text(workload, "rate", "max"));
     json_t *value = scenario_read_rate(reading, at, text);
 
-    reading->scenario->rate_text = text;
+    reading->scenario->rate_text =
+        strchr(text, '/') == NULL && json_number_value(value) > 0
+            ? arena_printf(reading->arena, "%.10g/s", json_number_value(value))
+            : text;
     if (value != NULL)
         json_object_set_new(workload, "rate", value);
 }
@@ -325,8 +333,7 @@ static const struct probe *find_probe(struct scenario_reading *reading, const st
         return probe;
     for (size_t i = 0; i < 31 && list[i] != NULL; i++)
         words[i] = list[i]->name;
-    yaml_complain(reading->errors, at, "unknown probe %s%s", name,
-                  suggestion(reading->arena, name, words, ""));
+    yaml_complain_unknown(reading->errors, at, "probe", name, words);
     return NULL;
 }
 
@@ -379,6 +386,9 @@ static void read_use(struct scenario_reading *reading, const struct yaml_node *n
         use->has_least = true;
         use->least = probe->least;
     }
+    if (use->has_least && use->has_most && use->least > use->most)
+        yaml_complain(reading->errors, node, "probe %s can never hold: at-least is above at-most",
+                      probe->name);
     if (stop && probe->needs_state)
         yaml_complain(reading->errors, node,
                       "probe %s queries every node and is too slow for a stop condition",
@@ -413,13 +423,26 @@ static const char *name_of(struct arena *arena, const char *path)
     return dot != NULL ? arena_strndup(arena, base, (size_t) (dot - base)) : base;
 }
 
+/* A title in a block (| or >) has line ends, but is shown in one line. */
+static const char *one_line(struct arena *arena, const char *text)
+{
+    if (text == NULL)
+        return NULL;
+    char *line = arena_strdup(arena, text);
+    for (size_t length = strlen(line); length > 0 && line[length - 1] == '\n';)
+        line[--length] = '\0';
+    for (char *end = line; (end = strchr(end, '\n')) != NULL;)
+        *end = ' ';
+    return line;
+}
+
 static void read_sections(struct scenario_reading *reading, const struct yaml_node *root)
 {
     struct scenario *scenario = reading->scenario;
     struct sections sections = {.seed = -1, .minimum_exposure = -1};
 
     yaml_read(root, scenario_file_fields, &sections, reading->errors);
-    scenario->title = sections.title;
+    scenario->title = one_line(reading->arena, sections.title);
     scenario->description = sections.description;
     scenario->has_seed = sections.seed >= 0;
     scenario->seed = sections.seed;
@@ -464,7 +487,7 @@ static struct scenario *read_scenario(struct arena *arena, const char *path,
 /* ---- a profile ---- */
 
 struct profile_fields {
-    const char *schema, *title;
+    const char *schema, *title, *description;
     const char *const *scenarios, *const *optional;
     const struct yaml_node *checks;
 };
@@ -477,6 +500,7 @@ struct profile_fields {
 const struct yaml_field profile_file_fields[] = {
     PROFILE("schema", YAML_TEXT, schema, .required = true),
     PROFILE("title", YAML_TEXT, title, .required = true),
+    PROFILE("description", YAML_TEXT, description),
     PROFILE("scenarios", YAML_TEXTS, scenarios, .required = true),
     PROFILE("optional", YAML_TEXTS, optional),
     PROFILE("checks", YAML_NODE, checks, .schema = scenario_schema_checks),
@@ -503,64 +527,172 @@ static void put_over(struct scenario *scenario, const struct scenario *bounds,
 
         if (mine == NULL)
             continue; /* a check that the scenario does not ask for stays out */
-        for (size_t i = 0; written != NULL && i < written->count; i++) {
+        for (size_t i = 0; written != NULL && written->kind == YAML_MAPPING && i < written->count;
+             i++) {
             const char *key = written->keys[i]->text;
             json_object_set(mine, key, json_object_get(params, key));
         }
     }
 }
 
-/* "primary-kill" or "primary-kill.yaml", beside the profile. */
-static const char *beside(struct arena *arena, const char *profile, const char *name)
+/* The length without .yaml or .yml. */
+static size_t stem_length(const char *name)
 {
-    const char *slash = strrchr(profile, '/');
-    size_t length = strlen(name);
-    bool whole = length > 5 && strcmp(name + length - 5, ".yaml") == 0;
+    const char *dot = strrchr(name, '.');
+    bool known = dot != NULL && (strcasecmp(dot, ".yaml") == 0 || strcasecmp(dot, ".yml") == 0);
 
-    if (name[0] == '/' || slash == NULL)
-        return arena_printf(arena, "%s%s", name, whole ? "" : ".yaml");
-    return arena_printf(arena, "%.*s/%s%s", (int) (slash - profile), profile, name,
-                        whole ? "" : ".yaml");
+    return known ? (size_t) (dot - name) : strlen(name);
 }
 
-static struct scenario *load_part(struct arena *arena, const char *path,
-                                  const struct topology *topology, struct yaml_errors *errors)
+/* The file PATH.yaml, PATH.yml or PATH; NULL if there is none. */
+static const char *with_ending(struct arena *arena, const char *path)
 {
-    struct scenario_file file = {0};
-    struct error error = {0};
+    static const char *const endings[] = {".yaml", ".yml", ""};
 
-    if (scenario_load(arena, path, topology, &file, errors, &error) != STATUS_OK) {
-        if (error.code != STATUS_INVALID)
-            yaml_complain(errors, NULL, "%s", error.message);
-        return NULL;
+    for (size_t i = 0; i < sizeof endings / sizeof endings[0]; i++) {
+        const char *file = arena_printf(arena, "%s%s", path, endings[i]);
+
+        if (is_readable_file(file))
+            return file;
     }
-    if (file.scenario == NULL)
-        yaml_complain(errors, NULL, "a profile cannot contain another profile");
-    return file.scenario;
+    return NULL;
+}
+
+/* A file beside the profile, or else a shipped one. */
+static const char *find_part(struct arena *arena, const char *profile, const char *name)
+{
+    const char *slash = strrchr(profile, '/');
+    int length = name[0] == '/' || slash == NULL ? 0 : (int) (slash - profile) + 1;
+    const char *path = arena_printf(arena, "%.*s%s", length, profile, name);
+
+    if (name[stem_length(name)] != '\0')
+        return path;
+    const char *found = with_ending(arena, path);
+    if (found == NULL && strchr(name, '/') == NULL)
+        found = shipped_file(arena, SHIPPED_SCENARIOS, name);
+    return found != NULL ? found : arena_printf(arena, "%s.yaml", path);
+}
+
+static const char *schema_of(const struct yaml_node *root)
+{
+    const struct yaml_node *schema = yaml_get(root, "schema");
+
+    return schema != NULL && schema->kind == YAML_SCALAR ? schema->text : "";
+}
+
+/* NULL after a complaint. Only a scenario is read further, since a profile may list itself. */
+static struct scenario *load_part(const struct scenario_reading *reading, const char *path,
+                                  const struct yaml_node *at, size_t *values)
+{
+    struct yaml_errors *errors = reading->errors;
+    const char *profile = errors->file;
+    size_t before = errors->count;
+    struct scenario *scenario = NULL;
+    struct error error = {0};
+    struct yaml_node *root = NULL;
+    enum status status = yaml_load(reading->arena, path, &root, errors, &error);
+
+    if (status == STATUS_OK && strcmp(schema_of(root), scenario_schema) == 0)
+        scenario = read_scenario(reading->arena, path, root, reading->topology, errors);
+    errors->file = profile;
+    if (status != STATUS_OK && errors->count == before)
+        yaml_complain(errors, at, "%s", error.message);
+    else if (status == STATUS_OK && strcmp(schema_of(root), profile_schema) == 0)
+        yaml_complain(errors, at, "a profile cannot contain another profile, and %s is one", path);
+    else if (status == STATUS_OK && scenario == NULL)
+        yaml_complain(errors, at, "%s is not a scenario: it lacks schema: %s", path,
+                      scenario_schema);
+    *values += status == STATUS_OK ? (size_t) root->values : 0;
+    return errors->count == before ? scenario : NULL;
 }
 
 /* "kill.yaml" names the same scenario as "kill". */
-static bool same_scenario(struct arena *arena, const char *left, const char *right)
+static bool same_scenario(const char *left, const char *right)
 {
-    return strcmp(name_of(arena, left), name_of(arena, right)) == 0;
+    left = path_base(left);
+    right = path_base(right);
+    return stem_length(left) == stem_length(right) && strncmp(left, right, stem_length(left)) == 0;
 }
 
-static bool is_named(struct arena *arena, const char *name, const char *const *names)
+static bool is_named(const char *name, const char *const *names)
 {
     for (; names != NULL && *names != NULL; names++)
-        if (same_scenario(arena, name, *names))
+        if (same_scenario(name, *names))
             return true;
     return false;
 }
 
 /* A name that is not in the list of scenarios would make nothing optional, without a word. */
-static void check_optional(struct arena *arena, const struct profile_fields *fields,
-                           const struct yaml_node *root, struct yaml_errors *errors)
+static void check_optional(const struct profile_fields *fields, const struct yaml_node *root,
+                           struct yaml_errors *errors)
 {
     for (size_t i = 0; fields->optional != NULL && fields->optional[i] != NULL; i++)
-        if (!is_named(arena, fields->optional[i], fields->scenarios))
+        if (!is_named(fields->optional[i], fields->scenarios))
             yaml_complain(errors, yaml_get(root, "optional"),
                           "optional: %s is not among the scenarios", fields->optional[i]);
+}
+
+static bool asks_for(const struct profile *profile, const char *check)
+{
+    for (size_t i = 0; i < profile->count; i++)
+        if (json_object_get(profile->scenarios[i]->checks, check) != NULL)
+            return true;
+    return false;
+}
+
+static void check_bounds(const struct profile *profile, const struct yaml_node *checks,
+                         struct yaml_errors *errors)
+{
+    for (size_t i = 0; i < checks->count; i++)
+        if (!asks_for(profile, checks->keys[i]->text))
+            yaml_complain(errors, checks->keys[i],
+                          "checks: %s would have no effect, since no scenario of the profile asks "
+                          "for that check; add it to the checks of a scenario",
+                          checks->keys[i]->text);
+}
+
+static bool check_count(const struct profile_fields *fields, const struct yaml_node *root,
+                        struct yaml_errors *errors)
+{
+    const struct yaml_node *list = yaml_get(root, "scenarios");
+    const struct yaml_node *optional = yaml_get(root, "optional");
+
+    if (fields->scenarios == NULL)
+        return false;
+    if (fields->scenarios[0] == NULL)
+        yaml_complain(errors, list, "scenarios is empty, so the profile would test nothing");
+    else if (list->count > SCENARIOS_MAX || (optional != NULL && optional->count > SCENARIOS_MAX))
+        yaml_complain(errors, list, "a profile has at most %d scenarios", SCENARIOS_MAX);
+    else
+        return true;
+    return false;
+}
+
+/* `bounds` has read the profile's checks. */
+static void read_parts(const struct scenario_reading *bounds, const struct profile_fields *fields,
+                       const struct yaml_node *list, struct profile *profile)
+{
+    size_t values = 0, failures = 0;
+
+    for (size_t i = 0; fields->scenarios[i] != NULL && failures < FAILED_PARTS_MAX; i++) {
+        const struct yaml_node *at = list->kind == YAML_SEQUENCE ? list->items[i] : list;
+        const char *path = find_part(bounds->arena, profile->file, fields->scenarios[i]);
+        struct scenario *scenario = load_part(bounds, path, at, &values);
+
+        if (values > PROFILE_VALUES_MAX) {
+            yaml_complain(bounds->errors, at,
+                          "the scenarios of a profile may have %d keys and values in total",
+                          PROFILE_VALUES_MAX);
+            return;
+        }
+        failures += scenario == NULL;
+        if (scenario == NULL)
+            continue;
+        if (bounds->scenario->checks != NULL)
+            put_over(scenario, bounds->scenario, fields->checks);
+        scenario->optional = is_named(fields->scenarios[i], fields->optional);
+        profile->scenarios[profile->count++] = scenario;
+    }
 }
 
 static struct profile *read_profile(struct arena *arena, const char *path,
@@ -572,30 +704,21 @@ static struct profile *read_profile(struct arena *arena, const char *path,
     struct scenario bounds = {.name = "profile"};
     struct scenario_reading reading = {
         .arena = arena, .errors = errors, .topology = topology, .scenario = &bounds};
+    size_t before = errors->count;
 
     yaml_read(root, profile_file_fields, &fields, errors);
     if (fields.checks != NULL)
         scenario_read_checks(&reading, fields.checks);
     profile->file = arena_strdup(arena, path);
     profile->name = name_of(arena, path);
-    profile->title = fields.title;
+    profile->title = one_line(arena, fields.title);
     profile->scenarios = arena_array(arena, SCENARIOS_MAX, sizeof(struct scenario *));
-    for (size_t i = 0; fields.scenarios != NULL && fields.scenarios[i] != NULL; i++) {
-        const char *part = beside(arena, path, fields.scenarios[i]);
-
-        if (profile->count == SCENARIOS_MAX) {
-            yaml_complain(errors, root, "a profile has at most %d scenarios", SCENARIOS_MAX);
-            break;
-        }
-        struct scenario *scenario = load_part(arena, part, topology, errors);
-        if (scenario == NULL)
-            continue;
-        if (bounds.checks != NULL)
-            put_over(scenario, &bounds, fields.checks);
-        scenario->optional = is_named(arena, fields.scenarios[i], fields.optional);
-        profile->scenarios[profile->count++] = scenario;
-    }
-    check_optional(arena, &fields, root, errors);
+    if (!check_count(&fields, root, errors))
+        return profile;
+    read_parts(&reading, &fields, yaml_get(root, "scenarios"), profile);
+    if (fields.checks != NULL && errors->count == before)
+        check_bounds(profile, yaml_written(fields.checks), errors);
+    check_optional(&fields, root, errors);
     return profile;
 }
 
@@ -606,7 +729,7 @@ void scenario_read(struct arena *arena, const char *path, const struct yaml_node
                    struct scenario_file *file)
 {
     const struct yaml_node *schema = yaml_get(root, "schema");
-    const char *name = schema != NULL && schema->kind == YAML_SCALAR ? schema->text : "";
+    const char *name = schema_of(root);
 
     if (strcmp(name, profile_schema) == 0)
         file->profile = read_profile(arena, path, root, topology, errors);
@@ -624,7 +747,6 @@ enum status scenario_load(struct arena *arena, const char *path, const struct to
 {
     struct scenario_file file = {0};
     size_t before = errors->count;
-    const char *outer = errors->file;
     struct yaml_node *root;
     enum status status = yaml_load(arena, path, &root, errors, err);
 
@@ -634,8 +756,6 @@ enum status scenario_load(struct arena *arena, const char *path, const struct to
             status = error_set(err, STATUS_INVALID, "%s is not valid: %zu error%s", path,
                                errors->count - before, errors->count - before == 1 ? "" : "s");
     }
-    if (outer != NULL)
-        errors->file = outer; /* a profile's own errors come after those of its parts */
     if (status == STATUS_OK)
         *ret_file = file;
     return status;
@@ -643,8 +763,11 @@ enum status scenario_load(struct arena *arena, const char *path, const struct to
 
 const char *scenario_find(struct arena *arena, const char *name)
 {
-    if (is_readable_file(name) || strchr(name, '/') != NULL)
+    if (is_readable_file(name))
         return name;
-    const char *shipped = shipped_file(arena, SHIPPED_SCENARIOS, name);
-    return shipped != NULL ? shipped : name;
+    const char *found =
+        strchr(name, '/') == NULL ? shipped_file(arena, SHIPPED_SCENARIOS, name) : NULL;
+    if (found == NULL)
+        found = with_ending(arena, name);
+    return found != NULL ? found : name;
 }

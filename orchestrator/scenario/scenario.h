@@ -113,7 +113,7 @@ struct scenario *scenario_resolve(struct arena *arena, const struct scenario *wr
                                   const struct ha_settings *settings);
 /* The longest time for which the step holds its fault. */
 int64_t scenario_hold_ms(const struct step *step, const struct limits *limits);
-/* "primary-kill" -> the shipped file; a path stays what it is. */
+/* The file of that name, or else the shipped one, or else NAME.yaml or NAME.yml. */
 const char *scenario_find(struct arena *arena, const char *name);
 /* The whole resolved scenario for the journal. */
 json_t *scenario_json(const struct scenario *scenario);
@@ -138,6 +138,9 @@ void scenario_loads_text(const struct scenario *scenario, const struct topology 
 const struct topology_node *scenario_load_node(const json_t *load, const struct topology *topology);
 /* What a workload takes; its rate is a text in a file and a number when it is recorded. */
 extern const struct param scenario_workload_params[];
+
+/* Of steps and loads. */
+#define SCENARIO_NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
 
 /* Parts of the reader, one file each. */
 struct scenario_reading {

@@ -83,7 +83,7 @@ static enum status read_text(struct arena *arena, const char *path, const char *
     OWNED_JSON json_t *valid = json_string(text);
     if (valid == NULL || strlen(text) != (size_t) info.st_size)
         return error_set(err, STATUS_INVALID, "script %s is not UTF-8 text", path);
-    *ret_text = text;
+    *ret_text = strncmp(text, "\xef\xbb\xbf", 3) == 0 ? text + 3 : text; /* a byte order mark */
     return STATUS_OK;
 }
 
@@ -105,7 +105,7 @@ static json_t *read_script(struct loads_reading *reading, const struct yaml_node
     struct error error = {0};
     size_t before = reading->errors->count;
 
-    if (node->kind == YAML_SCALAR)
+    if (node->kind == YAML_SCALAR && !node->null)
         script.file = node->text;
     else
         yaml_read(node, script_fields, &script, reading->errors);
@@ -137,7 +137,7 @@ static json_t *read_scripts(struct loads_reading *reading, const struct yaml_nod
     else if (list->count == 0 || list->count > ITEMS_MAX)
         yaml_complain(reading->errors, list, "pgbench takes 1 to %d scripts", ITEMS_MAX);
     else
-        for (size_t i = 0; i < list->count; i++)
+        for (size_t i = 0; i < list->count && reading->script_bytes <= SCRIPT_BYTES_MAX; i++)
             json_array_append_new(scripts, read_script(reading, list->items[i]));
     return scripts;
 }
@@ -221,9 +221,12 @@ const struct yaml_field scenario_load_fields[] = {
 
 static void check_name(struct yaml_errors *errors, const struct yaml_node *at, const json_t *others)
 {
-    if (!consists_of(at->text, ALPHANUMERIC "-") || strlen(at->text) > NAME_LENGTH_MAX)
-        yaml_complain(errors, at, "a load's name has at most %d letters, digits and -",
-                      NAME_LENGTH_MAX);
+    if (!consists_of(at->text, SCENARIO_NAME_CHARACTERS) || at->text[0] == '.' ||
+        strlen(at->text) > NAME_LENGTH_MAX)
+        yaml_complain(
+            errors, at,
+            "a load's name has at most %d letters, digits, _, . and -, and no . at the start",
+            NAME_LENGTH_MAX);
     for (size_t i = 0; i < json_array_size(others); i++)
         if (strcmp(json_text(json_array_get(others, i), "name", ""), at->text) == 0)
             yaml_complain(errors, at, "there is already a load named %s", at->text);

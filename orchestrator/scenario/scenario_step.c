@@ -20,6 +20,7 @@ enum { STEPS_MAX = 200, NODES_PARAMS_MAX = 4, WORDS_MAX = 200 };
 
 #define HOLD_MIN_MS 100
 #define HOLD_MAX_MS 86400000
+#define OFFSET_MAX_DAYS 365 /* above the longest method, whose replay has offsets for all steps */
 
 struct step_fields {
     const char *name, *fault, *power, *at, *after, *with_step, *only_if;
@@ -294,8 +295,7 @@ static void read_switchover_step(struct scenario_reading *reading, struct step *
     step->target = (struct target){.role = "primary", .mode = TARGET_ONE};
     if (node->kind == YAML_MAPPING)
         yaml_read(node, fields, &to, reading->errors);
-    else if (node->kind != YAML_SCALAR ||
-             (strcmp(node->text, "yes") != 0 && strcmp(node->text, "true") != 0))
+    else if (!param_same_word("yes", node->text))
         yaml_complain(reading->errors, node, "switchover must be either yes or { to: TARGET }");
     if (to != NULL)
         read_candidate(reading, step, to);
@@ -343,35 +343,42 @@ static const char *trimmed(struct arena *arena, const char *from, size_t length)
     return arena_strndup(arena, from, length);
 }
 
+static void read_offset(struct scenario_reading *reading, struct step *step, const char *key,
+                        const char *text)
+{
+    const struct yaml_node *at = yaml_get(step->at, key);
+    struct error error = {0};
+
+    if (units_duration(text, &step->offset_ms, &error) != STATUS_OK)
+        yaml_complain(reading->errors, at, "%s: %s", key, error.message);
+    else if (step->offset_ms > (int64_t) OFFSET_MAX_DAYS * HOLD_MAX_MS)
+        yaml_complain(reading->errors, at, "%s: %s is longer than %d days", key, text,
+                      OFFSET_MAX_DAYS);
+}
+
 /* "STEP" or "STEP + 20s". */
 static void read_reference(struct scenario_reading *reading, struct step *step, const char *key,
                            const char *text)
 {
     const char *plus = strchr(text, '+');
-    struct error error = {0};
 
     refer(reading, step, key, trimmed(reading->arena, text, strcspn(text, "+")));
-    if (plus == NULL)
-        return;
-    const char *offset = trimmed(reading->arena, plus + 1, strlen(plus + 1));
-    if (units_duration(offset, &step->offset_ms, &error) != STATUS_OK)
-        yaml_complain(reading->errors, yaml_get(step->at, key), "%s: %s", key, error.message);
+    if (plus != NULL)
+        read_offset(reading, step, key, trimmed(reading->arena, plus + 1, strlen(plus + 1)));
 }
 
 /* "30s", or another step. */
 static void read_at(struct scenario_reading *reading, struct step *step, const char *text)
 {
     const char *whole = trimmed(reading->arena, text, strlen(text));
-    struct error error = {0};
 
-    if (strchr(text, '+') != NULL || !isdigit((unsigned char) *whole)) {
+    if (strchr(text, '+') != NULL || (!isdigit((unsigned char) *whole) && *whole != '.')) {
         step->timing = STEP_AT_STEP;
         read_reference(reading, step, "at", text);
         return;
     }
     step->timing = STEP_AT_START;
-    if (units_duration(whole, &step->offset_ms, &error) != STATUS_OK)
-        yaml_complain(reading->errors, yaml_get(step->at, "at"), "at: %s", error.message);
+    read_offset(reading, step, "at", whole);
 }
 
 static void read_timing(struct scenario_reading *reading, struct step *step,
@@ -396,14 +403,14 @@ static void read_timing(struct scenario_reading *reading, struct step *step,
 
 static void check_name(struct scenario_reading *reading, const struct step *step, size_t index)
 {
-    size_t length = strspn(step->name, "abcdefghijklmnopqrstuvwxyz0123456789-");
+    size_t length = strspn(step->name, SCENARIO_NAME_CHARACTERS);
     size_t other;
 
     if (length == 0 || length > 32 || step->name[length] != '\0' ||
         !isalpha((unsigned char) step->name[0]))
         yaml_complain(reading->errors, step->at,
-                      "step name %s must begin with a letter and have up to 32 of the "
-                      "characters a-z, 0-9 and -",
+                      "step name %s must begin with a letter and have up to 32 letters, "
+                      "digits, _, . and -",
                       step->name);
     if (find_step(reading->scenario, step->name, &other) && other < index)
         yaml_complain(reading->errors, step->at, "two steps are named %s", step->name);

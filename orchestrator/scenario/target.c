@@ -5,6 +5,7 @@
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
@@ -156,22 +157,35 @@ static void list_words(const struct topology *topology, bool with_roles,
     words[count] = NULL;
 }
 
-static void complain_word(const struct reading *reading, const struct yaml_node *at,
-                          const char *what, const char *word, bool with_roles)
+static void complain_word(const struct reading *reading, const char *word, bool with_roles)
 {
     const char *words[WORDS_MAX + 1];
 
     list_words(reading->topology, with_roles, words);
-    yaml_complain(reading->errors, at, "unknown %s %s%s", what, word,
-                  suggestion(reading->arena, word, words, ""));
+    yaml_complain_unknown(reading->errors, reading->at, with_roles ? "node or role" : "node", word,
+                          words);
+}
+
+/* Without a topology, only what no node can be called is refused. */
+static void check_node(const struct reading *reading, const char *name, bool with_roles)
+{
+    if (strpbrk(name, ", =") != NULL)
+        yaml_complain(reading->errors, reading->at,
+                      "\"%s\" is not one name; write a list such as [n1, n2], or a mapping such as "
+                      "{ role: standby }",
+                      name);
+    else if (reading->topology != NULL && topology_node(reading->topology, name) == NULL)
+        complain_word(reading, name, with_roles);
 }
 
 static void check_nodes(const struct reading *reading)
 {
-    for (size_t i = 0; reading->target->nodes != NULL && reading->target->nodes[i] != NULL; i++)
-        if (reading->topology != NULL &&
-            topology_node(reading->topology, reading->target->nodes[i]) == NULL)
-            complain_word(reading, reading->at, "node", reading->target->nodes[i], false);
+    const char *const *nodes = reading->target->nodes;
+
+    if (nodes != NULL && nodes[0] == NULL)
+        yaml_complain(reading->errors, reading->at, "the target is empty: the list names no node");
+    for (size_t i = 0; nodes != NULL && nodes[i] != NULL; i++)
+        check_node(reading, nodes[i], false);
 }
 
 /* Wherever the primary is when the step begins; a scenario for any cluster can name no other zone.
@@ -192,13 +206,16 @@ static void check_role(const struct reading *reading)
 {
     const char *role = reading->target->role;
     const char *words[ROLE_COUNT + 1] = {NULL};
+    OWNED_BUFFER struct buffer known = BUFFER(1024);
 
     if (role == NULL || find_role(role) >= 0)
         return;
-    for (size_t i = 0; i < ROLE_COUNT; i++)
+    for (size_t i = 0; i < ROLE_COUNT; i++) {
         words[i] = roles[i].name;
-    yaml_complain(reading->errors, reading->at, "unknown role %s%s", role,
-                  suggestion(reading->arena, role, words, ""));
+        buffer_printf(&known, "%s%s", i == 0 ? "" : ", ", words[i]);
+    }
+    yaml_complain(reading->errors, reading->at, "unknown role %s%s The roles are: %s", role,
+                  suggestion(reading->arena, role, words, "."), buffer_text(&known));
 }
 
 static void read_mode(const struct reading *reading, const char *mode)
@@ -206,9 +223,9 @@ static void read_mode(const struct reading *reading, const char *mode)
     struct target *target = reading->target;
     struct error ignored;
 
-    if (strcmp(mode, "one") == 0)
+    if (strcasecmp(mode, "one") == 0)
         target->mode = TARGET_ONE;
-    else if (strcmp(mode, "all") == 0)
+    else if (strcasecmp(mode, "all") == 0)
         target->mode = TARGET_ALL;
     else if (units_percentage(mode, &target->percent, &ignored) == STATUS_OK)
         target->mode = TARGET_PERCENT;
@@ -307,8 +324,7 @@ static void take_word(const struct reading *reading, const char *word)
     nodes[0] = word;
     target->nodes = nodes;
     target->mode = TARGET_ALL;
-    if (reading->topology != NULL && topology_node(reading->topology, word) == NULL)
-        complain_word(reading, reading->at, "node or role", word, true);
+    check_node(reading, word, true);
 }
 
 static void take_list(const struct reading *reading, const struct yaml_node *list)
@@ -317,16 +333,15 @@ static void take_list(const struct reading *reading, const struct yaml_node *lis
     size_t count = 0;
 
     for (size_t i = 0; i < list->count; i++) {
-        if (list->items[i]->kind != YAML_SCALAR)
+        if (list->items[i]->kind != YAML_SCALAR || list->items[i]->null)
             yaml_complain(reading->errors, list->items[i], "expected the name of a node");
         else
             nodes[count++] = list->items[i]->text;
     }
-    if (list->count == 0)
-        yaml_complain(reading->errors, list, "the target is empty: the list names no node");
     reading->target->nodes = nodes;
     reading->target->mode = TARGET_ALL;
-    check_nodes(reading);
+    if (count == list->count)
+        check_nodes(reading);
 }
 
 void target_read(const struct yaml_node *node, const struct topology *topology,

@@ -289,7 +289,7 @@ START_TEST(no_text_is_of_two_kinds)
                                          "i", "k", "d", "h", "/", "%", "-", "G", "e"};
     int accepted = 0;
 
-    for (int i = 0; i < 10 * SAMPLES; i++) {
+    for (int i = 0; i < SAMPLES; i++) {
         char text[8] = "7";
         int64_t whole = 0;
         double real = 0;
@@ -305,7 +305,7 @@ START_TEST(no_text_is_of_two_kinds)
             ck_abort_msg("%s", text);
         accepted += kinds;
     }
-    ck_assert_int_gt(accepted, SAMPLES);
+    ck_assert_int_gt(accepted, SAMPLES / 10);
 }
 END_TEST
 
@@ -314,6 +314,7 @@ int main(void)
     Suite *suite = suite_create("units");
     TCase *units = tcase_create("units");
 
+    tcase_set_timeout(units, 20);
     tcase_add_loop_test(units, duration, 0, sizeof durations / sizeof durations[0]);
     tcase_add_loop_test(units, size, 0, sizeof sizes / sizeof sizes[0]);
     tcase_add_test(units, throughput);

@@ -152,6 +152,7 @@ static const char *const refused[][2] = {
     {"a: \"x\nb: 1\n", "1:4: the closing quote is missing"},
     {"a: 1\nb:2\nc: 3\n",
      "2:1: could not find expected ':'; a key is followed by a colon and a space"},
+    {"a:\u00a0x\nb: 1\n", "1:3: this line has a no-break space (U+00A0), replace it with a space"},
     {"a: @x\n",
      "1:4: found character that cannot start any token; quote a value that begins with @"},
     {"a: [root@{node}]\n", "1:10: did not find expected ',' or ']'; quote a value that contains "

@@ -212,14 +212,14 @@ static const char *const mistakes[][3] = {
     {"", "  - { name: a, " KILL ", after: b }\n  - { name: b, " KILL ", after: a }\n",
      "step a waits for itself through other steps"},
     {"", "  - { name: a, " KILL " }\n  - { name: a, " KILL " }\n", "two steps are named a"},
-    {"", "  - { name: Kill, " KILL " }\n", "step name Kill must begin with a letter"},
+    {"", "  - { name: 1st, " KILL " }\n", "step name 1st must begin with a letter"},
     {"", "  - { " KILL ", at: 1s, after: x }\n", "only one of at, after and with-step"},
     {"", "  - { " KILL ", expect: { failover: maybe } }\n", "unknown failover maybe"},
     {"", "  - { power: \"off\", target: n1 }\n", "unknown power off"},
     {"", "  - { pause: 1s, target: n1 }\n", "target is not allowed in this step"},
     {"", "  []\n", ""},
-    {"workload: { rate: 100 }\n", "  - { pause: 1s }\n",
-     "rate: 100 is neither a rate such as 300/s"},
+    {"workload: { rate: 100x }\n", "  - { pause: 1s }\n",
+     "rate: 100x is neither a rate such as 300/s"},
     {"workload: { kind: tpcc }\n", "  - { pause: 1s }\n", "tpcc"},
     {"probes: { interval: 0 }\n", "  - { pause: 1s }\n", "interval"},
     {"baseline: { for: 10ms }\n", "  - { pause: 1s }\n", "out of range"},
@@ -286,7 +286,7 @@ START_TEST(profiles)
     static const char *const part = "schema: ordeal/scenario-1\ntitle: T\nmethod: [{ pause: 1s }]\n"
                                     "checks: { recovery: { max: 50s }, durability: {} }\n";
 
-    write_file("s.yaml", part);
+    write_file("s.yaml", "schema: ordeal/scenario-1\ntitle: T\nmethod: []\nchecks: { integrity: }");
     write_file("t.yaml", part);
     struct scenario_file file = load_file(
         write_file("p.yaml", "schema: ordeal/profile-1\ntitle: P\nscenarios: [s, t.yaml]\n"

@@ -132,7 +132,7 @@ START_TEST(mistakes_are_named)
         {"[{name: a, command: [app]}]", "absolute path"},
         {"[{name: a, command: [/a], password-file: p}]", "absolute path"},
         {"[{name: a, command: [/a], node: n1}]", "no client node n1"},
-        {"[{name: a/b, command: [/a]}]", "letters, digits and -"},
+        {"[{name: a/b, command: [/a]}]", "letters, digits, _, . and -"},
         {"[{name: a, command: [/a]}, {name: a, command: [/b]}]", "already a load named a"},
         {"[{command: [/a]}]", "missing key name"},
         {"[a]", "expected a mapping"},

@@ -1,0 +1,51 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: MIT
+# tier: fast
+# Profiles and the shipped files, from a directory of the user's.
+set -uo pipefail
+ordeal=$(realpath "$1/ordeal")
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+cd "$work" || exit 1
+failed=0
+
+expect() { # CODE TEXT ARGUMENT...
+    local code=$1 text=$2 output status
+    shift 2
+    output=$("$ordeal" "$@" 2>&1)
+    status=$?
+    if [ "$status" -ne "$code" ] || [[ $output != *"$text"* ]]; then
+        echo "ordeal $*: exit $status (expected $code), output lacks \"$text\": $output"
+        failed=1
+    fi
+}
+
+profile() { # NAME SCENARIOS
+    printf 'schema: ordeal/profile-1\ntitle: P\nscenarios: [%s]\n' "$2" >"$1.yaml"
+}
+
+cat >topology.yaml <<'END'
+schema: ordeal/topology-1
+name: unused
+control: { ca: ca.crt, certificate: control.crt, key: control.key }
+database:
+  version: 15
+  data: /nowhere
+  service: { start: [/bin/false], stop: [/bin/false] }
+  superuser: { user: admin }
+  workload: { user: load }
+endpoint: { hosts: [n1] }
+nodes:
+  - { name: n1, address: 127.0.0.2, roles: [database] }
+  - { name: c1, address: 127.0.0.3, roles: [client] }
+END
+mkdir smoke primary-kill
+profile nightly 'primary-kill, baseline'
+profile nested smoke
+expect 0 'smoke.yaml: valid' validate smoke
+expect 0 'nightly.yaml: valid' validate nightly
+expect 4 'a profile cannot contain another profile' validate nested
+expect 64 '--repeat: abc is not a number' run nightly -t topology.yaml --repeat abc
+echo 'not: [a scenario' >baseline.yaml
+expect 4 'baseline.yaml:2:1' validate nightly
+exit $failed
