@@ -24,6 +24,8 @@ struct fault_archive {
     const char *files; /* folder in which this node sees the repository; NULL: in a bucket */
     const char *wal, *backups; /* below the repository */
     const json_t *back_up;     /* argv by which a database node makes a base backup */
+    const json_t *show;        /* argv that prints the object named after it; NULL: there is none */
+    const char *owner;         /* the user who runs it */
 };
 
 struct fault_context {

@@ -19,6 +19,16 @@ enum { RECORD_VERSION = 1, LOOK_FIRST_MS = 2, LOOK_MAX_MS = 50 };
 
 /* --- the context ----------------------------------------------------------------------------- */
 
+/* The archiver runs as PostgreSQL's owner, which the agent determines. */
+static json_t *archive_json(const struct session *session)
+{
+    json_t *json = json_deep_copy(session->archive);
+    const char *owner = session->database.owner;
+
+    json_object_set_new(json, "owner", json_string(owner != NULL ? owner : "postgres"));
+    return json;
+}
+
 static json_t *peers_json(const struct session *session)
 {
     json_t *peers = json_array();
@@ -50,7 +60,7 @@ json_t *fault_context_json(const struct session *session)
     if (session->volumes != NULL)
         json_object_set(json, "volumes", (json_t *) (uintptr_t) session->volumes);
     if (session->archive != NULL)
-        json_object_set(json, "archive", (json_t *) (uintptr_t) session->archive);
+        json_object_set_new(json, "archive", archive_json(session));
     if (session->power_on != NULL)
         json_object_set_new(json, "power",
                             json_pack("{s:o, s:o, s:o}", "off", json_from_argv(session->power_off),
@@ -109,7 +119,9 @@ static const struct fault_archive *read_archive(struct arena *arena, const json_
                                       .files = json_text(json, "files", NULL),
                                       .wal = json_text(json, "wal", ""),
                                       .backups = json_text(json, "backups", ""),
-                                      .back_up = json_object_get(json, "back_up")};
+                                      .back_up = json_object_get(json, "back_up"),
+                                      .show = json_object_get(json, "show"),
+                                      .owner = json_text(json, "owner", NULL)};
     return json != NULL ? archive : NULL;
 }
 

@@ -26,7 +26,7 @@
 #include "lib/os/process.h"
 #include "lib/pg/newest_object.h"
 
-enum { DEPTH_MAX = 8 };
+enum { DEPTH_MAX = 8, HEAD_BYTES = 8192 };
 
 #define CLAIM ".claim"
 
@@ -93,6 +93,12 @@ static enum status ask(struct arena *arena, const struct store *store, const cha
     if (status == STATUS_OK && ret_text != NULL)
         *ret_text = arena_strdup(arena, buffer_text(&result.output));
     return status;
+}
+
+/* How ordeal-s3 can open a file that has no name. */
+static const char *path_of_fd(struct arena *arena, int fd)
+{
+    return arena_printf(arena, "/proc/%d/fd/%d", (int) getpid(), fd);
 }
 
 /* --- a folder --------------------------------------------------------------------------------- */
@@ -295,6 +301,76 @@ static enum status choose(struct arena *arena, const struct fault_archive *archi
     return status;
 }
 
+/* The beginning of an object, as Ordeal finds it. */
+static enum status read_head(const struct store *store, const char *name, char head[HEAD_BYTES],
+                             size_t *ret_length, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_FD int fd = store->files != NULL ? open(path_of(arena, store, name), O_RDONLY | O_CLOEXEC)
+                                           : open("/var/tmp", O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+    enum status status =
+        fd >= 0 ? STATUS_OK : error_system(err, "could not open a copy of %s", name);
+
+    if (status == STATUS_OK && store->files == NULL)
+        status = ask(arena, store, "get", name, path_of_fd(arena, fd), NULL, err);
+    if (status != STATUS_OK)
+        return status;
+    ssize_t length = pread(fd, head, HEAD_BYTES, 0);
+    if (length < 0)
+        return error_system(err, "could not read %s", name);
+    *ret_length = (size_t) length;
+    return STATUS_OK;
+}
+
+/* Does the archiver have the same bytes under that name? It may still be appending to them. */
+static enum status compare_with_archiver(const struct fault_archive *archive,
+                                         const struct store *store, const char *name,
+                                         struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_RESULT struct process_result result = {0};
+    json_t *words = json_own(arena, json_deep_copy(archive->show));
+    char head[HEAD_BYTES];
+    size_t length = 0;
+    enum status status = read_head(store, name, head, &length, err);
+
+    json_array_append_new(words, json_string(name));
+    const struct process_spec spec = {.argv = json_argv(arena, words),
+                                      .user = archive->owner,
+                                      .timeout_ms = deadline_left_ms(store->deadline_ns)};
+    if (status == STATUS_OK)
+        status = process_run(&spec, &result, err);
+    if (status == STATUS_OK &&
+        (result.output.length < length || memcmp(buffer_text(&result.output), head, length) != 0))
+        return error_set(err, STATUS_FAILED, "%s has other content under that name", archive->tool);
+    return status;
+}
+
+/*
+ * A storage prefix or a wrapper's environment can send the archiver elsewhere, and then what lies
+ * here is another cluster's archive.
+ */
+static enum status require_own(const struct fault_archive *archive, const struct store *store,
+                               struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *name = "";
+
+    if (archive->show == NULL)
+        return STATUS_OK;
+    enum status status = choose(arena, archive, store, "segment", &name, err);
+    if (status != STATUS_OK || compare_with_archiver(archive, store, name, err) == STATUS_OK)
+        return status;
+    error_context(err, "could not confirm that %s is in this cluster's archive", name);
+    error_hint(err,
+               "The target needs the archiver. The topology's archive.files, or else %s, must name "
+               "the location that it uses, including any storage prefix.",
+               archive->config);
+    if (err != NULL)
+        err->code = STATUS_REFUSED;
+    return STATUS_REFUSED;
+}
+
 static enum status prepare(const struct fault_context *context, const json_t *values,
                            json_t **ret_record, struct error *err)
 {
@@ -310,6 +386,8 @@ static enum status prepare(const struct fault_context *context, const json_t *va
 
     if (status == STATUS_OK)
         status = refuse_second(&store, name, NULL, err);
+    if (status == STATUS_OK)
+        status = require_own(archive, &store, err);
     const char *kept = arena_printf(arena, "%s" OBJECT_KEPT "%s", name, context->uid);
     if (status == STATUS_OK)
         *ret_record = json_pack(
@@ -362,7 +440,7 @@ static enum status put_spoilt_in_bucket(const struct object *object, struct erro
 {
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_FD int fd = open("/var/tmp", O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-    const char *path = arena_printf(arena, "/proc/%d/fd/%d", (int) getpid(), fd);
+    const char *path = path_of_fd(arena, fd);
 
     if (fd < 0)
         return error_system(err, "could not create a file in /var/tmp");

@@ -63,12 +63,30 @@ setting() { # KEY
     }
 }
 
+# A setting at the top level of WAL-G's file, which ignores the case of keys.
+wal_g_setting() { # KEY
+    case $config in *.json | *.hcl) indented='^$' ;; *) indented='^[[:space:]]' ;; esac
+    case $config in *.json) depth=-1 ;; *) depth=0 ;; esac
+    sed "/^\[/,\$d; /$indented/d; s/^export //; s/[{}]/,&,/g" "$config" | tr -d "\"'\r" | tr ',' '\n' | {
+        value=''
+        while IFS=':= 	' read -r key rest || [ -n "$key" ]; do
+            case $key in '{') depth=$((depth + 1)) ;; '}') depth=$((depth - 1)) ;; esac
+            [ "$depth" -gt 0 ] || [ "$(printf %s "$key" | tr '[:lower:]' '[:upper:]')" != "$1" ] ||
+                value=${rest%% \#*}
+        done
+        printf '%s\n' "$value"
+    }
+}
+
 read_wal_g() {
     home=$(home_of_owner)
     [ -n "$config" ] || config=$(first_file "$home/.walg.json" "$home/.walg.toml" "$home/.walg.yaml" \
         "$home/.walg.yml" "$home/.walg.env")
     [ -f "$config" ] || return 0
-    record repository "$(setting WALG_FILE_PREFIX)"
+    [ -z "$(wal_g_setting WALG_S3_PREFIX)$(wal_g_setting WALE_S3_PREFIX)" ] || return 0
+    path=$(wal_g_setting WALG_FILE_PREFIX) below=$(wal_g_setting WALG_STORAGE_PREFIX)
+    [ -n "$path" ] || path=$(wal_g_setting WALE_FILE_PREFIX)
+    record repository "${path:+${path#file://localhost}${below:+/$below}}"
 }
 
 pgbackrest_obstacles() {

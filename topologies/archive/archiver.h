@@ -55,7 +55,10 @@ struct archiver_s3 {
     const char *port;       /* where that has none; NULL: no such setting */
     const char *path_style; /* "true" or "path": the bucket is in the path of an address */
     const char *region, *key, *secret, *ca;
-    const char *detour; /* it is reached at another address than `endpoint`; NULL: never */
+    const char *detour;       /* it is reached at another address than `endpoint`; NULL: never */
+    const char *subfolder;    /* appended to the path; NULL: no such setting */
+    const char *customer_key; /* the store encrypts with it (SSE-C), and requires TLS then */
+    const char *role, *token; /* with either, the key alone gives no access */
 };
 
 struct archiver {
@@ -66,6 +69,9 @@ struct archiver {
     const char *archive_command, *restore_command; /* of postgresql.conf */
     int missing; /* exit code of the latter when there is no such file; others are failures */
     int busy;    /* exit code of `backup` while somebody else's is being made; 0: never */
+    /* Put before `restore_command`, so that it fetches only the file asked for; or NULL. */
+    const char *no_prefetch;
+    const char *const *show;    /* argv, plus an object's name: prints it as stored; or NULL */
     const char *const *version; /* argv: the first word with a digit that it prints */
     const char *const *open;    /* argv: once, when the primary of a new cluster runs; or NULL */
     const char *const *backup;  /* argv: the server with that data folder is backed up */
@@ -85,6 +91,8 @@ struct archiver {
      */
     enum status (*read_verify)(const char *text, json_t *complaints, struct error *err);
     struct archiver_s3 s3;
+    /* Its configuration as texts by the names in `s3`. NULL: the file is in INI format. */
+    enum status (*read_settings)(const char *path, json_t *settings, struct error *err);
     /*
      * A text of variables for its environment: requests to the store {host} go through {port}. By
      * HTTP, or by TLS to a certificate that is not looked at.

@@ -8,6 +8,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "topologies/archive/wal_g_settings.h"
 
 #define CALL "{program} --config {config} "
 
@@ -18,6 +19,8 @@ static const char *const retain[] = {"{program}", "--config", "{config}",  "dele
                                      "FULL",      "{keep}",   "--confirm", NULL};
 static const char *const fetch[] = {"{program}", "--config", "{config}", "backup-fetch",
                                     "{data}",    "{backup}", NULL};
+
+static const char *const show[] = {"{program}", "--config", "{config}", "st", "cat", NULL};
 
 static const char *const list[] = {"{program}",   "--config", "{config}",
                                    "backup-list", "--json",   NULL};
@@ -129,6 +132,8 @@ const struct archiver archiver_wal_g = {
     .archive_command = CALL "wal-push \"%p\"",
     .restore_command = CALL "wal-fetch \"%f\" \"%p\"",
     .missing = 74,
+    .no_prefetch = "WALG_DOWNLOAD_CONCURRENCY=1 ",
+    .show = show,
     .version = version,
     .backup = backup,
     .retain = retain,
@@ -144,7 +149,13 @@ const struct archiver archiver_wal_g = {
            .region = "AWS_REGION",
            .key = "AWS_ACCESS_KEY_ID",
            .secret = "AWS_SECRET_ACCESS_KEY",
-           .ca = "WALG_S3_CA_CERT_FILE"},
+           .ca = "WALG_S3_CA_CERT_FILE",
+           .detour = "WALG_S3_ENDPOINT_SOURCE",
+           .subfolder = "WALG_STORAGE_PREFIX",
+           .customer_key = "WALG_S3_SSE_C",
+           .role = "AWS_ROLE_ARN",
+           .token = "AWS_SESSION_TOKEN"},
+    .read_settings = wal_g_read_settings,
     /* the last two tell a machine which key its role has */
     .through = "HTTP_PROXY=http://127.0.0.1:{port} AWS_ENDPOINT=http://{host}"
                " NO_PROXY=169.254.169.254,169.254.170.2",

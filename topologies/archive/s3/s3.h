@@ -23,11 +23,12 @@ struct s3_place {
     const char *host;   /* of the endpoint, without the bucket: "host:port" or "host" */
     const char *detour; /* where it is reached instead, "": there */
     bool tls;
+    bool temporary; /* the key needs a session token or a role */
 };
 
 /*
- * What an archiver's own configuration says, a setting a line: YAML, INI or JSON.
- * STATUS_UNSUPPORTED: it names no bucket.
+ * What an archiver's own configuration says. STATUS_UNSUPPORTED: it names no bucket, or one that
+ * only the archiver can use.
  */
 MUST_CHECK enum status s3_read_config(struct arena *arena, const struct archiver *archiver,
                                       const char *path, struct s3_place *ret_place,

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "topologies/archive/s3/s3.h"
 
 enum { LINE_SIZE = 1024 };
@@ -73,14 +74,38 @@ static enum status read_one(const char *path, const char *name, char *value, siz
     return STATUS_OK;
 }
 
-static enum status read_text(struct arena *arena, const char *path, const char *name,
-                             const char **ret_text, struct error *err)
+static enum status read_ini(const struct archiver_s3 *names, const char *path, json_t *settings,
+                            struct error *err)
 {
+    const char *const wanted[] = {names->bucket, names->path,   names->endpoint, names->path_style,
+                                  names->key,    names->secret, names->region,   names->ca,
+                                  names->detour, names->port};
     char value[LINE_SIZE];
-    enum status status = read_one(path, name, value, sizeof value, err);
+    enum status status = STATUS_OK;
 
-    *ret_text = arena_strdup(arena, value);
+    for (size_t i = 0; i < sizeof wanted / sizeof wanted[0] && status == STATUS_OK; i++) {
+        status = read_one(path, wanted[i], value, sizeof value, err);
+        if (wanted[i] != NULL)
+            json_object_set_new(settings, wanted[i], json_string_nocheck(value));
+    }
+    explicit_bzero(value, sizeof value);
     return status;
+}
+
+/* "" where the archiver has no such setting, or it is not set. */
+static const char *setting(const json_t *settings, const char *name)
+{
+    return name != NULL ? json_text(settings, name, "") : "";
+}
+
+/* "a/b/" or "". */
+static const char *as_prefix(struct arena *arena, const char *path)
+{
+    path += strspn(path, "/");
+    size_t length = strlen(path);
+    while (length > 0 && path[length - 1] == '/')
+        length--;
+    return length > 0 ? arena_printf(arena, "%.*s/", (int) length, path) : "";
 }
 
 /* "s3://bucket/some/path" or "bucket", and a path of its own. */
@@ -93,13 +118,7 @@ static void split(struct arena *arena, const char *place, const char *path, cons
         place += strlen(scheme);
     size_t length = strcspn(place, "/");
     *ret_bucket = arena_strndup(arena, place, length);
-    if (path[0] == '\0')
-        path = place + length;
-    path += strspn(path, "/");
-    length = strlen(path);
-    while (length > 0 && path[length - 1] == '/')
-        length--;
-    *ret_prefix = length > 0 ? arena_printf(arena, "%.*s/", (int) length, path) : "";
+    *ret_prefix = as_prefix(arena, path[0] != '\0' ? path : place + length);
 }
 
 /* "https://host:port", "host", or nothing: AWS. */
@@ -128,46 +147,65 @@ static const char *url_of(struct arena *arena, const struct s3_place *place, con
 enum status s3_require_key(const struct archiver *archiver, const char *path,
                            const struct s3_place *place, struct error *err)
 {
+    if (place->temporary)
+        return error_set(err, STATUS_UNSUPPORTED, "%s sets %s or %s, which only %s can use", path,
+                         archiver->s3.role, archiver->s3.token, archiver->name);
     if (place->key[0] != '\0' && place->secret[0] != '\0')
         return STATUS_OK;
     return error_set(err, STATUS_UNSUPPORTED, "%s must set both %s and %s", path, archiver->s3.key,
                      archiver->s3.secret);
 }
 
+static void read_access(const struct archiver_s3 *names, const json_t *settings,
+                        struct s3_place *place)
+{
+    const char *region = setting(settings, names->region), *ca = setting(settings, names->ca);
+    const char *style = setting(settings, names->path_style);
+
+    place->key = setting(settings, names->key);
+    snprintf(place->secret, sizeof place->secret, "%s", setting(settings, names->secret));
+    place->temporary =
+        *setting(settings, names->role) != '\0' || *setting(settings, names->token) != '\0';
+    place->region = region[0] != '\0' ? region : "us-east-1";
+    place->ca = ca[0] != '\0' ? ca : NULL;
+    place->path_style = strcmp(style, "true") == 0 || strcmp(style, "path") == 0;
+    place->detour = setting(settings, names->detour);
+}
+
+static void read_location(struct arena *arena, const struct archiver_s3 *names,
+                          const json_t *settings, struct s3_place *place)
+{
+    const char *below = setting(settings, names->path), *prefix;
+
+    if (below[0] == '\0' && names->usual_path != NULL)
+        below = names->usual_path;
+    split(arena, setting(settings, names->bucket), below, &place->bucket, &prefix);
+    place->prefix =
+        arena_printf(arena, "%s%s", prefix, as_prefix(arena, setting(settings, names->subfolder)));
+    read_endpoint(arena, setting(settings, names->endpoint), setting(settings, names->port), place);
+    place->url = url_of(arena, place, place->bucket);
+}
+
 enum status s3_read_config(struct arena *arena, const struct archiver *archiver, const char *path,
                            struct s3_place *ret_place, struct error *err)
 {
     const struct archiver_s3 *names = &archiver->s3;
-    const char *where = "", *below = "", *endpoint = "", *style = "", *port = "", *bucket;
-    const struct {
-        const char *name, **value;
-    } wanted[] = {{names->bucket, &where},       {names->path, &below},
-                  {names->endpoint, &endpoint},  {names->path_style, &style},
-                  {names->key, &ret_place->key}, {names->region, &ret_place->region},
-                  {names->ca, &ret_place->ca},   {names->detour, &ret_place->detour},
-                  {names->port, &port}};
+    json_t *settings = json_own(arena, json_object());
+    enum status status = archiver->read_settings != NULL
+                             ? archiver->read_settings(path, settings, err)
+                             : read_ini(names, path, settings, err);
 
-    for (size_t i = 0; i < sizeof wanted / sizeof wanted[0]; i++) {
-        enum status status = read_text(arena, path, wanted[i].name, wanted[i].value, err);
-        if (status != STATUS_OK)
-            return status;
-    }
-    enum status status =
-        read_one(path, names->secret, ret_place->secret, sizeof ret_place->secret, err);
     if (status != STATUS_OK)
         return status;
-    if (where[0] == '\0')
+    if (*setting(settings, names->bucket) == '\0')
         return error_set(err, STATUS_UNSUPPORTED, "%s does not set %s", path, names->bucket);
-    if (ret_place->region[0] == '\0')
-        ret_place->region = "us-east-1";
-    if (ret_place->ca[0] == '\0')
-        ret_place->ca = NULL;
-    ret_place->path_style = strcmp(style, "true") == 0 || strcmp(style, "path") == 0;
-    if (below[0] == '\0' && names->usual_path != NULL)
-        below = names->usual_path;
-    split(arena, where, below, &bucket, &ret_place->prefix);
-    read_endpoint(arena, endpoint, port, ret_place);
-    ret_place->bucket = bucket;
-    ret_place->url = url_of(arena, ret_place, bucket);
+    if (*setting(settings, names->customer_key) != '\0')
+        return error_set(
+            err, STATUS_UNSUPPORTED,
+            "%s sets %s: with a customer-provided key, only %s can access the objects, "
+            "and not through a proxy",
+            path, names->customer_key, archiver->name);
+    read_access(names, settings, ret_place);
+    read_location(arena, names, settings, ret_place);
     return STATUS_OK;
 }

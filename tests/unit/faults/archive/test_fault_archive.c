@@ -428,6 +428,39 @@ START_TEST(an_object_in_a_folder)
 }
 END_TEST
 
+static enum status prepare_beside(const char *archivers_place, const char *files)
+{
+    OWNED_JSON json_t *show = json_pack("[s, s, s, s]", "sh", "-c", "cat $0/$1", archivers_place);
+    OWNED_JSON json_t *params =
+        drive_params(&fault_archive_object, "{'object': 'segment', 'kind': 'cut'}");
+    OWNED_JSON json_t *prepared = NULL;
+    struct fault_archive shown = archive;
+    struct fault_context other = context;
+    struct error err = {0};
+
+    shown.show = show;
+    shown.files = files;
+    other.archive = &shown;
+    return fault_archive_object.prepare(&other, params, &prepared, &err);
+}
+
+START_TEST(the_archive_of_another_cluster_is_left_alone)
+{
+    static const char *const files[] = {NULL, STORE "/wal"};
+    const char *name = finish_segment();
+
+    await_stored(name);
+    must_shell("mkdir -p " STORE "/ours/wal_005; head -c 99999 /dev/urandom >" STORE
+               "/ours/wal_005/%s",
+               name);
+    for (size_t i = 0; i < 2; i++) {
+        ck_assert_int_eq(prepare_beside(STORE "/wal", files[i]), STATUS_OK);
+        ck_assert_int_eq(prepare_beside(STORE "/ours", files[i]), STATUS_REFUSED);
+        ck_assert_int_eq(prepare_beside(STORE "/empty", files[i]), STATUS_REFUSED);
+    }
+}
+END_TEST
+
 START_TEST(a_command_that_stores_too_little)
 {
     const struct fault *fault = fault_find("archive.command");
@@ -475,6 +508,7 @@ int main(void)
                                   a_command_that_stores_too_little,
                                   a_backup_that_ends_by_itself_was_not_killed,
                                   an_object_in_a_bucket,
+                                  the_archive_of_another_cluster_is_left_alone,
                                   an_object_in_a_folder};
 
     return run_suite_unless(throwaway_isolate(), "archive faults", 60, setup, teardown, tests,

@@ -82,6 +82,17 @@ START_TEST(finds_wal_g_and_its_repository)
 }
 END_TEST
 
+START_TEST(finds_the_directory_that_wal_g_uses)
+{
+    put("@/w.yaml", "wale_file_prefix: file://localhost/repo # NFS\nWALG_STORAGE_PREFIX: shop\n"
+                    "WALG_FAILOVER_STORAGES:\n  second:\n    WALG_FILE_PREFIX: /other\n");
+    ck_assert_str_eq(archiver_of("wal-g --config @/w.yaml wal-push %p").repository, "/repo/shop");
+    put("@/w.json", "{\n  \"WALG_S3_PREFIX\": \"s3://b\",\n"
+                    "  \"WALG_FAILOVER_STORAGES\": {\"x\": {\"WALG_FILE_PREFIX\": \"/other\"}}}");
+    ck_assert_ptr_null(archiver_of("wal-g --config @/w.json wal-push %p").repository);
+}
+END_TEST
+
 START_TEST(reads_a_wrapper_without_running_it)
 {
     put("@/p.conf", "[global]\n#repo1-host=old\nrepo1-path = /repo\nrepo1-cipher-pass=hidden\n");
@@ -143,5 +154,5 @@ START_TEST(follows_lvm_and_raid_to_the_disks)
 END_TEST
 
 TEST_MAIN("probe", 20, setup, teardown, finds_wal_g_and_its_repository,
-          reads_a_wrapper_without_running_it, notices_settings_from_the_environment,
-          follows_lvm_and_raid_to_the_disks)
+          finds_the_directory_that_wal_g_uses, reads_a_wrapper_without_running_it,
+          notices_settings_from_the_environment, follows_lvm_and_raid_to_the_disks)
