@@ -5,13 +5,14 @@
 #include <poll.h>
 #include <string.h>
 
-#include "agents/postgres/postgres_files.h"
+#include "agents/archive/scratch.h"
 #include "agents/postgres/postgres_local.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 
-enum { MINUTE = 60000, HOUR = 60 * MINUTE, BUSY_MS = 1000 };
+enum { MINUTE = 60000, HOUR = 60 * MINUTE, BUSY_MS = 1000, BACKLOG_POLL_MS = 200 };
+enum { TIMELINE_DIGITS = 8 };
 
 /* A restore would put them where they were, on a node that may have others there. */
 static bool has_tablespaces(const struct session *session)
@@ -47,13 +48,38 @@ enum status archive_switch(const struct method_call *call, json_t **ret_result, 
 }
 
 /* The oldest segment that waits to be archived; "" when none does. */
-static enum status backlog(const struct method_call *call, json_t **ret_result, struct error *err)
+static enum status oldest_waiting(const struct method_call *call, json_t **ret_result,
+                                  struct error *err)
 {
     return ask_server(call, "oldest",
                       "SELECT coalesce((SELECT left(name, 24) FROM pg_ls_archive_statusdir()"
                       " WHERE name ~ '^[0-9A-F]{24}[.]ready$'"
                       " ORDER BY substr(name, 9) COLLATE \"C\" LIMIT 1), '')",
                       ret_result, err);
+}
+
+static bool waits_up_to(const json_t *result, const char *last)
+{
+    const char *oldest = json_text(result, "oldest", "");
+
+    return strlen(oldest) > TIMELINE_DIGITS && strlen(last) > TIMELINE_DIGITS &&
+           strcmp(oldest + TIMELINE_DIGITS, last + TIMELINE_DIGITS) <= 0;
+}
+
+/* Gives the server `wait_ms` to archive all segments up to `last`. */
+static enum status backlog(const struct method_call *call, json_t **ret_result, struct error *err)
+{
+    int64_t until_ns = deadline_in_ms(json_number(call->params, "wait_ms", 0));
+
+    for (;;) {
+        enum status status = oldest_waiting(call, ret_result, err);
+        if (status != STATUS_OK || deadline_passed(until_ns) ||
+            !waits_up_to(*ret_result, json_text(call->params, "last", "")))
+            return status;
+        json_decref(*ret_result);
+        *ret_result = NULL;
+        poll(NULL, 0, BACKLOG_POLL_MS);
+    }
 }
 
 /* Somebody else's may be on its way: there is one at a time. */
@@ -113,8 +139,7 @@ static enum status ask_archiver(const struct method_call *call, json_t **ret_res
 }
 
 /*
- * What a job of ours has left that was killed at its deadline, or had no time to tidy up. Whoever
- * still writes there is about to die.
+ * What a job of ours has left that was killed at its deadline, or had no time to tidy up.
  */
 static enum status clean(const struct method_call *call, json_t **ret_result, struct error *err)
 {
@@ -124,7 +149,7 @@ static enum status clean(const struct method_call *call, json_t **ret_result, st
     if (name == NULL || strncmp(name, "/ordeal-", 8) != 0)
         return error_set(err, STATUS_INVALID,
                          "archive.clean: directory %s was not created by Ordeal", folder);
-    while (postgres_files_remove(call->session, folder, call->deadline_ns, &failed) != STATUS_OK)
+    while (scratch_remove(call->session, folder, call->deadline_ns, &failed) != STATUS_OK)
         if (!postgres_wait_turn(call->deadline_ns)) {
             *err = failed;
             return failed.code;
@@ -139,14 +164,27 @@ static const struct method_param backup_params[] = {
     {"run", 's', true}, {"argv", 'a', true}, {"busy", 'i', false}, {"timeout_ms", 'i', false}, {0}};
 static const struct method_param switch_params[] = {
     {"run", 's', true}, {"timeout_ms", 'i', false}, {0}};
+static const struct method_param backlog_params[] = {{"run", 's', true},
+                                                     {"last", 's', false},
+                                                     {"wait_ms", 'i', false},
+                                                     {"timeout_ms", 'i', false},
+                                                     {0}};
 static const struct method_param wal_params[] = {
     {"run", 's', true},  {"segment_bytes", 'i', true}, {"first", 's', true},
     {"last", 's', true}, {"timeout_ms", 'i', false},   {0}};
-static const struct method_param scan_params[] = {
-    {"run", 's', true},       {"folder", 's', true},        {"store", 'a', false},
-    {"fetch", 's', false},    {"names", 'a', true},         {"missing", 'i', false},
-    {"stranger", 's', false}, {"segment_bytes", 'i', true}, {"first", 's', true},
-    {"wait_ms", 'i', true},   {"timeout_ms", 'i', false},   {0}};
+static const struct method_param scan_params[] = {{"run", 's', true},
+                                                  {"folder", 's', true},
+                                                  {"store", 'a', false},
+                                                  {"fetch", 's', false},
+                                                  {"names", 'a', true},
+                                                  {"missing", 'i', false},
+                                                  {"stranger", 's', false},
+                                                  {"segment_bytes", 'i', true},
+                                                  {"first", 's', true},
+                                                  {"wait_ms", 'i', true},
+                                                  {"sums", 'o', false},
+                                                  {"timeout_ms", 'i', false},
+                                                  {0}};
 static const struct method_param restore_params[] = {
     {"run", 's', true},         {"argv", 'a', true},
     {"data", 's', true},        {"restore_command", 's', true},
@@ -173,7 +211,7 @@ const struct method archive_methods[] = {
     {.name = "archive.backlog",
      .job = true,
      .timeout_ms = MINUTE,
-     .params = switch_params,
+     .params = backlog_params,
      .call = backlog},
     {.name = "archive.wal",
      .job = true,

@@ -12,6 +12,7 @@
 
 #include "agents/archive/archive_examine.h"
 #include "agents/archive/archive_methods.h"
+#include "agents/archive/scratch.h"
 #include "agents/archive/slow_store.h"
 #include "agents/postgres/postgres_files.h"
 #include "agents/postgres/postgres_local.h"
@@ -98,6 +99,20 @@ static enum status configure(const struct method_call *call, const struct sessio
     return status;
 }
 
+/* WAL-G leaves these out of a backup if they are symbolic links, and the server needs them. */
+static enum status create_omitted(const struct session *session, struct error *err)
+{
+    static const char *const names[] = {"pg_wal",    "pg_dynshmem",  "pg_notify",   "pg_replslot",
+                                        "pg_serial", "pg_snapshots", "pg_stat_tmp", "pg_subtrans"};
+    OWNED_ARENA struct arena *arena = arena_new();
+    enum status status = STATUS_OK;
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0] && status == STATUS_OK; i++)
+        status = postgres_files_create(
+            session, arena_printf(arena, "%s/%s", session->database.data, names[i]), err);
+    return status;
+}
+
 /* A folder must be empty, or an earlier restore would be taken for this one. */
 static enum status fetch(const struct method_call *call, const struct session *session,
                          struct error *err)
@@ -106,15 +121,13 @@ static enum status fetch(const struct method_call *call, const struct session *s
     OWNED_RESULT struct process_result result = {0};
     const char *const *argv = json_argv(arena, json_object_get(call->params, "argv"));
     const char *data = session->database.data;
-    enum status status = postgres_files_remove(session, data, call->deadline_ns, err);
+    enum status status = scratch_create(session, data, call->deadline_ns, err);
 
-    if (status == STATUS_OK)
-        status = postgres_files_create(session, data, err);
     if (status == STATUS_OK)
         status = postgres_run(session, argv, NULL, call->deadline_ns, &result, err);
     if (status != STATUS_OK)
         return error_context(err, "could not fetch the latest backup");
-    return STATUS_OK;
+    return create_omitted(session, err);
 }
 
 /* ": " and the first line in which it gave up; "" without one. */
@@ -337,8 +350,7 @@ enum status archive_restore(const struct method_call *call, json_t **ret_result,
         deadline_in_ms(json_number(call->params, "within_ms", deadline_left_ms(call->deadline_ns)));
     enum status status = restore_at_rate(&before_the_end, &session, ret_result, err);
     status = judge_room(&session, status, err);
-    if (postgres_files_remove(&session, session.database.data, call->deadline_ns, &removal) !=
-        STATUS_OK) {
+    if (scratch_remove(&session, session.database.data, call->deadline_ns, &removal) != STATUS_OK) {
         log_error(&removal);
         if (status == STATUS_OK && err != NULL)
             *err = removal;

@@ -7,15 +7,10 @@
  * node, which asks the store (faults/archive/store_proxy.h). Base backups and restores go on as
  * they were.
  */
-#include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
-#include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "faults/archive/archive_state.h"
 #include "faults/archive/store_way.h"
@@ -25,9 +20,9 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "lib/os/process.h"
+#include "lib/os/process_mark.h"
 
-enum { SETTLE_MS = 5000, PACE_MS = 5, ENVIRONMENT_MAX = 256 * 1024 };
+enum { SETTLE_MS = 5000, PACE_MS = 5 };
 
 /* Marks what was started with that environment. */
 #define MARK "ORDEAL_FAULT="
@@ -84,8 +79,11 @@ static enum status need_store(const struct fault_context *context, struct error 
     }
     if (store_way_find(context->archive->tool, context->archive->config, &way, err) == STATUS_OK)
         return STATUS_OK;
-    error_context(err, "could not find the endpoint of the object storage");
-    error_hint(err, "Its address must be in %s.", context->archive->config);
+    error_context(err, "could not route the archiver through a proxy");
+    error_hint(err,
+               "The address of the object storage must be in %s. Otherwise use archive.command, "
+               "which works with any archive.",
+               context->archive->config);
     return STATUS_UNSUPPORTED;
 }
 
@@ -187,37 +185,6 @@ static enum status inject(const struct fault_context *context, const json_t *rec
     return status == STATUS_OK ? settings_inject(context, record, err) : status;
 }
 
-static bool is_marked(pid_t pid, const char *mark)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_FD int fd =
-        open(arena_printf(arena, "/proc/%d/environ", (int) pid), O_RDONLY | O_CLOEXEC);
-    char *text = arena_alloc(arena, ENVIRONMENT_MAX);
-    ssize_t length = 0, got = 0;
-
-    while (fd >= 0 && length < ENVIRONMENT_MAX &&
-           (got = read(fd, text + length, (size_t) (ENVIRONMENT_MAX - length))) > 0)
-        length += got;
-    return length > 0 && memmem(text, (size_t) length, mark, strlen(mark) + 1) != NULL;
-}
-
-/*
- * An archiver that is on the detour would try for minutes to reach a proxy that is gone, and
- * nothing would be archived meanwhile: it ends, and the server calls it anew.
- */
-static void end_archivers(const char *mark)
-{
-    OWNED_DIR DIR *folder = opendir("/proc");
-
-    for (const struct dirent *entry; folder != NULL && (entry = readdir(folder)) != NULL;) {
-        struct process_id id;
-        pid_t pid = (pid_t) strtol(entry->d_name, NULL, 10);
-        if (pid > 0 && process_identify(pid, &id, NULL) == STATUS_OK && is_marked(pid, mark) &&
-            process_signal(id, SIGKILL, NULL) != STATUS_OK)
-            continue; /* it has ended by itself */
-    }
-}
-
 static enum status undo(const struct fault_context *context, const json_t *record,
                         struct error *err)
 {
@@ -230,7 +197,9 @@ static enum status undo(const struct fault_context *context, const json_t *recor
     if (status != STATUS_OK)
         return status;
     status = settings_undo(context, record, err);
-    end_archivers(mark);
+    /* An archiver on the detour would try for minutes to reach a proxy that is gone, and nothing
+       would be archived meanwhile. The server calls it anew. */
+    process_kill_marked(mark);
     enum status ended = burden_end(json_object_get(record, "burden"), context->deadline_ns,
                                    status == STATUS_OK ? err : NULL);
     return status == STATUS_OK ? ended : status;

@@ -52,13 +52,27 @@ static enum status unpack_zstd(const void *data, size_t length, void *content, s
     return STATUS_OK;
 }
 
+/* Brotli has no magic number, so damage cannot be told from encryption. */
 static enum status unpack_brotli(const void *data, size_t length, void *content, size_t room,
                                  size_t *ret_length, struct error *err)
 {
-    *ret_length = room;
-    if (BrotliDecoderDecompress(length, data, ret_length, content) == BROTLI_DECODER_RESULT_SUCCESS)
+    BrotliDecoderState *state = BrotliDecoderCreateInstance(NULL, NULL, NULL);
+    const uint8_t *from = data;
+    uint8_t *into = content;
+    size_t unread = length;
+
+    if (state == NULL)
+        return error_set(err, STATUS_INTERNAL, "could not allocate memory for decompression");
+    BrotliDecoderResult result =
+        BrotliDecoderDecompressStream(state, &unread, &from, &room, &into, NULL);
+    BrotliDecoderDestroyInstance(state);
+    *ret_length = (size_t) (into - (uint8_t *) content);
+    /* random bytes may begin with a complete stream, which can be a single byte */
+    if (result == BROTLI_DECODER_RESULT_SUCCESS && unread == 0)
         return STATUS_OK;
-    return damaged(err, "the data is damaged, truncated or too long");
+    return length == 0 ? damaged(err, "the data is truncated")
+                       : error_set(err, STATUS_PROTOCOL,
+                                   "the file is not in brotli format; it may be encrypted");
 }
 
 static enum status unpack_gzip(const void *data, size_t length, void *content, size_t room,
@@ -81,8 +95,8 @@ static enum status unpack_gzip(const void *data, size_t length, void *content, s
 static enum status take_as_it_is(const void *data, size_t length, void *content, size_t room,
                                  size_t *ret_length, struct error *err)
 {
-    if (length > room)
-        return damaged(err, "the data is too long");
+    if (length > room) /* encryption adds a header */
+        return error_set(err, STATUS_PROTOCOL, "the file is too long; it may be encrypted");
     memcpy(content, data, length);
     *ret_length = length;
     return STATUS_OK;
@@ -98,6 +112,7 @@ static const struct format {
                {".br", NULL, unpack_brotli},
                {".bz2", NULL, NULL},
                {".lzma", NULL, NULL},
+               {".lzo", NULL, NULL},
                {".xz", NULL, NULL}};
 
 /* How files begin that OpenSSL encrypted, as pgBackRest does it. */

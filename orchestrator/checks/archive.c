@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "lib/pg/pg.h"
+#include "lib/pg/unpack.h"
 #include "lib/pg/wal_segment.h"
 #include "orchestrator/analysis/samples/samples.h"
 #include "orchestrator/checks/check.h"
@@ -66,7 +67,43 @@ static int by_name(const void *left, const void *right)
     return order != 0 ? order : (a->line > b->line) - (a->line < b->line);
 }
 
-/* The last object with that name; a second one is a finding. The objects are sorted. */
+static size_t stem_length(const char *path)
+{
+    return strlen(path) - unpack_suffix(path);
+}
+
+/* Nodes with different compression methods store the same file under different suffixes. */
+static bool is_recompressed(const struct archive_object *a, const struct archive_object *b)
+{
+    const char *first = a->entry.path, *second = b->entry.path;
+
+    if (strcmp(first, second) == 0 || stem_length(first) != stem_length(second) ||
+        strncmp(first, second, stem_length(first)) != 0)
+        return false;
+    if (a->entry.foreign || b->entry.foreign) /* not known, which is reported as such */
+        return true;
+    if (a->entry.problem != NULL || b->entry.problem != NULL)
+        return false;
+    return a->history != NULL && b->history != NULL ? strcmp(a->history, b->history) == 0
+                                                    : a->segment.crc == b->segment.crc;
+}
+
+static void doubt(struct archive *archive, const struct archive_object *object)
+{
+    reasons_add(&archive->doubtful, "%s could not be read: %s", object->entry.name,
+                object->entry.problem);
+}
+
+static void judge_twin(struct archive *archive, const struct archive_object *twin,
+                       const struct archive_object *object)
+{
+    if (!is_recompressed(twin, object))
+        reasons_add(&archive->bad, "%s was archived more than once", object->entry.name);
+    else if (twin->entry.foreign)
+        doubt(archive, twin);
+}
+
+/* The last object with that name; another one is a finding. The objects are sorted. */
 static const struct archive_object *find(struct archive *archive, const char *name)
 {
     const struct archive_object *objects = archive->objects.items;
@@ -82,8 +119,8 @@ static const struct archive_object *find(struct archive *archive, const char *na
     }
     if (low == 0 || strcmp(objects[low - 1].entry.name, name) != 0)
         return NULL;
-    if (low > 1 && strcmp(objects[low - 2].entry.name, name) == 0)
-        reasons_add(&archive->bad, "%s was archived more than once", name);
+    for (size_t i = low - 1; i > 0 && strcmp(objects[i - 1].entry.name, name) == 0; i--)
+        judge_twin(archive, &objects[i - 1], &objects[low - 1]);
     return &objects[low - 1];
 }
 
@@ -95,7 +132,9 @@ static const struct archive_object *want(struct archive *archive, const char *na
     archive->judged++;
     if (object == NULL)
         reasons_add(&archive->bad, "%s is missing", name);
-    if (problem != NULL)
+    if (problem != NULL && object->entry.foreign)
+        doubt(archive, object);
+    else if (problem != NULL)
         reasons_add(&archive->bad, "%s is damaged: %s", name, problem);
     return problem == NULL ? object : NULL;
 }
@@ -210,7 +249,7 @@ static void judge_histories(struct archive *archive)
 static void judge_strangers(struct archive *archive)
 {
     EACH (object, archive->objects)
-        if (object->history != NULL &&
+        if (strstr(object->entry.name, ".history") != NULL &&
             strtoll(object->entry.name, NULL, 16) > archive->history->timeline)
             reasons_add(&archive->bad,
                         "%s belongs to a timeline that this cluster never had; a restore would "
@@ -339,7 +378,11 @@ static bool read_objects(const struct record *record, struct archive *archive)
                                              " is incomplete: it has %zu of %" PRId64 " lines",
                                              archive->objects.count, listed));
     const char *foreign = foreign_text(archive);
-    return foreign == NULL || give_up(archive, foreign);
+    if (foreign != NULL)
+        give_up(archive, foreign);
+    if (archive->event->fetch_error != NULL)
+        give_up(archive, archive->event->fetch_error);
+    return foreign == NULL;
 }
 
 /* Is a complaint about segments that were found intact here? */
@@ -444,8 +487,7 @@ const struct check check_archive = {
         "tests/unit/orchestrator/checks/test_check_archive.c: a_segment_that_is_missing",
     .params = params,
     .by_name = true,
-    .limitation = "Base backups are not read; the check restore tests those. A file that WAL-G "
-                  "compressed with brotli and encrypted looks damaged.",
+    .limitation = "Base backups are not read; the check restore tests those.",
     .example = "earlier=1",
     .needs = CHECK_NEEDS_ARCHIVE,
     .evaluate = evaluate,

@@ -368,8 +368,15 @@ static json_t *server_before(struct engine *engine, const struct ha_member *prim
                      "archived_lsn", status == STATUS_OK ? archived_lsn : NULL);
 }
 
-static void restore(struct engine *engine, const struct archiver *archiver,
-                    const struct ha_member *primary)
+/* WAL-G fetches what there is of a file that is still being archived, which ends a recovery. */
+static bool met_partial_file(enum status status, const struct error *error)
+{
+    return status == STATUS_FAILED && strstr(error->message, "has wrong size") != NULL;
+}
+
+/* False, and nothing is journaled, if `may_repeat` and it may have overtaken the archiver. */
+static bool try_restore(struct engine *engine, const struct archiver *archiver,
+                        const struct ha_member *primary, bool may_repeat)
 {
     const struct topology *topology = engine->topology;
     const struct topology_node *node = archive_reader(engine);
@@ -400,6 +407,8 @@ static void restore(struct engine *engine, const struct archiver *archiver,
             timeout_ms + ARCHIVE_ANSWER_MS, &result, &error);
     if (status != STATUS_OK)
         archive_clean(engine, node->name, data);
+    if (may_repeat && met_partial_file(status, &error))
+        return false;
     /* STATUS_FAILED would say that the restore failed, not the copy of its result */
     if (status == STATUS_OK && json_object_get(result, "file") != NULL &&
         collect_file(engine, node->name, json_text(result, "file", ""), "ledger", &error) !=
@@ -410,6 +419,21 @@ static void restore(struct engine *engine, const struct archiver *archiver,
     if (status == STATUS_OK && target != NULL)
         json_object_set(result, "target", target);
     archive_journal(engine, EVENT_restore, node->name, status, result, &error);
+    return true;
+}
+
+static void restore(struct engine *engine, const struct archiver *archiver,
+                    const struct ha_member *primary)
+{
+    char last[WAL_NAME_SIZE];
+
+    if (try_restore(engine, archiver, primary, true))
+        return;
+    journal_note(engine->journal, "the restore met an incomplete WAL file; repeating it once the "
+                                  "server has archived its backlog");
+    archive_name_at(primary, primary->lsn, last);
+    archive_await(engine, primary, last);
+    try_restore(engine, archiver, primary, false);
 }
 
 /* The owner's retention goes on during a run: what it has removed by right is no hole. */

@@ -25,6 +25,11 @@ void archive_announce(struct engine *engine, const char *what, const char *node,
 /* An event with what came of something on a node. Takes the result. */
 void archive_journal(struct engine *engine, enum event_kind event, const char *node,
                      enum status status, json_t *result, const struct error *error);
+/*
+ * Gives the primary time to archive all segments through `last`, and returns the ms that it took.
+ * A file may exist before it is complete: only the server knows when its archiver is done.
+ */
+int64_t archive_await(struct engine *engine, const struct ha_member *primary, const char *last);
 /* Events archive and verify: what is in the repository, and what its archiver says of it. */
 void archive_read(struct engine *engine, const struct archiver *archiver,
                   const struct ha_member *primary);

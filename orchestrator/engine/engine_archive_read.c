@@ -3,6 +3,9 @@
  * After the recovery: every segment since the base backup is looked at, and its archiver is asked
  * what it thinks of them.
  */
+#include <string.h>
+
+#include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/pg/pg.h"
@@ -11,7 +14,8 @@
 
 enum {
     SWITCH_MS = 10000,
-    DRAIN_MS = 30000 /* until the last finished segment has come */
+    DRAIN_MS = 30000, /* until the last finished segment has come */
+    SETTLE_MS = 3000  /* what each scan may wait when that time is used up */
 };
 
 /* What is looked at: the names of its segments, and on whose word. */
@@ -21,6 +25,10 @@ struct range {
     char last[WAL_NAME_SIZE];
     int64_t segment_bytes;
     int64_t within_ms; /* for each look */
+    int64_t drain_ns;  /* until then segments are waited for */
+    int64_t waited_ms; /* for the server to archive them */
+    json_t *names;     /* of the segments and history files */
+    json_t *sums;      /* of the server's copies, or NULL */
 };
 
 /*
@@ -36,6 +44,28 @@ static uint64_t finish_segment(struct engine *engine, const struct ha_member *pr
                      SWITCH_MS + ARCHIVE_ANSWER_MS, &result, NULL) != STATUS_OK)
         return 0;
     return pg_lsn_parse(json_text(result, "lsn", ""));
+}
+
+/* What never comes must leave the time to read the others. */
+static int64_t drain_ms(const struct engine *engine)
+{
+    int64_t half_ms = engine->topology->archive.restore_ms / 2;
+
+    return half_ms < DRAIN_MS ? half_ms : DRAIN_MS;
+}
+
+int64_t archive_await(struct engine *engine, const struct ha_member *primary, const char *last)
+{
+    OWNED_JSON json_t *result = NULL;
+    int64_t begun_ns = clock_boot_ns(), timeout_ms = drain_ms(engine) + SWITCH_MS;
+    json_t *params =
+        json_pack("{s:s, s:s, s:I, s:I}", "run", engine->run, "last", last, "wait_ms",
+                  (json_int_t) drain_ms(engine), "timeout_ms", (json_int_t) timeout_ms);
+
+    if (cluster_call(engine->cluster, primary->node->name, "archive.backlog", params,
+                     timeout_ms + ARCHIVE_ANSWER_MS, &result, NULL) != STATUS_OK)
+        return 0;
+    return (clock_boot_ns() - begun_ns) / NS_PER_MS;
 }
 
 /* The server's own copies, as far as it still has them: NULL where it does not answer. */
@@ -107,75 +137,162 @@ static json_t *through_archiver(const struct engine *engine, const struct archiv
 
     return json_pack("{s:s, s:s, s:i, s:s}", "folder",
                      arena_printf(arena, "%s/ordeal-archived", archive_scratch(topology)), "fetch",
-                     archiver_command(arena, archiver->restore_command, &use), "missing",
-                     archiver->missing, "stranger",
+                     arena_printf(arena, "%s%s",
+                                  archiver->no_prefetch != NULL ? archiver->no_prefetch : "",
+                                  archiver_command(arena, archiver->restore_command, &use)),
+                     "missing", archiver->missing, "stranger",
                      arena_printf(arena, "%08X.history", range->primary->timeline + 1));
 }
 
-/* `params` say where; the node's answer, and its file in the run's ledger. Takes them. */
-static enum status scan(struct engine *engine, const char *node, const struct range *range,
-                        json_t *params, json_t **ret_result, struct error *err)
+/* One scan of the archive. */
+struct reading {
+    const char *node;
+    enum status status;
+    struct error error;
+    json_t *result; /* NULL unless it succeeded */
+};
+
+/* `params` say where. Takes them. */
+static struct reading scan(struct engine *engine, const char *node, const struct range *range,
+                           json_t *params)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    /* what never comes must leave the time to read the others */
-    int64_t wait_ms = range->within_ms / 2 < DRAIN_MS ? range->within_ms / 2 : DRAIN_MS;
+    struct reading reading = {.node = node};
+    int64_t left_ms = deadline_left_ms(range->drain_ns);
     const char *folder = arena_strdup(arena, json_text(params, "folder", ""));
     bool copied =
         json_object_get(params, "store") != NULL || json_object_get(params, "fetch") != NULL;
 
     json_object_update_new(params,
-                           json_pack("{s:s, s:I, s:I, s:s, s:o, s:I}", "run", engine->run,
+                           json_pack("{s:s, s:I, s:I, s:s, s:O, s:O*, s:I}", "run", engine->run,
                                      "timeout_ms", (json_int_t) range->within_ms, "segment_bytes",
                                      (json_int_t) range->segment_bytes, "first", range->first,
-                                     "names", names_of(range), "wait_ms", (json_int_t) wait_ms));
-    enum status status = cluster_call(engine->cluster, node, "archive.scan", params,
-                                      range->within_ms + ARCHIVE_ANSWER_MS, ret_result, err);
-
-    if (status == STATUS_OK)
-        return collect_file(engine, node, json_text(*ret_result, "file", ""), "ledger", err);
-    if (copied)
+                                     "names", range->names, "sums", range->sums, "wait_ms",
+                                     (json_int_t) (left_ms > SETTLE_MS ? left_ms : SETTLE_MS)));
+    reading.status =
+        cluster_call(engine->cluster, node, "archive.scan", params,
+                     range->within_ms + ARCHIVE_ANSWER_MS, &reading.result, &reading.error);
+    if (reading.status != STATUS_OK && copied)
         archive_clean(engine, node, folder);
-    return status;
+    return reading;
 }
 
-/* Not a word of it: it is encrypted. */
-static bool is_foreign(const json_t *result)
+static int64_t count(const struct reading *reading, const char *what)
 {
-    int64_t segments = json_number(result, "segments", 0);
-
-    return segments > 0 && json_number(result, "foreign", 0) == segments;
+    return json_number(reading->result, what, 0);
 }
 
-/* What cannot be read by itself is read through its archiver, on the primary, which has one. */
+/* Into the run's ledger, before the next scan on that node replaces the file. */
+static void collect(struct engine *engine, struct reading *reading)
+{
+    if (reading->status == STATUS_OK)
+        reading->status =
+            collect_file(engine, reading->node, json_text(reading->result, "file", ""), "ledger",
+                         &reading->error);
+}
+
+static bool is_complete(const struct reading *reading, const struct range *range)
+{
+    return reading->status == STATUS_OK &&
+           count(reading, "intact") == (int64_t) json_array_size(range->names);
+}
+
+/* A place is known to be the archive only by holding some of this run's WAL. */
+static bool is_trusted(const struct reading *reading)
+{
+    return reading->status == STATUS_OK && count(reading, "intact") > 0;
+}
+
+/*
+ * Replaces `best` if the archiver on that node gives a better account. Accounts are never merged:
+ * halves of the WAL in two places that no single configuration reads are not an archive.
+ */
+static enum status ask_archiver(struct engine *engine, const struct archiver *archiver,
+                                const struct range *range, const char *node, struct reading *best,
+                                struct error *err)
+{
+    archive_announce(engine, "reading the archive through the archiver on", node, range->within_ms);
+    struct reading other = scan(engine, node, range, through_archiver(engine, archiver, range));
+
+    if (other.status != STATUS_OK) {
+        *err = other.error;
+        return error_context(err, "could not read the archive through %s on %s", archiver->name,
+                             node);
+    }
+    if (is_trusted(best) && count(best, "foreign") == 0 &&
+        count(&other, "intact") <= count(best, "intact")) {
+        json_decref(other.result);
+        return STATUS_OK;
+    }
+    json_object_set_new(other.result, "through", json_string(archiver->name));
+    json_decref(best->result);
+    *best = other;
+    collect(engine, best);
+    return STATUS_OK;
+}
+
+/* The archiver has failed, so what was not understood in `best` stays unknown. */
+static void note_failure(struct reading *best, const struct error *error)
+{
+    bool all_missing = best->status == STATUS_OK && error->code == STATUS_NOT_FOUND;
+
+    if (best->status == STATUS_OK && count(best, "foreign") > 0) {
+        json_object_set_new(best->result, "fetch_error", json_string(error->message));
+    } else if (!is_trusted(best) && count(best, "damaged") == 0 && !all_missing) {
+        struct error direct = best->error;
+        best->error = *error;
+        if (best->status != STATUS_OK)
+            error_context(&best->error, "%s", direct.message);
+        best->status = error->code;
+    }
+}
+
+/*
+ * The primary certainly has an archiver, but perhaps only the key that encrypts. What a readable
+ * archive lacks may be in a failover storage, and counts only if the node that restores gets it.
+ */
+static void read_through(struct engine *engine, const struct archiver *archiver,
+                         const struct range *range, struct reading *best)
+{
+    const char *primary = range->primary->node->name, *reader = best->node;
+    const char *first = is_trusted(best) && count(best, "foreign") == 0 ? reader : primary;
+    struct error error = {0}, second = {0};
+    enum status status = ask_archiver(engine, archiver, range, first, best, &error);
+    bool unread = status == STATUS_OK ? count(best, "damaged") > 0 : status != STATUS_NOT_FOUND;
+
+    if (unread && strcmp(first, reader) != 0 &&
+        ask_archiver(engine, archiver, range, reader, best, &second) == STATUS_OK)
+        return;
+    if (status != STATUS_OK)
+        note_failure(best, &error);
+}
+
+static void describe(json_t *result, const struct range *range)
+{
+    int64_t waited_ms = json_number(result, "waited_ms", -1);
+
+    json_object_del(result, "intact");
+    json_object_del(result, "damaged");
+    json_object_update_new(
+        result, json_pack("{s:s, s:s, s:I, s:I, s:O*}", "first", range->first, "last", range->last,
+                          "segment_bytes", (json_int_t) range->segment_bytes, "waited_ms",
+                          (json_int_t) (waited_ms < 0 ? -1 : waited_ms + range->waited_ms),
+                          "server", range->sums));
+}
+
+/* The files themselves decide if they are all intact, or if one is certainly damaged. */
 static void journal_archive(struct engine *engine, const struct archiver *archiver,
                             const struct range *range)
 {
-    const char *node = archive_reader(engine)->name;
-    json_t *result = NULL, *other = NULL;
-    struct error error = {0};
-    enum status status = scan(engine, node, range, by_itself(engine, archiver), &result, &error);
+    struct reading best =
+        scan(engine, archive_reader(engine)->name, range, by_itself(engine, archiver));
 
-    if (status != STATUS_OK || is_foreign(result)) {
-        const char *primary = range->primary->node->name;
-        archive_announce(engine, "reading the archive through the archiver on", primary,
-                         range->within_ms);
-        if (scan(engine, primary, range, through_archiver(engine, archiver, range), &other, NULL) ==
-            STATUS_OK) {
-            json_object_set_new(other, "through", json_string(archiver->name));
-            json_decref(result);
-            result = other;
-            other = NULL;
-            node = primary;
-            status = STATUS_OK;
-        }
-        json_decref(other);
-    }
-    if (status == STATUS_OK)
-        json_object_update_new(result, json_pack("{s:s, s:s, s:I, s:o*}", "first", range->first,
-                                                 "last", range->last, "segment_bytes",
-                                                 (json_int_t) range->segment_bytes, "server",
-                                                 sums_of(engine, range)));
-    archive_journal(engine, EVENT_archive, node, status, result, &error);
+    collect(engine, &best);
+    if (!is_complete(&best, range) && !(is_trusted(&best) && count(&best, "damaged") > 0))
+        read_through(engine, archiver, range, &best);
+    if (best.status == STATUS_OK)
+        describe(best.result, range);
+    archive_journal(engine, EVENT_archive, best.node, best.status, best.result, &best.error);
 }
 
 /* ---- its own word ---- */
@@ -214,6 +331,11 @@ void archive_read(struct engine *engine, const struct archiver *archiver,
                     range.last);
     archive_announce(engine, "reading the archive on", archive_reader(engine)->name,
                      range.within_ms);
+    OWNED_JSON json_t *names = names_of(&range), *sums = sums_of(engine, &range);
+    range.names = names;
+    range.sums = sums;
+    range.drain_ns = deadline_in_ms(drain_ms(engine));
+    range.waited_ms = archive_await(engine, primary, range.last);
     journal_archive(engine, archiver, &range);
     journal_verify(engine, archiver, &range);
 }

@@ -146,6 +146,8 @@ static struct run_builder *record(void)
     struct session session = {.database = {.data = server.data}};
     struct run_builder *run = run_standard(&(struct run_plan){0});
     json_t *timeline = run_find(run, "timeline"), *event = call(archive_scan);
+    json_object_del(event, "intact"); /* these two are not journaled */
+    json_object_del(event, "damaged");
     OWNED_JSON json_t *own = call(archive_wal);
 
     json_object_set_new(timeline, "timeline", json_integer(2));

@@ -74,8 +74,9 @@ static void setup(void)
     say("SELECT pg_switch_wal()");
     say("INSERT INTO t VALUES (3)");
     ask("SELECT pg_switch_wal()", last);
-    must_shell("for i in $(seq 400); do ls " ARCHIVE "/wal_005 | grep -q 0000005.lz4 && exit; "
-               "sleep 0.05; done; ls " ARCHIVE "/wal_005 >&2; exit 1");
+    must_shell("for i in $(seq 400); do ls %s/pg_wal/archive_status | grep -q 0000005.done && exit;"
+               " sleep 0.05; done; ls " ARCHIVE "/wal_005 >&2; exit 1",
+               server.data);
     snprintf(folder, sizeof folder, "%s/restored", server.folder);
     session = (struct session){.run = "r",
                                .node = "c1",
@@ -146,6 +147,18 @@ START_TEST(to_a_point)
     ck_assert_msg(restore(point, &result) == STATUS_OK, "%s\n%s", problem.message, problem.detail);
     ck_assert_uint_ge(end_of(result), pg_lsn_parse(point));
     ck_assert_uint_lt(end_of(result), pg_lsn_parse(last));
+}
+END_TEST
+
+START_TEST(a_backup_of_a_server_with_linked_directories)
+{
+    OWNED_JSON json_t *result = NULL;
+
+    must_shell("mkdir /tmp/linked; ln -s /nowhere /tmp/linked/pg_wal; ln -s /nowhere "
+               "/tmp/linked/pg_notify;"
+               " runuser -u postgres -- " CALL "backup-push /tmp/linked; rm -r /tmp/linked");
+    ck_assert_msg(restore(NULL, &result) == STATUS_OK, "%s\n%s", problem.message, problem.detail);
+    ck_assert_uint_ge(end_of(result), pg_lsn_parse(last));
 }
 END_TEST
 
@@ -246,6 +259,7 @@ int main(void)
 {
     const TTest *const tests[] = {to_the_end_and_used,
                                   to_a_point,
+                                  a_backup_of_a_server_with_linked_directories,
                                   a_point_that_the_archive_does_not_reach,
                                   a_hole_reads_as_the_end,
                                   a_backup_without_its_wal,

@@ -132,6 +132,85 @@ START_TEST(damaged_ones_are_named)
 }
 END_TEST
 
+#define SECOND "000000010000000000000002"
+
+static json_t *params_for(const char *folder, int wait_ms)
+{
+    return json_pack("{s:s, s:s, s:i, s:s, s:[s, s], s:i}", "run", "r", "folder", folder,
+                     "segment_bytes", (int) SEGMENT, "first", "000000010000000000000001", "names",
+                     "000000010000000000000001", SECOND, "wait_ms", wait_ms);
+}
+
+static void expect_counts(json_t *params, int64_t intact, int64_t damaged, int64_t foreign)
+{
+    struct error err = {0};
+
+    ck_assert_msg(ask(params, &err) == STATUS_OK, "%s", err.message);
+    json_decref(params);
+    ck_assert_int_eq(json_number(result, "foreign", -1), foreign);
+    ck_assert_int_eq(json_number(result, "wrong", -1), damaged + foreign);
+    ck_assert_int_eq(json_number(result, "damaged", -1), damaged);
+    ck_assert_int_eq(json_number(result, "intact", -1), intact);
+}
+
+START_TEST(a_file_that_is_being_written_is_read_again)
+{
+    must_shell("cd " FOLDER "; mv " SECOND " ../whole; head -c 99999 ../whole >" SECOND ";"
+               " (sleep 1; cat ../whole >" SECOND ") >/dev/null 2>&1 &");
+    expect_counts(params_for(FOLDER, 10000), 2, 0, 0);
+}
+END_TEST
+
+/* Neither has a magic number. The byte 6 is a complete, empty brotli stream. */
+START_TEST(encryption_without_a_magic_number_is_not_damage)
+{
+    must_shell("cd " FOLDER "; rm *; printf '\\006 and more' >000000010000000000000001.br;"
+               " head -c %d /dev/urandom >" SECOND,
+               SEGMENT + 600);
+    expect_counts(params_for(FOLDER, 300), 0, 0, 2);
+}
+END_TEST
+
+START_TEST(a_segment_that_the_server_has_differently_is_not_intact)
+{
+    json_t *params = params_for(FOLDER, 300);
+
+    json_object_set_new(params, "sums", json_pack("{s:i}", SECOND, 1));
+    expect_counts(params, 1, 0, 0);
+}
+END_TEST
+
+static json_t *fetching_with(const char *command)
+{
+    json_t *params = params_for("/tmp/fetched", 300);
+
+    json_object_set_new(params, "fetch", json_string(command));
+    json_object_set_new(params, "missing", json_integer(74));
+    return params;
+}
+
+#define COPY "lz4 -qdcf " FOLDER "/%f* >%p"
+
+START_TEST(no_child_outlives_the_scan)
+{
+    must_shell("chmod -R a+rX " FOLDER "; install -m 666 /dev/null /tmp/lock");
+    expect_counts(fetching_with("exec 9</tmp/lock; flock -s 9; setsid sh -c 'while :; do mkdir -p"
+                                " /tmp/fetched/.wal-g; sleep 0.1; done' >/dev/null 2>&1 & " COPY),
+                  2, 0, 0);
+    must_shell("flock -n /tmp/lock test ! -e /tmp/fetched");
+}
+END_TEST
+
+START_TEST(an_object_that_the_archiver_alone_cannot_fetch_is_damaged)
+{
+    must_shell("chmod -R a+rX " FOLDER);
+    expect_counts(fetching_with("set -C; " COPY " || exit 9; [ %f = " SECOND
+                                " ] || { echo bad MDC >&2; exit 1; }"),
+                  1, 1, 0);
+    expect_problem("bad MDC");
+}
+END_TEST
+
 START_TEST(histories_are_read)
 {
     must_shell("printf '1\\t0/3000000\\tno recovery target specified\\n' | lz4 -q > " FOLDER
@@ -192,8 +271,15 @@ END_TEST
 
 int main(void)
 {
-    const TTest *const tests[] = {whole_files_are_whole, an_upload_that_goes_on_is_not_there_yet,
-                                  damaged_ones_are_named, histories_are_read,
+    const TTest *const tests[] = {whole_files_are_whole,
+                                  an_upload_that_goes_on_is_not_there_yet,
+                                  damaged_ones_are_named,
+                                  a_file_that_is_being_written_is_read_again,
+                                  encryption_without_a_magic_number_is_not_damage,
+                                  a_segment_that_the_server_has_differently_is_not_intact,
+                                  no_child_outlives_the_scan,
+                                  an_object_that_the_archiver_alone_cannot_fetch_is_damaged,
+                                  histories_are_read,
                                   what_is_encrypted_comes_through_its_archiver};
 
     return run_suite_unless(throwaway_isolate(), "archive.scan", 60, setup, teardown, tests,

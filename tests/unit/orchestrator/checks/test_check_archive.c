@@ -195,10 +195,43 @@ static void make_foreign(size_t index)
     json_object_del(line_of(index), "history");
 }
 
-START_TEST(one_object_of_another_kind_is_damage)
+START_TEST(one_object_of_another_kind_is_not_damage)
 {
     make_foreign(1);
-    expect(VERDICT_FAIL, "is damaged: it is no lz4 file");
+    json_object_set_new(run_find(run, "archive"), "fetch_error", json_string("wal-g has no key"));
+    expect(VERDICT_INCONCLUSIVE, "wal-g has no key");
+}
+END_TEST
+
+START_TEST(an_unreadable_history_of_another_timeline)
+{
+    json_array_append_new(lines, json_pack("{s:s, s:s}", "name", "00000003.history", "object",
+                                           "00000003.history.lzma"));
+    make_foreign(json_array_size(lines) - 1);
+    expect(VERDICT_FAIL, "a restore would follow it");
+}
+END_TEST
+
+static void add_recompressed(json_int_t crc)
+{
+    json_t *twin = json_deep_copy(line_of(1));
+
+    json_object_set_new(twin, "object", json_sprintf("%s.zst", json_text(twin, "name", "")));
+    json_object_set_new(twin, "crc", json_integer(crc));
+    json_array_append_new(lines, twin);
+}
+
+START_TEST(the_same_segment_in_two_formats)
+{
+    add_recompressed(1);
+    expect(VERDICT_PASS, "all 5 files since");
+}
+END_TEST
+
+START_TEST(different_segments_in_two_formats)
+{
+    add_recompressed(2);
+    expect(VERDICT_FAIL, "was archived more than once");
 }
 END_TEST
 
@@ -335,7 +368,8 @@ TEST_MAIN("check archive", 20, setup, NULL, an_archive_without_a_hole, a_backlog
           a_segment_of_another_server, a_segment_that_does_not_go_on,
           a_segment_that_the_server_did_not_write, a_segment_that_the_server_has_as_well,
           a_timeline_that_never_was, what_another_cluster_left_beside_it,
-          a_backup_that_failed_proves_nothing, one_object_of_another_kind_is_damage,
-          what_is_encrypted_cannot_be_judged, a_history_with_a_longer_position,
-          a_damaged_line_proves_nothing, a_listing_that_is_cut_off_is_no_gap,
-          an_impossible_segment_size_proves_nothing)
+          a_backup_that_failed_proves_nothing, one_object_of_another_kind_is_not_damage,
+          an_unreadable_history_of_another_timeline, the_same_segment_in_two_formats,
+          different_segments_in_two_formats, what_is_encrypted_cannot_be_judged,
+          a_history_with_a_longer_position, a_damaged_line_proves_nothing,
+          a_listing_that_is_cut_off_is_no_gap, an_impossible_segment_size_proves_nothing)

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: MIT */
+/* The objects that archive.scan reads, from a directory or through the archiver, and its result. */
+#ifndef ORDEAL_AGENTS_ARCHIVE_SCAN_OBJECTS_H
+#define ORDEAL_AGENTS_ARCHIVE_SCAN_OBJECTS_H
+
+#include <stdio.h>
+
+#include "agents/core/method.h"
+#include "lib/pg/wal_segment.h"
+
+enum { SCAN_HISTORY_MAX = 65536, SCAN_POLL_MS = 200 };
+
+struct scan {
+    const struct method_call *call;
+    const char *folder, *first;
+    size_t segment_bytes;
+    int64_t wait_ms; /* for objects that are not there yet */
+    bool fetched;    /* the archiver has unpacked them already */
+    unsigned char *content;
+    FILE *file;
+    int64_t segments, histories, wrong, foreign, bytes;
+    int64_t damaged;   /* wrong ones that the caller named, and that are not foreign */
+    json_t *intact;    /* by name: true, or false if any object of that name is wrong */
+    int64_t settle_ns; /* until then a wrong object is read again; 0 before the first one */
+    struct arena *arena;
+    size_t open_count, open_room;
+    struct wal_segment *open; /* whole ones whose last record goes on in the next file */
+};
+
+/* The name of the segment or history file that an object holds. */
+void scan_name_of(const char *object, char *name, size_t size);
+/* The line of archive.jsonl for a file below the folder; NULL if it is not one to be read. */
+json_t *scan_examine(struct scan *scan, const char *object);
+/* The line for an object that cannot be used. */
+json_t *scan_problem(const char *object, const char *problem, bool foreign);
+/* How long an object may take to appear or be completed after its archiver has returned. */
+int64_t scan_settle_ms(const struct scan *scan);
+/* True, after a pause, if the object of that line is damaged but may still be being written. */
+bool scan_await_writer(struct scan *scan, const json_t *line);
+/* Writes and counts a line. Takes it. */
+void scan_put(struct scan *scan, json_t *line);
+/* How many of the caller's names are intact, and equal to the server's copy if it has one. */
+int64_t scan_intact(const struct scan *scan);
+
+#endif

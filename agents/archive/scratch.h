@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * A directory into which an archiver fetches during one job. Archivers leave processes behind that
+ * go on writing there, such as WAL-G's prefetch and pgBackRest's asynchronous archive-get, so these
+ * are killed before the directory is removed.
+ */
+#ifndef ORDEAL_AGENTS_ARCHIVE_SCRATCH_H
+#define ORDEAL_AGENTS_ARCHIVE_SCRATCH_H
+
+#include "agents/core/session.h"
+
+/* Creates it empty. Every program that the caller starts from now on belongs to it. */
+MUST_CHECK enum status scratch_create(const struct session *session, const char *path,
+                                      int64_t deadline_ns, struct error *err);
+/* Kills those programs and their descendants, also of an earlier job, and removes it. */
+MUST_CHECK enum status scratch_remove(const struct session *session, const char *path,
+                                      int64_t deadline_ns, struct error *err);
+
+#endif
