@@ -116,6 +116,7 @@ struct topology {
         const char *files;            /* folder in which every node sees the repository, or NULL */
         const char *zone;    /* failure domain of its store, as nodes have one; NULL: not said */
         const char *scratch; /* where a restore has room; NULL: beside the agent's files */
+        const char *const *restore_libraries; /* that a restored server preloads; NULL: none */
         int64_t backup_ms,
             restore_ms; /* how long a run waits for a backup; for all that it reads */
     } archive;

@@ -27,6 +27,15 @@ static void note(json_t *list, const char *method, enum status status, const jso
                             problems != NULL ? json_deep_copy(problems) : json_array()));
 }
 
+static void note_omitted(json_t *list, const char *method, const json_t *omitted)
+{
+    for (size_t i = 0; i < json_array_size(omitted); i++) {
+        struct error error = {0};
+        error_set(&error, STATUS_UNSUPPORTED, "%s", json_string_value(json_array_get(omitted, i)));
+        note(list, method, STATUS_UNSUPPORTED, NULL, 0, &error);
+    }
+}
+
 /* Unlike the others this one is no opinion: a server that takes no writes is not back. */
 static enum status write_once(const struct method_call *call, struct error *err)
 {
@@ -50,8 +59,8 @@ static enum status write_once(const struct method_call *call, struct error *err)
 enum status archive_examine_running(const struct method_call *call, json_t *list, struct error *err)
 {
     const char *database = call->session->database.workload_database;
-    OWNED_JSON json_t *params =
-        json_pack("{s:s}", "database", database != NULL ? database : "postgres");
+    OWNED_JSON json_t *params = json_pack("{s:s, s:b}", "database",
+                                          database != NULL ? database : "postgres", "restored", 1);
     OWNED_JSON json_t *relations = NULL, *backup = NULL;
     struct method_call asked = *call;
     struct error error = {0};
@@ -71,6 +80,7 @@ enum status archive_examine_running(const struct method_call *call, json_t *list
     status = postgres_verify(&asked, &backup, &error);
     note(list, "backup", status, json_object_get(backup, "problems"),
          json_number(backup, "files", 0), &error);
+    note_omitted(list, "amcheck", json_object_get(relations, "omitted"));
     return STATUS_OK;
 }
 

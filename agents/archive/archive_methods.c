@@ -185,12 +185,17 @@ static const struct method_param scan_params[] = {{"run", 's', true},
                                                   {"sums", 'o', false},
                                                   {"timeout_ms", 'i', false},
                                                   {0}};
-static const struct method_param restore_params[] = {
-    {"run", 's', true},         {"argv", 'a', true},
-    {"data", 's', true},        {"restore_command", 's', true},
-    {"target", 'o', false},     {"examine", 'b', false},
-    {"rate", 'i', false},       {"within_ms", 'i', true},
-    {"timeout_ms", 'i', false}, {0}};
+static const struct method_param restore_params[] = {{"run", 's', true},
+                                                     {"argv", 'a', true},
+                                                     {"data", 's', true},
+                                                     {"restore_command", 's', true},
+                                                     {"libraries", 'a', false},
+                                                     {"target", 'o', false},
+                                                     {"examine", 'b', false},
+                                                     {"rate", 'i', false},
+                                                     {"within_ms", 'i', true},
+                                                     {"timeout_ms", 'i', false},
+                                                     {0}};
 
 const struct method archive_methods[] = {
     {.name = "archive.backup",

@@ -5,13 +5,16 @@
  * read which tokens it holds and to examine it. Nobody can reach it but through a socket in that
  * folder, and it dies with this job.
  */
+#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/statvfs.h>
+#include <unistd.h>
 
 #include "agents/archive/archive_examine.h"
 #include "agents/archive/archive_methods.h"
+#include "agents/archive/restored_server.h"
 #include "agents/archive/scratch.h"
 #include "agents/archive/slow_store.h"
 #include "agents/postgres/postgres_files.h"
@@ -20,6 +23,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 #include "lib/data/json.h"
 
 enum { TEXT_MAX = 16384, LOOK_MS = 50, CLEAN_MS = 20000, STOP_MS = 5000 };
@@ -43,10 +47,9 @@ static struct session on_the_side(struct arena *arena, const struct method_call 
 
 static void put_setting(struct buffer *text, const char *name, const char *value)
 {
-    buffer_printf(text, "%s = '", name);
-    for (const char *at = value; *at != '\0'; at++)
-        buffer_printf(text, *at == '\'' ? "''" : "%c", *at);
-    buffer_puts(text, "'\n");
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    buffer_printf(text, "%s = %s\n", name, quote_setting(arena, value));
 }
 
 /* Without a target it reads all that there is. */
@@ -76,13 +79,13 @@ static enum status configure(const struct method_call *call, const struct sessio
     const char *data = session->database.data;
 
     buffer_printf(&text,
-                  "listen_addresses = ''\nunix_socket_directories = '%s'\nport = %d\n"
-                  "hba_file = '%s/restore_hba.conf'\nlogging_collector = on\n"
-                  "log_directory = '%s'\nlog_filename = 'restore.log'\n"
-                  "hot_standby = off\narchive_mode = off\nfsync = off\nshared_buffers = '32MB'\n"
-                  "max_connections = 50\nmax_prepared_transactions = 200\n"
-                  "max_logical_replication_workers = 0\n",
-                  data, session->database.port, data, data);
+                  "listen_addresses = ''\nport = %d\nhot_standby = off\narchive_mode = off\n"
+                  "fsync = off\nshared_buffers = '32MB'\nmax_logical_replication_workers = 0\n",
+                  session->database.port);
+    put_setting(&text, "unix_socket_directories", quote_identifier(arena, data));
+    put_setting(&text, "hba_file", arena_printf(arena, "%s/restore_hba.conf", data));
+    restored_server_settings(&text, call, session);
+    unlink(arena_printf(arena, "%s/standby.signal", data)); /* of a backup taken on a standby */
     put_setting(&text, "restore_command", json_text(call->params, "restore_command", ""));
     put_target(&text, json_object_get(call->params, "target"));
     enum status status = postgres_write_file(session, arena_printf(arena, "%s/restore.conf", data),
@@ -157,10 +160,14 @@ static enum status explain(const struct session *session, struct error *err)
         process_run(&(struct process_spec){.argv = argv, .timeout_ms = CLEAN_MS}, &result, NULL);
     const char *log = status == STATUS_OK ? buffer_text(&result.output) : "";
 
-    error_set(err, STATUS_FAILED, "the restored server exited during recovery%s",
-              last_words(arena, log));
+    const char *advice = restored_server_advice(log);
+    enum status code = advice != NULL ? STATUS_UNSUPPORTED : STATUS_FAILED;
+
+    error_set(err, code, "the restored server exited during recovery%s", last_words(arena, log));
     error_detail(err, "%s", strlen(log) > DETAIL ? log + strlen(log) - DETAIL : log);
-    return STATUS_FAILED;
+    if (advice != NULL)
+        error_hint(err, "%s", advice);
+    return code;
 }
 
 /* By its own word: each login that it refuses is a line in the log, which is to say why it failed.
@@ -183,9 +190,8 @@ static enum status await(const struct session *session, struct process *server, 
     for (;;) {
         OWNED_PG PGconn *connection = NULL;
         int ended = 0;
-        if (is_ready(session) &&
-            postgres_connect(session, NULL, NULL, deadline_ns, &connection, NULL) == STATUS_OK)
-            return STATUS_OK;
+        if (is_ready(session)) /* a refusal now will last, such as for a locale that is missing */
+            return postgres_connect(session, NULL, NULL, deadline_ns, &connection, err);
         if (process_reap(server, clock_boot_ns(), &ended, NULL) == STATUS_OK)
             return explain(session, err);
         if (deadline_passed(deadline_ns))
@@ -199,7 +205,7 @@ static enum status read_it(const struct method_call *call, const struct session 
 {
     struct method_call asked = *call;
     OWNED_JSON json_t *tokens = NULL, *state = NULL;
-    OWNED_JSON json_t *params = json_pack("{s:b}", "index", false); /* that is for pg_amcheck */
+    OWNED_JSON json_t *params = json_pack("{s:b}", "index", false); /* that is for amcheck */
 
     asked.session = session;
     asked.params = params;
@@ -231,13 +237,26 @@ static void stop(struct process *server)
     process_kill(server);
 }
 
-/* The one that writes the log ends behind all others. */
-static void await_last(const struct session *session)
+/* Its stderr is its log, which so has the errors of a server that cannot even start. */
+static enum status start(const struct session *session, const char *const *argv,
+                         struct process *ret_server, struct error *err)
 {
-    int64_t until_ns = deadline_in_ms(STOP_MS);
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *path = arena_printf(arena, "%s/restore.log", session->database.data);
 
-    while (postgres_require_stopped(session, NULL) != STATUS_OK && postgres_wait_turn(until_ns))
-        continue;
+    unlink(path);
+    OWNED_FD int input = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    OWNED_FD int log = open(path, O_WRONLY | O_APPEND | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    uid_t uid = 0;
+    gid_t gid = 0;
+    enum status status = postgres_owner(session, &uid, &gid, err);
+
+    if (status != STATUS_OK)
+        return status;
+    if (input < 0 || log < 0 || fchown(log, uid, gid) != 0)
+        return error_system(err, "could not create %s", path);
+    return process_start_on(&(struct process_spec){.argv = argv, .user = session->database.owner},
+                            (const int[]){input, log, log}, ret_server, err);
 }
 
 static enum status examine(const struct method_call *call, const struct session *session,
@@ -264,8 +283,7 @@ static enum status run_it(const struct method_call *call, const struct session *
                           NULL};
     struct process server = {.pidfd = -1};
     int64_t begun_ns = clock_boot_ns();
-    enum status status = process_start(
-        &(struct process_spec){.argv = argv, .user = session->database.owner}, &server, err);
+    enum status status = start(session, argv, &server, err);
 
     if (status != STATUS_OK)
         return status;
@@ -282,7 +300,6 @@ static enum status run_it(const struct method_call *call, const struct session *
         return status;
     if (wanted) {
         struct method_call asked = *call;
-        await_last(session);
         asked.session = session;
         archive_examine_ended(&asked, json_object_get(*ret_result, "examined"));
     }

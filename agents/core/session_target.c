@@ -22,6 +22,7 @@ struct pg_target session_target(const struct session *session, const char *addre
         target.user = database->workload;
         target.password_file = database->workload_password_file;
         target.database = database->workload_database;
+        target.kind = PG_SESSION_WORKLOAD;
     } else if (user == SESSION_REPLICATION && database->replication != NULL) {
         target.user = database->replication;
         target.password_file = database->replication_password_file;

@@ -55,10 +55,11 @@ enum { CONNECT_MS = 5000 };
     "(CASE WHEN pg_is_in_recovery() AND current_setting('primary_conninfo') = ''"                  \
     " THEN '{\"source\": {\"value\": \"none\"}}' ELSE '{}' END)::json"
 
-static const char server_query[] =
+static const char server_query[] = PG_AS_CONFIGURED(
     "SELECT json_build_object('in_recovery', pg_is_in_recovery(), 'settings', " SETTINGS
     ", 'file_settings', " FILE_SETTINGS ", 'slots', " SLOTS ", 'replay', " REPLAY
-    ", 'receiver', " RECEIVER ", 'slot', current_setting('primary_slot_name'))";
+    ", 'receiver', " RECEIVER ", 'slot', current_setting('primary_slot_name'))",
+    "false");
 
 #define ROLES                                                                                      \
     "(SELECT json_object_agg(rolname, json_build_object('login', rolcanlogin, 'superuser',"        \
@@ -98,7 +99,6 @@ static const char database_query[] =
     " 'publications', (SELECT coalesce(json_agg(json_build_object('name', pubname, 'database',"
     " current_database())), '[]') FROM pg_publication))";
 
-/* No settings of a session: those that are in force are asked for. */
 static enum status connect_to(const struct session *session, const char *database,
                               int64_t deadline_ns, PGconn **ret_connection, struct error *err)
 {

@@ -10,6 +10,7 @@
 
 #include "agents/load/client.h"
 #include "lib/base/clock.h"
+#include "lib/base/owned.h"
 
 static void watch(struct client *client, uint32_t events)
 {
@@ -290,13 +291,18 @@ static void set_socket(int fd)
 
 static void send_set_up(struct client *client)
 {
+    OWNED_BUFFER struct buffer sql = BUFFER(PG_SESSION_TEXT_MAX + sizeof(STATEMENT_SERVER));
+
+    pg_session_unless_pooled(&sql, PG_SESSION_WORKLOAD, PQserverVersion(client->connection) / 10000,
+                             PQbackendPID(client->connection));
+    buffer_puts(&sql, STATEMENT_SERVER);
     set_socket(PQsocket(client->connection));
     PQsetErrorVerbosity(client->connection, PQERRORS_DEFAULT);
     PQsetNoticeReceiver(client->connection, on_notice, client);
     forget_server(client);
     client->set_up = false;
     client->state = CLIENT_SETTING_UP; /* the deadline is still that of connecting */
-    if (PQsetnonblocking(client->connection, 1) != 0 || !client_send(client, STATEMENT_SERVER))
+    if (PQsetnonblocking(client->connection, 1) != 0 || !client_send(client, buffer_text(&sql)))
         session_host_failed(client, "");
 }
 

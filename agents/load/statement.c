@@ -6,13 +6,22 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/owned.h"
 #include "lib/data/ledger.h"
+#include "lib/pg/pg_session.h"
 
-enum { FIXED_SIZE = 1536, ROW_SIZE = 128 }; /* without payload: six numbers and punctuation */
+enum { FIXED_SIZE = 2048, ROW_SIZE = 128 }; /* without payload: six numbers and punctuation */
+
+#define UNTRACKED "pg_catalog.current_setting('track_activities')='off'"
+#define LOCK_CLASS "1869767788" /* "ordl": the first key of the advisory locks */
 
 void statement_init(struct statement *statement, struct arena *arena, unsigned rows,
                     unsigned payload)
 {
+    OWNED_BUFFER struct buffer settings = BUFFER(PG_SESSION_TEXT_MAX);
+
+    pg_session_local(&settings, PG_SESSION_WORKLOAD, 0);
+    statement->local_settings = arena_strdup(arena, buffer_text(&settings));
     statement->room = FIXED_SIZE + (size_t) rows * (ROW_SIZE + payload);
     statement->length = 0;
     statement->text = arena_alloc(arena, statement->room);
@@ -73,6 +82,30 @@ static void put_mark(struct statement *statement, uint32_t mark)
         put(statement, text);
 }
 
+static void put_number(struct statement *statement, uint32_t number)
+{
+    char text[16];
+
+    snprintf(text, sizeof(text), "%" PRIu32, number);
+    put(statement, text);
+}
+
+/* Without track_activities nobody sees the mark; a lock, held until the commit ends, stands in. */
+static void put_lock(struct statement *statement, uint32_t mark)
+{
+    if (mark == 0)
+        return;
+    put(statement, "SELECT pg_catalog.pg_advisory_xact_lock_shared(" LOCK_CLASS ",");
+    put_number(statement, mark & INT32_MAX);
+    put(statement, ")WHERE " UNTRACKED ";");
+}
+
+static void put_local_settings(struct statement *statement, struct statement_style style)
+{
+    if (style.pooled)
+        put(statement, statement->local_settings);
+}
+
 const char *statement_insert(struct statement *statement, struct statement_style style,
                              uint64_t client, uint64_t seq, unsigned rows, unsigned payload)
 {
@@ -81,9 +114,10 @@ const char *statement_insert(struct statement *statement, struct statement_style
     if (style.rollback_first)
         put(statement, "ROLLBACK;");
     put(statement, "BEGIN;");
+    put_local_settings(statement, style);
     if (style.pooled)
-        put(statement, "SET LOCAL client_min_messages=warning;SET LOCAL "
-                       "search_path=pg_catalog;" STATEMENT_SERVER ";");
+        put(statement, STATEMENT_SERVER ";");
+    put_lock(statement, style.mark);
     put(statement, "INSERT INTO ordeal.journal(client,seq,row,rows,digest,payload)VALUES");
     for (unsigned row = 1; row <= rows; row++)
         put_row(statement, client, seq, row, rows, payload);
@@ -104,7 +138,12 @@ const char *statement_backlog(struct statement *statement, struct statement_styl
     statement->length = 0;
     if (style.rollback_first)
         put(statement, "ROLLBACK;");
-    put(statement, "SELECT pg_catalog.count(*)FROM pg_catalog.pg_stat_get_activity(NULL)"
+    put_local_settings(statement, style);
+    put(statement,
+        "SELECT pg_catalog.count(*)+(SELECT pg_catalog.count(*)FROM pg_catalog.pg_locks"
+        " WHERE " UNTRACKED " AND locktype='advisory' AND classid=" LOCK_CLASS " AND objid=");
+    put_number(statement, style.mark & INT32_MAX);
+    put(statement, ")FROM pg_catalog.pg_stat_get_activity(NULL)"
                    "WHERE state='active' AND pg_catalog.starts_with(query,'");
     put_mark(statement, style.mark);
     put(statement, "')");
@@ -115,8 +154,9 @@ const char *statement_read(struct statement *statement, struct statement_style s
                            const uint64_t clients[2], const uint64_t seqs[2])
 {
     int length = snprintf(statement->text, statement->room,
-                          "%sSELECT client,seq FROM ordeal.journal WHERE(client,seq)IN((%" PRIu64
+                          "%s%sSELECT client,seq FROM ordeal.journal WHERE(client,seq)IN((%" PRIu64
                           ",%" PRIu64 "),(%" PRIu64 ",%" PRIu64 "))GROUP BY client,seq",
+                          style.pooled ? statement->local_settings : "",
                           style.pooled ? STATEMENT_SERVER ";" : "", clients[0], seqs[0], clients[1],
                           seqs[1]);
 

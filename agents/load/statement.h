@@ -20,6 +20,7 @@
 struct statement {
     char *text;
     size_t room, length;
+    const char *local_settings; /* with which a transaction begins behind a pooler */
 };
 
 /* Which server this is and what it does: asked before a connection is used. */

@@ -60,6 +60,11 @@ enum status postgres_control(struct arena *arena, const struct session *session,
                     (uint32_t) strtoul(recovery_timeline, NULL, 10)),
         .lsn = checkpoint > recovery ? checkpoint : recovery,
         .checksums = strtoul(line_value(arena, output, "Data page checksum version"), NULL, 10) > 0,
+        .segment_bytes = strtol(line_value(arena, output, "Bytes per WAL segment"), NULL, 10),
+        .max_prepared_transactions =
+            strtol(line_value(arena, output, "max_prepared_xacts setting"), NULL, 10),
+        .max_locks_per_transaction =
+            strtol(line_value(arena, output, "max_locks_per_xact setting"), NULL, 10),
     };
     if (control.timeline == 0 || control.system_identifier[0] == '\0')
         return error_set(err, STATUS_PROTOCOL, "pg_controldata reports no timeline for %s",

@@ -26,10 +26,6 @@ enum status postgres_connect(const struct session *session, const char *address,
                              const char *database, int64_t deadline_ns, PGconn **ret_connection,
                              struct error *err)
 {
-    /* roles may have settings of their own: none of them may stop what Ordeal does */
-    static const char settings[] =
-        "SET synchronous_commit = local; SET statement_timeout = 0; SET lock_timeout = 0;"
-        "SET idle_in_transaction_session_timeout = 0; SET default_transaction_read_only = off";
     struct pg_target target =
         session_target(session, address != NULL ? address : session->address, SESSION_SUPERUSER);
     OWNED_PG PGconn *connection = NULL;
@@ -39,7 +35,7 @@ enum status postgres_connect(const struct session *session, const char *address,
     target.application = "ordeal-control";
     enum status status = pg_connect(&target, deadline_ns, &connection, err);
     if (status == STATUS_OK)
-        status = pg_query(connection, settings, deadline_ns, NULL, err);
+        status = pg_query(connection, "SET synchronous_commit = local", deadline_ns, NULL, err);
     if (status != STATUS_OK)
         return status;
     *ret_connection = connection;
@@ -90,7 +86,11 @@ enum status postgres_run(const struct session *session, const char *const *argv,
                          struct process_result *ret_result, struct error *err)
 {
     char pass_variable[PATH_MAX + 16];
-    const char *env[] = {"LC_ALL=C", "PGAPPNAME=ordeal-control",
+    OWNED_BUFFER struct buffer options = BUFFER(PG_SESSION_TEXT_MAX);
+
+    buffer_puts(&options, "PGOPTIONS=");
+    pg_session_options(&options, PG_SESSION_PROGRAM, session->database.version);
+    const char *env[] = {"LC_ALL=C", "PGAPPNAME=ordeal-control", buffer_text(&options),
                          passfile != NULL ? pass_variable : NULL, NULL};
     int left_ms = deadline_left_ms(deadline_ns);
 
@@ -270,6 +270,15 @@ static void add_keyword(struct buffer *text, const char *keyword, const char *va
                       quote_conninfo(arena, value));
 }
 
+/* Unlike PGOPTIONS, which any program gets, these also keep the superuser in its own role. */
+static const char *control_options(struct arena *arena, const struct session *session)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(PG_SESSION_TEXT_MAX);
+
+    pg_session_options(&text, PG_SESSION_CONTROL, session->database.version);
+    return arena_strdup(arena, buffer_text(&text));
+}
+
 const char *postgres_conninfo(struct arena *arena, const struct session *session,
                               const struct fault_peer *peer, enum session_user user,
                               const char *application, const char *passfile)
@@ -285,6 +294,8 @@ const char *postgres_conninfo(struct arena *arena, const struct session *session
     add_keyword(&text, "user", replication ? database->replication : database->superuser);
     if (user == SESSION_SUPERUSER)
         add_keyword(&text, "dbname", "postgres");
+    if (user == SESSION_SUPERUSER)
+        add_keyword(&text, "options", control_options(arena, session));
     add_keyword(&text, "passfile", passfile);
     add_keyword(&text, "application_name",
                 application != NULL ? application : application_name(session));

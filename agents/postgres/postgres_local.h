@@ -32,7 +32,7 @@ bool postgres_wait_turn(int64_t deadline_ns);
 int64_t postgres_deadline(int64_t deadline_ns, int64_t ms);
 
 const char *postgres_program(struct arena *arena, const struct session *session, const char *name);
-/* Run to the end as the data folder's owner, LC_ALL=C and PGPASSFILE set when there is one. */
+/* Run to the end as the data folder's owner, with LC_ALL=C, PGOPTIONS, and PGPASSFILE if given. */
 MUST_CHECK enum status postgres_run(const struct session *session, const char *const *argv,
                                     const char *passfile, int64_t deadline_ns,
                                     struct process_result *ret_result, struct error *err);
@@ -85,6 +85,7 @@ struct postgres_control {
     uint32_t timeline;                     /* greater of checkpoint and minimum recovery end */
     uint64_t lsn;                          /* greater of the same two positions */
     bool checksums;
+    long segment_bytes, max_prepared_transactions, max_locks_per_transaction;
 };
 MUST_CHECK enum status postgres_control(struct arena *arena, const struct session *session,
                                         int64_t deadline_ns, struct postgres_control *ret_control,

@@ -50,7 +50,8 @@ static const char server_query[] =
     " 'max_slot_wal_keep_size', 'max_wal_senders', 'primary_slot_name',"
     " 'recovery_min_apply_delay', 'recovery_target_timeline', 'restart_after_crash',"
     " 'restore_command', 'shared_buffers', 'ssl', 'superuser_reserved_connections',"
-    " 'synchronous_commit', 'synchronous_standby_names', 'wal_keep_size', 'wal_level',"
+    " 'synchronous_commit', 'synchronous_standby_names', 'track_activities', 'track_counts',"
+    " 'wal_keep_size', 'wal_level',"
     " 'wal_log_hints', 'wal_receiver_timeout', 'wal_sender_timeout', 'wal_sync_method')";
 
 static const char workload_database_query[] =
@@ -63,6 +64,9 @@ static const char workload_database_query[] =
     "'leftover', (SELECT json_build_object('schema', nspname,"
     " 'comment', obj_description(oid, 'pg_namespace')) FROM pg_namespace"
     " WHERE nspname = 'ordeal'),"
+    "'publication', (SELECT json_build_object('name', min(pubname), 'slot', (SELECT min(slot_name)"
+    " FROM pg_replication_slots WHERE plugin = 'pgoutput' AND database = current_database()))"
+    " FROM pg_publication WHERE puballtables AND (pubinsert OR pubupdate) HAVING count(*) > 0),"
     "'amcheck', (SELECT json_build_object('available', count(*) > 0,"
     " 'installed', coalesce(bool_or(installed_version IS NOT NULL), false))"
     " FROM pg_available_extensions WHERE name = 'amcheck'))";
@@ -84,7 +88,7 @@ static enum status ask_server(const struct method_call *call, json_t **ret_facts
         postgres_connect(call->session, NULL, NULL, call->deadline_ns, &connection, err);
 
     if (status == STATUS_OK)
-        status = pg_query(connection, "RESET ALL", call->deadline_ns, NULL, err);
+        status = pg_query(connection, "RESET synchronous_commit", call->deadline_ns, NULL, err);
     if (status == STATUS_OK)
         status = postgres_query_json(connection, server_query, call->deadline_ns, ret_facts, err);
     if (status == STATUS_OK && json_flag(*ret_facts, "in_recovery", false))

@@ -88,11 +88,7 @@ static enum status connect_to_server(struct views *views, struct error *err)
 {
     static const char settings[] =
         "SET synchronous_commit = local; SET default_transaction_read_only = on;"
-        "SET statement_timeout = 2000; SET lock_timeout = 500;"
-        "SET idle_session_timeout = 0; SET jit = off";
-    static const char settings_13[] =
-        "SET synchronous_commit = local; SET default_transaction_read_only = on;"
-        "SET statement_timeout = 2000; SET lock_timeout = 500; SET jit = off";
+        "SET statement_timeout = 2000; SET lock_timeout = 500";
     struct pg_target target =
         session_target(views->session, views->session->address, SESSION_SUPERUSER);
     int64_t deadline_ns = deadline_in_ms(CONNECT_MS);
@@ -102,9 +98,7 @@ static enum status connect_to_server(struct views *views, struct error *err)
     if (status != STATUS_OK)
         return status;
     *views->backend = PQbackendPID(views->connection);
-    status = pg_query(views->connection,
-                      PQserverVersion(views->connection) >= 140000 ? settings : settings_13,
-                      deadline_ns, NULL, err);
+    status = pg_query(views->connection, settings, deadline_ns, NULL, err);
     return status == STATUS_OK ? prepare(views, deadline_ns, err) : status;
 }
 

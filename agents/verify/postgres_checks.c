@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Checks of the data themselves, by PostgreSQL's own programs: postgres.verify (a base backup, held
- * against its manifest) and postgres.amcheck (heap and B-tree structure). What they find is their
- * result; an error says that they could not look.
+ * postgres.verify: a base backup, held against its manifest by PostgreSQL's own programs. What they
+ * find is the result; an error says that they could not look.
  */
 #include <fcntl.h>
 #include <stdio.h>
@@ -17,49 +16,62 @@
 #include "agents/verify/postgres_checks.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/base/quote.h"
 #include "lib/data/json.h"
 
 enum { SPARE_BYTES = 64 * 1024 * 1024, CLEAN_UP_MS = 60 * 1000 };
 
 void postgres_problem_lines(json_t *problems, const char *text, const char *word)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     size_t wanted = strlen(word);
 
     for (const char *line = text; *line != '\0';) {
         size_t length = strcspn(line, "\n");
         if (length > 0 && memmem(line, length, word, wanted) != NULL &&
             json_array_size(problems) < POSTGRES_PROBLEMS_MAX)
-            json_array_append_new(problems, json_stringn(line, length));
+            json_array_append_new(problems, json_lossy_string(arena_strndup(arena, line, length)));
         line += length + (line[length] == '\n' ? 1 : 0);
     }
 }
-
-/* --- verify ----------------------------------------------------------------------------------- */
 
 struct verify {
     const struct method_call *call;
     const struct session *session;
     struct arena *arena;
-    const char *folder, *passfile, *conninfo;
+    const char *folder; /* holds `data` and the copies of the tablespaces */
+    const char *data, *passfile, *conninfo;
+    const json_t *server; /* the answer to server_query */
     json_t *problems;
     json_int_t files;
 };
 
-static enum status require_space(struct verify *verify, struct error *err)
+static const char server_query[] =
+    "SELECT json_build_object('bytes', (SELECT sum(pg_database_size(oid)) FROM pg_database)"
+    " + 2 * pg_size_bytes(current_setting('wal_segment_size')),"
+    " 'free_slot', (SELECT count(*) FROM pg_replication_slots)"
+    " < current_setting('max_replication_slots')::int,"
+    " 'tablespaces', (SELECT json_agg(pg_tablespace_location(oid)) FROM pg_tablespace"
+    " WHERE pg_tablespace_location(oid) LIKE '/%'))";
+
+static enum status ask_server(struct verify *verify, struct error *err)
 {
     OWNED_PG PGconn *connection = NULL;
-    struct statvfs info;
-    char text[32] = "";
+    int64_t deadline_ns = verify->call->deadline_ns;
+    json_t *answer = NULL;
     enum status status =
-        postgres_connect(verify->session, NULL, NULL, verify->call->deadline_ns, &connection, err);
+        postgres_connect(verify->session, NULL, NULL, deadline_ns, &connection, err);
 
     if (status == STATUS_OK)
-        status = pg_query_text(connection, "SELECT sum(pg_database_size(oid)) FROM pg_database",
-                               verify->call->deadline_ns, text, sizeof text, err);
-    if (status != STATUS_OK)
-        return status;
-    int64_t needed = strtoll(text, NULL, 10) / 10 * 11 + SPARE_BYTES;
+        status = postgres_query_json(connection, server_query, deadline_ns, &answer, err);
+    if (status == STATUS_OK)
+        verify->server = json_own(verify->arena, answer);
+    return status;
+}
+
+static enum status require_space(struct verify *verify, struct error *err)
+{
+    struct statvfs info;
+    int64_t needed = json_number(verify->server, "bytes", 0) / 10 * 11 + SPARE_BYTES;
     const char *parent = postgres_parent(verify->arena, verify->session);
     if (statvfs(parent, &info) != 0)
         return error_system(err, "could not get the free space of %s", parent);
@@ -72,21 +84,47 @@ static enum status require_space(struct verify *verify, struct error *err)
     return STATUS_REFUSED;
 }
 
+/* One side of --tablespace-mapping. */
+static const char *mapped(struct arena *arena, const char *path)
+{
+    char *text = arena_alloc(arena, 2 * strlen(path) + 1), *at = text;
+
+    for (; *path != '\0'; *at++ = *path++)
+        if (*path == '=')
+            *at++ = '\\';
+    *at = '\0';
+    return text;
+}
+
+/* Without a mapping, a tablespace would be copied to where the server has it. */
+static const char *const *backup_command(const struct verify *verify)
+{
+    struct arena *arena = verify->arena;
+    const json_t *tablespaces = json_object_get(verify->server, "tablespaces");
+    const char *fixed[] = {postgres_program(arena, verify->session, "pg_basebackup"),
+                           arena_printf(arena, "--pgdata=%s", verify->data),
+                           arena_printf(arena, "--dbname=%s", verify->conninfo),
+                           "--wal-method=stream",
+                           "--checkpoint=fast",
+                           "--no-password",
+                           "--no-sync"};
+    size_t count = sizeof fixed / sizeof fixed[0];
+    const char **argv = arena_array(arena, count + json_array_size(tablespaces) + 2, sizeof *argv);
+
+    memcpy(argv, fixed, sizeof fixed);
+    for (size_t i = 0; i < json_array_size(tablespaces); i++)
+        argv[count++] =
+            arena_printf(arena, "--tablespace-mapping=%s=%s/%zu",
+                         mapped(arena, json_string_value(json_array_get(tablespaces, i))),
+                         mapped(arena, verify->folder), i);
+    argv[count] = json_flag(verify->server, "free_slot", true) ? NULL : "--no-slot";
+    return argv;
+}
+
 /* A page with a wrong checksum fails the backup, too: that is a finding and no error. */
 static enum status take_backup(struct verify *verify, struct error *err)
 {
-    const char *argv[] = {postgres_program(verify->arena, verify->session, "pg_basebackup"),
-                          "-D",
-                          verify->folder,
-                          "-d",
-                          verify->conninfo,
-                          "-X",
-                          "stream",
-                          "-c",
-                          "fast",
-                          "--no-password",
-                          "--no-sync",
-                          NULL};
+    const char *const *argv = backup_command(verify);
     OWNED_RESULT struct process_result result = {0};
     enum status status = postgres_run(verify->session, argv, verify->passfile,
                                       verify->call->deadline_ns, &result, err);
@@ -102,7 +140,7 @@ static enum status take_backup(struct verify *verify, struct error *err)
 static enum status count_files(struct verify *verify, struct error *err)
 {
     OWNED_JSON json_t *manifest = NULL;
-    const char *path = arena_printf(verify->arena, "%s/backup_manifest", verify->folder);
+    const char *path = arena_printf(verify->arena, "%s/backup_manifest", verify->data);
     enum status status = json_read_file(path, &manifest, err);
 
     if (status == STATUS_OK)
@@ -110,16 +148,29 @@ static enum status count_files(struct verify *verify, struct error *err)
     return status;
 }
 
+/* pg_verifybackup has one exit status for damage and for its own troubles. */
+static bool could_not_finish(const char *errors)
+{
+    static const char *const signs[] = {"is needed by", "was found by", "out of memory",
+                                        "Cannot allocate memory", "Too many open files"};
+
+    for (size_t i = 0; i < sizeof signs / sizeof signs[0]; i++)
+        if (strstr(errors, signs[i]) != NULL)
+            return true;
+    return false;
+}
+
 static enum status verify_backup(struct verify *verify, struct error *err)
 {
     const char *argv[] = {postgres_program(verify->arena, verify->session, "pg_verifybackup"),
-                          verify->folder, NULL};
+                          verify->data, NULL};
     OWNED_RESULT struct process_result result = {0};
     enum status status = count_files(verify, err);
 
     if (status == STATUS_OK)
         status = postgres_run(verify->session, argv, NULL, verify->call->deadline_ns, &result, err);
-    if (status != STATUS_FAILED || result.exit_code != 1)
+    if (status != STATUS_FAILED || result.exit_code != 1 ||
+        could_not_finish(buffer_text(&result.errors)))
         return status;
     postgres_problem_lines(verify->problems, buffer_text(&result.errors), "");
     return STATUS_OK;
@@ -129,10 +180,13 @@ static enum status begin_verify(struct verify *verify, struct error *err)
 {
     const struct session *session = verify->session;
     const struct fault_peer here = {.name = session->node, .address = session->address};
-    enum status status = require_space(verify, err);
+    enum status status = ask_server(verify, err);
 
     verify->folder = arena_printf(verify->arena, "%s/ordeal-%s.verify",
                                   postgres_parent(verify->arena, session), session->node);
+    verify->data = arena_printf(verify->arena, "%s/data", verify->folder);
+    if (status == STATUS_OK)
+        status = require_space(verify, err);
     if (status == STATUS_OK)
         status = postgres_files_remove(session, verify->folder, verify->call->deadline_ns, err);
     if (status == STATUS_OK)
@@ -173,143 +227,5 @@ enum status postgres_verify(const struct method_call *call, json_t **ret_result,
     const char *first = json_string_value(json_array_get(problems, 0));
     *ret_result = json_pack("{s:I, s:b, s:s?, s:O}", "files", verify.files, "ok", first == NULL,
                             "text", first, "problems", problems);
-    return STATUS_OK;
-}
-
-/* --- amcheck ---------------------------------------------------------------------------------- */
-
-#define AMCHECK_SCHEMA "ordeal_amcheck"
-
-static enum status query_flag(PGconn *connection, const char *sql, int64_t deadline_ns,
-                              bool *ret_flag, struct error *err)
-{
-    char text[8] = "";
-    enum status status = pg_query_text(connection, sql, deadline_ns, text, sizeof text, err);
-
-    if (status == STATUS_OK)
-        *ret_flag = text[0] == 't';
-    return status;
-}
-
-/* In a schema of our own, by which a leftover is known to be ours. */
-static enum status make_extension(PGconn *connection, int64_t deadline_ns, struct error *err)
-{
-    bool in_recovery = false;
-    enum status status = postgres_in_recovery(connection, deadline_ns, &in_recovery, err);
-
-    if (status != STATUS_OK)
-        return status;
-    if (in_recovery) {
-        error_set(err, STATUS_UNSUPPORTED, "extension amcheck is not installed in database %s",
-                  PQdb(connection));
-        error_hint(err, "Check the primary first, or create the extension there.");
-        return STATUS_UNSUPPORTED;
-    }
-    return pg_query(connection,
-                    "CREATE SCHEMA IF NOT EXISTS " AMCHECK_SCHEMA ";"
-                    "CREATE EXTENSION IF NOT EXISTS amcheck SCHEMA " AMCHECK_SCHEMA,
-                    deadline_ns, NULL, err);
-}
-
-static enum status ensure_extension(PGconn *connection, int64_t deadline_ns, bool *ret_ours,
-                                    struct error *err)
-{
-    bool installed = false, ours = false;
-    enum status status =
-        query_flag(connection, "SELECT EXISTS (SELECT FROM pg_extension WHERE extname = 'amcheck')",
-                   deadline_ns, &installed, err);
-
-    if (status == STATUS_OK && !installed) {
-        status = make_extension(connection, deadline_ns, err);
-        ours = status == STATUS_OK;
-    } else if (status == STATUS_OK) { /* left behind by a run that was cut short? */
-        status = query_flag(connection,
-                            "SELECT NOT pg_is_in_recovery() AND EXISTS (SELECT FROM pg_extension"
-                            " WHERE extname = 'amcheck' AND"
-                            " extnamespace::regnamespace::text = '" AMCHECK_SCHEMA "')",
-                            deadline_ns, &ours, err);
-    }
-    *ret_ours = ours;
-    return status;
-}
-
-/* "12/12 relations (100%), ..." is the last thing that the progress says. */
-static json_int_t count_relations(const char *errors)
-{
-    const char *last = NULL;
-
-    for (const char *at = errors; (at = strstr(at, " relations (")) != NULL; at++)
-        last = at;
-    if (last == NULL)
-        return 0;
-    while (last > errors && last[-1] >= '0' && last[-1] <= '9')
-        last--;
-    return strtoll(last, NULL, 10);
-}
-
-/* Exit code 2: it looked and found something. */
-static enum status run_amcheck(const struct method_call *call, const char *database,
-                               json_t *problems, json_int_t *ret_relations, struct error *err)
-{
-    enum { FOUND = 2 };
-    OWNED_ARENA struct arena *arena = arena_new();
-    const struct session *session = call->session;
-    const struct fault_peer here = {.name = session->node, .address = session->address};
-    const char *passfile = NULL;
-    OWNED_RESULT struct process_result result = {0};
-    enum status status = postgres_passfile_once(arena, session, &passfile, err);
-
-    if (status != STATUS_OK)
-        return status;
-    const char *conninfo =
-        postgres_conninfo(arena, session, &here, SESSION_SUPERUSER, "ordeal-amcheck", passfile);
-    const char *argv[] = {
-        postgres_program(arena, session, "pg_amcheck"),
-        "--heapallindexed",
-        "--no-password",
-        "--progress",
-        "--jobs=1",
-        arena_printf(arena, "%s dbname=%s", conninfo, quote_conninfo(arena, database)),
-        NULL};
-    status = postgres_run(session, argv, passfile, call->deadline_ns, &result, err);
-    unlink(passfile);
-    *ret_relations = count_relations(buffer_text(&result.errors));
-    if (status != STATUS_FAILED || result.exit_code != FOUND)
-        return status;
-    postgres_problem_lines(problems, buffer_text(&result.output), "");
-    return STATUS_OK;
-}
-
-static enum status drop_extension(PGconn *connection, struct error *err)
-{
-    return pg_query(connection,
-                    "DROP EXTENSION IF EXISTS amcheck; DROP SCHEMA IF EXISTS " AMCHECK_SCHEMA,
-                    deadline_in_ms(CLEAN_UP_MS), NULL, err);
-}
-
-enum status postgres_amcheck(const struct method_call *call, json_t **ret_result, struct error *err)
-{
-    const char *database = json_text(call->params, "database", "");
-    OWNED_JSON json_t *problems = json_array();
-    OWNED_PG PGconn *connection = NULL;
-    json_int_t relations = 0;
-    bool ours = false;
-    struct error removal = {0};
-
-    enum status status =
-        postgres_connect(call->session, NULL, database, call->deadline_ns, &connection, err);
-    if (status == STATUS_OK)
-        status = ensure_extension(connection, call->deadline_ns, &ours, err);
-    if (status == STATUS_OK)
-        status = run_amcheck(call, database, problems, &relations, err);
-    if (ours && drop_extension(connection, &removal) != STATUS_OK && status == STATUS_OK) {
-        status = removal.code;
-        if (err != NULL)
-            *err = removal;
-    }
-    if (status != STATUS_OK)
-        return error_context(err, "could not run pg_amcheck in database %s on %s", database,
-                             call->session->node);
-    *ret_result = json_pack("{s:I, s:O}", "relations", relations, "problems", problems);
     return STATUS_OK;
 }

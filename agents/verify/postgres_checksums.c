@@ -167,6 +167,55 @@ static enum status require_clean(const struct method_call *call, struct error *e
     return STATUS_OK;
 }
 
+/* Appends the subfolders of `folder` whose names start with `prefix`. */
+static enum status list_folders(struct arena *arena, const char *folder, const char *prefix,
+                                json_t *paths, struct error *err)
+{
+    OWNED_DIR DIR *entries = opendir(folder);
+
+    if (entries == NULL)
+        return error_system(err, "could not open %s", folder);
+    for (const struct dirent *entry; (entry = readdir(entries)) != NULL;)
+        if (entry->d_name[0] != '.' && strncmp(entry->d_name, prefix, strlen(prefix)) == 0)
+            json_array_append_new(
+                paths, json_lossy_string(arena_printf(arena, "%s/%s", folder, entry->d_name)));
+    return STATUS_OK;
+}
+
+/* The folders that hold one folder for each database. Other versions may share a tablespace. */
+static enum status list_tablespaces(struct arena *arena, const struct session_database *database,
+                                    json_t *paths, struct error *err)
+{
+    OWNED_JSON json_t *links = json_array();
+    enum status status =
+        list_folders(arena, arena_printf(arena, "%s/pg_tblspc", database->data), "", links, err);
+
+    json_array_append_new(paths, json_lossy_string(arena_printf(arena, "%s/base", database->data)));
+    for (size_t i = 0; status == STATUS_OK && i < json_array_size(links); i++)
+        status = list_folders(arena, json_string_value(json_array_get(links, i)),
+                              arena_printf(arena, "PG_%d_", database->version), paths, err);
+    return status;
+}
+
+static enum status scan_database(struct scan *scan, struct arena *arena,
+                                 const struct session_database *database, int64_t oid,
+                                 struct error *err)
+{
+    OWNED_JSON json_t *tablespaces = json_array();
+    enum status status = list_tablespaces(arena, database, tablespaces, err);
+
+    for (size_t i = 0; status == STATUS_OK && i < json_array_size(tablespaces); i++) {
+        const char *folder = arena_printf(
+            arena, "%s/%lld", json_string_value(json_array_get(tablespaces, i)), (long long) oid);
+        if (access(folder, F_OK) == 0 || errno != ENOENT)
+            status = scan_folder(scan, arena, folder, err);
+    }
+    if (status == STATUS_OK && scan->blocks == 0)
+        return error_set(err, STATUS_NOT_FOUND, "no tablespace has files of database %lld",
+                         (long long) oid);
+    return status;
+}
+
 /* The number of a database was noted by the preflight, since a stopped server cannot be asked. */
 static enum status check_database(const struct method_call *call, const char *database,
                                   struct scan *scan, struct error *err)
@@ -185,9 +234,7 @@ static enum status check_database(const struct method_call *call, const char *da
     if (oid == 0)
         return error_set(err, STATUS_NOT_FOUND,
                          "database \"%s\" did not exist when the run started", database);
-    return scan_folder(
-        scan, arena,
-        arena_printf(arena, "%s/base/%lld", call->session->database.data, (long long) oid), err);
+    return scan_database(scan, arena, &call->session->database, oid, err);
 }
 
 static json_int_t number_after(const char *text, const char *label)

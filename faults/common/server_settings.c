@@ -21,14 +21,15 @@ enum { RELOAD_MS = 3000, TURN_MS = 10 };
     "(SELECT format('%s line %s: %s', sourcefile, sourceline, error) FROM pg_file_settings"        \
     " WHERE error <> 'setting could not be applied' LIMIT 1)"
 
-static const char look[] =
+static const char look[] = PG_AS_CONFIGURED(
     "SELECT json_build_object('started', (extract(epoch FROM pg_postmaster_start_time()) * 1000)"
     "::bigint, 'waiting', (SELECT min(name) FROM pg_settings WHERE pending_restart),"
     " 'settings', json_agg(json_build_object('context', context, 'source', source,"
     " 'value', reset_val, 'shown', current_setting(wanted, true), 'pending', pending_restart)"
     " ORDER BY place))"
     " FROM json_array_elements_text($1::json) WITH ORDINALITY AS asked (wanted, place)"
-    " LEFT JOIN pg_settings ON lower(name) = lower(wanted)";
+    " LEFT JOIN pg_settings ON lower(name) = lower(wanted)",
+    "$1::json::jsonb ? name");
 
 enum status server_settings_look(PGconn *connection, const json_t *list, int64_t deadline_ns,
                                  json_t **ret_seen, struct error *err)

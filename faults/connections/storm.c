@@ -365,8 +365,10 @@ enum status storm_new(const struct storm_plan *plan, struct storm **ret_storm, s
     storm->epoll = storm->clock = -1;
     login.mute = plan->kind == STORM_HALF_DONE;
     enum status status = raise_files(plan->clients, err);
-    int length = snprintf(storm->first_sql, SQL_SIZE, "%s%s",
-                          plan->kind == STORM_IN_TRANSACTION ? BEGIN_TRANSACTION : "", plan->sql);
+    bool stays = plan->kind == STORM_IN_TRANSACTION;
+    int length = snprintf(storm->first_sql, SQL_SIZE, "%s%s%s",
+                          stays && plan->local_settings != NULL ? plan->local_settings : "",
+                          stays ? BEGIN_TRANSACTION : "", plan->sql);
     if (status == STATUS_OK && length >= SQL_SIZE)
         status = error_set(err, STATUS_INVALID, "the query is too long");
     if (status == STATUS_OK)

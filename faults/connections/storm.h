@@ -55,6 +55,7 @@ struct storm_plan {
     const struct sockaddr_storage *hosts; /* tried in turn until one is no standby */
     bool asks_role; /* it does not say by itself what it is: PostgreSQL 13, or a pooler */
     bool routed;    /* the hosts are an endpoint address: even a single one may lead to a standby */
+    const char *local_settings; /* STORM_IN_TRANSACTION: statements before BEGIN, or NULL */
     struct wire_login login;
 };
 

@@ -7,6 +7,7 @@
 
 #include "faults/connections/storm_inside.h"
 #include "lib/base/clock.h"
+#include "lib/pg/pg_session.h"
 
 /* --- counting -------------------------------------------------------------------------------- */
 
@@ -199,7 +200,7 @@ static bool be_let_in(struct storm *storm, struct seat *seat)
     bool asked = seat->stage == CHECKING;
 
     if (wants_primary && storm->plan->asks_role && !asked) {
-        wire_query(seat->wire, "SELECT pg_is_in_recovery()");
+        wire_query(seat->wire, PG_READ_COMMITTED "SELECT pg_catalog.pg_is_in_recovery()");
         seat->stage = CHECKING;
         return true;
     }

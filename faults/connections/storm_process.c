@@ -145,7 +145,24 @@ const char *storm_if_we_die(struct arena *arena, int version, const char *before
 /* A pooler takes none, and looks after its clients itself. */
 static const char *options_of(struct arena *arena, const struct storm_target *target)
 {
-    return target->pooled ? NULL : storm_if_we_die(arena, target->database->version, " -c ", "");
+    OWNED_BUFFER struct buffer text = BUFFER(PG_SESSION_TEXT_MAX);
+
+    if (target->pooled)
+        return NULL;
+    buffer_puts(&text, storm_if_we_die(arena, target->database->version, " -c ", ""));
+    pg_session_options(&text, PG_SESSION_FAULT, target->database->version);
+    return arena_strdup(arena, buffer_text(&text));
+}
+
+/* Behind a pooler, a transaction that stays open makes its own settings. */
+static const char *local_settings_of(struct arena *arena, const struct storm_target *target)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(PG_SESSION_TEXT_MAX);
+
+    if (!target->pooled)
+        return NULL;
+    pg_session_local(&text, PG_SESSION_FAULT, target->database->version);
+    return arena_strdup(arena, buffer_text(&text));
 }
 
 enum status storm_aim(struct arena *arena, const struct storm_target *target,
@@ -157,6 +174,7 @@ enum status storm_aim(struct arena *arena, const struct storm_target *target,
 
     /* a pooler tells its clients what its server was when it first met it */
     plan->asks_role = database->version < 14 || target->pooled;
+    plan->local_settings = local_settings_of(arena, target);
     plan->login = (struct wire_login){.user = database->workload.user,
                                       .database = database->workload.database,
                                       .application = target->application,

@@ -106,6 +106,19 @@ enum status stress_say(PGconn *connection, const char *sql, int64_t deadline_ns,
     return pg_query(connection, sql, deadline_ns, &result, err);
 }
 
+/* A publication of all tables forbids updates of a table without a replica identity. */
+static enum status identify_rows(PGconn *connection, int64_t deadline_ns, struct error *err)
+{
+    return stress_say(
+        connection,
+        "DO $$ DECLARE one regclass; BEGIN FOR one IN SELECT oid FROM pg_class AS c"
+        " WHERE relnamespace = current_schema()::regnamespace AND relkind = 'r'"
+        " AND relreplident = 'd' AND EXISTS (SELECT FROM pg_publication WHERE puballtables)"
+        " AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary) LOOP"
+        " EXECUTE 'ALTER TABLE ' || one || ' REPLICA IDENTITY FULL'; END LOOP; END $$",
+        deadline_ns, err);
+}
+
 void stress_replicate(PGconn *connection)
 {
     enum status ignored =
@@ -143,6 +156,8 @@ static enum status fill_schema(struct arena *arena, PGconn *connection, const ch
     KILL_POINT("inside-inject");
     for (size_t i = 0; stress->setup[i] != NULL && status == STATUS_OK; i++)
         status = stress_say(connection, stress->setup[i], deadline_ns, err);
+    if (status == STATUS_OK)
+        status = identify_rows(connection, deadline_ns, err);
     if (status != STATUS_OK)
         return error_context(err, "could not prepare schema %s", schema);
     stress_replicate(connection);
@@ -284,6 +299,8 @@ static bool fill(const struct job *job, PGconn *connection)
 
     for (const char *const *text = job->stress->fill; status == STATUS_OK && *text != NULL; text++)
         status = stress_say(connection, *text, INT64_MAX, NULL);
+    if (status == STATUS_OK)
+        status = identify_rows(connection, INT64_MAX, NULL);
     return status == STATUS_OK;
 }
 

@@ -239,22 +239,6 @@ static bool runs(const struct changes *changes)
 
 /* --- by the server --------------------------------------------------------------------------- */
 
-/* The setting that is changed may be a timeout, which holds for whoever asks here, too. */
-static enum status connect_to_change(const struct changes *changes, int64_t deadline_ns,
-                                     PGconn **ret_connection, struct error *err)
-{
-    OWNED_PG PGconn *connection = NULL;
-    enum status status = local_server_connect(changes->server, deadline_ns, &connection, err);
-
-    if (status == STATUS_OK)
-        status = pg_query(connection, "SET statement_timeout = 0", deadline_ns, NULL, err);
-    if (status != STATUS_OK)
-        return status;
-    *ret_connection = connection;
-    connection = NULL;
-    return STATUS_OK;
-}
-
 /* After a reload: is one of these settings in the files, and not in force before a restart? */
 static enum status restart_for_them(const struct fault_context *context,
                                     const struct changes *changes, PGconn *connection,
@@ -289,7 +273,7 @@ enum status settings_inject(const struct fault_context *context, const json_t *r
     if (status == STATUS_OK && changes.patroni != NULL)
         status = patroni_change_apply(changes.patroni, context->deadline_ns, err);
     if (status == STATUS_OK)
-        status = connect_to_change(&changes, context->deadline_ns, &connection, err);
+        status = local_server_connect(changes.server, context->deadline_ns, &connection, err);
     for (size_t i = 0; status == STATUS_OK && i < changes.count; i++) {
         struct change change = change_at(&changes, i);
         if (!change.dcs)
@@ -315,7 +299,7 @@ static enum status restore_by_server(const struct fault_context *context,
     OWNED_PG PGconn *connection = NULL;
     OWNED_JSON json_t *seen = NULL;
     bool changed = false;
-    enum status status = connect_to_change(changes, deadline_ns, &connection, err);
+    enum status status = local_server_connect(changes->server, deadline_ns, &connection, err);
 
     if (status == STATUS_OK)
         status = server_settings_look(connection, changes->settings, deadline_ns, &seen, err);
@@ -457,7 +441,7 @@ static enum status look_at_changes(const struct changes *changes, int64_t deadli
     OWNED_PG PGconn *connection = NULL;
     OWNED_JSON json_t *now = NULL, *config = NULL;
     bool claimed = false;
-    enum status status = connect_to_change(changes, deadline_ns, &connection, err);
+    enum status status = local_server_connect(changes->server, deadline_ns, &connection, err);
 
     if (status == STATUS_OK && changes->patroni != NULL)
         status = patroni_change_read(changes->patroni, deadline_ns, &config, &claimed, err);

@@ -82,7 +82,7 @@ static void fill(struct parameters *parameters, const struct pg_target *target, 
     add(parameters, "replication", target->replication ? "true" : NULL);
     /* options of the session outrank what a role or a database sets for itself */
     if (!target->pooled)
-        add(parameters, "options", "-c client_min_messages=warning -c search_path=pg_catalog");
+        add(parameters, "options", PG_SESSION_STARTUP);
     add(parameters, "keepalives_idle", "5");
     add(parameters, "keepalives_interval", "2");
     add(parameters, "keepalives_count", "3");
@@ -184,6 +184,32 @@ static enum status finish_connecting(PGconn *connection, const struct pg_target 
     return STATUS_OK;
 }
 
+static bool reports(const PGconn *connection, const char *parameter, const char *value)
+{
+    const char *reported = PQparameterStatus(connection, parameter);
+
+    return reported != NULL && strcmp(reported, value) == 0;
+}
+
+static enum status set_up(PGconn *connection, const struct pg_target *target, int64_t deadline_ns,
+                          struct error *err)
+{
+    OWNED_BUFFER struct buffer sql = BUFFER(PG_SESSION_TEXT_MAX);
+
+    pg_session_statements(&sql, target->kind, PQserverVersion(connection) / 10000,
+                          reports(connection, "is_superuser", "on"));
+    if (!reports(connection, "server_encoding", "MULE_INTERNAL")) /* which has no conversion */
+        buffer_puts(&sql, "SET client_encoding='UTF8'");
+    enum status status = pg_query(connection, buffer_text(&sql), deadline_ns, NULL, err);
+    if (status == STATUS_OK)
+        return STATUS_OK;
+    if (status == STATUS_TIMEOUT && err != NULL)
+        err->code = STATUS_UNREACHABLE;
+    error_context(err, "could not connect to %s port %d as %s", target->host, target->port,
+                  target->user);
+    return status == STATUS_TIMEOUT ? STATUS_UNREACHABLE : status;
+}
+
 enum status pg_connect(const struct pg_target *target, int64_t deadline_ns, PGconn **ret_connection,
                        struct error *err)
 {
@@ -193,6 +219,8 @@ enum status pg_connect(const struct pg_target *target, int64_t deadline_ns, PGco
     if (status != STATUS_OK)
         return status;
     status = finish_connecting(connection, target, deadline_ns, err);
+    if (status == STATUS_OK && !target->pooled && !target->replication)
+        status = set_up(connection, target, deadline_ns, err);
     if (status != STATUS_OK)
         return status;
     *ret_connection = connection;

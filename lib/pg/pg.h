@@ -14,6 +14,7 @@
 #include <stdint.h>
 
 #include "lib/base/error.h"
+#include "lib/pg/pg_session.h"
 
 struct pg_target {
     const char *host; /* address, or directory of a Unix socket */
@@ -26,6 +27,7 @@ struct pg_target {
     const char *application;   /* application_name */
     bool replication;          /* walsender connection for physical replication: no SQL */
     bool pooled; /* may be a connection pooler, which refuses the startup parameter `options` */
+    enum pg_session_kind kind;
 };
 
 static inline void owned_pg(PGconn **connection)
@@ -42,14 +44,14 @@ static inline void owned_pg_result(PGresult **result)
 #define OWNED_PG_RESULT __attribute__((cleanup(owned_pg_result)))
 
 /*
- * Connected, with client_min_messages = warning, lc_messages untouched, search_path = pg_catalog;
- * a pooled target gets neither setting.
+ * Connected, with the settings of the target's kind (pg_session.h), and answers in UTF-8. A pooled
+ * target gets no settings, and one for replication only PG_SESSION_STARTUP.
  * STATUS_UNREACHABLE: nobody answered; STATUS_DATABASE: PostgreSQL refused (SQLSTATE in detail).
  */
 MUST_CHECK enum status pg_connect(const struct pg_target *target, int64_t deadline_ns,
                                   PGconn **ret_connection, struct error *err);
 /*
- * Begin an asynchronous connection with the same parameters; for load and probes, which drive it
+ * Begin an asynchronous connection, with PG_SESSION_STARTUP; for load and probes, which drive it
  * with PQconnectPoll() under a deadline of their own. Notices are dropped until the caller sets a
  * receiver. Messages are verbose, so that pg_connect_sqlstate() works.
  */

@@ -190,6 +190,38 @@ static void apply_delay(const struct audit *audit)
                     delay_ms);
 }
 
+/* The workload obeys this setting, since some HA managers fence a server with it. */
+static void read_only_workload(const struct audit *audit)
+{
+    const json_t *workload = part(audit, "workload");
+
+    if (is_primary(audit) && strcmp(json_text(workload, "read_only", ""), "on") == 0)
+        audit_found(audit, "default_transaction_read_only is on for user %s in database %s",
+                    json_text(workload, "user", "?"), json_text(workload, "database", "?"));
+}
+
+static void published_tables(const struct audit *audit)
+{
+    const json_t *publication = part(audit, "publication");
+    const char *slot = json_text(publication, "slot", NULL);
+
+    if (is_primary(audit) && slot != NULL)
+        audit_found(audit,
+                    "publication %s is FOR ALL TABLES in the workload's database, and slot %s may "
+                    "send Ordeal's tables to a subscriber",
+                    json_text(publication, "name", "?"), slot);
+}
+
+static void no_statistics(const struct audit *audit)
+{
+    static const char *const names[] = {"track_activities", "track_counts"};
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (strcmp(json_text(part(audit, "settings"), names[i], ""), "off") == 0)
+            audit_found(audit, "%s is off, so faults that are observed through it show no effect",
+                        names[i]);
+}
+
 static bool is_nearly_full(const json_t *volume)
 {
     return json_number(volume, "free_bytes", 0) * 100 <
@@ -326,6 +358,26 @@ const struct audit_rule server_rules[] = {
      .why = "A failover to this standby takes longer.",
      .fix = "Reset the setting, or keep the HA manager from promoting this standby.",
      .check = apply_delay},
+    {.id = "read-only",
+     .source = FACT_SERVER,
+     .severity = AUDIT_REFUSAL,
+     .preflight = true,
+     .why = "The workload could not write.",
+     .fix = "Turn it off for the workload's user with ALTER ROLE.",
+     .check = read_only_workload},
+    {.id = "publication",
+     .source = FACT_SERVER,
+     .severity = AUDIT_REFUSAL,
+     .preflight = true,
+     .why = "A subscriber stops for good at the first row of a table that it does not have.",
+     .fix = "Configure another database for the workload.",
+     .check = published_tables},
+    {.id = "statistics",
+     .source = FACT_SERVER,
+     .preflight = true,
+     .why = "A scenario with such a fault is inconclusive.",
+     .fix = "Turn it on and reload the configuration.",
+     .check = no_statistics},
     {.id = "disk",
      .source = FACT_SERVER,
      .severity = AUDIT_REFUSAL,

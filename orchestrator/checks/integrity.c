@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * Pages, backups and indexes are sound: pg_checksums on every stopped standby, a verified base
- * backup of the primary, pg_amcheck on the declared scope. The run did the work within its budget;
+ * backup of the primary, amcheck on the declared scope. The run did the work within its budget;
  * this judges what it recorded, and misses what it did not.
  */
 #include <inttypes.h>
@@ -22,6 +22,8 @@ static void take(struct integrity *all, const struct event_integrity *event,
     const char *method = integrity_method_words[event->method], *node = event->node;
     size_t problems = event->problems.count;
 
+    EACH (omitted, event->omitted)
+        check_unjudged(result, "%s on %s: %s", method, node, *omitted);
     if (event->skipped != NULL) {
         check_unjudged(result, "%s on %s: %s", method, node, event->skipped);
         reasons_add(&all->skipped, "%s on %s", method, node);
@@ -126,10 +128,10 @@ static const struct param params[] = {
     {.name = "amcheck",
      .type = PARAM_BOOLEAN,
      .fallback = "yes",
-     .help = "run pg_amcheck on the primary, comparing tables with their indexes"},
+     .help = "run amcheck on the primary, comparing tables with their indexes"},
     {.name = "scope",
      .type = PARAM_STRING,
-     .help = "database for pg_amcheck; by default that of the workload"},
+     .help = "database for amcheck; by default that of the workload"},
     {.name = "budget",
      .type = PARAM_DURATION,
      .fallback = "120s",

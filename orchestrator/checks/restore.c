@@ -400,8 +400,10 @@ static const char *find_sets(struct restoring *all)
 static void conclude_error(const struct run_error *error, struct check_result *result)
 {
     bool failed = strcmp(error->code, status_name(STATUS_FAILED)) == 0;
+    bool advised = !failed && error->hint != NULL && error->hint[0] != '\0';
 
-    check_conclude(result, failed ? VERDICT_FAIL : VERDICT_INCONCLUSIVE, "%s", error->message);
+    check_conclude(result, failed ? VERDICT_FAIL : VERDICT_INCONCLUSIVE, "%s%s%s", error->message,
+                   advised ? ". " : "", advised ? error->hint : "");
 }
 
 static void evaluate_restored(struct analysis *analysis, const struct event_restore *event,
@@ -468,7 +470,7 @@ static const struct param params[] = {
     {.name = "examine",
      .type = PARAM_BOOLEAN,
      .fallback = "yes",
-     .help = "check the restored server with pg_amcheck, a new base backup and page checksums"},
+     .help = "check the restored server with amcheck, a new base backup and page checksums"},
     {.name = NULL}};
 
 const struct check check_restore = {

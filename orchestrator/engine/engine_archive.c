@@ -397,13 +397,16 @@ static bool try_restore(struct engine *engine, const struct archiver *archiver,
     if (status == STATUS_OK)
         status = cluster_call(
             engine->cluster, node->name, "archive.restore",
-            json_pack("{s:s, s:I, s:I, s:o, s:s, s:s, s:b, s:O*, s:O*}", "run", engine->run,
+            json_pack("{s:s, s:I, s:I, s:o, s:s, s:s, s:b, s:O*, s:O*, s:o*}", "run", engine->run,
                       "within_ms", (json_int_t) topology->archive.restore_ms, "timeout_ms",
                       (json_int_t) timeout_ms, "argv", archiver_argv(archiver->fetch, &use), "data",
                       data, "restore_command",
                       archiver_command(arena, archiver->restore_command, &use), "examine",
                       json_flag(check, "examine", true), "target", target, "rate",
-                      json_object_get(check, "rate")),
+                      json_object_get(check, "rate"), "libraries",
+                      topology->archive.restore_libraries != NULL
+                          ? json_from_argv(topology->archive.restore_libraries)
+                          : NULL),
             timeout_ms + ARCHIVE_ANSWER_MS, &result, &error);
     if (status != STATUS_OK)
         archive_clean(engine, node->name, data);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * Examinations of the data itself: standbys stopped in turn for pg_checksums, the primary through
- * the verification of a base backup, pg_amcheck on the declared scope. Each has the check's time
+ * the verification of a base backup, amcheck on the declared scope. Each has the check's time
  * budget; what does not finish in it is recorded as such.
  */
 #include <inttypes.h>
@@ -21,7 +21,7 @@ struct examination {
 };
 
 static void journal_result(struct examination *all, const char *node, const char *method, bool ok,
-                           int64_t examined, json_t *problems, int64_t began_ns,
+                           int64_t examined, json_t *problems, json_t *omitted, int64_t began_ns,
                            const struct error *error)
 {
     json_t *event =
@@ -30,6 +30,8 @@ static void journal_result(struct examination *all, const char *node, const char
                   "ms", (json_int_t) ((clock_boot_ns() - began_ns) / NS_PER_MS), "budget_ms",
                   (json_int_t) all->budget_ms);
 
+    if (json_array_size(omitted) > 0)
+        json_object_set(event, "omitted", omitted);
     if (error != NULL)
         json_object_set_new(event, "error", json_from_error(error));
     journal_event(all->engine->journal, EVENT_integrity, event);
@@ -108,7 +110,7 @@ static void checksums(struct examination *all, const char *node)
         json_array_append_new(problems,
                               json_sprintf("%" PRId64 " blocks with an invalid checksum", bad));
     journal_result(all, node, "checksums", status == STATUS_OK && bad == 0,
-                   json_number(result, "blocks", 0), problems, began_ns,
+                   json_number(result, "blocks", 0), problems, NULL, began_ns,
                    status == STATUS_OK ? NULL : &error);
     if (service(all, node, true, &restart) != STATUS_OK ||
         wait_streaming(all->engine, node, &restart) != STATUS_OK) {
@@ -132,8 +134,8 @@ static void verify(struct examination *all, const char *node)
     if (status == STATUS_OK && !ok)
         json_array_append_new(problems,
                               json_string(json_text(result, "text", "backup verification failed")));
-    journal_result(all, node, "verify", ok, json_number(result, "files", 0), problems, began_ns,
-                   status == STATUS_OK ? NULL : &error);
+    journal_result(all, node, "verify", ok, json_number(result, "files", 0), problems, NULL,
+                   began_ns, status == STATUS_OK ? NULL : &error);
 }
 
 static void amcheck(struct examination *all, const char *node)
@@ -150,7 +152,8 @@ static void amcheck(struct examination *all, const char *node)
     json_t *problems = json_is_array(found) ? json_deep_copy(found) : json_array();
 
     journal_result(all, node, "amcheck", status == STATUS_OK && json_array_size(problems) == 0,
-                   json_number(result, "relations", 0), problems, began_ns,
+                   json_number(result, "relations", 0), problems,
+                   json_object_get(result, "omitted"), began_ns,
                    status == STATUS_OK ? NULL : &error);
 }
 

@@ -60,6 +60,7 @@ static const struct yaml_field archive_fields[] = {
     MEMBER("zone", YAML_TEXT, archive.zone),
     MEMBER("scratch", YAML_PATH, archive.scratch),
     MEMBER("backup-within", YAML_DURATION, archive.backup_ms, .minimum = 1000, .maximum = DAY_MS),
+    MEMBER("restore-libraries", YAML_TEXTS, archive.restore_libraries),
     MEMBER("restore-within", YAML_DURATION, archive.restore_ms, .minimum = 1000, .maximum = DAY_MS),
     {.type = YAML_END},
 };

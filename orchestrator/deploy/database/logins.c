@@ -95,7 +95,7 @@ static struct hba_login seen_by_server(const struct database_plan *plan, const s
 
     return (struct hba_login){.user = plan->accounts[login->account].user,
                               .database = login->database,
-                              /* pg_amcheck visits every database */
+                              /* amcheck may visit any database */
                               .any_database = is_tcp && login->account == ACCOUNT_SUPERUSER &&
                                               login->database != NULL,
                               .address = is_tcp ? address : NULL,

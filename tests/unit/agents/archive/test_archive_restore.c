@@ -30,6 +30,7 @@ static struct throwaway server;
 static char folder[80], point[PG_LSN_TEXT_SIZE], last[PG_LSN_TEXT_SIZE];
 static struct session session;
 static struct error problem;
+static const char *library; /* for the restored server to preload */
 
 static void say(const char *sql)
 {
@@ -105,6 +106,8 @@ static enum status restore(const char *target, json_t **ret_result)
 
     if (target != NULL)
         json_object_set_new(params, "target", json_pack("{s:s}", "lsn", target));
+    if (library != NULL)
+        json_object_set_new(params, "libraries", json_pack("[s]", library));
     memset(&problem, 0, sizeof problem);
     enum status status = archive_restore(&call, ret_result, &problem);
     json_decref(params);
@@ -196,6 +199,65 @@ START_TEST(a_backup_without_its_wal)
 }
 END_TEST
 
+START_TEST(a_library_that_is_missing_says_nothing_about_the_archive)
+{
+    OWNED_JSON json_t *result = NULL;
+
+    library = "no_such_library";
+    ck_assert_int_eq(restore(point, &result), STATUS_UNSUPPORTED);
+    ck_assert_ptr_nonnull(strstr(problem.message, "could not access file \"no_such_library\""));
+    ck_assert_ptr_nonnull(strstr(problem.hint, "restore-libraries"));
+    library = "pg_stat_statements";
+    ck_assert_msg(restore(point, &result) == STATUS_OK, "%s\n%s", problem.message, problem.detail);
+}
+END_TEST
+
+static void back_up_and_restore(void)
+{
+    OWNED_JSON json_t *result = NULL;
+
+    must_shell("runuser -u postgres -- " CALL "backup-push x");
+    ck_assert_msg(restore(NULL, &result) == STATUS_OK, "%s\n%s", problem.message, problem.detail);
+}
+
+static void stop_server(void)
+{
+    ck_assert_int_eq(kill(pg_postmaster(server.data), SIGINT), 0);
+    while (pg_postmaster(server.data) != 0)
+        usleep(5000);
+}
+
+START_TEST(more_prepared_transactions_and_origins_than_usual)
+{
+    say("ALTER SYSTEM SET max_prepared_transactions = 300");
+    say("ALTER SYSTEM SET max_replication_slots = 20");
+    stop_server();
+    throwaway_restart(&server);
+    say("SELECT pg_replication_origin_create('o' || n) FROM generate_series(1, 15) AS n");
+    say("SELECT pg_replication_origin_advance(roname, '0/1') FROM pg_replication_origin");
+    OWNED_PG PGconn *connection = throwaway_connect(&server);
+    for (int i = 0; i < 210; i++) {
+        char sql[64];
+        snprintf(sql, sizeof sql, "BEGIN; PREPARE TRANSACTION 'p%d'", i);
+        ck_assert_int_eq(pg_query(connection, sql, deadline_in_ms(20000), NULL, NULL), STATUS_OK);
+    }
+    back_up_and_restore();
+}
+END_TEST
+
+/* The default min_wal_size is less than two of them. */
+START_TEST(large_wal_segments)
+{
+    say("ALTER SYSTEM SET min_wal_size = '128MB'");
+    say("ALTER SYSTEM SET max_wal_size = '128MB'");
+    stop_server();
+    must_shell("rm -rf " ARCHIVE "/*; runuser -u postgres -- %s/pg_resetwal --wal-segsize=64 %s",
+               session.database.bin, server.data);
+    throwaway_restart(&server);
+    back_up_and_restore();
+}
+END_TEST
+
 /* ---- in place ---- */
 
 static enum status restore_in_place(void)
@@ -263,6 +325,9 @@ int main(void)
                                   a_point_that_the_archive_does_not_reach,
                                   a_hole_reads_as_the_end,
                                   a_backup_without_its_wal,
+                                  a_library_that_is_missing_says_nothing_about_the_archive,
+                                  more_prepared_transactions_and_origins_than_usual,
+                                  large_wal_segments,
                                   a_timeline_that_ends_with_a_segment_leaves_no_hole,
                                   a_node_without_data_gets_them_back};
 

@@ -135,6 +135,49 @@ START_TEST(a_role_cannot_hide_a_cancelled_wait_behind_a_pooler)
 }
 END_TEST
 
+static int standby_says(const char *sql)
+{
+    OWNED_PG PGconn *standby =
+        PQconnectdb("host=127.0.0.1 port=5433 dbname=postgres user=postgres");
+    OWNED_PG_RESULT PGresult *result = PQexec(standby, sql);
+
+    ck_assert_int_eq(PQntuples(result), 1);
+    return atoi(PQgetvalue(result, 0, 0));
+}
+
+/* Through HAProxy and PgBouncer, first to a standby, which refuses `serializable`. */
+START_TEST(the_settings_of_the_role_do_not_stop_the_workload)
+{
+    load_rig_execute("ALTER ROLE app SET default_transaction_isolation = serializable;"
+                     "ALTER ROLE app SET role = pg_monitor; GRANT pg_monitor TO app");
+    await(standby_says("SELECT count(*) FROM pg_db_role_setting"
+                       " WHERE 'role=pg_monitor' = ANY (setconfig)") == 1,
+          10000);
+    endpoint_rig_route(RIG_STANDBY_PORT);
+    endpoint_rig_plan("127.0.0.1", ports[_i], WORKLOAD, NULL);
+    load_rig_start_workers();
+    await(endpoint_rig_outcomes(0, LEDGER_UNSENT, RIG_UNKNOWN, LEDGER_READ_ONLY) >= 2, 10000);
+    endpoint_rig_route(THROWAWAY_PORT);
+    endpoint_rig_repool();
+    await(load_rig_acked(0) >= 10, 10000);
+    load_rig_stop_workers(5000);
+    load_rig_execute("REVOKE pg_monitor FROM app");
+}
+END_TEST
+
+START_TEST(idle_connections_outlast_the_idle_timeout_behind_a_proxy)
+{
+    load_rig_execute("ALTER ROLE app SET idle_session_timeout = '300ms'");
+    endpoint_rig_plan("127.0.0.1", RIG_HAPROXY_PORT, NULL,
+                      "{\"interval_ms\": 200, \"connections\": 8}");
+    load_rig_start_workers();
+    await(load_rig_number("SELECT count(*) FROM pg_stat_activity WHERE usename = 'app' AND state ="
+                          " 'idle' AND state_change < clock_timestamp() - interval '600 ms'") >= 4,
+          10000);
+    load_rig_stop_workers(5000);
+}
+END_TEST
+
 static void await_more_acks(void)
 {
     uint64_t before = load_rig_acked(0);
@@ -240,6 +283,8 @@ static void add(TCase *cases)
     tcase_add_test(cases, a_pooled_session_that_reaches_a_standby_connects_again);
     tcase_add_test(cases, a_server_that_nobody_identified_is_unknown);
     tcase_add_test(cases, a_role_cannot_hide_a_cancelled_wait_behind_a_pooler);
+    tcase_add_loop_test(cases, the_settings_of_the_role_do_not_stop_the_workload, 0, 2);
+    tcase_add_test(cases, idle_connections_outlast_the_idle_timeout_behind_a_proxy);
     tcase_add_test(cases, each_commit_has_the_sync_set_that_its_transaction_saw);
     tcase_add_test(cases, a_name_is_resolved_for_each_connection);
     tcase_add_test(cases, a_lookup_that_hangs_stalls_no_other_client);

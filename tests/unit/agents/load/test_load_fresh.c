@@ -104,7 +104,9 @@ START_TEST(a_stall_does_not_use_up_max_connections)
 {
     int64_t most = 0;
 
-    start_probes(_i, 200);
+    if (_i == 3) /* the first endpoint again, where nobody sees a session's statement */
+        load_rig_execute("ALTER ROLE app SET track_activities = off");
+    start_probes(_i % 3, 200);
     endpoint_rig_sync_set("absent");
     int64_t stalled_ns = clock_boot_ns(), until_ns = deadline_in_ms(20000);
     while (endpoint_rig_outcomes(NEW_WORKER, LEDGER_ABORTED, RIG_N1, LEDGER_BACKLOG) < 30) {
@@ -125,6 +127,7 @@ START_TEST(a_stall_does_not_use_up_max_connections)
     int64_t back_ns = clock_boot_ns();
     await(load_rig_acked(NEW_WORKER) >= acked + 5 && load_rig_acked(WARM_WORKER) > warm, 10000);
     load_rig_stop_workers(5000);
+    load_rig_execute("ALTER ROLE app RESET track_activities");
     check_an_attempt_for_each_tick(stalled_ns, back_ns);
     check_return_is_seen(back_ns);
     for (size_t worker = 0; worker <= NEW_WORKER; worker++) {
@@ -170,7 +173,7 @@ END_TEST
 static void add(TCase *cases)
 {
     tcase_add_loop_test(cases, a_silent_primary_does_not_hide_its_successor, 0, 2);
-    tcase_add_loop_test(cases, a_stall_does_not_use_up_max_connections, 0, 3);
+    tcase_add_loop_test(cases, a_stall_does_not_use_up_max_connections, 0, 4);
     tcase_add_test(cases, the_oldest_attempt_is_given_up_when_no_client_is_free);
     tcase_add_test(cases, probes_write_where_they_may_not_count_their_backlog);
 }

@@ -238,6 +238,22 @@ START_TEST(a_table_is_vacuumed)
 }
 END_TEST
 
+START_TEST(timeouts_publications_and_event_triggers_do_not_stop_a_stress)
+{
+    OWNED_PG_RESULT PGresult *result =
+        PQexec(admin, "CREATE PUBLICATION everything FOR ALL TABLES;"
+                      "ALTER ROLE ALL SET statement_timeout = 50;"
+                      "ALTER ROLE ALL SET default_transaction_isolation = serializable;"
+                      "CREATE FUNCTION forbid() RETURNS event_trigger LANGUAGE plpgsql AS"
+                      " 'BEGIN RAISE ''no DDL''; END';"
+                      "CREATE EVENT TRIGGER forbid ON ddl_command_start EXECUTE FUNCTION forbid()");
+
+    ck_assert_msg(PQresultStatus(result) == PGRES_COMMAND_OK, "%s", PQerrorMessage(admin));
+    expect_of("postgres.vacuum", "{'rows': 50000, 'index': false}", EFFECT_ACTIVE);
+    expect_of("postgres.locks", "{'clients': 5, 'hold': 200, 'pause': 50}", EFFECT_ACTIVE);
+}
+END_TEST
+
 /* A table that the server has in its buffers waits for nothing. */
 START_TEST(pages_are_read_for_each_change)
 {
@@ -313,6 +329,7 @@ int main(void)
                                   queries_take_more_than_they_may,
                                   sessions_remember_tables,
                                   a_table_is_vacuumed,
+                                  timeouts_publications_and_event_triggers_do_not_stop_a_stress,
                                   pages_are_read_for_each_change,
                                   checkpoints_come_often,
                                   a_transaction_stays_open,

@@ -117,6 +117,20 @@ START_TEST(what_observe_leaves_out_is_told)
 }
 END_TEST
 
+START_TEST(what_amcheck_cannot_examine_is_not_evaluated)
+{
+    struct run_builder *run = standard();
+
+    json_object_set_new(run_find_where(run, "integrity", "method", "amcheck"), "omitted",
+                        json_pack("[s]", "tables"));
+    struct judged judged = run_judge(run, "integrity", NULL);
+    ck_assert_int_eq(judged.result.verdict, VERDICT_PASS);
+    ck_assert_str_eq(json_string_value(json_array_get(judged.result.unjudged, 0)),
+                     "amcheck on n1: tables");
+    judged_free(&judged);
+}
+END_TEST
+
 START_TEST(nothing_but_what_was_left_out)
 {
     struct run_builder *run = standard();
@@ -150,4 +164,5 @@ END_TEST
 TEST_MAIN("check integrity", 30, NULL, NULL, sound, a_bad_block, a_problem_contradicts_its_ok,
           budget_exceeded, a_standby_is_missing, nothing_examined, nothing_recorded,
           one_method_is_waived, everything_is_waived, what_observe_leaves_out_is_told,
-          nothing_but_what_was_left_out, not_ok_without_a_problem)
+          what_amcheck_cannot_examine_is_not_evaluated, nothing_but_what_was_left_out,
+          not_ok_without_a_problem)

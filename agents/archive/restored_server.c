@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: MIT */
+#include "agents/archive/restored_server.h"
+
+#include <string.h>
+
+#include "agents/postgres/postgres_local.h"
+#include "lib/base/owned.h"
+#include "lib/base/quote.h"
+#include "lib/data/json.h"
+
+enum { ORIGINS = 1000, MIB = 1024 * 1024 };
+
+static long at_least(long value, long least)
+{
+    return value > least ? value : least;
+}
+
+/*
+ * With hot_standby off, PostgreSQL does not compare its limits with the primary's. It still needs
+ * room for the prepared transactions with their locks, and for each subscription's origin.
+ */
+static void put_limits(struct buffer *text, const struct postgres_control *control, int version)
+{
+    long segment_mib = control->segment_bytes / MIB;
+
+    buffer_printf(text, "max_connections = 50\nmax_prepared_transactions = %ld\n",
+                  at_least(control->max_prepared_transactions, 200));
+    buffer_printf(text, "max_locks_per_transaction = %ld\n",
+                  at_least(control->max_locks_per_transaction, 64));
+    buffer_printf(text, "min_wal_size = '%ldMB'\nmax_wal_size = '%ldMB'\n",
+                  at_least(2 * segment_mib, 80), at_least(4 * segment_mib, 1024));
+    buffer_printf(text, "%s = %d\n",
+                  version >= 18 ? "max_active_replication_origins" : "max_replication_slots",
+                  ORIGINS);
+}
+
+/* No background workers: a library's would run the cluster's jobs a second time. */
+static void put_libraries(struct buffer *text, struct arena *arena, const json_t *libraries)
+{
+    const char *list = "";
+
+    for (size_t i = 0; i < json_array_size(libraries); i++) {
+        const char *name = json_string_value(json_array_get(libraries, i));
+        if (name != NULL)
+            list = arena_printf(arena, "%s%s%s", list, list[0] != '\0' ? "," : "",
+                                quote_identifier(arena, name));
+    }
+    buffer_printf(text, "shared_preload_libraries = %s\nmax_worker_processes = 0\n",
+                  quote_setting(arena, list));
+}
+
+void restored_server_settings(struct buffer *text, const struct method_call *call,
+                              const struct session *restored)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct postgres_control control = {0};
+
+    /* the server itself says what is wrong with a control file */
+    if (postgres_control(arena, restored, call->deadline_ns, &control, NULL) != STATUS_OK)
+        control = (struct postgres_control){0};
+    put_limits(text, &control, restored->database.version);
+    put_libraries(text, arena, json_object_get(call->params, "libraries"));
+    buffer_puts(text, "log_line_prefix = '%m [%p] %e '\nlc_messages = 'C'\n");
+}
+
+static const char name_libraries[] = "Name the libraries that replay needs in \"archive: "
+                                     "restore-libraries\", and install them on the restoring node.";
+static const char give_resources[] = "The restoring node lacks memory, disk space or open files.";
+
+const char *restored_server_advice(const char *log)
+{
+    static const struct {
+        const char *sign, *advice;
+    } causes[] = {
+        {"FATAL:  resource manager with ID", name_libraries},
+        {"FATAL:  could not load library", name_libraries},
+        {"FATAL:  incompatible library", name_libraries},
+        {"58P01 FATAL:  could not access file \"", name_libraries},
+        {" 53000 FATAL:  ", give_resources},
+        {" 53100 FATAL:  ", give_resources},
+        {" 53100 PANIC:  ", give_resources},
+        {" 53200 FATAL:  ", give_resources},
+        {"FATAL:  could not map anonymous shared memory", give_resources},
+        {"FATAL:  could not create semaphores", give_resources},
+        {"was terminated by signal 9", give_resources},
+        {"could not create any Unix-domain sockets", "Choose a shorter \"archive: scratch\"."},
+    };
+
+    for (size_t i = 0; i < sizeof causes / sizeof causes[0]; i++)
+        if (strstr(log, causes[i].sign) != NULL)
+            return causes[i].advice;
+    return NULL;
+}
