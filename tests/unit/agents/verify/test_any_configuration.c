@@ -198,6 +198,10 @@ START_TEST(another_collation_version_is_damage_only_in_the_cluster)
 {
     OWNED_JSON json_t *same = NULL, *restored = NULL, *live = NULL;
 
+    if (query("SELECT 1 FROM pg_collation WHERE collprovider = 'i'") == NULL) {
+        puts("not run: this PostgreSQL was built without ICU");
+        return;
+    }
     query("CREATE COLLATION public.numeric (provider = icu, locale = 'en-u-kn-true');"
           "UPDATE pg_index SET indcollation = (SELECT oid::text::oidvector FROM pg_collation"
           " WHERE collname = 'numeric') WHERE indexrelid = 'public.things_text'::regclass");
