@@ -30,7 +30,9 @@ static size_t take_part(char *data, size_t size, size_t count, void *argument)
 static void set_tls(CURL *curl, const struct http_call *call)
 {
     curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, 1L);
-    curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 2L);
+    bool pinned = call->pinned_key != NULL &&
+                  curl_easy_setopt(curl, CURLOPT_PINNEDPUBLICKEY, call->pinned_key) == CURLE_OK;
+    curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, pinned ? 0L : 2L);
     if (call->ca != NULL) {
         curl_easy_setopt(curl, CURLOPT_CAINFO, call->ca);
         curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
@@ -63,7 +65,7 @@ static enum status failed(CURLcode result, const char *problem, struct http_answ
 {
     if (result == CURLE_COULDNT_CONNECT || result == CURLE_COULDNT_RESOLVE_HOST)
         answer->failure = "connect";
-    else if (result == CURLE_PEER_FAILED_VERIFICATION)
+    else if (result == CURLE_PEER_FAILED_VERIFICATION || result == CURLE_SSL_PINNEDPUBKEYNOTMATCH)
         answer->failure = "certificate";
     if (answer->body.overflow)
         return error_set(err, STATUS_PROTOCOL, "the response is longer than %zu bytes",

@@ -17,6 +17,7 @@ struct http_call {
     const char *connect_to; /* "HOST:PORT" to use instead of the URL's; or NULL */
     int timeout_ms;         /* at least 1 */
     const char *ca;         /* the only CA to trust; NULL: the system's */
+    const char *pinned_key; /* "sha256//BASE64" of the server's key, checked instead of its name */
     const char *certificate, *key, *user, *password; /* or NULL */
     const char *body;                                /* JSON text, or NULL */
 };

@@ -6,6 +6,10 @@
  * one request a connection, user admin with the password "secret". In FOLDER: ca.crt, port (written
  * when it listens), resets (what was asked of it, one a line). After a reset the first look finds
  * the machine on its way, the next one where it was sent. Where it is reset, only the system says.
+ *
+ * A test may write there: script (how the next requests are answered, a word each: an HTTP status,
+ * "ok", "null" for an unknown power state, or "drop" to carry it out without an answer), types
+ * (the reset types that it takes, as items of a JSON list) and listed (those that it announces).
  */
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -40,6 +44,26 @@ static void write_line(const char *name, const char *mode, const char *text)
         fprintf(file, "%s\n", text);
 }
 
+static void read_line(const char *name, char *text, int size)
+{
+    char path[512];
+
+    snprintf(path, sizeof path, "%s/%s", machine.folder, name);
+    OWNED_FILE FILE *file = fopen(path, "r");
+    if (file == NULL || fgets(text, size, file) == NULL)
+        text[0] = '\0';
+    text[strcspn(text, "\n")] = '\0';
+}
+
+/* Takes the first word out of the script. */
+static void next_word(char *word, int size)
+{
+    read_line("script", word, size);
+    char *rest = word + strcspn(word, " ");
+    write_line("script", "w", rest + (*rest == ' '));
+    *rest = '\0';
+}
+
 static void answer(SSL *ssl, const char *status, const char *body)
 {
     char text[1024];
@@ -48,17 +72,19 @@ static void answer(SSL *ssl, const char *status, const char *body)
                           "Connection: close\r\n\r\n%s",
                           status, strlen(body), body);
 
-    SSL_write(ssl, text, length);
+    if (ssl != NULL)
+        SSL_write(ssl, text, length);
 }
 
 static void look(SSL *ssl)
 {
-    char body[256];
+    char body[512], listed[128];
 
+    read_line("listed", listed, sizeof listed);
     snprintf(body, sizeof body,
              "{\"PowerState\": \"%s\", \"Actions\": {\"#ComputerSystem.Reset\": {\"target\": "
-             "\"" RESET "\"}}}",
-             machine.state);
+             "\"" RESET "\", \"ResetType@Redfish.AllowableValues\": [%s]}}}",
+             machine.state, listed);
     answer(ssl, "200 OK", body);
     if (machine.next != NULL)
         machine.state = machine.next;
@@ -69,12 +95,17 @@ static void reset(SSL *ssl, const char *request)
 {
     static const struct {
         const char *type, *during, *after;
-    } resets[] = {{"ForceOff", "PoweringOff", "Off"}, {"On", "PoweringOn", "On"}};
+    } resets[] = {{"ForceOff", "PoweringOff", "Off"},
+                  {"On", "PoweringOn", "On"},
+                  {"ForceOn", "PoweringOn", "On"}};
+    char types[128];
 
+    read_line("types", types, sizeof types);
     for (size_t i = 0; i < sizeof resets / sizeof resets[0]; i++) {
         char wanted[64];
         snprintf(wanted, sizeof wanted, "\"ResetType\": \"%s\"", resets[i].type);
-        if (strstr(request, wanted) == NULL)
+        if (strstr(request, wanted) == NULL ||
+            (*types != '\0' && strstr(types, strchr(wanted, ' ') + 1) == NULL))
             continue;
         write_line("resets", "a", resets[i].type);
         machine.state = resets[i].during;
@@ -82,7 +113,9 @@ static void reset(SSL *ssl, const char *request)
         answer(ssl, "204 No Content", "");
         return;
     }
-    answer(ssl, "400 Bad Request", "{\"error\": {\"message\": \"unknown ResetType\"}}");
+    answer(ssl, "400 Bad Request",
+           "{\"error\": {\"message\": \"See ExtendedInfo\", "
+           "\"@Message.ExtendedInfo\": [{\"Message\": \"unknown ResetType\"}]}}");
 }
 
 /* Header and body; a small request comes in at most two pieces. */
@@ -102,10 +135,19 @@ static void read_request(SSL *ssl, char request[REQUEST_MAX])
 
 static void serve(SSL *ssl)
 {
-    char request[REQUEST_MAX] = "";
+    char request[REQUEST_MAX] = "", word[128];
 
     read_request(ssl, request);
-    if (strstr(request, basic) == NULL)
+    if (request[0] == '\0') /* the client refused the certificate */
+        return;
+    next_word(word, sizeof word);
+    if (strcmp(word, "drop") == 0)
+        ssl = NULL;
+    if (word[0] >= '1' && word[0] <= '5')
+        answer(ssl, word, "{}");
+    else if (strcmp(word, "null") == 0)
+        answer(ssl, "200 OK", "{\"PowerState\": null}");
+    else if (strstr(request, basic) == NULL)
         answer(ssl, "401 Unauthorized", "{\"error\": {\"message\": \"who are you\"}}");
     else if (strncmp(request, "GET", 3) == 0 && strstr(request, " " SYSTEM " ") != NULL)
         look(ssl);

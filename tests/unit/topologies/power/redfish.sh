@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: fast
+# May run beside others.
 # ordeal-redfish against a management controller of the test's own: every word, the words again, and what must not work.
 set -euo pipefail
 build=$1
@@ -42,7 +43,9 @@ system=https://127.0.0.1:$port/redfish/v1/Systems/1
     entry n4 "$work/pass" "$system" # signed by nobody whom this host knows
     entry n5 "$work/pass" "${system/127.0.0.1/localhost}" "$work/bmc/ca.crt" # not the name in the certificate
     entry n6 "$work/pass" "${system%1}9" "$work/bmc/ca.crt"
+    entry n7 "$work/pass" "${system/127.0.0.1/localhost}" "$work/own.crt" # any name will do
 } >"$work/redfish.yaml"
+openssl x509 -in "$work/bmc/bmc.crt" -out "$work/own.crt"
 
 power 0 on # it is on: nothing to ask for
 asked ""
@@ -69,3 +72,24 @@ sed 's/https/http/' "$work/redfish.yaml" >"$work/plain.yaml"
 power 1 off n1 "$work/plain.yaml"
 says 'must begin with https://'
 asked "ForceOff On"
+
+# A controller that is busy or silent for a while. The first request is a look, the second the reset.
+: >"$work/bmc/resets"
+echo ok drop 503 null >"$work/bmc/script"
+power 0 off n7
+says 'HTTP status 503; trying again'
+asked ForceOff # not again after the lost answer
+
+# One that has only ForceOn, whether it says so or not.
+echo '"ForceOff", "ForceOn"' >"$work/bmc/types"
+echo ok 503 >"$work/bmc/script"
+power 0 on
+asked "ForceOff ForceOn"
+echo '"On"' >"$work/bmc/types"
+power 1 off
+says '400: unknown ResetType'
+echo '"ForceOff", "ForceOn"' >"$work/bmc/listed"
+: >"$work/bmc/types"
+power 0 off
+power 0 on
+asked "ForceOff ForceOn ForceOff ForceOn"
