@@ -15,6 +15,8 @@ enum { KNOWN = 8 };
 
 /* PostgreSQL's own default comes first: another one would cost both sides a second round. */
 static const char groups[] = "P-256:X25519:P-384:P-521";
+/* OpenSSL rejects the whole list if it lacks one of them, as it may lack X25519 in FIPS mode. */
+static const char fips_groups[] = "P-256:P-384:P-521";
 /* Asked for by PostgreSQL 17 and later, and passed over by others (length, name). */
 static const unsigned char protocols[] = "\x0apostgresql";
 
@@ -110,7 +112,8 @@ static enum status configure(struct wire_tls *tls, const char *ssl_root, struct 
     SSL_CTX *context = tls->context;
 
     if (SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) != 1 ||
-        SSL_CTX_set1_groups_list(context, groups) != 1 ||
+        (SSL_CTX_set1_groups_list(context, groups) != 1 &&
+         SSL_CTX_set1_groups_list(context, fips_groups) != 1) ||
         SSL_CTX_set_alpn_protos(context, protocols, sizeof protocols - 1) != 0)
         return error_set(err, STATUS_INTERNAL, "OpenSSL rejected the TLS client settings");
     /* small buffers and few system calls, since there are thousands of connections */

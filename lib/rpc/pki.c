@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The deployment's CA: Ed25519 keys, one level, role in the subject's OU.
+ * The deployment's CA: one level, role in the subject's OU. Keys are ECDSA P-256, which OpenSSL
+ * also has in FIPS mode. A CA from an earlier release has an Ed25519 key, and goes on signing.
  *
- * The certificates of PostgreSQL are the exception. libpq binds SCRAM to the channel with a hash of
- * the server's certificate, by the digest of its signature; Ed25519 has none, and the connection
- * fails. So each of them has an ECDSA key and is signed by an ECDSA CA of its own, made for that
- * one signature, signed by the Ed25519 CA and stored behind the certificate; its key is thrown
- * away.
+ * libpq binds SCRAM to the channel with a hash of the server's certificate, by the digest of its
+ * signature; Ed25519 has none, and the connection fails. So each certificate of PostgreSQL is
+ * signed by an ECDSA CA of its own, made for that one signature, signed by the deployment's CA and
+ * stored behind the certificate; its key is thrown away.
  */
 #include <ctype.h>
 #include <errno.h>
@@ -63,7 +63,6 @@ struct wanted {
     const char *usage, *extended_usage; /* extended_usage NULL: a CA */
     const char *names;                  /* subjectAltName, or NULL */
     const char *constraints;
-    bool ecdsa;
     int64_t valid_days;
 };
 
@@ -82,12 +81,6 @@ static enum status check_name(const char *name, struct error *err)
     if (strcmp(name, "ca") == 0)
         return error_set(err, STATUS_INVALID, "the name 'ca' is reserved for the CA");
     return STATUS_OK;
-}
-
-static EVP_PKEY *new_key(bool ecdsa)
-{
-    return ecdsa ? EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256")
-                 : EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
 }
 
 static bool set_serial(X509 *certificate)
@@ -153,7 +146,8 @@ static bool set_subject(X509 *certificate, const struct wanted *wanted)
 static enum status make_pair(const struct wanted *wanted, const struct pair *issuer,
                              struct pair *ret_pair, struct error *err)
 {
-    OWNED_PAIR struct pair pair = {.certificate = X509_new(), .key = new_key(wanted->ecdsa)};
+    OWNED_PAIR struct pair pair = {.certificate = X509_new(),
+                                   .key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256")};
     const struct pair *signer = issuer == NULL ? &pair : issuer;
 
     if (pair.certificate == NULL || pair.key == NULL)
@@ -335,7 +329,6 @@ static enum status one_signature_ca(const struct pair *ca, int64_t valid_days,
         .unit = "postgresql-ca",
         .usage = "critical,keyCertSign",
         .constraints = "critical,CA:TRUE,pathlen:0",
-        .ecdsa = true,
         .valid_days = valid_days,
     };
 
@@ -367,7 +360,6 @@ enum status pki_issue_server(const char *folder, const char *name, const char *a
         .extended_usage = "serverAuth",
         .names = names,
         .constraints = "critical,CA:FALSE",
-        .ecdsa = true,
         .valid_days = valid_days,
     };
     status = make_pair(&wanted, &between, &leaf, err);

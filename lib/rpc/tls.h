@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Mutual TLS 1.3 and the deployment's own CA (OpenSSL, Ed25519 keys).
+ * Mutual TLS 1.3 and the deployment's own CA (OpenSSL, ECDSA P-256 keys).
  *
  * A certificate names its role in the subject's OU ("orchestrator" or "agent") and its node in the
  * CN. An agent accepts only the orchestrator's role; the orchestrator accepts only the agent role
