@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "faults/common/needs.h"
+#include "faults/disk/disk_attributes.h"
 #include "faults/disk/disk_identity.h"
 #include "faults/disk/disk_remount.h"
 #include "lib/base/clock.h"
@@ -101,7 +102,7 @@ static enum status record_owner(json_t *record, struct error *err)
     json_object_set_new(record, "uid", json_integer(info.st_uid));
     json_object_set_new(record, "gid", json_integer(info.st_gid));
     json_object_set_new(record, "mode", json_integer(info.st_mode & MODE_BITS));
-    return STATUS_OK;
+    return disk_attributes_record(path, record, err);
 }
 
 static enum status prepare(const struct fault_context *context, const json_t *values,
@@ -187,6 +188,9 @@ static enum status give_back(const json_t *record, struct error *err)
 
     if (status != STATUS_OK)
         return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    status = disk_attributes_restore(fd, path, record, err);
+    if (status != STATUS_OK)
+        return status;
     if (fchown(fd, (uid_t) json_number(record, "uid", 0), (gid_t) json_number(record, "gid", 0)) !=
             0 ||
         fchmod(fd, (mode_t) json_number(record, "mode", 0755)) != 0 || fsync(fd) != 0)

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "faults/disk/disk_identity.h"
@@ -95,6 +96,27 @@ START_TEST(an_empty_volume_takes_its_place)
 {
     erase("{}", &xfs, &ext4);
     erase("{'volume': 'wal'}", &ext4, &xfs);
+}
+END_TEST
+
+static void erase_with_attribute(const char *name, const void *value, size_t size)
+{
+    char found[128];
+
+    ck_assert_int_eq(setxattr(xfs.path, name, value, size, 0), 0);
+    erase("{}", &xfs, &ext4);
+    ck_assert_int_eq(getxattr(xfs.path, name, found, sizeof found), (ssize_t) size);
+    ck_assert_mem_eq(found, value, size);
+}
+
+START_TEST(the_selinux_label_and_acls_are_kept)
+{
+    static const char label[] = "system_u:object_r:postgresql_db_t:s0";
+    /* version 2, then user::rwx, group::r-x and other::--- as tag, permissions and no id */
+    static const uint32_t acl[] = {2, 0x70001, UINT32_MAX, 0x50004, UINT32_MAX, 0x20, UINT32_MAX};
+
+    erase_with_attribute("security.selinux", label, sizeof label);
+    erase_with_attribute("system.posix_acl_default", acl, sizeof acl);
 }
 END_TEST
 
@@ -274,13 +296,11 @@ END_TEST
 int main(void)
 {
     const char *why = throwaway_isolate();
-    const TTest *const tests[] = {an_empty_volume_takes_its_place,
-                                  before_the_new_one_the_old_one_comes_back,
-                                  a_half_made_one_is_made_again,
-                                  a_boot_without_it_ends_with_an_empty_one,
-                                  a_boot_without_it_finds_the_old_one,
-                                  a_volume_that_cannot_be_mounted_is_not_erased,
-                                  the_next_boot_finds_it};
+    const TTest *const tests[] = {
+        the_selinux_label_and_acls_are_kept,           an_empty_volume_takes_its_place,
+        before_the_new_one_the_old_one_comes_back,     a_half_made_one_is_made_again,
+        a_boot_without_it_ends_with_an_empty_one,      a_boot_without_it_finds_the_old_one,
+        a_volume_that_cannot_be_mounted_is_not_erased, the_next_boot_finds_it};
 
     if (why == NULL) {
         disk_volume_make("xfs", &xfs);
