@@ -274,8 +274,8 @@ static enum status begin(struct cursor *cursor, const char *name)
         return error_set(err, STATUS_FAILED, "the file has only %zu bytes", cursor->length);
     memcpy(first, cursor->data, sizeof *first);
     if ((first->magic & 0xFF00) != 0xD100 || (first->info & HAS_LONG_HEADER) == 0 ||
-        first->page_bytes < SHORT_HEADER || first->segment_bytes < first->page_bytes ||
-        first->segment_bytes % first->page_bytes != 0)
+        first->page_bytes <= LONG_HEADER || first->page_bytes % ALIGNMENT != 0 ||
+        first->segment_bytes < first->page_bytes || first->segment_bytes % first->page_bytes != 0)
         return error_set(err, STATUS_FAILED, "the file does not start with a WAL segment header");
     if (first->segment_bytes != cursor->length)
         return error_set(err, STATUS_FAILED, "the file has %zu of %" PRIu32 " bytes",

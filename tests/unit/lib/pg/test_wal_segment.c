@@ -194,6 +194,12 @@ START_TEST(a_file_that_is_not_what_it_says_is_found)
     expect_broken(name, 0, "the file has only 0 bytes");
     memset(data + SEGMENT / 2, 0, SEGMENT / 2);
     expect_broken(name, SEGMENT, "at 0/2800000: invalid page header");
+    /* sizes of the segment and of a page with which headers and records would end beyond the file
+     */
+    memcpy(data + 32, (const uint32_t[]){48, 24}, 8);
+    expect_broken(name, 48, "does not start with a WAL segment header");
+    memcpy(data + 32, (const uint32_t[]){43, 43}, 8);
+    expect_broken(name, 43, "does not start with a WAL segment header");
     memset(data, 0, SEGMENT);
     expect_broken(name, SEGMENT, "does not start with a WAL segment header");
 }
