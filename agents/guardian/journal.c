@@ -107,7 +107,7 @@ enum status journal_parse(const char *text, size_t length, struct journal_line *
     snprintf(prefix, sizeof prefix, "1 %08" PRIx32 " ", crc32c(body, body_length));
     if (memcmp(text, prefix, PREFIX_LENGTH) != 0)
         return error_set(err, STATUS_INVALID, "the line has a wrong checksum");
-    if (!parse_body(body, body + body_length, &line))
+    if (memchr(body, '\0', body_length) != NULL || !parse_body(body, body + body_length, &line))
         return error_set(err, STATUS_INVALID, "the line has an unknown format");
     *ret_line = line;
     return STATUS_OK;

@@ -8,6 +8,7 @@
 
 #include "agents/guardian/journal.h"
 #include "agents/guardian/member.h"
+#include "lib/base/crc32c.h"
 #include "tests/support/suite.h"
 
 static const char boot_id[] = "7e659d21-9b66-4193-bf19-e163c9db2290";
@@ -127,6 +128,19 @@ START_TEST(a_changed_byte_is_found)
 }
 END_TEST
 
+/* Rewriting the journal would cut its record off at that byte. */
+START_TEST(a_line_with_a_nul_byte_is_damaged)
+{
+    static const char body[] = "open f-1 boot 1 {\0}";
+    char text[64];
+    size_t prefix = (size_t) snprintf(text, sizeof text, "1 %08x ", crc32c(body, sizeof body - 1));
+
+    memcpy(text + prefix, body, sizeof body);
+    ck_assert_uint_eq(read_text(text, prefix + sizeof body - 1).lines, 1);
+    ck_assert_uint_eq(count, 0);
+}
+END_TEST
+
 START_TEST(a_line_behind_a_torn_one_counts)
 {
     static char text[3 * JOURNAL_LINE_MAX];
@@ -200,6 +214,6 @@ START_TEST(what_is_no_object_is_refused)
 END_TEST
 
 TEST_MAIN("journal", 20, setup, NULL, lines_come_back_as_they_were, a_torn_end_costs_that_line_only,
-          a_changed_byte_is_found, a_line_behind_a_torn_one_counts,
-          empty_and_foreign_files_give_nothing, uids_are_checked,
+          a_changed_byte_is_found, a_line_with_a_nul_byte_is_damaged,
+          a_line_behind_a_torn_one_counts, empty_and_foreign_files_give_nothing, uids_are_checked,
           members_are_those_of_the_outermost_object, what_is_no_object_is_refused)
