@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/mount.h>
 
+#include "faults/common/group_settings.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
@@ -285,6 +286,23 @@ START_TEST(a_quota_that_nobody_needs_is_partial)
 }
 END_TEST
 
+/* As `systemctl daemon-reload` does. With "over", the effect from before it would count. */
+START_TEST(a_quota_that_somebody_overwrote_is_absent)
+{
+    const struct fault *fault = fault_find("cpu.limit");
+    OWNED_JSON json_t *record = drive_prepare(fault, &context, "{'cpu': 400}");
+    struct observation seen = {0};
+
+    drive_inject(fault, &context, record);
+    ck_assert_int_eq(group_settings_restore(json_object_get(record, "quota"), NULL), STATUS_OK);
+    ck_assert_int_eq(fault->observe(&context, record, &seen, NULL), STATUS_OK);
+    ck_assert_int_eq(seen.effect, EFFECT_ABSENT);
+    ck_assert(json_is_false(json_object_get(seen.numbers, "over")));
+    json_decref(seen.numbers);
+    drive_undo(fault, &context, record);
+}
+END_TEST
+
 static size_t busy_in(const char *controller, const char *path)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -338,6 +356,7 @@ int main(void)
                                   a_disk_with_a_rate,
                                   a_limit_of_a_disk_is_one_at_least,
                                   a_group_that_is_gone_took_its_limits_with_it,
+                                  a_quota_that_somebody_overwrote_is_absent,
                                   a_quota_that_nobody_needs_is_partial,
                                   workers_burn_among_the_servers_processes,
                                   workers_that_ended_with_the_server_burnt_until_then};
