@@ -9,6 +9,7 @@
 # make lint           lint all files (tests/lint/run --changed lints only the changed files)
 # make bench          run the benchmarks
 # make mutate         run the mutation tests: every mutant of the checks must fail a test
+# make fuzz           run each fuzz target for FUZZ_SECONDS=180, with sanitizers; accepts T=
 # make vm             test cgroups and disk removal in a virtual machine with cgroup v2
 # make soak N=20      test healthy clusters N times, and run every calibration on a live cluster
 # make arm64          cross-compile into build-arm64/
@@ -42,6 +43,8 @@ PACKAGES_DEB := debhelper
 PACKAGES_LINTIAN := lintian
 PACKAGES_ARM64 := gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user
 PACKAGES_LINT := git clang-format clang-tidy cppcheck universal-ctags python3-clang shellcheck pyflakes3
+FUZZ_CLANG := clang-14
+PACKAGES_FUZZ := $(FUZZ_CLANG) libclang-rt-14-dev llvm-14 python3 brotli lz4 xz-utils zstd
 
 # Other versions of PostgreSQL, from conda-forge or Debian 13, in a directory that outlives the tree.
 POSTGRES_VERSIONS := 13 14 15 16 17 18
@@ -277,7 +280,7 @@ mutate: deps
 	@COMPILE="$(CC) $(CPPFLAGS) $(MODULE_CFLAGS) $(CFLAGS) -O0 -U_FORTIFY_SOURCE" LINK_FLAGS="$(LDFLAGS)" \
 		LINK_LIBS="$(CHECK_LIBS) $(MODULE_LIBS)" tests/mutation/run $(BUILD)
 
-include packaging/install.mk tests/portability/builds.mk
+include packaging/install.mk tests/portability/builds.mk tests/fuzz/fuzz.mk
 
 clean:
 	rm -rf build build-*

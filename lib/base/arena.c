@@ -9,7 +9,13 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-enum { BLOCK_SIZE = 16 * 1024, ALIGNMENT = 16 };
+enum { ALIGNMENT = 16 };
+
+#ifdef ORDEAL_EXACT_ARENA /* a block for each allocation, so that AddressSanitizer sees its end */
+enum { BLOCK_SIZE = 0, GRANULE = 1 };
+#else
+enum { BLOCK_SIZE = 16 * 1024, GRANULE = ALIGNMENT };
+#endif
 
 struct block {
     struct block *next;
@@ -71,7 +77,7 @@ void *arena_alloc(struct arena *arena, size_t size)
 {
     if (size > SIZE_MAX / 2)
         out_of_memory();
-    size = (size + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT;
+    size = (size + GRANULE - 1) / GRANULE * GRANULE;
     struct block *block = arena->blocks;
     if (block == NULL || block->size - block->used < size) {
         size_t capacity = size > BLOCK_SIZE ? size : BLOCK_SIZE;

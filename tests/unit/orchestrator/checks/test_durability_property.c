@@ -125,13 +125,13 @@ static void count_outcomes(const struct run_builder *run, int64_t *counts)
         }
 }
 
-static enum verdict compare(unsigned short seed)
+static enum verdict compare(int seed)
 {
     struct run_builder *run = short_run();
     int64_t counts[COUNTS] = {0};
     enum verdict expected = VERDICT_PASS;
 
-    random_state[0] = random_state[1] = random_state[2] = seed;
+    random_state[0] = random_state[1] = random_state[2] = (unsigned short) seed;
     count_outcomes(run, counts);
     add_history(run, counts);
     struct judged judged = run_judge(run, "durability", NULL);
@@ -153,7 +153,7 @@ START_TEST(counts_and_verdict_are_the_model_s)
 {
     int passes = 0;
 
-    for (unsigned short seed = 1; seed <= SEEDS; seed++)
+    for (int seed = 1; seed <= SEEDS; seed++)
         passes += compare(seed) == VERDICT_PASS;
     ck_assert_int_gt(passes, SEEDS / 5);
     ck_assert_int_lt(passes, SEEDS * 4 / 5);

@@ -1,0 +1,40 @@
+# SPDX-License-Identifier: MIT
+# The fuzz targets, tests/fuzz/fuzz_*.c, built by clang into build-fuzz/; see tests/fuzz/README.md.
+
+FUZZ_SECONDS := 180
+FUZZ_TARGETS := $(patsubst tests/fuzz/fuzz_%.c,%,$(wildcard tests/fuzz/fuzz_*.c))
+FUZZ_SELECTED := $(foreach target,$(FUZZ_TARGETS),$(if $(if $(T),$(findstring $(T),$(target)),all),$(target)))
+FUZZ_PROGRAMS := $(FUZZ_SELECTED:%=$(BUILD)/tests/fuzz/fuzz_%)
+# Without the optimizer no function is inlined, so that tests/fuzz/run finds each in the coverage.
+# Warnings are left to the build with gcc.
+FUZZ_SETTINGS := BUILD=build-fuzz CC=$(FUZZ_CLANG) SAN=fuzzer-no-link,address,undefined OPTIMISE=-O0 \
+	CFLAGS='-w -fno-sanitize-recover=all'
+
+.PHONY: fuzz fuzz-programs
+
+fuzz:
+	$(if $(FUZZ_SELECTED),,$(error T=$(T) matches none of the fuzz targets: $(FUZZ_TARGETS)))
+	@PACKAGES="$(PACKAGES_BUILD) $(PACKAGES_FUZZ)" tests/install-packages
+	@$(MAKE) $(JOBS) --no-print-directory fuzz-programs $(FUZZ_SETTINGS)
+	@tests/fuzz/run build-fuzz $(FUZZ_SECONDS) $(FUZZ_SELECTED)
+
+fuzz-programs: $(FUZZ_PROGRAMS)
+
+# By tests/lint/layers no target reaches these directories, which are half of the build.
+FUZZ_UNREACHED := agents topologies/lab \
+	$(addprefix orchestrator/,audit cli compare deploy discovery doctor engine profile progress)
+FUZZ_SOURCES := $(filter-out $(FUZZ_UNREACHED:=/%),$(SOURCES)) agents/guardian/journal.c
+FUZZ_ARCHIVE := $(BUILD)/libfuzzed.a
+
+$(FUZZ_ARCHIVE): $(FUZZ_SOURCES:%.c=$(BUILD)/%.o)
+	@rm -f $@
+	$(call step,AR,$@)$(AR) rcs $@ $^
+
+build-fuzz/lib/base/arena.o: override CPPFLAGS += -DORDEAL_EXACT_ARENA
+build-fuzz/tests/fuzz/fuzz_rpc: private override LDFLAGS += -Wl,--wrap=tls_check_peer
+# Tracing the comparisons in the loops over ledger records would take half of the time.
+build-fuzz/orchestrator/analysis/%.o build-fuzz/orchestrator/checks/%.o: \
+	override CFLAGS += -fno-sanitize-coverage=trace-cmp
+
+$(FUZZ_PROGRAMS): %: %.o $(BUILD)/tests/fuzz/harness.o $(FUZZ_ARCHIVE)
+	$(LINK) -fsanitize=fuzzer $^ $(MODULE_LIBS) -o $@
