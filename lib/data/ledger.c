@@ -155,6 +155,12 @@ static enum status check_header(const char *path, const struct ledger_header *he
     return STATUS_OK;
 }
 
+/* Up to 36 years since the boot, so that readers can add and subtract instants without overflow. */
+static bool is_instant(int64_t ns)
+{
+    return ns > -(INT64_C(1) << 60) && ns < INT64_C(1) << 60;
+}
+
 /* Readers index tables with these, so a record that is out of range must not reach them. */
 static bool in_range(const struct ledger_record *record, uint32_t node_count)
 {
@@ -163,7 +169,10 @@ static bool in_range(const struct ledger_record *record, uint32_t node_count)
     return record->kind >= LEDGER_SESSION && record->kind <= LEDGER_END &&
            record->class <= classes && record->phase <= LEDGER_COMMITTING &&
            record->node < node_count && terminated(record->sqlstate, sizeof(record->sqlstate)) &&
-           record->zero == 0 && (record->kind != LEDGER_SESSION || record->flags <= LEDGER_DIRECT);
+           record->zero == 0 &&
+           (record->kind != LEDGER_SESSION || record->flags <= LEDGER_DIRECT) &&
+           is_instant(record->scheduled_ns) && is_instant(record->sent_ns) &&
+           is_instant(record->done_ns);
 }
 
 static bool all_zero(const unsigned char *bytes, size_t length)
