@@ -74,6 +74,7 @@ struct topology {
         bool management_network;     /* the control connection is one */
         bool allow_loss;             /* promote: allow-loss */
         bool from_archive;           /* rebuild: archive: where a new standby's data come from */
+        int64_t rebuild_ms;          /* rebuild-time: to copy a member; 0: not given */
         int64_t detect_ms;           /* manual: no acknowledged write for so long */
         const char *const *fence_script, *const *paused_script;
         struct topology_api api;

@@ -2,7 +2,6 @@
 #include "agents/postgres/postgres_files.h"
 
 #include <ctype.h>
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -40,18 +39,21 @@ enum status postgres_files_lock(const struct session *session, int64_t deadline_
     return STATUS_OK;
 }
 
-static const char *const kept_suffixes[] = {".conf", ".crt", ".key", ".pem"};
-
-static bool is_kept(const char *name)
+const char *postgres_files_marker(struct arena *arena, const struct session *session)
 {
-    size_t length = strlen(name);
+    const char *data = session->database.data;
+    size_t length = strlen(data);
 
-    for (size_t i = 0; i < sizeof kept_suffixes / sizeof kept_suffixes[0]; i++) {
-        size_t suffix = strlen(kept_suffixes[i]);
-        if (length > suffix && strcmp(name + length - suffix, kept_suffixes[i]) == 0)
-            return true;
-    }
-    return false;
+    while (length > 1 && data[length - 1] == '/')
+        length--;
+    return arena_printf(arena, "%.*s.ordeal-restoring", (int) length, data);
+}
+
+bool postgres_half_restored(const struct session *session)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    return access(postgres_files_marker(arena, session), F_OK) == 0;
 }
 
 static enum status read_file(const char *path, struct buffer *text, struct error *err)
@@ -67,43 +69,6 @@ static enum status read_file(const char *path, struct buffer *text, struct error
     if (text->overflow)
         return error_set(err, STATUS_INVALID, "%s is larger than %d bytes", path, FILE_MAX);
     return STATUS_OK;
-}
-
-static enum status copy_file(const struct session *session, const char *from, const char *to,
-                             struct error *err)
-{
-    OWNED_BUFFER struct buffer text = BUFFER(FILE_MAX);
-    enum status status = read_file(from, &text, err);
-
-    if (status == STATUS_OK)
-        status = postgres_write_file(session, to, buffer_text(&text), text.length, err);
-    return status;
-}
-
-/* Copy the regular files that belong to the node. */
-static enum status copy_kept(struct arena *arena, const struct session *session, const char *from,
-                             const char *to, struct error *err)
-{
-    OWNED_DIR DIR *folder = opendir(from);
-    struct stat info;
-
-    if (folder == NULL)
-        return error_system(err, "could not open %s", from);
-    for (struct dirent *entry; (entry = readdir(folder)) != NULL;) {
-        const char *path = arena_printf(arena, "%s/%s", from, entry->d_name);
-        if (!is_kept(entry->d_name) || lstat(path, &info) != 0 || !S_ISREG(info.st_mode))
-            continue;
-        const char *target = arena_printf(arena, "%s/%s", to, entry->d_name);
-        enum status status = copy_file(session, path, target, err);
-        if (status != STATUS_OK)
-            return status;
-    }
-    return STATUS_OK;
-}
-
-static const char *keep_folder(struct arena *arena, const struct session *session)
-{
-    return arena_printf(arena, "%s/ordeal-%s.keep", postgres_parent(arena, session), session->node);
 }
 
 /* The parent may belong to root: folders are made here and given away. */
@@ -135,7 +100,12 @@ static enum status create_parent(const char *path, uid_t uid, gid_t gid, struct 
 enum status postgres_files_parents(struct arena *arena, const struct session *session,
                                    struct error *err)
 {
-    const char *parent = postgres_parent(arena, session);
+    return postgres_files_create_all(arena, session, postgres_parent(arena, session), err);
+}
+
+enum status postgres_files_create_all(struct arena *arena, const struct session *session,
+                                      const char *parent, struct error *err)
+{
     uid_t uid = 0;
     gid_t gid = 0;
     enum status status = postgres_owner(session, &uid, &gid, err);
@@ -143,37 +113,6 @@ enum status postgres_files_parents(struct arena *arena, const struct session *se
     for (size_t i = 1; status == STATUS_OK && parent[i - 1] != '\0'; i++)
         if (parent[i] == '/' || parent[i] == '\0')
             status = create_parent(arena_strndup(arena, parent, i), uid, gid, err);
-    return status;
-}
-
-enum status postgres_files_keep(struct arena *arena, const struct session *session,
-                                int64_t deadline_ns, struct error *err)
-{
-    const char *folder = keep_folder(arena, session);
-    const char *begun = arena_printf(arena, "%s.new", folder);
-
-    if (access(folder, F_OK) == 0 || access(session->database.data, F_OK) != 0)
-        return STATUS_OK;
-    enum status status = postgres_files_remove(session, begun, deadline_ns, err);
-    if (status == STATUS_OK)
-        status = postgres_files_create(session, begun, err);
-    if (status == STATUS_OK)
-        status = copy_kept(arena, session, session->database.data, begun, err);
-    if (status == STATUS_OK && rename(begun, folder) != 0)
-        status = error_system(err, "could not rename %s", begun);
-    return status;
-}
-
-enum status postgres_files_restore(struct arena *arena, const struct session *session,
-                                   int64_t deadline_ns, struct error *err)
-{
-    const char *folder = keep_folder(arena, session);
-
-    if (access(folder, F_OK) != 0)
-        return STATUS_OK;
-    enum status status = copy_kept(arena, session, folder, session->database.data, err);
-    if (status == STATUS_OK)
-        status = postgres_files_remove(session, folder, deadline_ns, err);
     return status;
 }
 
@@ -236,7 +175,7 @@ enum status postgres_files_make_standby(struct arena *arena, const struct sessio
         status = error_system(err, "could not remove recovery.signal on %s", data);
     /* slots that it had as a primary would keep WAL for ever; a stopped server forgets them so */
     if (status == STATUS_OK)
-        status = postgres_files_empty(session, arena_printf(arena, "%s/pg_replslot", data),
+        status = postgres_files_empty(session, arena_printf(arena, "%s/pg_replslot/", data),
                                       deadline_ns, err);
     return status;
 }

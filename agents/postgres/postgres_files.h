@@ -1,12 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/*
- * The data folder of a stopped server as files: what belongs to this node and survives a copy from
- * another one, and what makes it a standby.
- *
- * pg_rewind and pg_basebackup bring the source's configuration along. A node's own files are kept
- * in a folder beside the data folder before the copy and put back after it; the folder stays until
- * then, so that a second attempt after a failure still has them.
- */
+/* The data directory of a stopped server as files, and what makes it a standby. */
 #ifndef ORDEAL_AGENTS_POSTGRES_FILES_H
 #define ORDEAL_AGENTS_POSTGRES_FILES_H
 
@@ -20,22 +13,20 @@
  */
 MUST_CHECK enum status postgres_files_lock(const struct session *session, int64_t deadline_ns,
                                            int *ret_fd, struct error *err);
-/* Keep *.conf, *.crt, *.key and *.pem of the data folder; what an earlier attempt kept wins. */
-MUST_CHECK enum status postgres_files_keep(struct arena *arena, const struct session *session,
-                                           int64_t deadline_ns, struct error *err);
-/* Put them back and remove the kept copies; fine when nothing was kept. */
-MUST_CHECK enum status postgres_files_restore(struct arena *arena, const struct session *session,
-                                              int64_t deadline_ns, struct error *err);
 /* standby.signal, and the source in postgresql.auto.conf; no replication slots of its own. */
 MUST_CHECK enum status postgres_files_make_standby(struct arena *arena,
                                                    const struct session *session,
                                                    const char *conninfo, int64_t deadline_ns,
                                                    struct error *err);
-/* What is in the data folder is the begin of a restore that did not end (postgres.restore). */
+/* This file exists while the data directory holds only a part of a restore or a rebuild. */
+const char *postgres_files_marker(struct arena *arena, const struct session *session);
 bool postgres_half_restored(const struct session *session);
 /* The folders in which the data folder lies: a volume that was erased has none of them. */
 MUST_CHECK enum status postgres_files_parents(struct arena *arena, const struct session *session,
                                               struct error *err);
+/* The same for any directory that is to hold one of the server's. */
+MUST_CHECK enum status postgres_files_create_all(struct arena *arena, const struct session *session,
+                                                 const char *parent, struct error *err);
 /* A folder of the data folder's owner, 0700; fine when it is there. */
 MUST_CHECK enum status postgres_files_create(const struct session *session, const char *path,
                                              struct error *err);

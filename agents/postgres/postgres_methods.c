@@ -21,11 +21,9 @@ static const struct method_param slots_params[] = {{"run", 's', true},
                                                    {0}};
 static const struct method_param source_params[] = {
     {"run", 's', true}, {"source", 's', true}, {"timeout_ms", 'i', false}, {0}};
-static const struct method_param rebuild_params[] = {{"run", 's', true},
-                                                     {"source", 's', true},
-                                                     {"argv", 'a', false},
-                                                     {"timeout_ms", 'i', false},
-                                                     {0}};
+static const struct method_param rebuild_params[] = {
+    {"run", 's', true},       {"source", 's', true},      {"argv", 'a', false},
+    {"keep_old", 'b', false}, {"timeout_ms", 'i', false}, {0}};
 static const struct method_param restore_params[] = {{"run", 's', true},
                                                      {"argv", 'a', true},
                                                      {"restore_command", 's', true},

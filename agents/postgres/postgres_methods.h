@@ -26,6 +26,7 @@ POSTGRES_METHOD(postgres_rebuild);
 POSTGRES_METHOD(postgres_restore);
 POSTGRES_METHOD(postgres_slots);
 POSTGRES_METHOD(postgres_preflight);
+POSTGRES_METHOD(postgres_record_layout); /* the member `layout` of the preflight's answer */
 POSTGRES_METHOD(postgres_quorum_wait);
 POSTGRES_METHOD(postgres_tokens);
 POSTGRES_METHOD(postgres_checksums);

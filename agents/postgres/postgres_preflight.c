@@ -206,13 +206,17 @@ enum status postgres_preflight(const struct method_call *call, json_t **ret_resu
                                struct error *err)
 {
     OWNED_JSON json_t *facts = NULL;
+    json_t *layout = NULL;
     struct error ignored = {0};
     enum status status = ask_server(call, &facts, err);
 
     if (status == STATUS_OK)
         status = keep_databases(call->session, facts, err);
+    if (status == STATUS_OK)
+        status = postgres_record_layout(call, &layout, err);
     if (status != STATUS_OK)
         return error_context(err, "could not run the preflight on %s", call->session->node);
+    json_object_set_new(facts, "layout", layout);
     add_logins(call, facts);
     add_volumes(call->session, facts);
     if (ask_database(call, facts, &ignored) != STATUS_OK)

@@ -35,11 +35,29 @@ static enum status create(PGconn *connection, const char *name, bool reserve, in
     return STATUS_OK;
 }
 
+/* From PostgreSQL 18 on, nobody can stream from an invalidated slot. */
+static enum status drop_if_lost(PGconn *connection, const char *name, int64_t deadline_ns,
+                                struct error *err)
+{
+    const char *values[] = {name};
+    enum status status = pg_query_params(
+        connection,
+        "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = $1"
+        " AND slot_type = 'physical' AND wal_status = 'lost' AND NOT active",
+        1, values, deadline_ns, NULL, err);
+
+    if (status == STATUS_OK || same_state(status, err, "55006") || same_state(status, err, "42704"))
+        return STATUS_OK; /* or it was taken or dropped meanwhile */
+    return error_context(err, "could not drop the invalidated slot %s", name);
+}
+
 /* The position is reserved at once, so that WAL is kept before the standby connects. */
 enum status postgres_slot_ensure(PGconn *connection, const char *name, int64_t deadline_ns,
                                  struct error *err)
 {
-    return create(connection, name, true, deadline_ns, err);
+    enum status status = drop_if_lost(connection, name, deadline_ns, err);
+
+    return status == STATUS_OK ? create(connection, name, true, deadline_ns, err) : status;
 }
 
 static enum status create_unreserved(PGconn *connection, const char *name, int64_t deadline_ns,

@@ -55,6 +55,8 @@ static const char state_query[] =
     "'hung_writes', (SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend'"
     " AND wait_event IN ('DataFileExtend', 'DataFileWrite', 'SLRUWrite')"
     " AND state_change < clock_timestamp() - interval '1 second'),"
+    "'lost_slots', (SELECT json_object_agg(slot_name, true) FROM pg_replication_slots"
+    " WHERE wal_status = 'lost'),"
     "'slots', (SELECT coalesce(json_agg(json_build_object('name', slot_name, 'active', active,"
     " 'logical', slot_type = 'logical', 'temporary', temporary,"
     " 'restart_lsn', restart_lsn::text) ORDER BY slot_name), '[]') FROM pg_replication_slots),"
@@ -120,6 +122,21 @@ static json_t *restoring_ms(const struct pg_processes *processes)
     return json_integer(process_age_ms(command));
 }
 
+/* The WAL segment in the startup process's title: the only sign of progress in crash recovery. */
+static json_t *recovering(const struct pg_processes *processes)
+{
+    static const char word[] = "recovering ";
+
+    for (size_t i = 0; i < processes->count; i++) {
+        const struct pg_process *process = &processes->items[i];
+        const char *at = process->class == PG_STARTUP ? strstr(process->title, word) : NULL;
+
+        if (at != NULL)
+            return json_stringn(at + strlen(word), strspn(at + strlen(word), "0123456789ABCDEF"));
+    }
+    return json_null();
+}
+
 static enum status describe_processes(const struct session *session, json_t *state,
                                       bool *ret_may_answer, struct error *err)
 {
@@ -136,6 +153,7 @@ static enum status describe_processes(const struct session *session, json_t *sta
     set(state, "running", json_boolean(postmaster != NULL));
     set(state, "frozen", json_boolean(frozen));
     set(state, "orphans", json_integer(postmaster != NULL ? 0 : (json_int_t) processes.count));
+    set(state, "recovering", recovering(&processes));
     set(state, "restoring_ms", restoring_ms(&processes));
     set(state, "pid", postmaster != NULL ? json_integer(postmaster->id.pid) : json_null());
     set(state, "start_ticks",

@@ -256,6 +256,20 @@ static void no_room_to_rebuild(const struct audit *audit)
     }
 }
 
+static void not_copyable(const struct audit *audit)
+{
+    const json_t *obstacles = json_object_get(part(audit, "layout"), "obstacles");
+
+    for (size_t i = 0; i < json_array_size(obstacles); i++)
+        audit_found(audit, "no member could be rebuilt from this one: %s",
+                    json_string_value(json_array_get(obstacles, i)));
+}
+
+static bool ordeal_rebuilds(const struct facts *facts)
+{
+    return ha_may(facts->ha->driver, HA_REPOINT);
+}
+
 static void failed_logins(const struct audit *audit)
 {
     const json_t *logins = part(audit, "logins");
@@ -391,6 +405,15 @@ const struct audit_rule server_rules[] = {
      .why = "If a rebuild fails halfway, the node has no copy of the data.",
      .fix = "Free some space, or enlarge the volume.",
      .check = no_room_to_rebuild},
+    {.id = "not-copyable",
+     .source = FACT_SERVER,
+     .severity = AUDIT_REFUSAL,
+     .preflight = true,
+     .why = "Any member can become the primary, from which the others are rewound or rebuilt.",
+     .fix = "Move it out of the data directory, or make it a plain file or directory that the "
+            "server can read.",
+     .check = not_copyable,
+     .applies = ordeal_rebuilds},
     {.id = "login",
      .source = FACT_SERVER,
      .severity = AUDIT_REFUSAL,

@@ -13,6 +13,7 @@
 #include "lib/base/utf8.h"
 #include "lib/data/json.h"
 #include "orchestrator/audit/audit.h"
+#include "orchestrator/audit/rebuild.h"
 #include "orchestrator/checks/check.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/scenario/plan.h"
@@ -276,6 +277,19 @@ static void look_at_failover(struct looking *looking)
         preflight_refuse(engine, "failover", NULL, error.hint, "%s", error.message);
 }
 
+/* ---- members that may have to be rebuilt ---- */
+
+static void look_at_rebuild(struct looking *looking)
+{
+    struct engine *engine = looking->engine;
+    const struct scenario *scenario = scenario_resolve(looking->arena, engine->options->scenario,
+                                                       engine->topology, &engine->ha.settings);
+    const struct rebuild_obstacle found = rebuild_obstacle(looking->facts, scenario);
+
+    if (found.text != NULL)
+        preflight_refuse(engine, found.id, found.node, found.hint, "%s", found.text);
+}
+
 enum status preflight_run(struct engine *engine, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -302,6 +316,7 @@ enum status preflight_run(struct engine *engine, struct error *err)
     look_at_failover(&looking);
     facts_ask_servers(looking.facts);
     apply_rules(&looking, FACT_SERVER);
+    look_at_rebuild(&looking);
     if (engine->refusals == 0)
         return journal_failure(engine->journal, err);
     engine->refused_lack = engine->refusals == looking.refusals_lack;

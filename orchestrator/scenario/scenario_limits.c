@@ -36,7 +36,8 @@ struct limits limits_of(const struct topology *topology, const struct ha_setting
     return (struct limits){
         .promise_ms = promise_ms,
         .failover_ms = failover_ms(topology, settings, promise_ms) + MARGIN_MS,
-        .recovery_ms = RECOVERY_MS + (settings != NULL ? settings->rejoin_ms : 0),
+        .recovery_ms = RECOVERY_MS + (settings != NULL ? settings->rejoin_ms : 0) +
+                       (topology != NULL ? topology->ha.rebuild_ms : 0),
         .cycle_ms = settings != NULL && settings->cycle_ms > 0 ? settings->cycle_ms : CYCLE_MS};
 }
 

@@ -50,7 +50,7 @@ const char *outlook_lack(const struct step *step, const struct topology *topolog
 
 /* ---- loss of all data ---- */
 
-static bool erases(const struct step *step)
+bool outlook_erases(const struct step *step)
 {
     return step->kind == STEP_FAULT && strcmp(step->fault->name, "node.erase") == 0;
 }
@@ -87,7 +87,7 @@ static bool erase_all(struct arena *arena, const struct scenario *scenario,
         struct target_nodes nodes;
         struct error ignored;
 
-        if (!erases(&scenario->steps[i]) || spans[i].start_ms != start_ms ||
+        if (!outlook_erases(&scenario->steps[i]) || spans[i].start_ms != start_ms ||
             target_resolve(arena, &scenario->steps[i].target, &scope, &nodes, &ignored) !=
                 STATUS_OK)
             continue;
@@ -110,7 +110,7 @@ const char *outlook_unrecoverable(struct arena *arena, const struct scenario *sc
         plan_spans(arena, scenario, &spans, &ignored) != STATUS_OK)
         return NULL;
     for (size_t i = 0; i < scenario->step_count; i++) {
-        if (!erases(&scenario->steps[i]) ||
+        if (!outlook_erases(&scenario->steps[i]) ||
             !erase_all(arena, scenario, topology, spans, spans[i].start_ms))
             continue;
         return arena_printf(

@@ -11,6 +11,8 @@
 /* Why this topology and driver cannot do the step, or NULL. A power driver is not looked at. */
 const char *outlook_lack(const struct step *step, const struct topology *topology,
                          const struct ha_driver *driver);
+/* Does the step replace a volume with an empty one? */
+bool outlook_erases(const struct step *step);
 /* Why the cluster could not recover from the scenario, or NULL. */
 const char *outlook_unrecoverable(struct arena *arena, const struct scenario *scenario,
                                   const struct topology *topology, const struct ha_driver *driver);

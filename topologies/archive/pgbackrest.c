@@ -22,10 +22,10 @@ static const char *const retain[] = {"{program}",
                                      "--repo1-retention-full={keep}",
                                      "expire",
                                      NULL};
-/* It would add settings of its own to the server's, for good. */
+/* Other types add settings of their own, and `preserve` leaves out postgresql.auto.conf. */
 static const char *const fetch[] = {
-    "{program}",       "--config={config}", "--stanza={stanza}", "--pg1-path={data}",
-    "--type=preserve", "--set={backup}",    "restore",           NULL};
+    "{program}",   "--config={config}", "--stanza={stanza}", "--pg1-path={data}",
+    "--type=none", "--set={backup}",    "restore",           NULL};
 
 static const char *const list[] = {
     "{program}", "--config={config}", "--stanza={stanza}", "--output=json", "info", NULL};

@@ -10,7 +10,7 @@ enum { DETECT_MS = 1000, ETCD_PORT = 2379 };
 struct ha_section {
     const char *manager, *fence, *promote, *rebuild;
     bool management_network;
-    int64_t detect_ms;
+    int64_t detect_ms, rebuild_ms;
     const char *const *fence_script, *const *paused_script, *const *dcs;
     int64_t dcs_port;
     struct topology_api api;
@@ -26,6 +26,7 @@ const struct yaml_field topology_ha_fields[] = {
     HA_MEMBER("fence", YAML_CHOICE, fence, .choices = "control|power|script|none"),
     HA_MEMBER("promote", YAML_CHOICE, promote, .choices = "safe|allow-loss"),
     HA_MEMBER("rebuild", YAML_CHOICE, rebuild, .choices = "primary|archive"),
+    HA_MEMBER("rebuild-time", YAML_DURATION, rebuild_ms, .minimum = 1000, .maximum = 43200000),
     HA_MEMBER("management-network", YAML_BOOLEAN, management_network),
     HA_MEMBER("detect", YAML_DURATION, detect_ms, .minimum = 50, .maximum = 600000),
     HA_MEMBER("fence-script", YAML_COMMAND, fence_script),
@@ -108,6 +109,7 @@ void topology_read_ha(struct loading *loading, const struct yaml_node *section)
     topology->ha.management_network = ha.management_network;
     topology->ha.allow_loss = strcmp(ha.promote, "allow-loss") == 0;
     topology->ha.from_archive = strcmp(ha.rebuild, "archive") == 0;
+    topology->ha.rebuild_ms = ha.rebuild_ms;
     topology->ha.detect_ms = ha.detect_ms;
     topology->ha.fence_script = ha.fence_script;
     topology->ha.paused_script = ha.paused_script;

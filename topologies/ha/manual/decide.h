@@ -63,6 +63,7 @@ struct patient {
     const struct topology_node *node;
     bool deposed;     /* its data folder is that of a replaced primary, or half a copy */
     unsigned failed;  /* steps that failed, and starts, since another one worked */
+    bool copied;      /* it was rewound or rebuilt since it last followed */
     enum repair last; /* step that was taken last since it last followed */
     int64_t since_ms; /* how long ago that was, or since it last moved forward */
     const char

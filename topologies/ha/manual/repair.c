@@ -38,8 +38,10 @@ bool repair_awaits_upstream(const struct patient *patient, const struct ha_membe
 /* A server that does not come up or does not follow: rewind it, and then build it anew. */
 static enum repair harder(const struct patient *patient)
 {
-    return patient->last == REPAIR_REWIND || patient->last == REPAIR_REBUILD ? REPAIR_REBUILD
-                                                                             : REPAIR_REWIND;
+    bool copied =
+        patient->copied || patient->last == REPAIR_REWIND || patient->last == REPAIR_REBUILD;
+
+    return copied ? REPAIR_REBUILD : REPAIR_REWIND;
 }
 
 static enum repair repair_down(const struct patient *patient, const struct ha_member *member,
@@ -72,6 +74,12 @@ static enum repair repair_standby(const struct patient *patient, const struct ha
     return fresh || patient->delayed ? REPAIR_WAIT : harder(patient);
 }
 
+/* A server that runs, and neither accepts connections nor replays. */
+static enum repair repair_stuck(const struct patient *patient, const struct ha_member *primary)
+{
+    return patient->copied && primary != NULL ? REPAIR_REBUILD : REPAIR_FENCE;
+}
+
 enum repair repair_next(const struct patient *patient, const struct ha_member *member,
                         const struct ha_member *primary, bool has_power, int64_t patience_ms)
 {
@@ -87,7 +95,8 @@ enum repair repair_next(const struct patient *patient, const struct ha_member *m
     if (member->running)
         return repair_standby(patient, member, primary, fresh);
     if (json_flag(member->state, "running", false))
-        return fresh || (patient->delayed && ha_starting(member)) ? REPAIR_WAIT : REPAIR_FENCE;
+        return fresh || (patient->delayed && ha_starting(member)) ? REPAIR_WAIT
+                                                                  : repair_stuck(patient, primary);
     return repair_down(patient, member, primary);
 }
 

@@ -37,7 +37,8 @@ struct care {
     int64_t moved_ns;
     uint32_t timeline; /* of the last look */
     uint64_t lsn;
-    char problem[512]; /* of the last step that failed */
+    char recovering[32]; /* the WAL segment that its startup process replayed */
+    char problem[512];   /* of the last step that failed */
 };
 
 struct runbook {

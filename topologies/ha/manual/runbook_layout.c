@@ -109,9 +109,11 @@ static void plan_member_slot(struct runbook *runbook, const struct ha_state *sta
                              const struct ha_member *holder, const char *name,
                              struct slot_changes *changes)
 {
-    bool exists = has_slot(holder, name);
+    bool wanted = is_wanted(runbook, state, holder, name);
+    bool lost = json_flag(json_object_get(holder->state, "lost_slots"), name, false);
+    bool exists = has_slot(holder, name) && !(wanted && lost); /* creating it replaces that one */
 
-    if (name[0] == '\0' || exists == is_wanted(runbook, state, holder, name))
+    if (name[0] == '\0' || exists == wanted)
         return;
     if (!exists)
         json_array_append_new(changes->create, json_string(name));

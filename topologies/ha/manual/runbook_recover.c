@@ -18,8 +18,7 @@ enum {
     STOP_TIMEOUT_MS = 10000,
     FENCE_TIMEOUT_MS = 5000,
     POINT_TIMEOUT_MS = 5000,
-    COMMIT_TIMEOUT_MS = 5000,
-    COPY_TIMEOUT_MS = 120000
+    COMMIT_TIMEOUT_MS = 5000
 };
 
 /* ---- steps for one member ---- */
@@ -99,15 +98,11 @@ static enum status stop_server(const struct step *step, struct error *err)
     return status == STATUS_OK ? STATUS_OK : do_kill(step, err);
 }
 
-/* With an `argv` the data come from there, and only what is newer from the primary. Takes it. */
-static enum status copy_from_primary(const struct step *step, const char *method, json_t *argv,
+/* A copy cannot be resumed, so it has all the time that is left. Takes `params`. */
+static enum status copy_from_primary(const struct step *step, const char *method, json_t *params,
                                      struct error *err)
 {
-    json_t *params = source_params(step);
     enum status status = stop_server(step, err);
-
-    if (argv != NULL)
-        json_object_set_new(params, "argv", argv);
 
     /* half a copy must not be started, neither by us nor by who ends this run in our place */
     memory_distrust(&step->runbook->memory, step->node);
@@ -115,17 +110,20 @@ static enum status copy_from_primary(const struct step *step, const char *method
     runbook_care(step->runbook, step->node)->copied = true;
     runbook_note(step->runbook);
     if (status == STATUS_OK)
-        status = call(step, method, json_incref(params), COPY_TIMEOUT_MS, err);
+        status = call(step, method, json_incref(params), INT64_MAX, err);
     json_decref(params);
     if (status != STATUS_OK)
         return status;
     runbook_care(step->runbook, step->node)->patient.deposed = false;
-    return do_start(step, err);
+    runbook_care(step->runbook, step->node)->patient.copied = true;
+    /* From here on its progress counts: one that never becomes consistent must leave time. */
+    status = call(step, "postgres.start", runbook_params(step->runbook), PATIENCE_MS, err);
+    return status == STATUS_TIMEOUT ? STATUS_OK : status;
 }
 
 static enum status do_rewind(const struct step *step, struct error *err)
 {
-    return copy_from_primary(step, "postgres.rewind", NULL, err);
+    return copy_from_primary(step, "postgres.rewind", source_params(step), err);
 }
 
 /* One that could not be built from the archive, or does not follow then, is copied from the
@@ -134,13 +132,17 @@ static enum status do_rebuild(const struct step *step, struct error *err)
 {
     struct runbook *runbook = step->runbook;
     const struct patient *patient = &runbook_care(runbook, step->node)->patient;
+    json_t *params = source_params(step);
 
-    if (!runbook->ha->topology->ha.from_archive || patient->failed > 0 ||
-        patient->last == REPAIR_REBUILD)
-        return copy_from_primary(step, "postgres.rebuild", NULL, err);
-    runbook_tell(runbook, "ha.restore", step->node->name, NULL,
-                 "rebuilding from the latest backup in the archive");
-    return copy_from_primary(step, "postgres.rebuild", runbook_fetch(runbook), err);
+    if (deadline_left_ms(step->deadline_ns) < runbook->ha->topology->ha.rebuild_ms)
+        json_object_set_new(params, "keep_old", json_true());
+    if (runbook->ha->topology->ha.from_archive && patient->failed == 0 &&
+        patient->last != REPAIR_REBUILD) {
+        runbook_tell(runbook, "ha.restore", step->node->name, NULL,
+                     "rebuilding from the latest backup in the archive");
+        json_object_set_new(params, "argv", runbook_fetch(runbook));
+    }
+    return copy_from_primary(step, "postgres.rebuild", params, err);
 }
 
 static enum status (*const steps[])(const struct step *step, struct error *err) = {
@@ -152,8 +154,14 @@ static enum status (*const steps[])(const struct step *step, struct error *err) 
 
 static void note_movement(struct care *care, const struct ha_member *member)
 {
-    if (member->timeline > care->timeline || member->lsn > care->lsn || care->moved_ns == 0)
+    const char *recovering = json_text(member->state, "recovering", "");
+    bool replays = strcmp(recovering, care->recovering) > 0;
+
+    if (member->timeline > care->timeline || member->lsn > care->lsn || replays ||
+        care->moved_ns == 0)
         care->moved_ns = clock_boot_ns();
+    if (replays)
+        snprintf(care->recovering, sizeof care->recovering, "%s", recovering);
     care->timeline = member->timeline;
     care->lsn = member->lsn;
     care->patient.since_ms = (clock_boot_ns() - care->moved_ns) / NS_PER_MS;
@@ -176,6 +184,7 @@ static void note_follows(struct runbook *runbook, struct care *care)
         runbook_upstream(runbook, care->patient.node)->name, repair_name(care->patient.last));
     care->patient.last = REPAIR_NOTHING;
     care->patient.failed = 0;
+    care->patient.copied = false;
     care->problem[0] = '\0';
 }
 
@@ -185,6 +194,7 @@ static enum status note_step(struct runbook *runbook, struct care *care, enum re
     const char *node = care->patient.node->name;
 
     care->patient.last = repair;
+    care->recovering[0] = '\0';
     care->moved_ns = clock_boot_ns();
     if (status == STATUS_ABORTED) {
         if (err != NULL)
@@ -194,7 +204,7 @@ static enum status note_step(struct runbook *runbook, struct care *care, enum re
     /* a server that was started and is down again has not come back by that */
     if (status != STATUS_OK || repair == REPAIR_START)
         care->patient.failed++;
-    else
+    else if (repair != REPAIR_FENCE) /* or one that hangs at each start is started for ever */
         care->patient.failed = 0;
     if (status == STATUS_OK)
         return STATUS_OK;
@@ -220,6 +230,8 @@ static enum status treat(struct runbook *runbook, const struct ha_member *member
         note_follows(runbook, care);
     if (repair == REPAIR_NOTHING || repair == REPAIR_WAIT)
         return STATUS_OK;
+    if (repair >= REPAIR_REWIND && deadline_left_ms(deadline_ns) < ANSWER_MARGIN_MS)
+        return STATUS_OK; /* a copy that is cut short leaves less than there was */
     enum status status = steps[repair](&step, &problem);
     return note_step(runbook, care, repair, status, &problem, err);
 }

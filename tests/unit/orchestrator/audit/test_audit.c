@@ -10,6 +10,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/audit/audit.h"
 #include "orchestrator/audit/promise.h"
+#include "orchestrator/audit/rebuild.h"
 #include "tests/support/suite.h"
 #include "topologies/ha/patroni/patroni_config.h"
 
@@ -257,6 +258,13 @@ static void slow_detection(bool bad)
     topology.ha.detect_ms = bad ? 46000 : 44000;
 }
 
+static void not_copyable(bool bad)
+{
+    if (bad)
+        use_driver("manual");
+    answer(STANDBY, FACT_SERVER, "{'layout': {'obstacles': ['/data/base is a symbolic link']}}");
+}
+
 static void longer_ttl(bool bad)
 {
     patroni(bad ? "{'ttl': 36}" : "{'ttl': 35}");
@@ -373,6 +381,7 @@ static const struct example {
     {"manager", "it went wrong", .change = manager},
     {"manager-durability", "synchronous_mode is off", .change = not_synchronous},
     {"manager-durability", "synchronous_mode_strict is off", .change = not_strict},
+    {"not-copyable", "/data/base is a symbolic link", .change = not_copyable},
     {"failover-impossible", "no failover takes less than 46 s", .change = long_ttl},
     {"failover-impossible", "detected after 46 s", .change = slow_detection},
     {"failover-slow", "with ttl 36", .change = longer_ttl},
@@ -579,6 +588,47 @@ START_TEST(the_preflight_applies_only_its_own_rules)
 }
 END_TEST
 
+/* ---- rebuilds ---- */
+
+static struct rebuild_obstacle obstacle_of(const char *fault, int64_t recovery_ms)
+{
+    struct step step = {.name = "it", .kind = STEP_FAULT, .fault = fault_find(fault)};
+    const struct scenario scenario = {.step_count = 1, .steps = &step, .recovery_ms = recovery_ms};
+
+    ck_assert_ptr_nonnull(step.fault);
+    return rebuild_obstacle(facts, &scenario);
+}
+
+START_TEST(a_copy_must_fit_into_the_recovery)
+{
+    answer(PRIMARY, FACT_SERVER, "{'data_bytes': 377487360000}");
+    ck_assert_ptr_null(obstacle_of("process.freeze", 60000).text);
+    ck_assert_str_eq(obstacle_of("node.erase", 60000).id, "rebuild-time");
+    use_driver("manual");
+    ck_assert_ptr_nonnull(strstr(obstacle_of("process.freeze", 3599999).text, "takes 1h"));
+    ck_assert_ptr_null(obstacle_of("process.freeze", 3600000).text);
+    topology.ha.rebuild_ms = 600000;
+    ck_assert_int_eq(limits_of(&topology, NULL).recovery_ms, 660000);
+    ck_assert_ptr_null(obstacle_of("process.freeze", 660000).text);
+    ck_assert_str_eq(obstacle_of("process.freeze", 120000).id, "rebuild-time");
+}
+END_TEST
+
+START_TEST(a_manager_cannot_rebuild_into_a_tablespace_that_is_left)
+{
+    ck_assert_ptr_null(obstacle_of("node.erase", 60000).text);
+    answer(STANDBY, FACT_SERVER, "{'layout': {'outside': ['the tablespace in /fast']}}");
+    ck_assert_str_eq(obstacle_of("node.erase", 60000).node, "n2");
+    ck_assert_ptr_nonnull(strstr(obstacle_of("node.erase", 60000).text, "tablespace in /fast"));
+    ck_assert_ptr_null(obstacle_of("process.freeze", 60000).text);
+    use_driver("manual");
+    ck_assert_ptr_null(obstacle_of("node.erase", 60000).text);
+    use_driver("patroni");
+    answer(STANDBY, FACT_SERVER, "{'layout': {'outside': [], 'obstacles': ['/a is a link']}}");
+    ck_assert_str_eq(obstacle_of("node.erase", 60000).id, "not-copyable");
+}
+END_TEST
+
 /* ---- promises ---- */
 
 START_TEST(weaker_than_the_promise)
@@ -617,4 +667,6 @@ TEST_MAIN("audit", 20, setup, teardown, a_healthy_cluster_has_no_findings,
           each_rule_has_an_example_and_a_row_in_the_docs, without_facts_nothing_is_fine,
           an_older_agent_hides_only_what_it_does_not_report, parts_of_answers_can_be_unknown,
           without_a_primary_the_standbys_show_the_roles, the_preflight_applies_only_its_own_rules,
-          weaker_than_the_promise, sync_sets)
+          a_copy_must_fit_into_the_recovery,
+          a_manager_cannot_rebuild_into_a_tablespace_that_is_left, weaker_than_the_promise,
+          sync_sets)

@@ -110,9 +110,9 @@ START_TEST(the_last_backup_is_fetched)
     ck_assert_str_eq(fetches("wal-g", NULL), "/p --config /c backup-fetch /d LATEST");
     ck_assert_str_eq(fetches("wal-g", "b1"), "/p --config /c backup-fetch /d b1");
     ck_assert_str_eq(fetches("pgbackrest", ""),
-                     "/p --config=/c --stanza=s --pg1-path=/d --type=preserve restore");
+                     "/p --config=/c --stanza=s --pg1-path=/d --type=none restore");
     ck_assert_str_eq(fetches("pgbackrest", "b1"),
-                     "/p --config=/c --stanza=s --pg1-path=/d --type=preserve --set=b1 restore");
+                     "/p --config=/c --stanza=s --pg1-path=/d --type=none --set=b1 restore");
 }
 END_TEST
 

@@ -34,8 +34,12 @@ static inline void fake_copy(struct model_node *node, const json_t *params, cons
     node->receiving = true;
     node->slot = node->slot == NULL ? NULL : node->name;
     memset(node->slots, 0, sizeof node->slots);
-    if (strcmp(method, "postgres.rebuild") == 0)
+    fake_now_ns += node->copy_ms * NS_PER_MS;
+    node->half = node->half || json_number(params, "timeout_ms", 0) < node->copy_ms;
+    if (strcmp(method, "postgres.rebuild") == 0) {
         node->incarnation = "rebuilt";
+        node->stuck = false;
+    }
 }
 
 static inline const char *fake_keep(const char *text)
@@ -123,14 +127,27 @@ static inline json_t *fake_commit(const struct model_node *node)
 
 static inline void fake_start(struct model_node *node)
 {
-    node->running = node->accepting = true;
+    node->running = true;
+    node->accepting = !node->stuck;
     node->ruined = node->ruined || node->half;
+}
+
+/* Crash recovery replays a segment a second. */
+static inline json_t *fake_state(struct model_node *node)
+{
+    if (node->replay_until_ns > 0)
+        node->accepting = node->running && fake_now_ns >= node->replay_until_ns;
+    json_t *state = model_state(node);
+    if (fake_now_ns < node->replay_until_ns)
+        json_object_set_new(state, "recovering",
+                            json_sprintf("%024llX", (long long) (fake_now_ns / NS_PER_SECOND)));
+    return state;
 }
 
 static inline json_t *fake_do(struct model_node *node, const char *method, const json_t *params)
 {
     if (strcmp(method, "postgres.state") == 0)
-        return model_state(node);
+        return fake_state(node);
     if (strcmp(method, "postgres.fence") == 0 || strcmp(method, "postgres.stop") == 0)
         *node = stopped(node);
     else if (strcmp(method, "postgres.start") == 0)

@@ -19,21 +19,19 @@ struct model_node {
     const char *name;
     bool silent;  /* the agent is there no more: lost, or not answering */
     bool running; /* the postmaster exists */
-    bool accepting, frozen, standby, erased;
-    bool receiving; /* standby: its walreceiver is on */
-    bool paused;    /* its replay */
-    bool half;      /* a copy into its data folder was cut short */
-    bool ruined;    /* and it was started like that */
-    bool cut;       /* network: nothing from or to other nodes, the agent excepted */
-    bool bare;      /* the receive position was lost by a restart */
-    int orphans;    /* children that outlived the postmaster */
-    int room_bytes; /* 0: not known */
-    int restoring_ms;
-    int hung_writes;
-    const char *source;
+    bool accepting, frozen, standby, erased, paused;
+    bool receiving;    /* standby: its walreceiver is on */
+    bool half, ruined; /* a copy into its data folder was cut short; it was started so */
+    bool cut;          /* network: nothing from or to other nodes, the agent excepted */
+    bool bare;         /* the receive position was lost by a restart */
+    bool stuck;        /* it never becomes consistent, until it is rebuilt */
+    int64_t copy_ms, replay_until_ns; /* time for a copy; end of its crash recovery */
+    int orphans;                      /* children that outlived the postmaster */
+    int room_bytes;                   /* 0: not known */
+    int restoring_ms, hung_writes;
     uint32_t timeline;
     uint64_t lsn;
-    const char *incarnation, *sync_set, *level;
+    const char *source, *incarnation, *sync_set, *level;
     const char *refusal; /* SQLSTATE with which the server turns everybody away, or NULL */
     const char *slots[4];
     const char *slot;  /* primary_slot_name; NULL: not reported */

@@ -5,13 +5,15 @@
  * primary then.
  *
  * Only an empty place is filled, on a volume that is there: whatever lies in it may be the last
- * copy of something. A marker beside the folder says that what is in it is half a restore.
+ * copy of something. For the same reason, WAL on another volume stays, and is replayed.
  */
-#include <dirent.h>
-#include <errno.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "agents/postgres/copy/own_files.h"
+#include "agents/postgres/copy/replace.h"
+#include "agents/postgres/copy/tree.h"
 #include "agents/postgres/postgres_files.h"
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/postgres_methods.h"
@@ -20,18 +22,6 @@
 #include "faults/settings/auto_conf.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-
-static const char *marker_of(struct arena *arena, const struct session *session)
-{
-    return arena_printf(arena, "%s.ordeal-restoring", session->database.data);
-}
-
-bool postgres_half_restored(const struct session *session)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-
-    return access(marker_of(arena, session), F_OK) == 0;
-}
 
 /* After a boot without its disks a node has an empty folder where its data were, and has lost
  * nothing. */
@@ -54,19 +44,22 @@ static enum status check_mounted(const struct session *session, struct error *er
     return STATUS_OK;
 }
 
-static enum status check_empty(const struct session *session, struct error *err)
+static bool is_harmless(const struct data_layout *layout, const char *name)
 {
-    const char *data = session->database.data;
-    OWNED_DIR DIR *folder = opendir(data);
+    const char *path = tree_path(layout->arena, layout->data, name);
 
-    if (folder == NULL)
-        return errno == ENOENT ? STATUS_OK : error_system(err, "could not open %s", data);
-    for (const struct dirent *entry; (entry = readdir(folder)) != NULL;)
-        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
-            return postgres_half_restored(session)
-                       ? STATUS_OK
-                       : error_set(err, STATUS_REFUSED, "%s is not empty: it contains %s", data,
-                                   entry->d_name);
+    return strcmp(name, LOST_AND_FOUND) == 0 || strcmp(name, STAGING_NAME) == 0 ||
+           (tree_type(path) == S_IFDIR && data_layout_leads_to_data(layout, path));
+}
+
+static enum status check_empty(const struct data_layout *layout, struct error *err)
+{
+    if (postgres_half_restored(layout->session))
+        return STATUS_OK;
+    for (const char *const *name = tree_names(layout->arena, layout->data); *name != NULL; name++)
+        if (!is_harmless(layout, *name))
+            return error_set(err, STATUS_REFUSED, "%s is not empty: it contains %s",
+                             layout->session->database.data, *name);
     return STATUS_OK;
 }
 
@@ -85,34 +78,52 @@ static enum status want_command(const struct method_call *call, struct arena *ar
     return status == STATUS_OK ? auto_conf_write(data, &text, err) : status;
 }
 
-static enum status fetch(const struct method_call *call, struct arena *arena, struct error *err)
+struct fetching {
+    const struct method_call *call;
+    const struct data_layout *layout;
+};
+
+static enum status run_archiver(void *argument, struct error *err)
+{
+    const struct fetching *fetching = argument;
+    const struct method_call *call = fetching->call;
+    const char *const *argv =
+        replace_fetch_argv(fetching->layout, json_object_get(call->params, "argv"));
+
+    return postgres_run(call->session, argv, NULL, call->deadline_ns, NULL, err);
+}
+
+static enum status fetch(const struct method_call *call, const struct data_layout *layout,
+                         struct error *err)
 {
     const struct session *session = call->session;
-    const char *data = session->database.data, *marker = marker_of(arena, session);
-    const char *const *argv = json_argv(arena, json_object_get(call->params, "argv"));
-    OWNED_RESULT struct process_result result = {0};
-    enum status status = postgres_write_file(session, marker, "", 0, err);
+    const char *data = session->database.data;
+    struct arena *arena = layout->arena;
+    struct fetching fetching = {call, layout};
+    const struct replacement replacement = {.layout = layout,
+                                            .from_archive = true,
+                                            .keep_wal = true,
+                                            .copy = run_archiver,
+                                            .argument = &fetching};
+    enum status status = own_files_keep(layout, err);
 
-    if (status == STATUS_OK) /* of an attempt that was cut short */
-        status = postgres_files_empty(session, data, call->deadline_ns, err);
     if (status == STATUS_OK)
-        status = postgres_files_create(session, data, err);
+        status = replace_data(&replacement, err);
     if (status == STATUS_OK)
-        status = postgres_run(session, argv, NULL, call->deadline_ns, &result, err);
+        status = own_files_restore(layout, err);
     if (status == STATUS_OK)
         status = want_command(call, arena, err);
     if (status == STATUS_OK)
         status = postgres_write_file(session, arena_printf(arena, "%s/recovery.signal", data), "",
                                      0, err);
-    if (status == STATUS_OK && unlink(marker) != 0)
-        status = error_system(err, "could not remove %s", marker);
-    return status;
+    return status == STATUS_OK ? replace_finish(session, err) : status;
 }
 
 enum status postgres_restore(const struct method_call *call, json_t **ret_result, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const struct session *session = call->session;
+    struct data_layout layout;
     OWNED_FD int lock = -1;
     enum status status = postgres_require_stopped(session, err);
 
@@ -125,9 +136,11 @@ enum status postgres_restore(const struct method_call *call, json_t **ret_result
     if (status == STATUS_OK)
         status = postgres_files_lock(session, call->deadline_ns, &lock, err);
     if (status == STATUS_OK)
-        status = check_empty(session, err);
+        status = data_layout_read(arena, session, &layout, err);
     if (status == STATUS_OK)
-        status = fetch(call, arena, err);
+        status = check_empty(&layout, err);
+    if (status == STATUS_OK)
+        status = fetch(call, &layout, err);
     if (status != STATUS_OK)
         return error_context(err, "could not restore %s", session->node);
     *ret_result = json_object();

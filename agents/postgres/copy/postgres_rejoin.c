@@ -1,0 +1,423 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * postgres.rewind and postgres.rebuild: a node that is not the primary any more becomes its
+ * standby. Both leave the server stopped, with the node's own configuration, a standby.signal, the
+ * primary as its source and no slots of its own.
+ */
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "agents/postgres/copy/clean_shutdown.h"
+#include "agents/postgres/copy/own_files.h"
+#include "agents/postgres/copy/replace.h"
+#include "agents/postgres/copy/tree.h"
+#include "agents/postgres/postgres_files.h"
+#include "agents/postgres/postgres_local.h"
+#include "agents/postgres/postgres_methods.h"
+#include "agents/postgres/postgres_slots.h"
+#include "agents/postgres/postgres_stopped.h"
+#include "agents/postgres/postgres_upstream.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/base/owned.h"
+#include "lib/base/quote.h"
+#include "lib/data/json.h"
+
+enum { SETTINGS_MAX = 1024 * 1024 };
+
+struct rejoin {
+    const struct method_call *call;
+    const struct session *session;
+    struct arena *arena;
+    const struct fault_peer *source;
+    const char *passfile, *slot;
+    struct data_layout layout;
+    const json_t *sizes; /* of the source, as struct replacement has them */
+    struct postgres_left left;
+};
+
+static enum status wait_slot_free(struct rejoin *rejoin, PGconn *connection, struct error *err)
+{
+    const char *values[] = {rejoin->slot};
+    int64_t deadline_ns = rejoin->call->deadline_ns;
+
+    do {
+        OWNED_PG_RESULT PGresult *result = NULL;
+        enum status status = pg_query_params(
+            connection,
+            "SELECT active_pid FROM pg_replication_slots WHERE slot_name = $1 AND active", 1,
+            values, deadline_ns, &result, err);
+        if (status != STATUS_OK || PQntuples(result) == 0)
+            return status;
+    } while (postgres_wait_turn(deadline_ns));
+    return error_set(err, STATUS_TIMEOUT, "slot %s is still in use on %s", rejoin->slot,
+                     rejoin->source->name);
+}
+
+/*
+ * The source must be a primary, must have our slot before WAL that we need can go, and its control
+ * file must name its timeline: pg_rewind compares control files, which lag behind a promotion until
+ * the next checkpoint.
+ */
+static enum status prepare_source(struct rejoin *rejoin, struct error *err)
+{
+    int64_t deadline_ns = rejoin->call->deadline_ns;
+    OWNED_PG PGconn *connection = NULL;
+    bool in_recovery = false;
+    enum status status = postgres_connect(rejoin->session, rejoin->source->address, NULL,
+                                          deadline_ns, &connection, err);
+
+    if (status == STATUS_OK)
+        status = postgres_in_recovery(connection, deadline_ns, &in_recovery, err);
+    if (status == STATUS_OK && in_recovery)
+        status = error_set(err, STATUS_REFUSED, "%s is not a primary", rejoin->source->name);
+    if (status == STATUS_OK)
+        status = postgres_slot_ensure(connection, rejoin->slot, deadline_ns, err);
+    if (status == STATUS_OK)
+        status = wait_slot_free(rejoin, connection, err);
+    if (status == STATUS_OK)
+        status = pg_query(connection, "CHECKPOINT", deadline_ns, NULL, err);
+    return status;
+}
+
+static enum status begin(struct rejoin *rejoin, int *ret_lock, struct error *err)
+{
+    const char *source = json_text(rejoin->call->params, "source", "");
+    enum status status =
+        postgres_files_lock(rejoin->session, rejoin->call->deadline_ns, ret_lock, err);
+
+    if (status == STATUS_OK)
+        status = postgres_require_stopped(rejoin->session, err);
+    if (status == STATUS_OK)
+        status = postgres_wait_reaped(rejoin->session, rejoin->call->deadline_ns, err);
+    if (status == STATUS_OK)
+        status = postgres_peer(rejoin->session, source, &rejoin->source, err);
+    if (status == STATUS_OK && strcmp(source, rejoin->session->node) == 0)
+        status = error_set(err, STATUS_INVALID, "%s cannot replicate from itself", source);
+    rejoin->slot = postgres_slot_name(rejoin->arena, rejoin->session);
+    if (status == STATUS_OK)
+        status = postgres_files_parents(rejoin->arena, rejoin->session, err);
+    if (status == STATUS_OK)
+        status = postgres_passfile(rejoin->arena, rejoin->session, &rejoin->passfile, err);
+    if (status == STATUS_OK)
+        status = prepare_source(rejoin, err);
+    if (status == STATUS_OK)
+        status = data_layout_read(rejoin->arena, rejoin->session, &rejoin->layout, err);
+    if (status == STATUS_OK)
+        status = own_files_keep(&rejoin->layout, err);
+    if (status == STATUS_OK)
+        rejoin->left = postgres_stopped_archive(rejoin->session, rejoin->call->deadline_ns);
+    if (rejoin->left.left > 0)
+        log_line(LOG_WARNING,
+                 "%d WAL files were never archived and will be discarded with the old data",
+                 rejoin->left.left);
+    return status;
+}
+
+static enum status finish(struct rejoin *rejoin, struct error *err)
+{
+    int64_t deadline_ns = rejoin->call->deadline_ns;
+    enum status status = own_files_restore(&rejoin->layout, err);
+
+    if (status != STATUS_OK)
+        return status;
+    const char *own =
+        postgres_stopped_setting(rejoin->arena, rejoin->session, "primary_conninfo", deadline_ns);
+    const char *conninfo =
+        postgres_upstream(rejoin->arena, rejoin->call, rejoin->source, own, rejoin->passfile);
+    status =
+        postgres_files_make_standby(rejoin->arena, rejoin->session, conninfo, deadline_ns, err);
+    if (status == STATUS_OK)
+        postgres_upstream_forget(rejoin->session);
+    return status;
+}
+
+/* The last part of what a program said goes into the detail. */
+static enum status run(struct rejoin *rejoin, const char *const *argv, struct error *err)
+{
+    enum { TAIL = 900 };
+    OWNED_RESULT struct process_result result = {0};
+    enum status status = postgres_run(rejoin->session, argv, rejoin->passfile,
+                                      rejoin->call->deadline_ns, &result, err);
+
+    if (status != STATUS_OK) {
+        const char *text = buffer_text(&result.errors);
+        size_t length = result.errors.length;
+        error_detail(err, "%s", length > TAIL ? text + length - TAIL : text);
+    }
+    return status;
+}
+
+/* --- rewind ----------------------------------------------------------------------------------- */
+
+/* pg_rewind deletes whatever the source does not have. */
+static enum status require_rewindable(const struct rejoin *rejoin, struct error *err)
+{
+    const char *obstacle = json_string_value(json_array_get(rejoin->layout.obstacles, 0));
+
+    if (postgres_half_restored(rejoin->session))
+        return error_set(err, STATUS_REFUSED, "the data directory holds an incomplete copy");
+    if (obstacle != NULL)
+        return error_set(err, STATUS_REFUSED, "%s", obstacle);
+    if (rejoin->layout.shared != NULL)
+        return error_set(err, STATUS_REFUSED, "pg_rewind would delete or fail on %s",
+                         rejoin->layout.shared);
+    return data_layout_prepare(&rejoin->layout, err);
+}
+
+static enum status run_pg_rewind(struct rejoin *rejoin, struct error *err)
+{
+    const char *conninfo = postgres_conninfo(rejoin->arena, rejoin->session, rejoin->source,
+                                             SESSION_SUPERUSER, "ordeal-rewind", rejoin->passfile);
+    const char *restore = postgres_stopped_setting(rejoin->arena, rejoin->session,
+                                                   "restore_command", rejoin->call->deadline_ns);
+    const char *const argv[] = {postgres_program(rejoin->arena, rejoin->session, "pg_rewind"),
+                                "-D",
+                                rejoin->session->database.data,
+                                arena_printf(rejoin->arena, "--source-server=%s", conninfo),
+                                restore[0] != '\0' ? "--restore-target-wal" : NULL,
+                                NULL};
+
+    /* WAL-G would prefetch into pg_wal while pg_rewind works on it. This process is the job's. */
+    setenv("WALG_DOWNLOAD_CONCURRENCY", "1", 1);
+    return run(rejoin, argv, err);
+}
+
+/* Before PostgreSQL 15, pg_rewind looks for the configuration only in the data directory. */
+static enum status run_with_config(struct rejoin *rejoin, const char *config, struct error *err)
+{
+    const char *path = tree_path(rejoin->arena, rejoin->layout.data, "postgresql.conf");
+    const char *text =
+        arena_printf(rejoin->arena, "include %s\n", quote_setting(rejoin->arena, config));
+    enum status status = postgres_write_file(rejoin->session, path, text, strlen(text), err);
+
+    if (status == STATUS_OK)
+        status = run_pg_rewind(rejoin, err);
+    unlink(path);
+    return status;
+}
+
+static enum status run_rewind(struct rejoin *rejoin, struct error *err)
+{
+    const char *config = postgres_stopped_config(rejoin->arena, rejoin->session);
+    enum status status = require_rewindable(rejoin, err);
+
+    if (status == STATUS_OK)
+        status = clean_shutdown(rejoin->session, rejoin->call->deadline_ns, err);
+    if (status == STATUS_OK)
+        status = own_files_make_plain(&rejoin->layout, err);
+    if (status != STATUS_OK)
+        return status;
+    return config != NULL ? run_with_config(rejoin, config, err) : run_pg_rewind(rejoin, err);
+}
+
+static json_t *answer(const struct rejoin *rejoin, const char *how)
+{
+    return json_pack("{s:s, s:s, s:s, s:i, s:i, s:I}", "how", how, "source", rejoin->source->name,
+                     "slot", rejoin->slot, "archived", rejoin->left.archived, "not_archived",
+                     rejoin->left.left, "done_ns", (json_int_t) clock_boot_ns());
+}
+
+enum status postgres_rewind(const struct method_call *call, json_t **ret_result, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct rejoin rejoin = {.call = call, .session = call->session, .arena = arena};
+    OWNED_FD int lock = -1;
+    enum status status = begin(&rejoin, &lock, err);
+
+    if (status == STATUS_OK)
+        status = run_rewind(&rejoin, err);
+    if (status == STATUS_OK)
+        status = finish(&rejoin, err);
+    if (status != STATUS_OK)
+        return error_context(err, "could not rewind %s", call->session->node);
+    *ret_result = answer(&rejoin, "rewind");
+    return STATUS_OK;
+}
+
+/* --- rebuild ---------------------------------------------------------------------------------- */
+
+static enum status ask_sizes(struct rejoin *rejoin, struct error *err)
+{
+    static const char query[] =
+        "SELECT json_build_object("
+        "'data_bytes', coalesce(sum(bytes) FILTER (WHERE location !~ '^/'), 0)::bigint,"
+        "'wal_bytes', (SELECT coalesce(sum(size), 0)::bigint FROM pg_ls_waldir()),"
+        "'tablespaces', json_object_agg(oid, json_build_object('location', location,"
+        " 'bytes', bytes)) FILTER (WHERE location ~ '^/'))"
+        " FROM (SELECT oid, pg_tablespace_location(oid) AS location,"
+        " pg_tablespace_size(oid) AS bytes FROM pg_tablespace) AS tablespaces";
+    int64_t deadline_ns = rejoin->call->deadline_ns;
+    OWNED_PG PGconn *connection = NULL;
+    json_t *sizes = NULL;
+    enum status status = postgres_connect(rejoin->session, rejoin->source->address, NULL,
+                                          deadline_ns, &connection, err);
+
+    if (status == STATUS_OK)
+        status = postgres_query_json(connection, query, deadline_ns, &sizes, err);
+    if (status == STATUS_OK)
+        rejoin->sizes = json_own(rejoin->arena, sizes);
+    return status;
+}
+
+/* pg_basebackup needs two WAL senders, and pg_hba.conf must let it in. */
+static enum status require_senders(const struct rejoin *rejoin, struct error *err)
+{
+    const struct session *session = rejoin->session;
+    struct pg_target target = session_target(
+        session, rejoin->source->address,
+        session->database.replication != NULL ? SESSION_REPLICATION : SESSION_SUPERUSER);
+    OWNED_PG PGconn *first = NULL;
+    OWNED_PG PGconn *second = NULL;
+
+    target.replication = true;
+    target.application = "ordeal-rebuild";
+    if (pg_connect(&target, rejoin->call->deadline_ns, &first, err) != STATUS_OK ||
+        pg_connect(&target, rejoin->call->deadline_ns, &second, err) != STATUS_OK)
+        return error_context(err, "could not open two replication connections to %s",
+                             rejoin->source->name);
+    return STATUS_OK;
+}
+
+/* One side of --tablespace-mapping. */
+static const char *escape_equals(struct arena *arena, const char *path)
+{
+    const char *at = strchr(path, '=');
+
+    return at == NULL ? path
+                      : arena_printf(arena, "%.*s\\=%s", (int) (at - path), path,
+                                     escape_equals(arena, at + 1));
+}
+
+static size_t add_mappings(const struct rejoin *rejoin, const char **argv)
+{
+    struct arena *arena = rejoin->arena;
+    size_t count = 0;
+    const char *oid;
+    json_t *tablespace;
+
+    json_object_foreach(json_object_get(rejoin->sizes, "tablespaces"), oid, tablespace)
+    {
+        argv[count++] =
+            arena_printf(arena, "--tablespace-mapping=%s=%s",
+                         escape_equals(arena, json_text(tablespace, "location", "")),
+                         escape_equals(arena, replace_tablespace_staging(&rejoin->layout, oid)));
+    }
+    return count;
+}
+
+static enum status run_basebackup(void *argument, struct error *err)
+{
+    struct rejoin *rejoin = argument;
+    struct arena *arena = rejoin->arena;
+    const char *wal = replace_wal_staging(&rejoin->layout);
+    const char *const fixed[] = {
+        postgres_program(arena, rejoin->session, "pg_basebackup"),
+        arena_printf(arena, "--pgdata=%s", replace_staging(&rejoin->layout)),
+        "--dbname",
+        postgres_conninfo(arena, rejoin->session, rejoin->source, SESSION_REPLICATION,
+                          "ordeal-rebuild", rejoin->passfile),
+        "--wal-method=stream",
+        "--checkpoint=fast",
+        arena_printf(arena, "--slot=%s", rejoin->slot),
+        "--no-password"};
+    size_t count = sizeof fixed / sizeof fixed[0];
+    const char **argv =
+        arena_array(arena, count + json_object_size(rejoin->layout.tablespaces) + 2, sizeof *argv);
+
+    memcpy(argv, fixed, sizeof fixed);
+    count += add_mappings(rejoin, argv + count);
+    argv[count] = wal != NULL ? arena_printf(arena, "--waldir=%s", wal) : NULL;
+    return run(rejoin, argv, err);
+}
+
+/* A backup may be older than a setting, or have been made while a fault had changed one. */
+static enum status take_settings(const struct rejoin *rejoin, const char *target, struct error *err)
+{
+    static const char question[] = "SELECT pg_read_file('postgresql.auto.conf', 0, 1000000, true)";
+    const char *path = arena_printf(rejoin->arena, "%s/postgresql.auto.conf", target);
+    char *text = arena_alloc(rejoin->arena, SETTINGS_MAX);
+    int64_t deadline_ns = rejoin->call->deadline_ns;
+    OWNED_PG PGconn *connection = NULL;
+    enum status status = postgres_connect(rejoin->session, rejoin->source->address, NULL,
+                                          deadline_ns, &connection, err);
+
+    if (status == STATUS_OK)
+        status = pg_query_text(connection, question, deadline_ns, text, SETTINGS_MAX, err);
+    return status == STATUS_OK ? postgres_write_file(rejoin->session, path, text, strlen(text), err)
+                               : status;
+}
+
+/*
+ * From the archive: its last backup. What the primary has written since then is streamed, and what
+ * it does not have any more comes by restore_command.
+ */
+static enum status run_fetch(void *argument, struct error *err)
+{
+    struct rejoin *rejoin = argument;
+    const json_t *words = json_object_get(rejoin->call->params, "argv");
+    enum status status = run(rejoin, replace_fetch_argv(&rejoin->layout, words), err);
+
+    return status == STATUS_OK ? take_settings(rejoin, replace_staging(&rejoin->layout), err)
+                               : status;
+}
+
+static bool from_archive(const struct rejoin *rejoin)
+{
+    return json_object_get(rejoin->call->params, "argv") != NULL;
+}
+
+/* Earlier versions made their copy beside the data directory. */
+static enum status remove_leftovers(const struct rejoin *rejoin, struct error *err)
+{
+    static const char *const endings[] = {"ordeal-new", "ordeal-old"};
+    enum status status = STATUS_OK;
+
+    for (size_t i = 0; status == STATUS_OK && i < sizeof endings / sizeof endings[0]; i++) {
+        const char *path =
+            arena_printf(rejoin->arena, "%s.%s", rejoin->session->database.data, endings[i]);
+
+        if (tree_type(path) == S_IFDIR)
+            status = postgres_files_remove(rejoin->session, path, rejoin->call->deadline_ns, err);
+    }
+    return status;
+}
+
+static enum status run_rebuild(struct rejoin *rejoin, struct error *err)
+{
+    enum status status = ask_sizes(rejoin, err);
+    const struct replacement replacement = {
+        .layout = &rejoin->layout,
+        .source = rejoin->sizes,
+        .from_archive = from_archive(rejoin),
+        .keep_old = json_flag(rejoin->call->params, "keep_old", false),
+        .copy = from_archive(rejoin) ? run_fetch : run_basebackup,
+        .argument = rejoin};
+
+    if (status == STATUS_OK)
+        status = require_senders(rejoin, err);
+    if (status == STATUS_OK)
+        status = remove_leftovers(rejoin, err);
+    return status == STATUS_OK ? replace_data(&replacement, err) : status;
+}
+
+enum status postgres_rebuild(const struct method_call *call, json_t **ret_result, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct rejoin rejoin = {.call = call, .session = call->session, .arena = arena};
+    OWNED_FD int lock = -1;
+    enum status status = begin(&rejoin, &lock, err);
+
+    if (status == STATUS_OK)
+        status = run_rebuild(&rejoin, err);
+    if (status == STATUS_OK)
+        status = finish(&rejoin, err);
+    if (status == STATUS_OK)
+        status = replace_finish(call->session, err);
+    if (status != STATUS_OK)
+        return error_context(err, "could not rebuild %s", call->session->node);
+    *ret_result = answer(&rejoin, from_archive(&rejoin) ? "archive" : "rebuild");
+    return STATUS_OK;
+}

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: MIT */
+/* The part of the preflight that records what a rebuild of this member would need. */
+#include "agents/postgres/copy/own_files.h"
+#include "agents/postgres/postgres_local.h"
+#include "agents/postgres/postgres_methods.h"
+#include "lib/base/owned.h"
+
+static enum status ask_named(const struct method_call *call, json_t **ret_named, struct error *err)
+{
+    static const char query[] =
+        "SELECT coalesce(json_agg(file), '[]') FROM (SELECT sourcefile FROM pg_file_settings"
+        " UNION SELECT setting FROM pg_settings WHERE name ~ '_(file|keyfile)$'"
+        " AND name <> 'external_pid_file') AS named (file) WHERE file <> ''";
+    OWNED_PG PGconn *connection = NULL;
+    enum status status =
+        postgres_connect(call->session, NULL, NULL, call->deadline_ns, &connection, err);
+
+    return status == STATUS_OK
+               ? postgres_query_json(connection, query, call->deadline_ns, ret_named, err)
+               : status;
+}
+
+enum status postgres_record_layout(const struct method_call *call, json_t **ret_result,
+                                   struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_JSON json_t *named = NULL;
+    struct data_layout layout;
+    enum status status = ask_named(call, &named, err);
+
+    if (status == STATUS_OK)
+        status = data_layout_survey(arena, call->session, named, &layout, err);
+    if (status == STATUS_OK)
+        status = own_files_save(&layout, err);
+    if (status == STATUS_OK)
+        *ret_result =
+            json_pack("{s:O, s:O}", "obstacles", layout.obstacles, "outside", layout.outside);
+    return status;
+}

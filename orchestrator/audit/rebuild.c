@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/audit/rebuild.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "lib/base/units.h"
+#include "lib/data/json.h"
+#include "orchestrator/scenario/step_outlook.h"
+
+enum { MIB_PER_SECOND = 100 }; /* about what gigabit Ethernet carries */
+
+#define MIB INT64_C(1048576)
+
+static int64_t largest_mib(const struct facts *facts)
+{
+    int64_t most = 0;
+
+    for (size_t i = 0; i < facts->topology->node_count; i++) {
+        int64_t bytes = json_number(facts->nodes[i].facts[FACT_SERVER].json, "data_bytes", 0);
+
+        most = bytes > most ? bytes : most;
+    }
+    return most / MIB;
+}
+
+static struct rebuild_obstacle lack_of_time(const struct facts *facts, int64_t recovery_ms)
+{
+    int64_t given_ms = facts->topology->ha.rebuild_ms, mib = largest_mib(facts);
+    int64_t copy_ms = given_ms > 0 ? given_ms : mib / MIB_PER_SECOND * 1000;
+    char copy[32], recovery[32];
+
+    if (copy_ms <= recovery_ms)
+        return (struct rebuild_obstacle){0};
+    return (struct rebuild_obstacle){
+        .id = "rebuild-time",
+        .text = arena_printf(
+            facts->arena,
+            "a member may have to be rebuilt, which takes %s (%s), but the recovery times out "
+            "after %s",
+            units_duration_text(copy_ms, copy, sizeof copy),
+            given_ms > 0
+                ? "ha.rebuild-time"
+                : arena_printf(facts->arena, "%" PRId64 " MiB at %d MiB/s", mib, MIB_PER_SECOND),
+            units_duration_text(recovery_ms, recovery, sizeof recovery)),
+        .hint = "Set ha.rebuild-time in the topology to the time that a base backup takes, and "
+                "use recovery-limit as the scenario's recovery timeout."};
+}
+
+static const char *first_of(const struct node_facts *node, const char *list)
+{
+    const json_t *layout = json_object_get(node->facts[FACT_SERVER].json, "layout");
+
+    return json_string_value(json_array_get(json_object_get(layout, list), 0));
+}
+
+/* An HA manager runs pg_basebackup on what the step leaves, and clears nothing outside it. */
+static struct rebuild_obstacle left_to_manager(const struct facts *facts, const struct step *step,
+                                               const struct node_facts *node)
+{
+    const char *outside = first_of(node, "outside"), *obstacle = first_of(node, "obstacles");
+    struct rebuild_obstacle found = {.node = node->node->name};
+
+    if (outside != NULL && target_may_be(&step->target, node->node) &&
+        strcmp(json_text(step->params, "volume", "data"), "data") == 0) {
+        found.id = "no-rebuild";
+        found.text = arena_printf(facts->arena,
+                                  "step %s erases the data volume, but leaves %s, on which "
+                                  "pg_basebackup fails: %s could not rebuild this member",
+                                  step->name, outside, facts->ha->driver->whose);
+        found.hint = "Move it to the data volume, or leave this scenario out.";
+    } else if (obstacle != NULL) {
+        found.id = "not-copyable";
+        found.text = arena_printf(facts->arena,
+                                  "step %s erases a member, and none could be rebuilt from this "
+                                  "one: %s",
+                                  step->name, obstacle);
+        found.hint = "Move it out of the data directory, or leave this scenario out.";
+    }
+    return found;
+}
+
+/* The built-in failover may rebuild a member after any fault. */
+static struct rebuild_obstacle of_step(const struct facts *facts, const struct scenario *scenario,
+                                       const struct step *step)
+{
+    bool by_ordeal = ha_may(facts->ha->driver, HA_REPOINT);
+    struct rebuild_obstacle found = {0};
+
+    if (step->kind == STEP_PAUSE || !(by_ordeal || outlook_erases(step)))
+        return found;
+    for (size_t i = 0; !by_ordeal && found.text == NULL && i < facts->topology->node_count; i++)
+        found = left_to_manager(facts, step, &facts->nodes[i]);
+    return found.text != NULL ? found : lack_of_time(facts, scenario->recovery_ms);
+}
+
+struct rebuild_obstacle rebuild_obstacle(const struct facts *facts, const struct scenario *scenario)
+{
+    struct rebuild_obstacle found = {0};
+
+    for (size_t i = 0; found.text == NULL && i < scenario->step_count; i++)
+        found = of_step(facts, scenario, &scenario->steps[i]);
+    return found;
+}

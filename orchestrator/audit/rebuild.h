@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: MIT */
+/* Whether a member that the scenario may break could be rebuilt. A pure function of the facts. */
+#ifndef ORDEAL_ORCHESTRATOR_AUDIT_REBUILD_H
+#define ORDEAL_ORCHESTRATOR_AUDIT_REBUILD_H
+
+#include "orchestrator/audit/facts.h"
+#include "orchestrator/scenario/scenario.h"
+
+struct rebuild_obstacle {
+    const char *id, *text, *hint; /* NULL: there is none */
+    const char *node;             /* NULL: the whole cluster */
+};
+
+/* The scenario's named durations must be resolved. */
+struct rebuild_obstacle rebuild_obstacle(const struct facts *facts,
+                                         const struct scenario *scenario);
+
+#endif

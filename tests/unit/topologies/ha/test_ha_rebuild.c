@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: MIT */
+/* tier: fast */
+/* When `ha: manual` replaces a member's data, and how long it waits. */
+#include "tests/unit/topologies/ha/ha_scene.h"
+
+static void setup(void)
+{
+    setup_scene();
+    begin("manual");
+}
+
+static enum status recover(int64_t ms, struct error *err)
+{
+    return scene.driver->recover(&scene, fake_now_ns + ms * NS_PER_MS, err);
+}
+
+START_TEST(a_member_that_is_stuck_after_a_rewind_is_rebuilt)
+{
+    struct error err = {0};
+
+    crash_server("n1");
+    attend_for(3000);
+    model[0].stuck = true;
+    ck_assert_msg(recover(60000, &err) == STATUS_OK, "%s", err.message);
+    ck_assert_int_ge(called("n1 postgres.rewind n2"), 0);
+    ck_assert_int_gt(called("n1 postgres.rebuild n2"), called("n1 postgres.rewind n2"));
+}
+END_TEST
+
+START_TEST(a_standby_that_hangs_at_each_start_is_rebuilt_in_the_end)
+{
+    struct error err = {0};
+
+    crash_server("n3");
+    model[2].stuck = true;
+    ck_assert_msg(recover(60000, &err) == STATUS_OK, "%s", err.message);
+    ck_assert_int_ge(called("n3 postgres.rewind n1"), 0);
+    ck_assert_int_gt(called("n3 postgres.rebuild n1"), called("n3 postgres.rewind n1"));
+}
+END_TEST
+
+START_TEST(a_long_crash_recovery_is_waited_for)
+{
+    struct error err = {0};
+
+    model[2].replay_until_ns = fake_now_ns + 50 * NS_PER_SECOND;
+    ck_assert_msg(recover(60000, &err) == STATUS_OK, "%s", err.message);
+    ck_assert_int_eq(called("n3 postgres.fence"), -1);
+}
+END_TEST
+
+START_TEST(a_copy_may_take_an_hour)
+{
+    struct error err = {0};
+
+    crash_server("n3");
+    model[2].erased = true;
+    model[2].copy_ms = 3600000;
+    ck_assert_msg(recover(3660000, &err) == STATUS_OK, "%s", err.message);
+    ck_assert(!model[2].ruined);
+}
+END_TEST
+
+TEST_MAIN("ha rebuild", 30, setup, end_scene, a_member_that_is_stuck_after_a_rewind_is_rebuilt,
+          a_standby_that_hangs_at_each_start_is_rebuilt_in_the_end,
+          a_long_crash_recovery_is_waited_for, a_copy_may_take_an_hour)
