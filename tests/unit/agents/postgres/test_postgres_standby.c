@@ -140,6 +140,36 @@ START_TEST(test_receiver_replaces_a_login_that_does_not_work)
 }
 END_TEST
 
+static void delay_n2(const char *delay)
+{
+    postgres_fixture_query(
+        fixture, 1,
+        arena_printf(fixture->arena, "ALTER SYSTEM SET recovery_min_apply_delay = '%s'", delay));
+    postgres_fixture_query(fixture, 1, "SELECT pg_reload_conf()");
+    postgres_fixture_wait(fixture, 1, "SHOW recovery_min_apply_delay", delay);
+}
+
+/* What a failover does when the delayed standby has more WAL than the one to be promoted. */
+START_TEST(test_a_delayed_standby_passes_on_wal_that_it_has_not_replayed)
+{
+    delay_n2("1h");
+    json_decref(call(2, "postgres.receiver", NULL));
+    write_something(0);
+    const char *sql =
+        arena_printf(fixture->arena, "SELECT pg_last_wal_replay_lsn() >= '%s'",
+                     postgres_fixture_query(fixture, 0, "SELECT pg_current_wal_lsn()"));
+    json_decref(call(2, "postgres.receiver", json_pack("{s:s, s:s}", "source", "n2", "slot", "")));
+    postgres_fixture_wait(fixture, 2, sql, "t");
+    postgres_fixture_wait(fixture, 1,
+                          "SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'startup'",
+                          "RecoveryApplyDelay");
+    OWNED_JSON json_t *state = call(1, "postgres.state", NULL);
+    ck_assert(!json_flag(state, "awaits_wal", true));
+    delay_n2("0");
+    conninfo_after_failover();
+}
+END_TEST
+
 static void restart_with_hot_standby(const char *value)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -221,6 +251,7 @@ int main(void)
     tcase_add_test(servers, test_receiver_of_a_standby_that_restarted);
     tcase_add_test(servers, test_receiver_keeps_the_owners_options);
     tcase_add_test(servers, test_receiver_replaces_a_login_that_does_not_work);
+    tcase_add_test(servers, test_a_delayed_standby_passes_on_wal_that_it_has_not_replayed);
     tcase_add_test(servers, test_a_standby_without_hot_standby_is_recognized);
     tcase_add_test(servers, test_receiver_refuses);
     tcase_add_test(servers, test_promote_and_follow);

@@ -236,6 +236,7 @@ START_TEST(a_slot_that_was_there_before_is_a_warning)
 {
     struct run_builder *run = with_barman_on("n3");
 
+    json_object_set_new(standby(run, "n3"), "slots", json_pack("[s]", "barman"));
     json_object_set_new(standby(run, "n3"), "idle_slots", barman(false));
     expect_warning(run, "slot barman on n3 is not in use and retains WAL; it was already idle");
     expect_warning(with_barman_on("n1"), "slot barman, which n1 had before the run, no longer");
