@@ -13,6 +13,7 @@
 
 #include "agents/postgres/postgres_local.h"
 #include "agents/postgres/postgres_methods.h"
+#include "faults/common/server_settings.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
@@ -79,6 +80,15 @@ static const char workload_query[] =
     "'may_create', has_database_privilege(current_database(), 'CREATE'),"
     "'superuser', (SELECT rolsuper FROM pg_roles WHERE rolname = current_user))";
 
+static void add_alter_system(const struct method_call *call, PGconn *connection, json_t *facts)
+{
+    struct error why = {0};
+
+    if (server_settings_alterable(connection, call->session->database.data, call->deadline_ns,
+                                  &why) != STATUS_OK)
+        json_object_set_new(facts, "alter_system_error", json_from_error(&why));
+}
+
 /* The settings as they are without what a control session sets for itself. */
 static enum status ask_server(const struct method_call *call, json_t **ret_facts, struct error *err)
 {
@@ -91,6 +101,8 @@ static enum status ask_server(const struct method_call *call, json_t **ret_facts
         status = pg_query(connection, "RESET synchronous_commit", call->deadline_ns, NULL, err);
     if (status == STATUS_OK)
         status = postgres_query_json(connection, server_query, call->deadline_ns, ret_facts, err);
+    if (status == STATUS_OK)
+        add_alter_system(call, connection, *ret_facts);
     if (status == STATUS_OK && json_flag(*ret_facts, "in_recovery", false))
         status = pg_query_text(connection,
                                PQserverVersion(connection) >= 140000

@@ -53,7 +53,7 @@ static const char state_query[] =
     " 'flush_lsn', flush_lsn::text, 'replay_lsn', replay_lsn::text) ORDER BY application_name),"
     " '[]') FROM pg_stat_replication),"
     "'hung_writes', (SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend'"
-    " AND wait_event IN ('DataFileExtend', 'DataFileWrite', 'SLRUWrite')"
+    " AND lower(wait_event) IN ('datafileextend', 'datafilewrite', 'slruwrite')"
     " AND state_change < clock_timestamp() - interval '1 second'),"
     "'lost_slots', (SELECT json_object_agg(slot_name, true) FROM pg_replication_slots"
     " WHERE wal_status = 'lost'),"

@@ -77,8 +77,10 @@ static enum status shortened(struct arena *arena, const json_t *state, const cha
 static enum status supported(const struct fault_context *context, const json_t *values,
                              struct error *err)
 {
+    enum status status = archive_state_needs(context, err);
+
     (void) values;
-    return archive_state_needs(context, err);
+    return status == STATUS_OK ? settings_supported(context, "archive_command", err) : status;
 }
 
 static enum status prepare(const struct fault_context *context, const json_t *values,

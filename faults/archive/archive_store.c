@@ -93,6 +93,8 @@ static enum status supported(const struct fault_context *context, const json_t *
     enum status status = archive_state_needs(context, err);
 
     (void) values;
+    if (status == STATUS_OK)
+        status = settings_supported(context, "archive_command", err);
     return status == STATUS_OK ? need_store(context, err) : status;
 }
 

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 #include "faults/common/server_settings.h"
 
+#include <fcntl.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/stat.h>
 
 #include "faults/common/local_server.h"
 #include "lib/base/clock.h"
@@ -103,6 +105,41 @@ enum status server_settings_check(const json_t *setting, const json_t *seen, boo
 }
 
 /* --- changing it ----------------------------------------------------------------------------- */
+
+/* The server opens the old file for writing before it renames the new one over it. */
+static bool is_protected(const char *path, const char *data_directory)
+{
+    struct statx file;
+    struct stat directory;
+
+    if (statx(AT_FDCWD, path, 0, STATX_BASIC_STATS, &file) != 0 ||
+        stat(data_directory, &directory) != 0)
+        return false;
+    unsigned may_write = file.stx_uid == directory.st_uid ? S_IWUSR : S_IWGRP | S_IWOTH;
+    return (file.stx_mode & may_write) == 0 ||
+           (file.stx_attributes & (STATX_ATTR_IMMUTABLE | STATX_ATTR_APPEND)) != 0;
+}
+
+enum status server_settings_alterable(PGconn *connection, const char *data_directory,
+                                      int64_t deadline_ns, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *path = arena_printf(arena, "%s/postgresql.auto.conf", data_directory);
+    char allowed[8] = "";
+    enum status status = pg_query_text(
+        connection, "SELECT coalesce(current_setting('allow_alter_system', true), 'on')",
+        deadline_ns, allowed, sizeof allowed, err);
+
+    if (status == STATUS_OK && strcmp(allowed, "off") == 0) {
+        error_set(err, STATUS_UNSUPPORTED, "ALTER SYSTEM is disabled: allow_alter_system = off");
+        return unsupported(err, "Set allow_alter_system = on and reload the configuration.");
+    }
+    if (status == STATUS_OK && is_protected(path, data_directory)) {
+        error_set(err, STATUS_UNSUPPORTED, "ALTER SYSTEM is disabled: %s is not writable", path);
+        return unsupported(err, "Make the file writable for the user that runs PostgreSQL.");
+    }
+    return status;
+}
 
 enum status server_settings_alter(PGconn *connection, const char *name, const char *value,
                                   int64_t deadline_ns, struct error *err)

@@ -28,6 +28,9 @@ MUST_CHECK enum status server_settings_look(PGconn *connection, const json_t *li
  */
 MUST_CHECK enum status server_settings_check(const json_t *setting, const json_t *seen,
                                              bool restart, struct error *err);
+/* STATUS_UNSUPPORTED, with the cause, if this server's owner has disabled ALTER SYSTEM. */
+MUST_CHECK enum status server_settings_alterable(PGconn *connection, const char *data_directory,
+                                                 int64_t deadline_ns, struct error *err);
 /* ALTER SYSTEM; `value` NULL: the line goes. In force after a reload. */
 MUST_CHECK enum status server_settings_alter(PGconn *connection, const char *name,
                                              const char *value, int64_t deadline_ns,

@@ -104,7 +104,8 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
                    (size_t) json_number(values, "clients", 1)}},
         .look = arena_printf(
             arena,
-            "SELECT count(*), count(*) FILTER (WHERE wait_event = 'DataFileRead'),"
+            "SELECT count(*)," /* from 18, a session can wait for an I/O worker that reads for it */
+            " count(*) FILTER (WHERE wait_event IN ('DataFileRead', 'AioIoCompletion')),"
             " count(*) FILTER (WHERE wait_event IN ('WALSync', 'WalSync', 'WALWrite', 'WalWrite')),"
             " count(*) FILTER (WHERE wait_event = 'SyncRep'),"
             " (SELECT heap_blks_read + idx_blks_read FROM pg_statio_all_tables"

@@ -78,6 +78,14 @@ static void mark_patronis(const struct fault_context *context, json_t *list)
             json_object_set_new(json_array_get(list, i), "dcs", json_true());
 }
 
+static bool needs_alter_system(const json_t *list)
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (!json_flag(json_array_get(list, i), "dcs", false))
+            return true;
+    return false;
+}
+
 static enum status examine(const struct fault_context *context, bool restart, json_t *list,
                            json_t **ret_seen, json_t **ret_patroni, struct error *err)
 {
@@ -90,6 +98,9 @@ static enum status examine(const struct fault_context *context, bool restart, js
         status = local_server_connect(server, context->deadline_ns, &connection, err);
     if (status == STATUS_OK)
         status = server_settings_look(connection, list, context->deadline_ns, ret_seen, err);
+    if (status == STATUS_OK && needs_alter_system(list))
+        status = server_settings_alterable(connection, context->data_directory,
+                                           context->deadline_ns, err);
     if (status == STATUS_OK && restart)
         status = check_restart(context, *ret_seen, *ret_patroni, err);
     for (size_t i = 0; status == STATUS_OK && i < json_array_size(list); i++)
@@ -100,18 +111,37 @@ static enum status examine(const struct fault_context *context, bool restart, js
 }
 
 /* A server that does not answer now is no reason not to try later. */
+static enum status list_supported(const struct fault_context *context, json_t *list, bool restart,
+                                  struct error *err)
+{
+    OWNED_JSON json_t *seen = NULL, *patroni = NULL;
+    enum status status = examine(context, restart, list, &seen, &patroni, err);
+
+    if (status != STATUS_UNREACHABLE && status != STATUS_DATABASE)
+        return status;
+    error_clear(err);
+    return STATUS_OK;
+}
+
+enum status settings_supported(const struct fault_context *context, const char *name,
+                               struct error *err)
+{
+    OWNED_JSON json_t *list = json_pack("[{s:s, s:s}]", "name", name, "value", "");
+
+    return list_supported(context, list, false, err);
+}
+
 static enum status supported(const struct fault_context *context, const json_t *values,
                              struct error *err)
 {
-    OWNED_JSON json_t *list = NULL, *seen = NULL, *patroni = NULL;
+    OWNED_JSON json_t *list = NULL;
     enum status status = needs_local_server(context, err);
 
     if (status == STATUS_OK)
         status = setting_list_parse(json_text(values, "settings", ""), &list, err);
     if (status != STATUS_OK)
         return status;
-    status = examine(context, json_flag(values, "restart", false), list, &seen, &patroni, err);
-    return status == STATUS_UNREACHABLE || status == STATUS_DATABASE ? STATUS_OK : status;
+    return list_supported(context, list, json_flag(values, "restart", false), err);
 }
 
 static enum status touches(const struct fault_context *context, const json_t *values, json_t *paths,

@@ -5,6 +5,9 @@
 
 #include "faults/fault.h"
 
+/* fault.supported of one that changes the setting `name`, which needs no restart. */
+MUST_CHECK enum status settings_supported(const struct fault_context *context, const char *name,
+                                          struct error *err);
 /* fault.prepare; `list` is [{"name", "value"}], and gets what was there before. */
 MUST_CHECK enum status settings_record(const struct fault_context *context, json_t *list,
                                        bool restart, json_t **ret_record, struct error *err);

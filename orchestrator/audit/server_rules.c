@@ -283,6 +283,20 @@ static void failed_logins(const struct audit *audit)
     }
 }
 
+static bool repoints_standbys(const struct facts *facts)
+{
+    return ha_may(facts->ha->driver, HA_REPOINT);
+}
+
+static void no_alter_system(const struct audit *audit)
+{
+    const json_t *failure = part(audit, "alter_system_error");
+
+    if (failure != NULL)
+        audit_found_with(audit, NULL, json_text(failure, "hint", NULL), "%s",
+                         json_text(failure, "message", "ALTER SYSTEM is disabled"));
+}
+
 static void unlimited_slots(const struct audit *audit)
 {
     const char *limit = setting(audit, "max_slot_wal_keep_size");
@@ -421,6 +435,14 @@ const struct audit_rule server_rules[] = {
      .why = "Any database node can become the primary during a run.",
      .fix = "Check the password file on that node, pg_hba.conf and the role.",
      .check = failed_logins},
+    {.id = "alter-system",
+     .source = FACT_SERVER,
+     .severity = AUDIT_REFUSAL,
+     .preflight = true,
+     .why = "Ordeal's built-in failover points standbys to the new primary with ALTER SYSTEM.",
+     .fix = "Allow ALTER SYSTEM on every database node.",
+     .check = no_alter_system,
+     .applies = repoints_standbys},
     {.id = "unlimited-slots",
      .source = FACT_SERVER,
      .why = "While a standby is down, its slot can fill the primary's WAL volume.",

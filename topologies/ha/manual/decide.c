@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "lib/data/json.h"
 #include "lib/pg/pg.h"
@@ -85,7 +86,7 @@ static void rule_failover(const struct memory *memory, const struct ha_state *st
 /* The commit never came to wait for a standby: the primary's own disk holds it up. */
 static bool waits_for_itself(const struct facts *facts)
 {
-    return strncmp(facts->event, "WAL", 3) == 0;
+    return strncasecmp(facts->event, "WAL", 3) == 0; /* "WalSync" from PostgreSQL 17 */
 }
 
 /*

@@ -18,6 +18,7 @@
 #include "lib/pg/pg.h"
 #include "lib/pg/pg_processes.h"
 #include "tests/support/agents/agent_fixture.h"
+#include "tests/support/postgres/postgres_version.h"
 #include "tests/support/postgres/throwaway_postgres.h"
 
 enum { LEASE_MS = 5000, WAIT_MS = 10000, CLIENTS = 5, VIEWS_MS = 200 };
@@ -570,7 +571,7 @@ START_TEST(the_server_dies_and_comes_back)
     /* a smart shutdown waits for every session */
     start();
     await(some_samples, "samples");
-    const char *argv[] = {"/usr/lib/postgresql/15/bin/pg_ctl",
+    const char *argv[] = {test_postgres_program("pg_ctl"),
                           "stop",
                           "--mode=smart",
                           "--timeout=8",

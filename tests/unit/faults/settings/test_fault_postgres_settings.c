@@ -14,6 +14,7 @@
 #include "lib/pg/pg.h"
 #include "lib/pg/pg_processes.h"
 #include "tests/support/faults/fault_drive.h"
+#include "tests/support/postgres/postgres_version.h"
 #include "tests/support/postgres/throwaway_postgres.h"
 
 extern const struct fault fault_postgres_settings;
@@ -156,7 +157,7 @@ START_TEST(what_outranks_a_file_is_told)
     run("ALTER ROLE postgres SET work_mem = '2MB'");
     drive_expect_unsupported(fault, &context, "{'settings': 'work_mem=1MB'}", "user");
     stop_server();
-    const char *argv[] = {"/usr/lib/postgresql/15/bin/pg_ctl",
+    const char *argv[] = {test_postgres_program("pg_ctl"),
                           "start",
                           "-w",
                           "-s",

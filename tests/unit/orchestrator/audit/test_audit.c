@@ -336,6 +336,12 @@ static void standby_sync_set(bool bad)
     set(STANDBY, "synchronous_standby_names", "");
 }
 
+static void alter_system(bool bad)
+{
+    use_driver(bad ? "manual" : "observe");
+    answer(STANDBY, FACT_SERVER, "{'alter_system_error': {'message': 'allow_alter_system = off'}}");
+}
+
 static void clock_offset(bool bad)
 {
     facts->nodes[PRIMARY].clock.offset_ns = -600 * NS_PER_MS;
@@ -430,6 +436,7 @@ static const struct example {
     {"login", "user app could not connect: no", NULL, STANDBY, FACT_SERVER,
      "{'logins': [{'user': 'app', 'ok': false, 'error': 'no'}]}",
      "{'logins': [{'user': 'app', 'ok': true}]}"},
+    {"alter-system", "allow_alter_system = off", .change = alter_system},
     {"unlimited-slots", "= -1", NULL, STANDBY, FACT_SERVER, SETTING("max_slot_wal_keep_size", "-1"),
      "{'settings': {'max_slot_wal_keep_size': '-1', 'max_replication_slots': '0'}}"},
     {"clock-offset", "the clock of c1 is 1.2 s ahead of the clock of n1", .change = clock_offset},

@@ -393,6 +393,10 @@ START_TEST(what_holds_a_commit_up_is_told)
     ck_assert_int_eq(decided((struct facts){.probe = PROBE_STUCK, .event = "WALSync"}),
                      DECIDE_FAIL_OVER);
     ck_assert_ptr_nonnull(strstr(ruling.text, "cannot write: a commit is waiting for WALSync"));
+    /* as PostgreSQL 17 and later spell it */
+    ck_assert_int_eq(decided((struct facts){.probe = PROBE_STUCK, .event = "WalSync"}),
+                     DECIDE_FAIL_OVER);
+    ck_assert_ptr_nonnull(strstr(ruling.text, "cannot write: a commit is waiting for WalSync"));
 }
 END_TEST
 
