@@ -6,6 +6,7 @@
 # make demo           install missing packages, build, start a lab, run the smoke profile, show the report
 # make check          install missing packages, build, run the fast tests, lint the changed files
 # make check-full     run every test with all of its cases, lint all files
+# make check-versions test failover, restore and MultiXacts on PostgreSQL 13 to 18, smoke on 13 and 18
 # make lint           lint all files (tests/lint/run --changed lints only the changed files)
 # make bench          run the benchmarks
 # make mutate         run the mutation tests: every mutant of the checks must fail a test
@@ -20,6 +21,7 @@
 # make s3             build the S3 server for topologies/lab-archive-s3.yaml; requires Go
 #
 # T=PATTERN               with check or check-full: run only the matching tests, fast or not
+# VERSIONS="13 18"        with check-versions: only these versions; CASES=failover: only this case
 # SAN=address,undefined   build with these sanitizers, in a separate build directory
 # PREFIX=/usr/local       with install and uninstall, as is DESTDIR; DEPS=no installs no packages
 # V=1                     print the full build commands; make -s prints nothing
@@ -243,6 +245,13 @@ check check-full: patroni
 		{ printf 'FAIL build\n\n0 passed, 1 failed, 0 skipped\n'; exit 1; }; \
 	echo "built in $$(($$(date +%s) - since)) s"
 	@$(SELECTION) tests/run $(BUILD) '$(T)'
+
+.PHONY: check-versions
+check-versions: deps
+	@PACKAGES="$(PACKAGES_TEST)" tests/install-packages
+	@$(MAKE) $(JOBS) --silent --no-print-directory all
+	@PACKAGES_NEWER="$(PACKAGES_NEWER)" tests/versions/run $(BUILD) $(POSTGRES_FOLDER) \
+		$(or $(subst $(comma), ,$(VERSIONS)),$(POSTGRES_VERSIONS))
 
 lint:
 	@PACKAGES="$(PACKAGES_LINT) $(PACKAGES_BUILD)" tests/install-packages

@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# PostgreSQL 17 of the next Debian release, from a folder of its own: the primary is killed, a standby is promoted, and the old
+# The shipped lab for PostgreSQL 17: a client begins with TLS, the primary is killed, a standby is promoted, and the old
 # primary comes back by pg_rewind of that version.
 # May run beside others.
 . tests/support/lab.sh "$1" "t-17-$$"
 
-bin=/var/cache/ordeal/postgresql/17/bin
+bin=/usr/lib/postgresql/17/bin
+[ -x "$bin/postgres" ] || bin=/var/cache/ordeal/postgresql/17/bin
 [ -x "$bin/postgres" ] || skip "PostgreSQL 17 is not in $bin: make postgresql-17 fetches it"
 
 cat >"$work/kill.yaml" <<END

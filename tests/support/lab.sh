@@ -53,7 +53,7 @@ says() { # PATTERN: in what the last command of expect printed
 }
 
 lab_up() {
-    expect 0 "$ordeal" lab up --name "$lab" "$@"
+    expect 0 "$ordeal" lab up --name "$lab" ${POSTGRES_VERSION:+--postgres "$POSTGRES_VERSION"} "$@"
 }
 
 on() { # NODE COMMAND...
@@ -98,8 +98,10 @@ until_ok() {
 }
 
 start_postgres() { # NODE: as the HA manager would
+    local data bin
+    data=$(sed -n 's/^  data: //p' "$labs/$lab/topology.yaml") bin=$(sed -n 's/^  bin: //p' "$labs/$lab/topology.yaml")
     on "$1" setpriv --reuid postgres --regid postgres --init-groups --reset-env \
-        /usr/lib/postgresql/15/bin/pg_ctl -D /var/lib/postgresql/15/main -s -w -l /dev/null start >/dev/null
+        "$bin/pg_ctl" -D "$data" -s -w -l /dev/null start >/dev/null
 }
 
 [ "$(id -u)" -eq 0 ] || skip "a lab needs root"
