@@ -15,7 +15,7 @@ method:
   - name: before
     fault: postgres.multixact
     target: { role: client }
-    for: 20s
+    for: 30s # the larger buffers of PostgreSQL 17 and later take about 20 s to overflow
     expect: { failover: no }
   - name: eager
     fault: postgres.settings

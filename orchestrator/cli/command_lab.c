@@ -12,7 +12,7 @@
 #include "orchestrator/cli/command.h"
 #include "orchestrator/cli/files.h"
 #include "topologies/lab/lab.h"
-#include "topologies/lab/services/postgres_programs.h"
+#include "topologies/lab/postgres_programs.h"
 
 #define OPTION_FILE                                                                                \
     {                                                                                              \

@@ -6,7 +6,7 @@
 
 #include "lib/pg/slot_name.h"
 #include "topologies/archive/archiver.h"
-#include "topologies/lab/services/postgres_programs.h"
+#include "topologies/lab/postgres_programs.h"
 #include "topologies/lab/spec_ha.h"
 #include "topologies/topology.h"
 

@@ -12,16 +12,15 @@
 #include "faults/database.h"
 #include "lib/base/clock.h"
 #include "tests/support/faults/fault_drive.h"
+#include "tests/support/postgres/postgres_version.h"
 #include "tests/support/postgres/throwaway_postgres.h"
 
 static const struct fault_peer peers[] = {{.name = "n1", .address = "127.0.0.1"}};
-static const struct fault_database database = {
-    .version = 15,
-    .port = THROWAWAY_PORT,
-    .host_count = 1,
-    .hosts = peers,
-    .superuser = {.user = "postgres", .database = "postgres"},
-    .workload = {.user = "load", .database = "postgres"}};
+static struct fault_database database = {.port = THROWAWAY_PORT,
+                                         .host_count = 1,
+                                         .hosts = peers,
+                                         .superuser = {.user = "postgres", .database = "postgres"},
+                                         .workload = {.user = "load", .database = "postgres"}};
 static struct throwaway server;
 static struct fault_context context;
 static const struct fault *fault;
@@ -53,6 +52,7 @@ static inline void storm_server_start(const char *name)
                                      .peer_count = 1,
                                      .peers = peers};
     throwaway_start(&server);
+    database.version = test_postgres_version();
     end_last_storm();
     admin = throwaway_connect(&server);
     PQclear(PQexec(admin, "CREATE ROLE load LOGIN"));

@@ -224,8 +224,9 @@ START_TEST(failures_say_where_and_why)
     expect_failure(client_of("ordeal_load", NULL, WIRE_TLS), port, WIRE_AUTHENTICATE, "");
     expect_failure(client_of("nobody", "x-secret", WIRE_PLAIN), port, WIRE_AUTHENTICATE, "28000");
     expect_failure(client_of("ordeal_load", "x-secret", WIRE_TLS), 1, WIRE_CONNECT, "");
-    /* 15 knows no TLS before its first message */
-    expect_failure(client_of("ordeal_load", "x-secret", WIRE_TLS_DIRECT), port, WIRE_ENCRYPT, "");
+    if (fixture->version < 17) /* it knows no TLS before its first message */
+        expect_failure(client_of("ordeal_load", "x-secret", WIRE_TLS_DIRECT), port, WIRE_ENCRYPT,
+                       "");
     postgres_fixture_query(fixture, 0, "ALTER ROLE ordeal_load CONNECTION LIMIT 0");
     expect_failure(client_of("ordeal_load", "ordeal_load-secret", WIRE_TLS), port, WIRE_START,
                    "53300");

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "topologies/lab/services/postgres_programs.h"
+#include "topologies/lab/postgres_programs.h"
 
 #include <stdio.h>
 #include <string.h>

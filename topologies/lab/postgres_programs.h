@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* The major versions of PostgreSQL that a lab can run, and where this host has their programs. */
-#ifndef ORDEAL_TOPOLOGIES_LAB_SERVICES_POSTGRES_PROGRAMS_H
-#define ORDEAL_TOPOLOGIES_LAB_SERVICES_POSTGRES_PROGRAMS_H
+#ifndef ORDEAL_TOPOLOGIES_LAB_POSTGRES_PROGRAMS_H
+#define ORDEAL_TOPOLOGIES_LAB_POSTGRES_PROGRAMS_H
 
 #include "topologies/lab/lab.h"
 
