@@ -4,6 +4,7 @@
  * remembers of them it keeps until it ends.
  */
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "faults/postgres/stress.h"
 #include "lib/data/json.h"
@@ -90,7 +91,12 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
     int64_t relations = json_number(values, "relations", 1);
     int64_t own = stress_figure(numbers, OWN).most, total = stress_figure(numbers, TOTAL).most;
     int64_t used = stress_figure(numbers, USED).most, cache = stress_figure(numbers, CACHE).most;
+    char contexts[128] = "";
 
+    if (total > 0) /* PostgreSQL 13 does not show them */
+        snprintf(contexts, sizeof contexts,
+                 "; memory contexts: %.1f MiB allocated, %.1f used, %.1f for the catalog cache",
+                 (double) total / 0x1p20, (double) used / 0x1p20, (double) cache / 0x1p20);
     json_object_update_new(json,
                            json_pack("{s:I, s:I, s:I, s:I, s:f}", "session_bytes", (json_int_t) own,
                                      "context_bytes", (json_int_t) total, "context_used_bytes",
@@ -100,11 +106,8 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
                     stress_figure(numbers, THROUGH).most > 0 && own > 1024 * relations
                         ? EFFECT_ACTIVE
                         : EFFECT_PARTIAL,
-                    json,
-                    "after %" PRId64 " tables a session uses %.1f MiB; memory contexts: %.1f MiB "
-                    "allocated, %.1f used, %.1f for the catalog cache",
-                    relations, (double) own / 0x1p20, (double) total / 0x1p20,
-                    (double) used / 0x1p20, (double) cache / 0x1p20);
+                    json, "after %" PRId64 " tables a session uses %.1f MiB%s", relations,
+                    (double) own / 0x1p20, contexts);
 }
 
 STRESS_FUNCTIONS(plan_of, tell)

@@ -4,6 +4,7 @@
  * each change after one writes the whole page into the WAL again.
  */
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "faults/postgres/stress.h"
 #include "lib/data/json.h"
@@ -106,8 +107,11 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
     double pages = (double) stress_figure(numbers, PAGES).grown / each;
     double write_ms = (double) stress_figure(numbers, WRITE_MS).grown / each;
     double full = stress_rate(numbers, FULL_PAGES);
+    char images[64] = "";
 
     (void) values;
+    if (full > 0) /* PostgreSQL 13 does not count them */
+        snprintf(images, sizeof images, ", %.0f full-page images/s", full);
     json_object_update_new(json, json_pack("{s:I, s:f, s:f, s:f, s:f, s:I}", "checkpoints",
                                            (json_int_t) done, "pages_each", pages, "write_ms_each",
                                            write_ms, "full_pages_per_second", full,
@@ -116,10 +120,8 @@ static void tell(const json_t *values, const int64_t *numbers, json_t *json,
     observation_set(
         ret_observation,
         done > 0 && pages > 0 && numbers[STRESS_WORKED + 1] > 0 ? EFFECT_ACTIVE : EFFECT_PARTIAL,
-        json,
-        "%" PRId64
-        " checkpoints, each of %.0f pages in %.0f ms; %.0f updates/s, %.0f full-page images/s",
-        done, pages, write_ms, stress_worked(numbers, 0), full);
+        json, "%" PRId64 " checkpoints, each of %.0f pages in %.0f ms; %.0f updates/s%s", done,
+        pages, write_ms, stress_worked(numbers, 0), images);
 }
 
 STRESS_FUNCTIONS(plan_of, tell)
@@ -128,7 +130,7 @@ static const struct fault_metric totals[] = {
     {"checkpoints", "checkpoints", "", 1, .decimals = 0},
     {"pages_each", "pages per checkpoint", "", 1, .decimals = 0},
     {"write_ms_each", "write time per checkpoint", "ms", 1, .decimals = 0},
-    {"full_pages_per_second", "full-page images", "1/s", 1, .decimals = 0},
+    {"full_pages_per_second", "full-page images", "1/s", 1, .decimals = 0, .zero_is_unknown = true},
     {"changes_per_second", "updates", "1/s", 1, .decimals = 0, .compared_as = "changes",
      .higher_is_better = true},
     {"p99_us", "p99 latency", "ms", 1e-3, .decimals = 2, .zero_is_unknown = true},
