@@ -7,7 +7,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
-#include "lib/base/wrap.h"
+#include "lib/data/wrap.h"
 
 static const char *const type_names[] = {
     [PARAM_END] = "none",

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "lib/base/owned.h"
-#include "lib/base/wrap.h"
+#include "lib/data/wrap.h"
 #include "orchestrator/cli/command.h"
 #include "orchestrator/record/events.h"
 

@@ -9,8 +9,8 @@
 
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
-#include "lib/base/wrap.h"
 #include "lib/data/json.h"
+#include "lib/data/wrap.h"
 #include "lib/os/host_lookup.h"
 #include "orchestrator/base/terminal.h"
 #include "orchestrator/cli/files.h"

@@ -8,8 +8,8 @@
 #include "orchestrator/cli/files.h"
 #include "orchestrator/engine/engine.h"
 #include "orchestrator/record/record.h"
+#include "orchestrator/replay/replay.h"
 #include "orchestrator/result/result.h"
-#include "orchestrator/scenario/replay.h"
 #include "topologies/ha/ha.h"
 
 struct replaying {

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "lib/base/owned.h"
-#include "lib/base/wrap.h"
+#include "lib/data/wrap.h"
 #include "orchestrator/base/directories.h"
 #include "orchestrator/base/terminal.h"
 

@@ -6,7 +6,7 @@
 #include "faults/common/needs.h"
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
-#include "lib/base/wrap.h"
+#include "lib/data/wrap.h"
 #include "orchestrator/doctor/doctor.h"
 
 enum { WIDTH = 100, LIST_BYTES = 65536, NAMES_SHOWN = 6 };

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "lib/base/wrap.h"
+#include "lib/data/wrap.h"
 #include "orchestrator/base/exit_code.h"
 #include "orchestrator/profile/part.h"
 

@@ -7,7 +7,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/base/utf8.h"
-#include "lib/base/wrap.h"
+#include "lib/data/wrap.h"
 
 enum { LABEL_WIDTH = 14, INDENT = 2 + LABEL_WIDTH + 1 };
 

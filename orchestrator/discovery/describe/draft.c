@@ -7,7 +7,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/base/utf8.h"
-#include "lib/base/wrap.h"
+#include "lib/data/wrap.h"
 
 enum { WIDTH = 100, TEXT_MAX = 8192, INDENT = 2 };
 

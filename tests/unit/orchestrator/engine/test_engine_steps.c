@@ -21,7 +21,7 @@
 #include "lib/rpc/tls.h"
 #include "orchestrator/analysis/analysis.h"
 #include "orchestrator/engine/engine_state.h"
-#include "orchestrator/scenario/replay.h"
+#include "orchestrator/replay/replay.h"
 #include "tests/support/runs/run_parts.h"
 #include "tests/support/suite.h"
 

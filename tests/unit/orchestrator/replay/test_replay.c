@@ -13,7 +13,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/version.h"
 #include "lib/data/json.h"
-#include "orchestrator/scenario/replay.h"
+#include "orchestrator/replay/replay.h"
 #include "tests/support/runs/run_parts.h"
 #include "tests/support/suite.h"
 

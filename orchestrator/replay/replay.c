@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "orchestrator/scenario/replay.h"
+#include "orchestrator/replay/replay.h"
 
 #include <stdarg.h>
 #include <stdio.h>

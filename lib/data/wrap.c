@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "lib/base/wrap.h"
+#include "lib/data/wrap.h"
 
 #include <string.h>
 

@@ -2,7 +2,7 @@
 /* tier: fast */
 /* Text broken into lines. */
 #include "lib/base/owned.h"
-#include "lib/base/wrap.h"
+#include "lib/data/wrap.h"
 #include "tests/support/suite.h"
 
 START_TEST(lines_are_filled_and_paragraphs_are_kept)
