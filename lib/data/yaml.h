@@ -80,13 +80,13 @@ struct yaml_field {
     const char *name;
     enum yaml_type type;
     bool required;
+    bool list;     /* for JSON schemas: a list of what `fields` or `schema` describes */
     size_t offset; /* offsetof() in the struct that is filled */
     const char *choices;
     int64_t minimum, maximum; /* both 0: no bound */
     /* What the value looks like, where the type does not say; only JSON schemas use these. */
     const struct yaml_field *fields; /* a mapping with these keys */
     json_t *(*schema)(void);         /* anything else */
-    bool list;                       /* a list of these */
 };
 
 /*
