@@ -75,9 +75,7 @@ static void replace(json_t *options, const json_t *from, const char *const *keyw
 static enum status try_login(struct arena *arena, const struct method_call *call,
                              const char *conninfo)
 {
-    const char *argv[] = {postgres_program(arena, call->session, "psql"),
-                          "-Xwc",
-                          "IDENTIFY_SYSTEM",
+    const char *argv[] = {postgres_program(arena, call->session, "psql"), "-Xwc", "IDENTIFY_SYSTEM",
                           arena_printf(arena,
                                        "%s dbname=replication replication=true "
                                        "application_name=ordeal-control",
