@@ -7,7 +7,7 @@ pgp="WALG_PGP_KEY_PATH: /var/lib/ordeal/wal-g.key"
 
 # Brotli and libsodium need build tags.
 is_built_with() { # NAME=VALUE
-    mkdir -p "$work/probe"
+    rm -rf "$work/probe" && mkdir "$work/probe" # WAL-G compares a history file with the stored one
     echo probe >"$work/00000001.history"
     env WALG_FILE_PREFIX="$work/probe" "$1" "$walg" wal-push "$work/00000001.history" >/dev/null 2>&1
 }
