@@ -126,7 +126,7 @@ START_TEST(what_amcheck_cannot_examine_is_not_evaluated)
     struct judged judged = run_judge(run, "integrity", NULL);
     ck_assert_int_eq(judged.result.verdict, VERDICT_PASS);
     ck_assert_str_eq(json_string_value(json_array_get(judged.result.unjudged, 0)),
-                     "amcheck on n1: tables");
+                     "amcheck on n2: tables");
     judged_free(&judged);
 }
 END_TEST
