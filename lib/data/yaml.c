@@ -270,8 +270,8 @@ const char *yaml_path(struct yaml_errors *errors, const char *key, const struct 
         return NULL;
     if (node->text[0] != '/')
         yaml_complain(errors, node, "%s: %s must be an absolute path", key, node->text);
-    else if (strchr(node->text, '\n') != NULL)
-        yaml_complain(errors, node, "%s: the path contains a line break; write it without | or >",
+    else if (node->text[strlen(node->text) - 1] == '\n')
+        yaml_complain(errors, node, "%s: the path ends with a line break; write it without | or >",
                       key);
     else
         return path_normalized(errors->arena, node->text);
