@@ -177,10 +177,17 @@ static void configure(const struct throwaway *server)
 static void make_template(const struct passwd *owner, const char *template)
 {
     const char *initdb = test_postgres_program("initdb");
+    const char *data = TEMPLATE "/new";
     const char *checksums = test_postgres_version() >= 18 ? "--no-data-checksums" : NULL;
-    const char *argv[] = {initdb,       "--no-sync",       "--auth=trust",
-                          "--locale=C", "--encoding=UTF8", "--username=postgres",
-                          "--pgdata",   TEMPLATE "/new",   checksums,
+    const char *argv[] = {initdb,
+                          "--no-sync",
+                          "--auth=trust",
+                          "--locale=C",
+                          "--encoding=UTF8",
+                          "--username=postgres",
+                          "--pgdata",
+                          data,
+                          checksums,
                           NULL};
 
     if (access(template, F_OK) == 0)
