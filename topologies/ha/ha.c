@@ -324,7 +324,8 @@ static void look_at_standby(const struct ha_member *member, const struct ha_memb
     const char *name = member->node->name;
     const char *application_name = member->node->application_name;
     const json_t *receiver = json_object_get(member->state, "receiver");
-    const struct ha_member *sender = member->cascading ? member->upstream : primary;
+    const struct ha_member *sender =
+        member->cascading && member->upstream != NULL ? member->upstream : primary;
 
     if (!member->reachable || !member->running)
         miss(missing, name, "%s", member->problem);
