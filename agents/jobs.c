@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * Jobs: methods that block. Each runs in a forked child, which writes one JSON object,
- * {"result": ...} or {"error": ...}, to a pipe and ends.
+ * {"result": ...} or {"error": ...}, to a pipe and ends. Its member "output" has what the programs
+ * printed that failed during the job.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -20,8 +21,10 @@
 #include "lib/base/log.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/os/program_output.h"
 
 enum { GRACE_MS = 2000, TIMEOUT_MAX_MS = 7 * 24 * 3600 * 1000, CHUNK = 16 * 1024 };
+enum { KEPT_BYTES = 256 * 1024 };
 
 /* --- the child ------------------------------------------------------------------------------- */
 
@@ -30,6 +33,26 @@ struct child_work {
     struct method_call call;
     int output;
 };
+
+struct failures {
+    const struct session *session;
+    struct buffer text;
+};
+
+/* A job may try again and again: the last failures are kept. */
+static void keep_failure(void *argument, const char *text)
+{
+    struct buffer *kept = &((struct failures *) argument)->text;
+
+    if (kept->length + strlen(text) > kept->maximum)
+        buffer_reset(kept);
+    buffer_puts(kept, text);
+}
+
+static const char *const *secrets_of(void *argument, struct arena *arena)
+{
+    return session_secrets(arena, ((const struct failures *) argument)->session);
+}
 
 static json_t *work_out(const struct child_work *work)
 {
@@ -52,9 +75,18 @@ static void close_inherited(int keep)
 static int run_child(void *argument)
 {
     const struct child_work *work = argument;
+    struct failures failures = {.session = work->call.session, .text = BUFFER(KEPT_BYTES)};
 
     close_inherited(work->output);
+    program_output_keeper(
+        (struct program_keeper){.keep = keep_failure,
+                                .secrets = failures.session != NULL ? secrets_of : NULL,
+                                .argument = &failures});
     OWNED_JSON json_t *answer = work_out(work);
+    if (answer != NULL && failures.text.length > 0)
+        json_object_set_new(answer, "output", json_string(buffer_text(&failures.text)));
+    program_output_keeper((struct program_keeper){0});
+    buffer_done(&failures.text);
     OWNED_MEMORY char *text = answer == NULL ? NULL : json_dumps(answer, JSON_COMPACT);
     return text != NULL && file_write_all(work->output, text, strlen(text)) ? 0 : 1;
 }

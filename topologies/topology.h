@@ -113,6 +113,7 @@ struct topology {
     struct {
         const char *tool;             /* of topologies/archive; NULL: no archive */
         const char *program, *config; /* on the nodes */
+        const char *includes;         /* pgBackRest's config-include-path; NULL: the usual */
         const char *stanza;           /* of pgBackRest; "main" when not given */
         const char *files;            /* folder in which every node sees the repository, or NULL */
         const char *zone;    /* failure domain of its store, as nodes have one; NULL: not said */

@@ -25,6 +25,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/quote.h"
 #include "lib/data/json.h"
+#include "lib/os/program_output.h"
 
 enum { TEXT_MAX = 16384, LOOK_MS = 50, CLEAN_MS = 20000, STOP_MS = 5000 };
 enum { LEAST_ROOM = 32 * 1024 * 1024 }; /* two segments of WAL */
@@ -133,27 +134,11 @@ static enum status fetch(const struct method_call *call, const struct session *s
     return create_omitted(session, err);
 }
 
-/* ": " and the first line in which it gave up; "" without one. */
-static const char *last_words(struct arena *arena, const char *log)
-{
-    static const char *const levels[] = {"FATAL:  ", "PANIC:  "};
-
-    for (size_t i = 0; i < sizeof levels / sizeof levels[0]; i++) {
-        const char *at = strstr(log, levels[i]);
-        if (at == NULL)
-            continue;
-        at += strlen(levels[i]);
-        return arena_printf(arena, ": %.*s", (int) strcspn(at, "\n"), at);
-    }
-    return "";
-}
-
 /* The end of its log says why it did not come up. */
 static enum status explain(const struct session *session, struct error *err)
 {
-    enum { DETAIL = 900 };
     OWNED_ARENA struct arena *arena = arena_new();
-    const char *argv[] = {"tail", "-c", "8192",
+    const char *argv[] = {"tail", "-c", "65536",
                           arena_printf(arena, "%s/restore.log", session->database.data), NULL};
     OWNED_RESULT struct process_result result = {0};
     enum status status =
@@ -163,8 +148,8 @@ static enum status explain(const struct session *session, struct error *err)
     const char *advice = restored_server_advice(log);
     enum status code = advice != NULL ? STATUS_UNSUPPORTED : STATUS_FAILED;
 
-    error_set(err, code, "the restored server exited during recovery%s", last_words(arena, log));
-    error_detail(err, "%s", strlen(log) > DETAIL ? log + strlen(log) - DETAIL : log);
+    error_set(err, code, "the restored server exited during recovery");
+    program_explain("", log, err);
     if (advice != NULL)
         error_hint(err, "%s", advice);
     return code;

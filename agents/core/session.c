@@ -278,12 +278,12 @@ static enum status read_power(struct session *session, const json_t *json, struc
 
 static enum status read_archive(struct session *session, const json_t *json, struct error *err)
 {
-    const char *tool, *config, *wal, *backups;
+    const char *tool, *config, *wal, *backups, *push = NULL;
     const json_t *files = NULL, *back_up = NULL, *show = NULL;
     enum status status =
-        json_read(json, "session.open: archive", err, "{s:s, s:s, s?o, s:s, s:s, s:o, s?o !}",
+        json_read(json, "session.open: archive", err, "{s:s, s:s, s?o, s:s, s:s, s:o, s?o, s?s !}",
                   "tool", &tool, "config", &config, "files", &files, "wal", &wal, "backups",
-                  &backups, "back_up", &back_up, "show", &show);
+                  &backups, "back_up", &back_up, "show", &show, "push", &push);
 
     if (status == STATUS_OK)
         session->archive = json;

@@ -66,5 +66,7 @@ enum session_user { SESSION_SUPERUSER, SESSION_WORKLOAD, SESSION_REPLICATION };
 struct pg_target session_target(const struct session *session, const char *address,
                                 enum session_user user);
 const struct fault_peer *session_peer(const struct session *session, const char *name);
+/* The passwords of this session, NULL-terminated, for redaction. */
+const char *const *session_secrets(struct arena *arena, const struct session *session);
 
 #endif

@@ -13,12 +13,12 @@
 #include "agents/logs/files.h"
 #include "agents/logs/journald.h"
 #include "agents/logs/kernel.h"
-#include "agents/logs/redact.h"
 #include "agents/logs/sources.h"
 #include "lib/base/owned.h"
+#include "lib/base/redact.h"
 #include "lib/data/json.h"
 
-enum { MARK_MS = 3000, COLLECT_MS = 10000, WRITE_MS = 2000, SECRET_BYTES = 1024 };
+enum { MARK_MS = 3000, COLLECT_MS = 10000, WRITE_MS = 2000 };
 
 static const struct log_kind {
     const char *name;
@@ -118,23 +118,6 @@ static enum status read_daemon(struct arena *arena, const struct method_call *ca
                          call->deadline_ns - WRITE_MS * NS_PER_MS, excerpt, err);
 }
 
-/* A password file that this node does not have holds nothing that its logs could show. */
-static const char *const *read_secrets(struct arena *arena, const struct session *session)
-{
-    const char *const files[] = {
-        session->database.superuser_password_file, session->database.workload_password_file,
-        session->database.replication_password_file, session->ha.api.password_file};
-    size_t file_count = sizeof files / sizeof files[0], count = 0;
-    const char **secrets = arena_array(arena, file_count + 1, sizeof *secrets);
-
-    for (size_t i = 0; i < file_count; i++) {
-        char *secret = arena_alloc(arena, SECRET_BYTES);
-        if (files[i] != NULL && pg_password(files[i], secret, SECRET_BYTES, NULL) == STATUS_OK)
-            secrets[count++] = secret;
-    }
-    return secrets;
-}
-
 static enum status write_log(struct arena *arena, const struct session *session,
                              const struct log_kind *kind, struct excerpt *excerpt,
                              json_t **ret_result, struct error *err)
@@ -150,7 +133,7 @@ static enum status write_log(struct arena *arena, const struct session *session,
     if (file == NULL)
         return error_system(err, "could not create %s", path);
     excerpt_finish(excerpt, &text);
-    redact_write(buffer_text(&text), text.length, read_secrets(arena, session), file);
+    redact_write(buffer_text(&text), text.length, session_secrets(arena, session), file);
     if (fflush(file) != 0 || ferror(file))
         return error_system(err, "could not write %s", path);
     *ret_result =

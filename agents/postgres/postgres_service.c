@@ -25,8 +25,9 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/os/cgroup.h"
+#include "lib/os/program_output.h"
 
-enum { ATTEMPT_MS = 1000, LOG_TAIL = 4096, KILL_ROUND_MS = 500, SERVICE_MS = 3000 };
+enum { ATTEMPT_MS = 1000, KILL_ROUND_MS = 500, SERVICE_MS = 3000 };
 
 static enum status list(struct arena *arena, const struct session *session,
                         struct pg_processes *ret_processes, struct error *err)
@@ -89,22 +90,6 @@ static enum status prepare_log(const struct session *session, const char *path, 
     return STATUS_OK;
 }
 
-/* The last line that says FATAL, else the last line. */
-static const char *telling_line(const char *text)
-{
-    const char *last = text;
-    const char *fatal = NULL;
-
-    for (const char *line = text; line != NULL; line = strchr(line, '\n')) {
-        line += *line == '\n';
-        const char *word = strstr(line, "FATAL:");
-        if (word != NULL && word < line + strcspn(line, "\n"))
-            fatal = line;
-        last = line;
-    }
-    return fatal != NULL ? fatal : last;
-}
-
 static off_t log_size(const char *path)
 {
     struct stat info;
@@ -112,22 +97,54 @@ static off_t log_size(const char *path)
     return stat(path, &info) == 0 ? info.st_size : 0;
 }
 
-/* What the server said since the start was tried goes into the error's detail. */
-static void explain_from_log(const char *path, off_t begun_at, struct error *err)
-{
-    char text[LOG_TAIL + 1];
-    OWNED_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
-    off_t tail = log_size(path) - LOG_TAIL;
-    ssize_t length = fd < 0 ? -1 : pread(fd, text, LOG_TAIL, tail > begun_at ? tail : begun_at);
+/* A log, and its size before the server was started. */
+struct log_position {
+    const char *path;
+    off_t size;
+};
 
-    if (length <= 0)
-        return;
-    while (length > 0 && text[length - 1] == '\n')
-        length--;
-    text[length] = '\0';
-    const char *line = telling_line(text);
-    error_detail(err, "%.*s", (int) strcspn(line, "\n"), line);
-    error_hint(err, "See the server log, %s.", path);
+/* The logging collector's file, or "". */
+static const char *collector_log(struct arena *arena, const struct session *session)
+{
+    const char *data = session->database.data;
+    char line[PATH_MAX] = "";
+
+    if (!postgres_file_line(arena_printf(arena, "%s/current_logfiles", data), 1, line, sizeof line))
+        return "";
+    const char *path = strchr(line, ' ');
+    if (path == NULL)
+        return "";
+    return path[1] == '/' ? arena_strdup(arena, path + 1)
+                          : arena_printf(arena, "%s/%s", data, path + 1);
+}
+
+/* Only a file of the server's owner: a link must not make the agent disclose another. */
+static bool explain_from_log(const struct session *session, struct log_position log,
+                             struct error *err)
+{
+    OWNED_FD int fd = open(log.path, O_RDONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC);
+    struct stat info;
+    uid_t uid = 0;
+    gid_t gid = 0;
+
+    if (fd < 0 || fstat(fd, &info) != 0 || !S_ISREG(info.st_mode) || info.st_size <= log.size ||
+        postgres_owner(session, &uid, &gid, NULL) != STATUS_OK || info.st_uid != uid)
+        return false;
+    program_explain_file(fd, log.size, err);
+    error_hint(err, "See the server log, %s.", log.path);
+    return true;
+}
+
+/* Once the logging collector runs, the server writes nothing more to the log of pg_ctl. */
+static void explain_start(struct arena *arena, const struct session *session,
+                          struct log_position own, struct log_position collected, struct error *err)
+{
+    const char *path = collector_log(arena, session);
+
+    if (strcmp(path, collected.path) != 0)
+        collected = (struct log_position){.path = path};
+    if (!explain_from_log(session, collected, err))
+        explain_from_log(session, own, err);
 }
 
 static enum status run_start(const struct session *session, const char *log, int64_t deadline_ns,
@@ -222,7 +239,8 @@ static enum status start_stopped(const struct session *session, int64_t deadline
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const char *log = log_path(arena, session);
-    off_t begun_at = log_size(log);
+    const char *collected = collector_log(arena, session);
+    const struct log_position before[] = {{log, log_size(log)}, {collected, log_size(collected)}};
     const char *version = arena_printf(arena, "%s/PG_VERSION", session->database.data);
 
     if (access(version, F_OK) != 0)
@@ -236,8 +254,8 @@ static enum status start_stopped(const struct session *session, int64_t deadline
         status = run_start(session, log, deadline_ns, err);
     if (status == STATUS_OK)
         status = wait_accepting(session, deadline_ns, err);
-    if (status != STATUS_OK && session->database.start == NULL)
-        explain_from_log(log, begun_at, err);
+    if (status != STATUS_OK)
+        explain_start(arena, session, before[0], before[1], err);
     return status;
 }
 

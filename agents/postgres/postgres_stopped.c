@@ -10,7 +10,9 @@
 #include "agents/postgres/postgres_local.h"
 #include "lib/base/buffer.h"
 #include "lib/base/clock.h"
+#include "lib/base/log.h"
 #include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { LINE_SIZE = 4096, ARCHIVE_MS = 60000, TRIES = 3, BETWEEN_MS = 1000 };
 
@@ -64,9 +66,13 @@ static bool archive_one(const struct session *session, const char *command, cons
     const char *const argv[] = {"sh", "-c", "cd \"$1\" && eval \"$2\"",
                                 "sh", data, postgres_command(arena, command, path, name),
                                 NULL};
+    struct error failure = {0};
 
-    return postgres_run(session, argv, NULL, deadline_ns, &result, NULL) == STATUS_OK &&
-           rename(arena_printf(arena, "%s/pg_wal/archive_status/%s", data, entry),
+    if (postgres_run(session, argv, NULL, deadline_ns, &result, &failure) != STATUS_OK) {
+        log_line(LOG_WARNING, "could not archive %s: %s", name, failure.message);
+        return false;
+    }
+    return rename(arena_printf(arena, "%s/pg_wal/archive_status/%s", data, entry),
                   arena_printf(arena, "%s/pg_wal/archive_status/%s.done", data, name)) == 0;
 }
 
@@ -89,6 +95,15 @@ static int is_ready(const struct dirent *entry)
     return length > end && strcmp(entry->d_name + length - end, ready) == 0;
 }
 
+/* An archive_library runs only inside a server, and overrides whatever archive_command is. */
+static const char *command_for(struct arena *arena, const struct session *session,
+                               int64_t deadline_ns)
+{
+    if (postgres_stopped_setting(arena, session, "archive_library", deadline_ns)[0] != '\0')
+        return json_text(session->archive, "push", "");
+    return postgres_stopped_setting(arena, session, "archive_command", deadline_ns);
+}
+
 struct postgres_left postgres_stopped_archive(const struct session *session, int64_t deadline_ns)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -98,8 +113,7 @@ struct postgres_left postgres_stopped_archive(const struct session *session, int
     int64_t until_ns = deadline_in_ms(third_ms < ARCHIVE_MS ? third_ms : ARCHIVE_MS);
     int count = scandir(arena_printf(arena, "%s/pg_wal/archive_status", session->database.data),
                         &entries, is_ready, alphasort);
-    const char *command =
-        count > 0 ? postgres_stopped_setting(arena, session, "archive_command", until_ns) : "";
+    const char *command = count > 0 ? command_for(arena, session, until_ns) : "";
 
     for (int i = 0; i < count; i++) {
         if (result.left == 0 && command[0] != '\0' &&

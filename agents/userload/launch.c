@@ -15,6 +15,7 @@
 #include "lib/base/file.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
+#include "lib/base/quote.h"
 
 #define SHARED_MEMORY "/dev/shm"
 #define HOME SHARED_MEMORY "/load"
@@ -112,23 +113,11 @@ static enum status put_file(const struct launch *launch, const char *name, const
     return STATUS_OK;
 }
 
-static const char *passfile_field(struct arena *arena, const char *text)
-{
-    char *field = arena_alloc(arena, 2 * strlen(text) + 1), *end = field;
-
-    for (; *text != '\0'; text++) {
-        if (*text == ':' || *text == '\\')
-            *end++ = '\\';
-        *end++ = *text;
-    }
-    return field;
-}
-
 static void put_login(const struct launch *launch, const char *host, struct buffer *text)
 {
-    buffer_printf(text, "%s:*:*:%s:%s\n", passfile_field(launch->arena, host),
-                  passfile_field(launch->arena, launch->target.user),
-                  passfile_field(launch->arena, launch->password));
+    buffer_printf(text, "%s:*:*:%s:%s\n", quote_passfile(launch->arena, host),
+                  quote_passfile(launch->arena, launch->target.user),
+                  quote_passfile(launch->arena, launch->password));
 }
 
 /* libpq sends the password only to the endpoint and the nodes. */
@@ -140,7 +129,7 @@ static enum status put_passfile(struct launch *launch, struct error *err)
     if (launch->target.password_file == NULL)
         return STATUS_OK;
     launch->secrets[0] = launch->password;
-    launch->secrets[1] = passfile_field(launch->arena, launch->password);
+    launch->secrets[1] = quote_passfile(launch->arena, launch->password);
     if (session->endpoint_address != NULL)
         put_login(launch, session->endpoint_address, &text);
     for (size_t i = 0; i < session->peer_count; i++)

@@ -20,9 +20,10 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/os/process.h"
+#include "lib/os/program_output.h"
 
 enum { SETTLE_MS = 2000, PACE_MS = 2, REAP_MS = 5000 };
-enum { BOARD_STATE, BOARD_READ_BYTES, BOARD_EXIT_CODE };
+enum { BOARD_STATE, BOARD_READ_BYTES, BOARD_EXIT_CODE, BOARD_ERROR /* a text */ };
 enum state { RUNNING, KILLED, ENDED, NOT_BEGUN };
 
 static const struct param params[] = {
@@ -123,10 +124,16 @@ static int back_up(void *argument, struct burden_board *board)
     const struct process_spec spec = {.argv = json_argv(arena, json_object_get(record, "argv")),
                                       .user = json_text(record, "user", "")};
     struct process archiver;
+    struct error failure = {0};
+    int output = -1;
+    enum state state = program_start_captured(&spec, &archiver, &output, &failure) == STATUS_OK
+                           ? watch(record, &archiver, board)
+                           : NOT_BEGUN;
 
-    board->numbers[BOARD_STATE] = process_start(&spec, &archiver, NULL) == STATUS_OK
-                                      ? watch(record, &archiver, board)
-                                      : NOT_BEGUN;
+    if (state == ENDED && board->numbers[BOARD_EXIT_CODE] != 0)
+        program_explain_file(output, 0, &failure);
+    burden_put_text(&board->numbers[BOARD_ERROR], failure.message);
+    board->numbers[BOARD_STATE] = state;
     while (pause() < 0)
         continue;
     return 0;
@@ -143,9 +150,13 @@ static enum status inject(const struct fault_context *context, const json_t *rec
 
 static void describe(const int64_t *board, struct observation *observation)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *error = burden_text(arena, &board[BOARD_ERROR]);
     double mib = (double) board[BOARD_READ_BYTES] / 0x1p20;
     json_t *numbers = json_pack("{s:I}", "read_bytes", (json_int_t) board[BOARD_READ_BYTES]);
 
+    if (error[0] != '\0')
+        json_object_set_new(numbers, "error", json_string(error));
     if (board[BOARD_STATE] == KILLED)
         observation_set(observation, EFFECT_ACTIVE, numbers,
                         "the base backup was killed after reading %.1f MiB", mib);
@@ -154,10 +165,11 @@ static void describe(const int64_t *board, struct observation *observation)
                         "the base backup has read %.1f MiB so far", mib);
     else if (board[BOARD_STATE] == ENDED)
         observation_set(observation, EFFECT_PARTIAL, numbers,
-                        "the archiver exited with status %" PRId64 " before it could be killed",
-                        board[BOARD_EXIT_CODE]);
+                        "the archiver exited with status %" PRId64 " before it could be killed%s%s",
+                        board[BOARD_EXIT_CODE], error[0] != '\0' ? ": " : "", error);
     else
-        observation_set(observation, EFFECT_PARTIAL, numbers, "could not start the archiver");
+        observation_set(observation, EFFECT_PARTIAL, numbers, "could not start the archiver: %s",
+                        error);
 }
 
 static enum status observe(const struct fault_context *context, const json_t *record,

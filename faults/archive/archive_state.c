@@ -11,8 +11,20 @@
 static const char question[] =
     "SELECT json_build_object('archived', archived_count, 'failed', failed_count, 'mode',"
     " current_setting('archive_mode'), 'command', current_setting('archive_command'), 'waiting',"
-    " (SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'))"
+    " (SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'),"
+    " 'library', current_setting('archive_library', true))"
     " FROM pg_stat_archiver";
+
+/* PostgreSQL 15 then ignores archive_command, and later versions refuse to archive with both. */
+static enum status refuse_library(const char *library, struct error *err)
+{
+    error_set(err, STATUS_UNSUPPORTED,
+              "PostgreSQL archives with archive_library '%s', and this fault works by changing "
+              "archive_command",
+              library);
+    error_hint(err, "Use process.freeze on the archiver, or network.partition on the storage.");
+    return STATUS_UNSUPPORTED;
+}
 
 enum status archive_state(const json_t *server, int64_t deadline_ns, json_t **ret_state,
                           struct error *err)
@@ -30,6 +42,8 @@ enum status archive_state(const json_t *server, int64_t deadline_ns, json_t **re
         error_hint(err, "Set archive_mode = on and restart PostgreSQL.");
         return STATUS_UNSUPPORTED;
     }
+    if (json_text(state, "library", "")[0] != '\0')
+        return refuse_library(json_text(state, "library", ""), err);
     *ret_state = json_incref(state);
     return STATUS_OK;
 }

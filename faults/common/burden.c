@@ -18,6 +18,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
+#include "lib/base/utf8.h"
 #include "lib/data/json.h"
 #include "lib/os/cgroup.h"
 #include "lib/os/own_process.h"
@@ -415,4 +416,23 @@ enum status burden_undo(const struct fault_context *context, const json_t *recor
                         struct error *err)
 {
     return burden_end(json_object_get(record, "burden"), context->deadline_ns, err);
+}
+
+/* The first number is written last, so that a reader finds the first text whole or not at all. */
+void burden_put_text(_Atomic int64_t numbers[BURDEN_TEXT_NUMBERS], const char *text)
+{
+    int64_t packed[BURDEN_TEXT_NUMBERS] = {0};
+
+    memcpy(packed, text, strnlen(text, sizeof packed));
+    for (size_t i = BURDEN_TEXT_NUMBERS; i > 0; i--)
+        atomic_store(&numbers[i - 1], packed[i - 1]);
+}
+
+const char *burden_text(struct arena *arena, const int64_t numbers[BURDEN_TEXT_NUMBERS])
+{
+    size_t size = BURDEN_TEXT_NUMBERS * sizeof *numbers;
+    char *text = arena_alloc(arena, size + 1);
+
+    memcpy(text, numbers, size);
+    return utf8_repair(text);
 }

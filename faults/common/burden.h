@@ -41,6 +41,12 @@ struct burden_board {
     _Atomic int64_t numbers[BURDEN_NUMBERS];
 };
 
+/* A text on the board takes this many numbers. A longer one is cut. */
+enum { BURDEN_TEXT_NUMBERS = 64 };
+void burden_put_text(_Atomic int64_t numbers[BURDEN_TEXT_NUMBERS], const char *text);
+/* "" if none was put there. */
+const char *burden_text(struct arena *arena, const int64_t numbers[BURDEN_TEXT_NUMBERS]);
+
 /* "server" or "node", as the parameter `scope` has it. */
 enum burden_scope burden_scope_from_name(const char *name);
 /*

@@ -62,6 +62,7 @@ static void note_refusal(const struct error *err, struct server_look *look)
 {
     if (err->code == STATUS_DATABASE && strlen(err->detail) == PG_SQLSTATE_SIZE - 1)
         memcpy(look->sqlstate, err->detail, PG_SQLSTATE_SIZE);
+    snprintf(look->refusal, sizeof look->refusal, "%.255s", err->message);
     look->barred = err->code == STATUS_DATABASE ? strncmp(look->sqlstate, "28", 2) == 0
                                                 : err->code != STATUS_UNREACHABLE;
 }

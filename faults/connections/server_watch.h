@@ -34,6 +34,7 @@ struct server_look {
     size_t host; /* this one of the endpoint's hosts */
     bool barred; /* whatever the server does: no rule of it for us here, or no password */
     char sqlstate[PG_SQLSTATE_SIZE]; /* with which we were turned away; empty: nobody answered */
+    char refusal[256];               /* why, in the words of the server or of libpq */
     int64_t login_us;                /* until the session could answer */
     /* -1: not known */
     int64_t sessions;  /* under the application's name */

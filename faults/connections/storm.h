@@ -65,6 +65,7 @@ struct storm_error {
     char sqlstate[SQLSTATE_SIZE]; /* or, when the server said nothing: */
     int errnum;                   /* 0: it closed the connection, or made no sense */
     int64_t count;
+    char text[200]; /* of the first one, in the server's words */
 };
 
 struct storm_counts {

@@ -24,8 +24,20 @@ static void count_error(struct storm_counts *counts, const struct wire_failure *
         counts->errors[i].phase = failure->phase;
         counts->errors[i].errnum = failure->errnum;
         memcpy(counts->errors[i].sqlstate, failure->sqlstate, SQLSTATE_SIZE);
+        memcpy(counts->errors[i].text, failure->text, sizeof counts->errors[i].text);
     }
     counts->errors[i].count++;
+}
+
+/* The error in the last answer; its sqlstate is empty if there was none. */
+static struct wire_failure refusal_of(const struct seat *seat)
+{
+    const struct wire_answer *answer = wire_answer(seat->wire);
+    struct wire_failure refused = {.phase = WIRE_SESSION};
+
+    memcpy(refused.sqlstate, answer->sqlstate, SQLSTATE_SIZE);
+    memcpy(refused.text, answer->message, sizeof refused.text);
+    return refused;
 }
 
 static bool is_in_session(const struct seat *seat)
@@ -247,9 +259,8 @@ static bool go_to_work(struct storm *storm, struct seat *seat)
 /* After an error it may be in any state: a new session is in none. */
 static void take_work_answer(struct storm *storm, struct seat *seat)
 {
-    struct wire_failure refused = {.phase = WIRE_SESSION};
+    struct wire_failure refused = refusal_of(seat);
 
-    memcpy(refused.sqlstate, wire_answer(seat->wire)->sqlstate, SQLSTATE_SIZE);
     if (refused.sqlstate[0] == '\0') {
         if (work_of(storm, seat) == storm->plan->works)
             histogram_record(&storm->counts.answers, (uint64_t) waited_us(seat));
@@ -266,10 +277,9 @@ static void take_work_answer(struct storm *storm, struct seat *seat)
 
 static void take_first_answer(struct storm *storm, struct seat *seat)
 {
-    struct wire_failure refused = {.phase = WIRE_SESSION};
+    struct wire_failure refused = refusal_of(seat);
     uint64_t waited = (uint64_t) waited_us(seat);
 
-    memcpy(refused.sqlstate, wire_answer(seat->wire)->sqlstate, SQLSTATE_SIZE);
     if (refused.sqlstate[0] != '\0') {
         count_error(&storm->counts, &refused);
         storm->counts.failed++;
@@ -290,9 +300,8 @@ static void take_first_answer(struct storm *storm, struct seat *seat)
 
 static void take_later_answer(struct storm *storm, struct seat *seat)
 {
-    struct wire_failure refused = {.phase = WIRE_SESSION};
+    struct wire_failure refused = refusal_of(seat);
 
-    memcpy(refused.sqlstate, wire_answer(seat->wire)->sqlstate, SQLSTATE_SIZE);
     if (refused.sqlstate[0] != '\0')
         count_error(&storm->counts, &refused);
     else {

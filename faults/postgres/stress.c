@@ -175,7 +175,7 @@ static enum status make_schema(struct arena *arena, const struct fault_context *
     if (connection == NULL)
         return error_set(err, STATUS_UNREACHABLE,
                          "could not log in to a primary as the superuser%s%s",
-                         look.sqlstate[0] != '\0' ? ": " : "", look.sqlstate);
+                         look.refusal[0] != '\0' ? ": " : "", look.refusal);
     /* by this name the undo finds it, too */
     enum status status = stress_say(
         connection, arena_printf(arena, "SET application_name = 'ordeal %s'", context->uid),
@@ -227,13 +227,35 @@ double stress_worked(const int64_t *numbers, size_t work)
     return (double) numbers[STRESS_WORKED + work] * 1000 / (double) (ms > 0 ? ms : 1);
 }
 
+/* What the server said to the statements that failed; "" if none did. */
+static const char *server_errors(struct arena *arena, const int64_t *numbers)
+{
+    const char *work = burden_text(arena, &numbers[STRESS_WORK_ERRORS]);
+    const char *watch = burden_text(arena, &numbers[STRESS_WATCH_ERROR]);
+
+    return arena_printf(arena, "%s%s%s", work, work[0] != '\0' && watch[0] != '\0' ? "; " : "",
+                        watch);
+}
+
 json_t *stress_json(const int64_t *numbers)
 {
-    return json_pack("{s:I, s:I, s:I, s:I, s:o}", "open", (json_int_t) numbers[STRESS_OPEN], "lost",
-                     (json_int_t) numbers[STRESS_LOST], "failed",
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *messages = server_errors(arena, numbers);
+
+    return json_pack("{s:I, s:I, s:I, s:I, s:o, s:s*}", "open", (json_int_t) numbers[STRESS_OPEN],
+                     "lost", (json_int_t) numbers[STRESS_LOST], "failed",
                      (json_int_t) numbers[STRESS_FAILED], "spoiled",
                      (json_int_t) numbers[STRESS_SPOILED], "errors",
-                     storm_errors_json(&numbers[STRESS_FIRST_ERROR]));
+                     storm_errors_json(&numbers[STRESS_FIRST_ERROR]), "messages",
+                     messages[0] != '\0' ? messages : NULL);
+}
+
+/* The first one stays: after a failed fill, every look fails too. */
+static bool succeeded(const struct job *job, enum status status, const struct error *error)
+{
+    if (status != STATUS_OK && atomic_load(&job->numbers[STRESS_WATCH_ERROR]) == 0)
+        burden_put_text(&job->numbers[STRESS_WATCH_ERROR], error->message);
+    return status == STATUS_OK;
 }
 
 /* What grew between the last look of a connection and the first of the next is not known. */
@@ -262,8 +284,10 @@ static bool look_once(const struct job *job, PGconn *connection, bool first)
     size_t count = job->standby ? stress->standby_figure_count : stress->figure_count;
     _Atomic int64_t *cells = &job->numbers[STRESS_FIGURES];
     OWNED_PG_RESULT PGresult *result = NULL;
+    struct error error = {0};
 
-    if (pg_query(connection, sql, deadline_in_ms(LOOK_MS), &result, NULL) != STATUS_OK ||
+    if (!succeeded(job, pg_query(connection, sql, deadline_in_ms(LOOK_MS), &result, &error),
+                   &error) ||
         PQntuples(result) != 1)
         return false;
     int64_t elapsed_ms = atomic_load(&job->numbers[STRESS_ELAPSED_MS]);
@@ -282,11 +306,14 @@ static PGconn *enter(const struct job *job)
     struct server_watch admin = {.database = job->database,
                                  .name = job->database->workload.database,
                                  .standby = job->standby};
-    struct server_look ignored;
-    PGconn *connection = server_enter(&admin, deadline_in_ms(LOOK_MS), &ignored);
+    struct server_look look;
+    struct error error = {0};
+    PGconn *connection = server_enter(&admin, deadline_in_ms(LOOK_MS), &look);
+    enum status status = connection != NULL
+                             ? stress_say(connection, job->enter, deadline_in_ms(LOOK_MS), &error)
+                             : error_set(&error, STATUS_UNREACHABLE, "%s", look.refusal);
 
-    if (connection == NULL ||
-        stress_say(connection, job->enter, deadline_in_ms(LOOK_MS), NULL) == STATUS_OK)
+    if (succeeded(job, status, &error))
         return connection;
     PQfinish(connection);
     return NULL;
@@ -296,12 +323,13 @@ static PGconn *enter(const struct job *job)
 static bool fill(const struct job *job, PGconn *connection)
 {
     enum status status = connection != NULL ? STATUS_OK : STATUS_UNREACHABLE;
+    struct error error = {0};
 
     for (const char *const *text = job->stress->fill; status == STATUS_OK && *text != NULL; text++)
-        status = stress_say(connection, *text, INT64_MAX, NULL);
+        status = stress_say(connection, *text, INT64_MAX, &error);
     if (status == STATUS_OK)
-        status = identify_rows(connection, INT64_MAX, NULL);
-    return status == STATUS_OK;
+        status = identify_rows(connection, INT64_MAX, &error);
+    return succeeded(job, status, &error);
 }
 
 /* `since_ns` is the last time at which that was not so. */
@@ -348,6 +376,18 @@ static _Noreturn int watch(void *argument)
 
 /* --- the work -------------------------------------------------------------------------------- */
 
+static void tell_messages(const struct job *job, const struct storm_counts *counts)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(BURDEN_TEXT_NUMBERS * sizeof(int64_t));
+
+    for (size_t i = 0; i < STORM_ERRORS; i++) {
+        const char *message = counts->errors[i].text;
+        if (strstr(buffer_text(&text), message) == NULL)
+            buffer_printf(&text, "%s%s", text.length > 0 ? "; " : "", message);
+    }
+    burden_put_text(&job->numbers[STRESS_WORK_ERRORS], buffer_text(&text));
+}
+
 static void tell(const struct job *job, const struct storm *storm, int64_t begun_ns)
 {
     const struct storm_counts *counts = storm_counts(storm);
@@ -365,6 +405,7 @@ static void tell(const struct job *job, const struct storm *storm, int64_t begun
                  (int64_t) histogram_percentile(&counts->answers, 99));
     for (size_t i = 0; i < job->stress->work_count; i++)
         atomic_store(&job->numbers[STRESS_WORKED + i], storm_worked(storm, i));
+    tell_messages(job, counts);
     storm_tell_errors(counts, &job->numbers[STRESS_FIRST_ERROR]);
     atomic_store(&job->numbers[STRESS_ELAPSED_MS], (clock_boot_ns() - begun_ns) / NS_PER_MS);
 }
@@ -400,6 +441,7 @@ static int work(void *argument, struct burden_board *board)
 /* Tables that take longer are filled while the fault holds, and it is partial until then. */
 static enum status wait_filled(const json_t *burden, int64_t until_ns, struct error *err)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     int64_t numbers[BURDEN_NUMBERS] = {0};
     enum status status = burden_look(burden, numbers, err);
 
@@ -408,7 +450,8 @@ static enum status wait_filled(const json_t *burden, int64_t until_ns, struct er
         status = burden_look(burden, numbers, err);
     }
     if (status == STATUS_OK && numbers[STRESS_FILLED] < 0)
-        return error_set(err, STATUS_FAILED, "could not fill the workload's tables");
+        return error_set(err, STATUS_FAILED, "could not fill the workload's tables: %s",
+                         server_errors(arena, numbers));
     return status;
 }
 
@@ -502,5 +545,9 @@ enum status stress_observe(const json_t *record, stress_tell *words,
         observation_set(ret_observation, EFFECT_PARTIAL, stress_json(numbers), "%s", lacking);
     else
         words(json_object_get(record, "params"), numbers, stress_json(numbers), ret_observation);
+    const char *errors = server_errors(arena, numbers);
+    if (ret_observation->effect != EFFECT_ACTIVE && errors[0] != '\0')
+        observation_set(ret_observation, ret_observation->effect, ret_observation->numbers,
+                        "%s: %s", arena_strdup(arena, ret_observation->text), errors);
     return STATUS_OK;
 }

@@ -2,6 +2,7 @@
 #include "lib/base/quote.h"
 
 #include <stdbool.h>
+#include <stdio.h>
 #include <string.h>
 
 #define LOWER "abcdefghijklmnopqrstuvwxyz"
@@ -9,7 +10,7 @@
 #define DIGITS "0123456789"
 #define NAME LOWER "ABCDEFGHIJKLMNOPQRSTUVWXYZ" DIGITS "_"
 
-enum { REPLACEMENTS_MAX = 8 };
+enum { REPLACEMENTS_MAX = 8, DELETE = 0x7f };
 
 /* The character special[i] is written as written[i], and the whole between `open` and `close`. */
 struct syntax {
@@ -205,4 +206,21 @@ const char *quote_passfile(struct arena *arena, const char *field)
     static const struct syntax passfile = {"", "", ":\\", {"\\:", "\\\\"}};
 
     return quote(arena, &passfile, field);
+}
+
+const char *quote_yaml(struct arena *arena, const char *value)
+{
+    char *quoted = arena_array(arena, strlen(value) + 1, sizeof "\\x00"), *end = quoted;
+
+    *end++ = '"';
+    for (const unsigned char *at = (const unsigned char *) value; *at != '\0'; at++) {
+        if (*at == '"' || *at == '\\')
+            *end++ = '\\';
+        if (*at < ' ' || *at == DELETE)
+            end += snprintf(end, sizeof "\\x00", "\\x%02x", *at);
+        else
+            *end++ = (char) *at;
+    }
+    *end = '"';
+    return quoted;
 }

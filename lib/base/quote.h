@@ -46,5 +46,7 @@ const char *quote_conninfo(struct arena *arena, const char *value);
 const char *quote_server_option(struct arena *arena, const char *word);
 /* A field of a password file. That format cannot hold a line break. */
 const char *quote_passfile(struct arena *arena, const char *field);
+/* A YAML string; always in double quotes. */
+const char *quote_yaml(struct arena *arena, const char *value);
 
 #endif

@@ -19,6 +19,7 @@
 #include "lib/base/owned.h"
 #include "lib/os/cgroup.h"
 #include "lib/os/own_process.h"
+#include "lib/os/program_output.h"
 
 enum { OUTPUT_MAX = 1024 * 1024, TERM_GRACE_MS = 1000, KILL_GRACE_MS = 2000, CHUNK = 16 * 1024 };
 
@@ -292,6 +293,20 @@ static void drain(int *fd, struct buffer *buffer)
         close_end(fd);
 }
 
+/* The error comes last, however much progress was reported: drop the second quarter's lines. */
+static void make_room(struct buffer *errors)
+{
+    if (errors->maximum - errors->length >= CHUNK)
+        return;
+    char *from = errors->data + OUTPUT_MAX / 4, *to = errors->data + OUTPUT_MAX / 2;
+    char *first = memchr(from, '\n', CHUNK), *last = memchr(to, '\n', CHUNK);
+
+    if (first != NULL && last != NULL)
+        from = first, to = last;
+    memmove(from, to, (size_t) (errors->data + errors->length - to) + 1);
+    errors->length -= (size_t) (to - from);
+}
+
 static void enforce_deadline(struct run *run)
 {
     int64_t now = clock_boot_ns();
@@ -324,6 +339,7 @@ static bool run_turn(struct run *run)
         feed(run);
     if (fds[2].revents != 0)
         drain(&run->output, &run->result->output);
+    make_room(&run->result->errors);
     if (fds[3].revents != 0)
         drain(&run->errors, &run->result->errors);
     /* a grandchild may keep the pipes open: what it still writes is not ours to wait for */
@@ -334,36 +350,23 @@ static bool run_turn(struct run *run)
     return run->left;
 }
 
-static const char *last_line(struct buffer *buffer)
-{
-    while (buffer->length > 0 && strchr("\n\r ", buffer->data[buffer->length - 1]) != NULL)
-        buffer->data[--buffer->length] = '\0';
-    const char *text = buffer_text(buffer);
-    const char *line = strrchr(text, '\n');
-    return line == NULL ? text : line + 1;
-}
-
 static enum status conclude(const struct process_spec *spec, struct process_result *result,
                             int wait_status, struct error *err)
 {
     result->exit_code = WIFEXITED(wait_status) ? WEXITSTATUS(wait_status) : -1;
     result->signal = WIFSIGNALED(wait_status) ? WTERMSIG(wait_status) : 0;
-    const char *line = last_line(&result->errors);
-    if (result->timed_out) {
+    if (result->exit_code == 0 && !result->timed_out)
+        return STATUS_OK;
+    if (result->timed_out)
         error_set(err, STATUS_TIMEOUT, "%s did not finish within %lld ms", spec->argv[0],
                   (long long) spec->timeout_ms);
-        error_detail(err, "%s", line);
-        return STATUS_TIMEOUT;
-    }
-    if (result->exit_code == 0)
-        return STATUS_OK;
-    if (result->signal != 0)
-        return error_set(err, STATUS_FAILED, "%s was terminated by signal %d: %s", spec->argv[0],
-                         result->signal, line);
-    error_set(err, STATUS_FAILED, "%s exited with code %d: %s", spec->argv[0], result->exit_code,
-              line);
-    error_detail(err, "%s", buffer_text(&result->errors));
-    return STATUS_FAILED;
+    else if (result->signal != 0)
+        error_set(err, STATUS_FAILED, "%s was terminated by signal %d", spec->argv[0],
+                  result->signal);
+    else
+        error_set(err, STATUS_FAILED, "%s exited with code %d", spec->argv[0], result->exit_code);
+    program_explain(buffer_text(&result->output), buffer_text(&result->errors), err);
+    return result->timed_out ? STATUS_TIMEOUT : STATUS_FAILED;
 }
 
 static enum status make_pipes(int input[2], int output[2], int errors[2], struct error *err)

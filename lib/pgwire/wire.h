@@ -74,6 +74,7 @@ struct wire_failure {
 /* To the last query; an error leaves the session as it is. */
 struct wire_answer {
     char sqlstate[SQLSTATE_SIZE]; /* empty: none */
+    char message[200];            /* of that error */
     int64_t rows;
     char first[64]; /* first column of the first row, cut to fit; empty for NULL */
 };

@@ -76,8 +76,10 @@ static void take_error(struct wire *wire, struct wire_frame frame)
         wire_fail(wire, 0, "malformed ErrorResponse message");
     else if (wire->phase != WIRE_SESSION || strcmp(complaint.severity, "ERROR") != 0)
         fail_complaint(wire, &complaint);
-    else
+    else {
         memcpy(wire->answer.sqlstate, complaint.sqlstate, SQLSTATE_SIZE);
+        memcpy(wire->answer.message, complaint.message, sizeof wire->answer.message);
+    }
 }
 
 /* A server that crashes tells why in a notice, and closes then. */

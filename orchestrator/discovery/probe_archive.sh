@@ -30,6 +30,7 @@ read_word() { # WORD
     case $1 in
     '	'*) [ -n "$tool$wrapper" ] || wrapper=${1#?} ;;
     --config=* | PGBACKREST_CONFIG=*) config=${1#*=} ;;
+    --config-include-path* | --config-path*) record obstacle includes ;;
     --stanza=* | PGBACKREST_STANZA=*) stanza=${1#*=} ;;
     . | source | envdir | */envdir | chpst | */chpst | --repo* | WAL[EG]_*=* | AWS_*=* | AZURE_*=* | \
         GOOGLE_*=* | PGBACKREST_*=*) environment=yes ;;
@@ -52,9 +53,17 @@ first_file() { for file; do [ ! -f "$file" ] || { printf '%s\n' "$file" && retur
 
 home_of_owner() { getent passwd "$owner" | cut -d : -f 6; }
 
+# pgBackRest reads conf.d only when it is not given a file.
+configuration() (
+    cat "$config"
+    [ "$tool" = pgbackrest ] && [ -z "$given_config" ] || return 0
+    set +f
+    for file in /etc/pgbackrest/conf.d/*.conf; do [ ! -f "$file" ] || { echo && cat "$file"; }; done
+)
+
 # The last value of a key in a file of `KEY: VALUE` or `KEY=VALUE` pairs; also reads JSON.
 setting() { # KEY
-    tr -d "\"'\r" <"$config" | tr ',{}' '[\n*]' | {
+    configuration | tr -d "\"'\r" | tr ',{}' '[\n*]' | {
         value=''
         while IFS=':= 	' read -r key rest || [ -n "$key" ]; do
             [ "$key" != "$1" ] || value=${rest%% \#*}
@@ -90,10 +99,6 @@ read_wal_g() {
 }
 
 pgbackrest_obstacles() {
-    set +f
-    set -- /etc/pgbackrest/conf.d/*.conf
-    set -f
-    [ -n "$given_config" ] || [ ! -e "$1" ] || record obstacle includes
     [ -n "$(setting repo1-host)" ] || return 0
     minor=$("$program" version | cut -d . -f 2 | tr -dc 0-9)
     [ "${minor:-0}" -ge 55 ] || record obstacle repository-host

@@ -13,7 +13,9 @@
 #include "lib/base/utf8.h"
 #include "lib/base/version.h"
 #include "lib/data/json.h"
+#include "lib/os/program_output.h"
 #include "orchestrator/base/exit_code.h"
+#include "orchestrator/engine/engine_logs.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/record/topology_json.h"
 #include "orchestrator/reports/junit.h"
@@ -108,6 +110,8 @@ static void on_notification(void *argument, const struct topology_node *node, co
         injection_notified(engine, node, params);
     else if (strcmp(method, "node.halted") == 0)
         on_halted(engine, node, params);
+    else if (strcmp(method, "job.done") == 0)
+        logs_keep_output(engine, node->name, json_text(params, "output", ""));
     else if (strcmp(method, "user-load.status") == 0)
         user_loads_notified(engine, node, params);
     else
@@ -312,6 +316,7 @@ struct engine *engine_new(const struct engine_options *options)
 
 void engine_free(struct engine *engine)
 {
+    program_output_keeper((struct program_keeper){0});
     for (struct injection *injection = engine->injections; injection != NULL;
          injection = injection->next) {
         json_decref(injection->params);
@@ -342,6 +347,7 @@ enum status engine_connect(struct engine *engine, struct error *err)
     int64_t patience_ms = engine->resumed && engine->changed ? RESUME_MS : CONNECT_MS;
     enum status status = cluster_new(engine->topology, &options, &engine->cluster, err);
 
+    logs_keep_own_output(engine);
     if (status != STATUS_OK)
         return status;
     loop_on_signal(cluster_loop(engine->cluster), SIGINT, on_signal, engine);

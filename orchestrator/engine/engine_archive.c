@@ -110,6 +110,8 @@ static enum status ask_backups(struct engine *engine, const struct archiver *arc
     const char *text = json_text(result, "text", "");
     if (status == STATUS_OK && text[strspn(text, " \n")] != '\0')
         status = json_parse_text(text, strlen(text), &answer, err);
+    if (status == STATUS_OK && archiver->check_list != NULL)
+        status = archiver->check_list(answer, err);
     if (status == STATUS_OK)
         archiver->read_list(answer, backups);
     return status;
@@ -231,6 +233,8 @@ static enum status back_up(struct engine *engine, const struct archiver *archive
     enum status status =
         cluster_call(engine->cluster, node, "archive.backup", params,
                      topology->archive.backup_ms + ARCHIVE_ANSWER_MS, &result, err);
+    if (status == STATUS_FAILED && archiver->advise != NULL)
+        archiver->advise(err);
     if (status == STATUS_OK && names(engine, "restore") && restores_from(engine, "own"))
         status = keep_name(engine, archiver, earlier, err);
     if (status == STATUS_OK) { /* without a backup there is nothing to look at in the end */

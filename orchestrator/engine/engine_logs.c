@@ -2,13 +2,18 @@
 #include "orchestrator/engine/engine_logs.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 
+#include "lib/base/file.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/os/program_output.h"
 #include "orchestrator/engine/engine_state.h"
 
-enum { MARK_MS = 4000, COLLECT_MS = 12000, FETCH_MS = 30000 };
+enum { MARK_MS = 4000, COLLECT_MS = 12000, FETCH_MS = 30000, OUTPUT_BYTES = 16 * 1024 * 1024 };
 
 static const char *const sources[] = {"postgresql", "patroni", "kernel"};
 
@@ -97,4 +102,47 @@ void logs_fetch(struct engine *engine)
         if (load->started && fetch(engine, load->node, source, deadline_ns, &error) != STATUS_OK)
             journal_missing(engine, load->node, source, error.message);
     }
+}
+
+/* --- the output of programs that failed ------------------------------------------------------- */
+
+static const char *with_time(struct arena *arena, const char *text)
+{
+    time_t now = time(NULL);
+    struct tm utc;
+    char stamp[32] = "";
+
+    if (gmtime_r(&now, &utc) != NULL)
+        (void) strftime(stamp, sizeof stamp, "%F %T", &utc);
+    return arena_printf(arena, "[ordeal] %s UTC\n%s", stamp, text);
+}
+
+/* `node` is NULL for the orchestrator. */
+void logs_keep_output(struct engine *engine, const char *node, const char *text)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct stat info;
+
+    if (engine->journal == NULL)
+        return;
+    const char *folder = arena_printf(arena, "%s/logs", engine->options->folder);
+    const char *path = node != NULL ? arena_printf(arena, "%s/%s-programs.log", folder, node)
+                                    : arena_printf(arena, "%s/programs.log", folder);
+    if (stat(path, &info) == 0 && info.st_size >= OUTPUT_BYTES)
+        return;
+    (void) mkdir(folder, 0755);
+    OWNED_FD int fd = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
+    text = with_time(arena, text);
+    if (fd < 0 || !file_write_all(fd, text, strlen(text)))
+        journal_missing(engine, node != NULL ? node : "orchestrator", "programs", strerror(errno));
+}
+
+static void keep_own(void *engine, const char *text)
+{
+    logs_keep_output(engine, NULL, text);
+}
+
+void logs_keep_own_output(struct engine *engine)
+{
+    program_output_keeper((struct program_keeper){.keep = keep_own, .argument = engine});
 }

@@ -37,11 +37,13 @@ const struct archiver *const *archiver_list(void)
 static const char *fill(struct arena *arena, const char *text, const struct archive_use *use,
                         bool for_shell)
 {
+    bool has_includes = use->archiver != NULL && use->archiver->includes != NULL;
+    const char *includes = has_includes ? use->archiver->includes(arena, use) : "";
     const struct {
         const char *name, *value;
     } places[] = {{"{program}", use->program}, {"{config}", use->config}, {"{stanza}", use->stanza},
                   {"{data}", use->data},       {"{backup}", use->backup}, {"{keep}", use->keep},
-                  {"{host}", use->host},       {"{port}", use->port}};
+                  {"{host}", use->host},       {"{port}", use->port},     {"{includes}", includes}};
     enum { PLACES = sizeof places / sizeof places[0] };
     OWNED_BUFFER struct buffer filled = BUFFER(TEXT_MAX);
 
@@ -51,8 +53,9 @@ static const char *fill(struct arena *arena, const char *text, const struct arch
             i++;
         if (i < PLACES) {
             length = strlen(places[i].name);
+            bool is_word = for_shell && (places[i].value != includes || includes[0] != '\0');
             buffer_puts(&filled,
-                        for_shell ? quote_command_word(arena, places[i].value) : places[i].value);
+                        is_word ? quote_command_word(arena, places[i].value) : places[i].value);
         } else {
             buffer_append(&filled, text, 1);
         }
@@ -101,7 +104,11 @@ const json_t *archiver_newest(const json_t *backups, size_t rank)
 
 struct archive_use archiver_use(const struct topology *topology)
 {
-    return (struct archive_use){.program = topology->archive.program,
+    const char *tool = topology->archive.tool;
+
+    return (struct archive_use){.archiver = tool != NULL ? archiver_find(tool) : NULL,
+                                .program = topology->archive.program,
+                                .includes = topology->archive.includes,
                                 .config = topology->archive.config,
                                 .stanza = topology->archive.stanza,
                                 .data = topology->database.data};
@@ -119,8 +126,12 @@ json_t *archiver_argv(const char *const *argv, const struct archive_use *use)
     OWNED_ARENA struct arena *arena = arena_new();
     json_t *array = json_array();
 
-    for (; *argv != NULL; argv++)
-        if (use->backup != NULL || strstr(*argv, "{backup}") == NULL)
-            json_array_append_new(array, json_string(archiver_text(arena, *argv, use)));
+    for (; *argv != NULL; argv++) {
+        if (use->backup == NULL && strstr(*argv, "{backup}") != NULL)
+            continue;
+        const char *word = archiver_text(arena, *argv, use);
+        if (word[0] != '\0')
+            json_array_append_new(array, json_string(word));
+    }
     return array;
 }

@@ -4,7 +4,7 @@
  * puts the files. One file a program, one line in archivers.def; nothing else asks which is in use.
  *
  * Texts have places for the members of struct archive_use: {program}, {config}, {stanza}, {data},
- * {backup}, {keep}, {host}, {port}.
+ * {backup}, {keep}, {host}, {port}. {includes} is the option that archiver.includes() returns.
  */
 #ifndef ORDEAL_TOPOLOGIES_ARCHIVE_ARCHIVER_H
 #define ORDEAL_TOPOLOGIES_ARCHIVE_ARCHIVER_H
@@ -18,7 +18,9 @@
 
 /* As the nodes have it; NULL: no text has that place. */
 struct archive_use {
+    const struct archiver *archiver;
     const char *program, *config; /* absolute paths */
+    const char *includes;         /* directory of further configuration files; NULL: the usual */
     const char *stanza;           /* a name for one cluster's part of a repository */
     const char *data;             /* data folder */
     const char *backup;           /* by its name; NULL: the last one */
@@ -71,19 +73,25 @@ struct archiver {
     int busy;    /* exit code of `backup` while somebody else's is being made; 0: never */
     /* Put before `restore_command`, so that it fetches only the file asked for; or NULL. */
     const char *no_prefetch;
-    const char *const *show;    /* argv, plus an object's name: prints it as stored; or NULL */
+    const char *const *show; /* argv, plus an object's name: prints it as stored; or NULL */
+    /* The option that makes it read the configuration files besides `config`; "": none. */
+    const char *(*includes)(struct arena *arena, const struct archive_use *use);
     const char *const *version; /* argv: the first word with a digit that it prints */
     const char *const *open;    /* argv: once, when the primary of a new cluster runs; or NULL */
     const char *const *backup;  /* argv: the server with that data folder is backed up */
-    const char *const *retain;  /* argv: forget all backups but the newest, and WAL before them */
-    const char *const *fetch;   /* argv: a backup into an empty folder */
-    const char *latest;         /* how `fetch` calls the last one; NULL: not at all */
-    const char *const *list;    /* argv: which backups there are, as JSON */
+    /* Adds a hint to the error of a failed `backup`, if it knows one; or NULL. */
+    void (*advise)(struct error *err);
+    const char *const *retain; /* argv: forget all backups but the newest, and WAL before them */
+    const char *const *fetch;  /* argv: a backup into an empty folder */
+    const char *latest;        /* how `fetch` calls the last one; NULL: not at all */
+    const char *const *list;   /* argv: which backups there are, as JSON */
     /*
      * Appends {"name", "ended_s" (since 1970, UTC), "first" (segment that it needs)} for each whole
      * one in that answer.
      */
     void (*read_list)(const json_t *answer, json_t *backups);
+    /* An error if that answer is a report of one, and no list. NULL: its exit code says so. */
+    enum status (*check_list)(const json_t *answer, struct error *err);
     const char *const *verify; /* argv, on the primary: what it thinks of its own archive */
     /*
      * Appends {"text", "first", "last"} for each complaint in what that prints; the last two are
@@ -118,7 +126,8 @@ const char *archiver_command(struct arena *arena, const char *text, const struct
 struct archive_use archiver_use(const struct topology *topology);
 /* `use` for fetching a backup: without a name the last one. */
 struct archive_use archiver_latest(const struct archiver *archiver, struct archive_use use);
-/* The same of an argv, as an array; a word for a backup without a name is left out. */
+/* The same of an argv, as an array; an empty word, or one for a backup without a name, is left out.
+ */
 json_t *archiver_argv(const char *const *argv, const struct archive_use *use);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* pgBackRest 2, https://pgbackrest.org; in Debian. */
+#include "lib/os/program_output.h"
 #include "topologies/archive/archiver.h"
 
 #include <string.h>
@@ -7,28 +8,47 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 
-#define CALL "{program} --config={config} --stanza={stanza} "
+#define CALL "{program} --config={config} {includes} --stanza={stanza} "
+#define CALL_WORDS "{program}", "--config={config}", "{includes}", "--stanza={stanza}"
+
+enum { INFO_OK = 0, INFO_NO_BACKUP = 2 }; /* status codes of `info` */
+
+/*
+ * With --config alone it reads no conf.d. --config-path adds the one in that directory if it
+ * exists, while the directory of --config-include-path must exist.
+ */
+static const char *includes(struct arena *arena, const struct archive_use *use)
+{
+    const char *name = strrchr(use->config, '/');
+
+    if (use->includes != NULL)
+        return arena_printf(arena, "--config-include-path=%s", use->includes);
+    if (strcmp(use->config, "/etc/pgbackrest.conf") == 0) /* the former default */
+        return "--config-path=/etc/pgbackrest";
+    if (name == NULL || name == use->config || strcmp(name, "/pgbackrest.conf") != 0)
+        return "";
+    return arena_printf(arena, "--config-path=%.*s", (int) (name - use->config), use->config);
+}
 
 static const char *const version[] = {"{program}", "version", NULL};
-static const char *const open[] = {"{program}", "--config={config}", "--stanza={stanza}",
-                                   "stanza-create", NULL};
+static const char *const open[] = {CALL_WORDS, "stanza-create", NULL};
 /* The retention is its owner's: a backup of ours must not push one of theirs out. */
-static const char *const backup[] = {"{program}",   "--config={config}", "--stanza={stanza}",
-                                     "--type=full", "--no-expire-auto",  "backup",
-                                     NULL};
-static const char *const retain[] = {"{program}",
-                                     "--config={config}",
-                                     "--stanza={stanza}",
-                                     "--repo1-retention-full={keep}",
-                                     "expire",
-                                     NULL};
+static const char *const backup[] = {CALL_WORDS, "--type=full", "--no-expire-auto", "backup", NULL};
+static const char *const retain[] = {CALL_WORDS, "--repo1-retention-full={keep}", "expire", NULL};
 /* Other types add settings of their own, and `preserve` leaves out postgresql.auto.conf. */
-static const char *const fetch[] = {
-    "{program}",   "--config={config}", "--stanza={stanza}", "--pg1-path={data}",
-    "--type=none", "--set={backup}",    "restore",           NULL};
+static const char *const fetch[] = {CALL_WORDS,       "--pg1-path={data}", "--type=none",
+                                    "--set={backup}", "restore",           NULL};
 
-static const char *const list[] = {
-    "{program}", "--config={config}", "--stanza={stanza}", "--output=json", "info", NULL};
+/* 072 is HostInvalidError: "backup command must be run on the repository host". */
+static void advise(struct error *err)
+{
+    if (strstr(err->message, "[072]") != NULL)
+        error_hint(err, "Ordeal takes backups on the primary, which with repo1-host needs "
+                        "pgBackRest 2.55 or later. Upgrade, or name as archive.program a script "
+                        "that runs the backup command on the repository host.");
+}
+
+static const char *const list[] = {CALL_WORDS, "--output=json", "info", NULL};
 
 /* One with an error has pages whose checksums were wrong. */
 static void read_list(const json_t *answer, json_t *backups)
@@ -51,8 +71,41 @@ static void read_list(const json_t *answer, json_t *backups)
     }
 }
 
-static const char *const verify[] = {
-    "{program}", "--config={config}", "--stanza={stanza}", "--output=text", "verify", NULL};
+/* `part` is a stanza or one of its repositories. */
+static enum status check_status(const json_t *part, struct error *err)
+{
+    const json_t *status = json_object_get(part, "status");
+    int64_t code = json_number(status, "code", INFO_OK);
+
+    if (code == INFO_OK || code == INFO_NO_BACKUP)
+        return STATUS_OK;
+    error_set(err, STATUS_UNREACHABLE, "pgbackrest info reports status %lld", (long long) code);
+    program_explain("", json_text(status, "message", ""), err);
+    return STATUS_UNREACHABLE;
+}
+
+/* It exits with 0 whatever it finds. Of several repositories, the stanza says only that they
+ * differ. */
+static enum status check_list(const json_t *answer, struct error *err)
+{
+    enum { INFO_MIXED = 4 };
+    const json_t *stanza = json_array_get(answer, 0), *repository;
+    size_t i;
+
+    json_array_foreach(json_object_get(stanza, "repo"), i, repository)
+    {
+        if (check_status(repository, err) == STATUS_OK)
+            continue;
+        error_context(err, "stanza %s in repo%lld", json_text(stanza, "name", "?"),
+                      (long long) json_number(repository, "key", 0));
+        return STATUS_UNREACHABLE;
+    }
+    if (json_number(json_object_get(stanza, "status"), "code", INFO_OK) == INFO_MIXED)
+        return STATUS_OK;
+    return check_status(stanza, err);
+}
+
+static const char *const verify[] = {CALL_WORDS, "--output=text", "verify", NULL};
 
 /*
  * Nothing at all when it is content. Else the lines below "status: error" say of what part and how
@@ -114,15 +167,18 @@ const struct archiver archiver_pgbackrest = {
     .backup_folder = "backup/{stanza}",
     .archive_command = CALL "archive-push \"%p\"",
     .restore_command = CALL "--pg1-path={data} archive-get \"%f\" \"%p\"",
+    .includes = includes,
     .version = version,
     .open = open,
     .missing = 1,
     .busy = 50,
     .backup = backup,
+    .advise = advise,
     .retain = retain,
     .fetch = fetch,
     .list = list,
     .read_list = read_list,
+    .check_list = check_list,
     .verify = verify,
     .read_verify = read_verify,
     .s3 = {.bucket = "repo1-s3-bucket",

@@ -193,8 +193,9 @@ bool link_answer(struct link *link, const json_t *message)
     }
     if (strcmp(method, "job.done") != 0)
         return false;
-    answer_job(link, json_object_get(message, "params"));
-    return true;
+    const json_t *params = json_object_get(message, "params");
+    answer_job(link, params);
+    return json_object_get(params, "output") == NULL; /* that is for whoever keeps the logs */
 }
 
 /* ---- callers ---- */

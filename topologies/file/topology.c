@@ -55,6 +55,7 @@ static const struct yaml_field archive_fields[] = {
     MEMBER("tool", YAML_TEXT, archive.tool, .required = true),
     MEMBER("program", YAML_PATH, archive.program, .required = true),
     MEMBER("config", YAML_PATH, archive.config, .required = true),
+    MEMBER("includes", YAML_PATH, archive.includes),
     MEMBER("stanza", YAML_TEXT, archive.stanza),
     MEMBER("files", YAML_PATH, archive.files),
     MEMBER("zone", YAML_TEXT, archive.zone),

@@ -469,6 +469,7 @@ const char *lab_archiver(struct arena *arena, const struct lab_spec *spec)
 struct archive_use lab_archive_use(struct arena *arena, const struct lab_spec *spec)
 {
     return (struct archive_use){
+        .archiver = spec->archive.archiver,
         .program = lab_archiver(arena, spec),
         .config = arena_printf(arena, NODE_SYSTEM "/%s", spec->archive.archiver->config_name),
         .stanza = ARCHIVE_STANZA,

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/os/program_output.h"
 #include "topologies/ssh/remote_link.h"
 
 enum { DEFAULT_TIMEOUT_MS = 60000, MIB = 1024 * 1024 };
@@ -76,8 +77,10 @@ static const char *find_end(const struct remote *remote)
 
 static void describe_exit(struct arena *arena, struct remote_command *command, size_t errors_size)
 {
-    const char *line = link_last_line(arena, command->errors, errors_size);
+    struct error said = {0};
 
+    program_explain("", arena_strndup(arena, command->errors, errors_size), &said);
+    const char *line = link_last_line(arena, said.message, strlen(said.message));
     if (line[0] != '\0')
         error_set(&command->error, STATUS_FAILED, "%s", line);
     else

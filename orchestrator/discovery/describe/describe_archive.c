@@ -11,8 +11,8 @@ static const struct {
      "archive_command sets the archiver's environment or repository; as program, name "
      "a script that does the same and passes on its arguments, and as config a file, "
      "which may be empty"},
-    {"includes", "pgBackRest reads /etc/pgbackrest/conf.d, but not when Ordeal passes --config; as "
-                 "program, name a script that adds --config-include-path"},
+    {"includes", "archive_command tells pgBackRest where its further configuration files are; "
+                 "name their directory as includes"},
     {"repository-host", "pgBackRest before 2.55 takes backups only on its repository host, and "
                         "Ordeal takes them on the primary"},
 };

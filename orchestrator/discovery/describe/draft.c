@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 #include "lib/base/utf8.h"
 #include "lib/data/wrap.h"
 
@@ -37,16 +38,7 @@ static bool is_plain(const char *value)
 
 const char *draft_quote(struct arena *arena, const char *value)
 {
-    OWNED_BUFFER struct buffer text = BUFFER(SIZE_MAX / 2);
-
-    if (is_plain(value))
-        return value;
-    for (; *value != '\0'; value++)
-        if (iscntrl((unsigned char) *value))
-            buffer_printf(&text, "\\x%02x", (unsigned) *value);
-        else
-            buffer_printf(&text, "%s%c", *value == '"' || *value == '\\' ? "\\" : "", *value);
-    return arena_printf(arena, "\"%s\"", buffer_text(&text));
+    return is_plain(value) ? value : quote_yaml(arena, value);
 }
 
 const char *draft_printable(struct arena *arena, const char *text)

@@ -411,7 +411,7 @@ START_TEST(power_runs_the_drivers_programs)
     ck_assert_str_eq(
         agent_refusal(peer, "power",
                       json_pack("{s:s, s:s, s:s}", "run", "run-1", "node", "n1", "word", "off")),
-        "failed: power off n1: false exited with code 1: ");
+        "failed: power off n1: false exited with code 1");
     ck_assert_str_eq(
         agent_refusal(peer, "power",
                       json_pack("{s:s, s:s, s:s}", "run", "run-1", "node", "n9", "word", "on")),

@@ -9,6 +9,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/os/process.h"
+#include "lib/os/program_output.h"
 #include "topologies/ha/manual/runbook.h"
 
 enum {
@@ -144,17 +145,20 @@ static enum status fence_by_script(struct runbook *runbook, const struct topolog
     const char *const *script = runbook->ha->topology->ha.fence_script;
     OWNED_ARENA struct arena *arena = arena_new();
     struct process child = {.pidfd = -1};
+    OWNED_FD int output = -1;
     const char **argv;
 
     if (script == NULL || script[0] == NULL)
         return error_set(err, STATUS_INVALID, "the topology has no fence-script");
     enum status status = fill_arguments(arena, script, node->name, &argv, err);
     if (status == STATUS_OK)
-        status = process_start(&(struct process_spec){.argv = argv}, &child, err);
+        status = program_start_captured(&(struct process_spec){.argv = argv}, &child, &output, err);
     if (status != STATUS_OK)
         return status;
     status = await_script(runbook, argv, &child, err);
     process_kill(&child);
+    if (status == STATUS_FAILED || status == STATUS_TIMEOUT)
+        program_explain_file(output, 0, err);
     return status;
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 #include "lib/base/units.h"
 #include "topologies/archive/archiver.h"
 #include "topologies/ha/ha.h"
@@ -13,13 +14,9 @@
 /* A YAML string in double quotes; paths may hold anything. */
 static void put_string(struct buffer *text, const char *value)
 {
-    buffer_puts(text, "\"");
-    for (; *value != '\0'; value++) {
-        if (*value == '"' || *value == '\\')
-            buffer_puts(text, "\\");
-        buffer_append(text, value, 1);
-    }
-    buffer_puts(text, "\"");
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    buffer_puts(text, quote_yaml(arena, value));
 }
 
 static void put_path(struct buffer *text, const char *key, const char *lab, const char *below)

@@ -192,9 +192,7 @@ START_TEST(a_backup_without_its_wal)
 
     must_shell("rm " ARCHIVE "/wal_005/*.lz4");
     ck_assert_int_eq(restore(NULL, &result), STATUS_FAILED);
-    ck_assert_msg(strstr(problem.message,
-                         "exited during recovery: could not locate required checkpoint record") !=
-                      NULL,
+    ck_assert_msg(strstr(problem.message, "could not locate required checkpoint record") != NULL,
                   "%s", problem.message);
 }
 END_TEST

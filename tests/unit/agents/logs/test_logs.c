@@ -8,9 +8,9 @@
 
 #include "agents/logs/excerpt.h"
 #include "agents/logs/kernel.h"
-#include "agents/logs/redact.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/base/redact.h"
 #include "lib/data/json.h"
 #include "lib/os/process.h"
 #include "lib/pg/pg.h"

@@ -234,7 +234,7 @@ START_TEST(test_fence_of_orphans)
 }
 END_TEST
 
-START_TEST(test_start_that_fails_says_why)
+static void expect_start_to_fail(const char *settings, const char *words)
 {
     char path[256];
     struct error err = {0};
@@ -243,12 +243,18 @@ START_TEST(test_start_that_fails_says_why)
 
     snprintf(path, sizeof path, "%s/postgresql.auto.conf", fixture->servers[0].data);
     OWNED_FILE FILE *file = fopen(path, "ae");
-    ck_assert_int_gt(fprintf(file, "no_such_setting = on\n"), 0);
+    ck_assert_int_gt(fprintf(file, "%s", settings), 0);
     ck_assert_int_eq(fflush(file), 0);
     enum status status = postgres_fixture_try(fixture, 0, "postgres.start", NULL, &result, &err);
     ck_assert_int_eq(truncate(path, 0), 0);
     ck_assert_int_eq(status, STATUS_FAILED);
-    ck_assert_ptr_nonnull(strstr(err.detail, "contains errors"));
+    ck_assert_msg(strstr(err.message, words) != NULL, "%s", err.message);
+}
+
+START_TEST(test_start_that_fails_says_why)
+{
+    expect_start_to_fail("no_such_setting = on\n", "parameter \"no_such_setting\"");
+    expect_start_to_fail("logging_collector = on\nhba_file = '/no/such/hba'\n", "/no/such/hba");
     start();
 }
 END_TEST

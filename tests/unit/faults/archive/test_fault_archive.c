@@ -496,9 +496,27 @@ START_TEST(a_backup_that_ends_by_itself_was_not_killed)
 }
 END_TEST
 
+START_TEST(a_server_with_an_archive_library_is_refused)
+{
+    extern const struct fault fault_archive_command;
+
+    ask("ALTER SYSTEM SET archive_library = 'basic_archive'");
+    ask("SELECT pg_reload_conf()");
+    for (char library[32] = ""; library[0] == '\0';) {
+        OWNED_PG PGconn *session = throwaway_connect(&server);
+        ck_assert_int_eq(pg_query_text(session, "SHOW archive_library", context.deadline_ns,
+                                       library, sizeof library, NULL),
+                         STATUS_OK);
+    }
+    drive_expect_unsupported(&fault_archive_command, &context, "{'kind': 'fail'}",
+                             "archive_library 'basic_archive'");
+}
+END_TEST
+
 int main(void)
 {
     const TTest *const tests[] = {the_servers_command_stays_on_its_node,
+                                  a_server_with_an_archive_library_is_refused,
                                   a_store_that_refuses,
                                   uploads_that_are_cut,
                                   bytes_that_change_on_their_way,

@@ -161,6 +161,8 @@ START_TEST(a_stress_whose_statements_fail_is_partial)
     expect_settled(record, EFFECT_PARTIAL);
     ck_assert_msg(strstr(drive_text(), "rejects the workload's statements with 42P01") != NULL,
                   "%s", drive_text());
+    ck_assert_msg(strstr(drive_text(), "relation \"public.misspelt\" does not exist") != NULL, "%s",
+                  drive_text());
     expect_nothing_left(record);
 }
 END_TEST

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <yaml.h>
 
 #include "agents/postgres/postgres_local.h"
 #include "faults/archive/archive_state.h"
@@ -100,6 +101,22 @@ START_TEST(an_archivers_command_has_the_words_of_its_argument_list)
         words[3 * i + 2] = "name";
     }
     expect_words("sh", buffer_text(&script), words);
+}
+
+START_TEST(libyaml_reads_the_same_string)
+{
+    for (size_t i = 0; i < VALUES; i++) {
+        const char *text = quote_yaml(arena, values[i]);
+        yaml_parser_t parser;
+        yaml_document_t document;
+        ck_assert(yaml_parser_initialize(&parser));
+        yaml_parser_set_input_string(&parser, (const unsigned char *) text, strlen(text));
+        ck_assert(yaml_parser_load(&parser, &document));
+        ck_assert_str_eq((const char *) yaml_document_get_root_node(&document)->data.scalar.value,
+                         values[i]);
+        yaml_document_delete(&document);
+        yaml_parser_delete(&parser);
+    }
 }
 
 /* --- libpq ------------------------------------------------------------------------------------ */
@@ -236,8 +253,9 @@ START_TEST(postgresql_reads_the_same_value)
 int main(void)
 {
     const TTest *const tests[] = {
-        shells_read_the_same_words, an_archivers_command_has_the_words_of_its_argument_list,
-        libpq_reads_the_same_value, libpq_finds_the_password, postgresql_reads_the_same_value};
+        shells_read_the_same_words,    an_archivers_command_has_the_words_of_its_argument_list,
+        libyaml_reads_the_same_string, libpq_reads_the_same_value,
+        libpq_finds_the_password,      postgresql_reads_the_same_value};
 
     return run_suite_unless(throwaway_isolate(), "quote", 120, make_values, free_values, tests,
                             COUNT(tests));

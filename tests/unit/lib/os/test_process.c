@@ -30,7 +30,7 @@ START_TEST(captures_output_and_input)
 }
 END_TEST
 
-START_TEST(failure_names_program_code_and_last_line)
+START_TEST(failure_names_program_code_and_error)
 {
     struct error err;
     struct process_spec spec = {.argv = WORDS("ls", "/no/such/folder"), .timeout_ms = 5000};
@@ -180,7 +180,7 @@ START_TEST(reap_says_when_it_still_runs)
 END_TEST
 
 TEST_MAIN("process", 20, NULL, NULL, captures_output_and_input,
-          failure_names_program_code_and_last_line, missing_program_is_named_with_a_remedy,
+          failure_names_program_code_and_error, missing_program_is_named_with_a_remedy,
           deadline_ends_it_and_its_children, environment_is_added_and_replaced,
           another_user_gets_its_own_home, unknown_user_is_an_error, a_zombie_counts_as_gone,
           another_start_time_is_another_process, init_self_and_ancestors_are_refused,

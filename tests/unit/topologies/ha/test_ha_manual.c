@@ -305,7 +305,8 @@ END_TEST
 
 START_TEST(a_fence_script_that_fails_is_no_fence)
 {
-    static const char *const script[] = {"false", "{node}", NULL};
+    static const char *const script[] = {
+        "sh", "-c", "echo \"error: no outlet for $0\"; echo bye >&2; exit 1", "{node}", NULL};
 
     ck_assert_int_eq(run_loop(), STATUS_OK);
     scene_topology.ha.fence = "script";
@@ -313,7 +314,8 @@ START_TEST(a_fence_script_that_fails_is_no_fence)
     crash_server("n1");
     attend_for(2000);
     ck_assert_uint_eq(times_told("ha.promote"), 0);
-    ck_assert_ptr_nonnull(strstr(told("ha.refuse")->text, "exited with code 1"));
+    ck_assert_ptr_nonnull(
+        strstr(told("ha.refuse")->text, "exited with code 1: error: no outlet for n1"));
     loop_free(fake_loop);
 }
 END_TEST

@@ -22,7 +22,7 @@ check "the environment" says 0 '0 / C 0022 /usr/local/sbin:' \
 check "arguments" passes_arguments
 check_both "bytes" returns_input
 check "unread input" says 0 $'one\none' "$remote_run" -n 2 -f data $host 'echo one'
-check "a failure" says 3 $'first\nlast\n*failed: last' \
+check "a failure" says 3 $'first\nlast\n*failed: first; last' \
     "$remote_run" $host 'echo first >&2; echo last >&2; (exit 3); exit 0'
 check "a daemon" says 0 $'started\nstarted' \
     "$remote_run" -n 2 -t 5000 $host 'setsid sleep 60 </dev/null >/dev/null 2>&1 & echo started'

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Removes secrets from log text. In doubt it removes too much. */
-#ifndef ORDEAL_AGENTS_LOGS_REDACT_H
-#define ORDEAL_AGENTS_LOGS_REDACT_H
+#ifndef ORDEAL_LIB_REDACT_H
+#define ORDEAL_LIB_REDACT_H
 
 #include <stdio.h>
 

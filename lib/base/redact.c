@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "agents/logs/redact.h"
+#include "lib/base/redact.h"
 
 #include <ctype.h>
 #include <stdbool.h>
@@ -126,12 +126,29 @@ static const struct {
     const char *keyword;
     struct span (*secret)(const char *after);
 } rules[] = {
-    {"password", password},      {"passwd", assignment},        {"passphrase", assignment},
-    {"secret", assignment},      {"secret_key", assignment},    {"access_key", assignment},
-    {"accesskey", assignment},   {"access_key_id", assignment}, {"s3-key", assignment},
-    {"cipher-pass", assignment}, {"token", assignment},         {"signature", assignment},
-    {"authorization", header},   {"://", uri_password},         {"scram-sha-256$", scram_verifier},
-    {"md5", md5_verifier},       {"akia", aws_key_id},          {"asia", aws_key_id},
+    {"password", password},
+    {"passwd", assignment},
+    {"passphrase", assignment},
+    {"secret", assignment},
+    {"secret_key", assignment},
+    {"access_key", assignment},
+    {"accesskey", assignment},
+    {"access_key_id", assignment},
+    {"s3-key", assignment},
+    {"cipher-pass", assignment},
+    {"token", assignment},
+    {"signature", assignment},
+    {"authorization", header},
+    {"://", uri_password},
+    {"scram-sha-256$", scram_verifier},
+    {"md5", md5_verifier},
+    {"akia", aws_key_id},
+    {"asia", aws_key_id},
+    {"libsodium_key", assignment},
+    {"pgp_key", assignment},
+    {"storage_key", assignment},
+    {"azure-key", assignment},
+    {"accountkey", assignment},
 };
 
 static void mark_by_rules(const char *text, const char *lower, bool *secret)
