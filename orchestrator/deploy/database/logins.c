@@ -61,7 +61,7 @@ static struct logins logins_of(const struct database_plan *plan, const struct da
                                             sizeof *logins.items)};
 
     FOR_EACH_HOST (plan, to)
-        if ((roles & (ROLE_DATABASE | ROLE_CLIENT)) != 0 && host_serves(to))
+        if ((roles & (ROLE_DATABASE | ROLE_CLIENT)) != 0 && host_serves(to) && !to->awaits_roles)
             add_direct(plan, &logins, from, to);
     if ((roles & ROLE_CLIENT) != 0 && plan->topology->endpoint.address != NULL)
         add(plan, &logins, (struct login){ACCOUNT_WORKLOAD, plan->database, ROUTE_ENDPOINT, NULL});

@@ -42,6 +42,7 @@ struct database_host {
     struct password_file files[ACCOUNT_COUNT];
     json_t *server; /* the result of the query in survey.c; NULL without a running server */
     struct error server_error; /* undeploy: why `server` is NULL */
+    bool awaits_roles;         /* a delayed standby that has yet to replay them */
     struct {
         bool change;
         json_t *marked; /* undeploy: lines "KIND PATH" of the files that have Ordeal's rules */
@@ -116,7 +117,7 @@ void survey_addresses(struct database_plan *plan);
 
 MUST_CHECK enum status roles_plan(struct database_plan *plan, struct error *err);
 void roles_describe(const struct database_plan *plan, struct buffer *text);
-/* Returns when the standbys have replayed the change. */
+/* Returns when the standbys have replayed the change; a delayed one gets `awaits_roles`. */
 MUST_CHECK enum status roles_create(struct database_plan *plan, struct error *err);
 MUST_CHECK enum status roles_plan_drop(const struct database_plan *plan, struct buffer *text,
                                        struct error *err);

@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: MIT */
 /* Creates and drops the roles and the workload's database, on the primary. */
+#include <stdio.h>
 #include <string.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/base/quote.h"
+#include "lib/base/units.h"
 #include "lib/data/json.h"
 #include "lib/pgwire/scram.h"
 #include "orchestrator/deploy/database/plan.h"
 #include "orchestrator/discovery/node_access.h"
+#include "topologies/ha/layout.h"
 
 enum { SQL_MAX = 1 << 20, REPLAY_MS = 30000 };
 /* CREATE DATABASE and DROP DATABASE may wait for a checkpoint, which takes long on a busy server.
@@ -173,7 +176,8 @@ static void wait_for_replay(struct database_plan *plan, const char *lsn)
     bool waiting;
 
     for (size_t i = 0; i < plan->count; i++)
-        if (host_serves(&plan->hosts[i]) && &plan->hosts[i] != plan->primary)
+        if (host_serves(&plan->hosts[i]) && &plan->hosts[i] != plan->primary &&
+            !plan->hosts[i].awaits_roles)
             commands[i] = host_sql(plan, NULL, sql);
     do {
         hosts_run(plan, commands, "could not ask the standby for its position");
@@ -188,6 +192,33 @@ static void wait_for_replay(struct database_plan *plan, const char *lsn)
     for (size_t i = 0; i < plan->count; i++)
         if (commands[i].script != NULL)
             fail_replay(&plan->hosts[i]);
+}
+
+static bool knows_accounts(const struct database_plan *plan, const struct database_host *host)
+{
+    const json_t *roles = json_object_get(host->server, "roles");
+
+    for (const struct account *at = plan->accounts; at < plan->accounts + ACCOUNT_API; at++)
+        if (at->user != NULL && (at->set_password || !json_equal(json_object_get(roles, at->user),
+                                                                 entry(plan, "roles", at->user))))
+            return false;
+    return json_object_get(json_object_get(host->server, "databases"), plan->database) != NULL;
+}
+
+static void mark_delayed(struct database_plan *plan)
+{
+    FOR_EACH_HOST (plan, host) {
+        int64_t delay_ms = json_number(host->server, "delay_ms", 0);
+        char delay[32];
+
+        host->awaits_roles = host_serves(host) && host != plan->primary &&
+                             delay_ms > LAYOUT_SHORT_DELAY_MS && !knows_accounts(plan, host);
+        if (host->awaits_roles)
+            fprintf(stderr,
+                    "warning: %s is a delayed standby and gets Ordeal's roles within %s. Run "
+                    "deploy again then, to test its logins; until then runs are refused.\n",
+                    host->name, units_duration_text(delay_ms, delay, sizeof delay));
+    }
 }
 
 static enum status creation_failed(const struct database_plan *plan, struct error *err)
@@ -207,6 +238,7 @@ enum status roles_create(struct database_plan *plan, struct error *err)
     enum status status = STATUS_OK;
     const char *lsn = "";
 
+    mark_delayed(plan);
     for (const struct account *at = plan->accounts; at < plan->accounts + ACCOUNT_API; at++)
         if (at->user != NULL && at->set_password && status == STATUS_OK)
             status = append_role(plan, at, &roles, err);

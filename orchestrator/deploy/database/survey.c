@@ -12,6 +12,7 @@ static const char server_query[] =
     "SELECT json_build_object("
     "'in_recovery', pg_is_in_recovery(),"
     "'system', (SELECT system_identifier::text FROM pg_control_system()),"
+    "'delay_ms', (SELECT setting::int FROM pg_settings WHERE name = 'recovery_min_apply_delay'),"
     "'tls', current_setting('ssl')::bool,"
     "'socket', trim(split_part(current_setting('unix_socket_directories'), ',', 1), ' \"'),"
     "'hba_file', current_setting('hba_file'),"
