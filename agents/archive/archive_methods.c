@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 #include "agents/archive/archive_methods.h"
 
-#include <dirent.h>
 #include <poll.h>
 #include <string.h>
 
+#include "agents/archive/backup_service.h"
 #include "agents/archive/scratch.h"
 #include "agents/postgres/postgres_local.h"
 #include "lib/base/clock.h"
@@ -13,18 +13,6 @@
 
 enum { MINUTE = 60000, HOUR = 60 * MINUTE, BUSY_MS = 1000, BACKLOG_POLL_MS = 200 };
 enum { TIMELINE_DIGITS = 8 };
-
-/* A restore would put them where they were, on a node that may have others there. */
-static bool has_tablespaces(const struct session *session)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_DIR DIR *folder = opendir(arena_printf(arena, "%s/pg_tblspc", session->database.data));
-
-    for (const struct dirent *entry; folder != NULL && (entry = readdir(folder)) != NULL;)
-        if (entry->d_name[0] != '.')
-            return true;
-    return false;
-}
 
 /* One short text, as that member of the result. */
 static enum status ask_server(const struct method_call *call, const char *member, const char *sql,
@@ -104,15 +92,12 @@ enum status archive_backup(const struct method_call *call, json_t **ret_result, 
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_RESULT struct process_result result = {0};
     int64_t begun_ns = clock_boot_ns();
+    enum status status = backup_service_begin(call->session, err);
 
-    if (has_tablespaces(call->session))
-        return error_set(
-            err, STATUS_UNSUPPORTED,
-            "%s has tablespaces outside its data directory; restoring them is not supported",
-            call->session->node);
-    enum status status =
-        make_backup(call, json_argv(arena, json_object_get(call->params, "argv")), &result, err);
-
+    if (status == STATUS_OK)
+        status = make_backup(call, json_argv(arena, json_object_get(call->params, "argv")), &result,
+                             err);
+    backup_service_end(call->session);
     if (status != STATUS_OK)
         return error_context(err, "could not take a base backup of %s", call->session->node);
     *ret_result =
@@ -185,17 +170,13 @@ static const struct method_param scan_params[] = {{"run", 's', true},
                                                   {"sums", 'o', false},
                                                   {"timeout_ms", 'i', false},
                                                   {0}};
-static const struct method_param restore_params[] = {{"run", 's', true},
-                                                     {"argv", 'a', true},
-                                                     {"data", 's', true},
-                                                     {"restore_command", 's', true},
-                                                     {"libraries", 'a', false},
-                                                     {"target", 'o', false},
-                                                     {"examine", 'b', false},
-                                                     {"rate", 'i', false},
-                                                     {"within_ms", 'i', true},
-                                                     {"timeout_ms", 'i', false},
-                                                     {0}};
+static const struct method_param restore_params[] = {
+    {"run", 's', true},         {"argv", 'a', true},
+    {"data", 's', true},        {"restore_command", 's', true},
+    {"places", 'a', false},     {"libraries", 'a', false},
+    {"target", 'o', false},     {"examine", 'b', false},
+    {"rate", 'i', false},       {"within_ms", 'i', true},
+    {"timeout_ms", 'i', false}, {0}};
 
 const struct method archive_methods[] = {
     {.name = "archive.backup",

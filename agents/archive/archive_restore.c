@@ -14,7 +14,9 @@
 
 #include "agents/archive/archive_examine.h"
 #include "agents/archive/archive_methods.h"
+#include "agents/archive/private_places.h"
 #include "agents/archive/restored_server.h"
+#include "agents/archive/restored_tablespaces.h"
 #include "agents/archive/scratch.h"
 #include "agents/archive/slow_store.h"
 #include "agents/postgres/postgres_files.h"
@@ -122,16 +124,19 @@ static enum status fetch(const struct method_call *call, const struct session *s
                          struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_RESULT struct process_result result = {0};
     const char *const *argv = json_argv(arena, json_object_get(call->params, "argv"));
     const char *data = session->database.data;
     enum status status = scratch_create(session, data, call->deadline_ns, err);
 
     if (status == STATUS_OK)
-        status = postgres_run(session, argv, NULL, call->deadline_ns, &result, err);
+        status = postgres_files_create(session, scratch_annex(arena, data), err);
+    if (status == STATUS_OK)
+        status = private_places_run(session, json_object_get(call->params, "places"), argv,
+                                    call->deadline_ns, err);
     if (status != STATUS_OK)
         return error_context(err, "could not fetch the latest backup");
-    return create_omitted(session, err);
+    status = restored_tablespaces_relocate(session, err);
+    return status == STATUS_OK ? create_omitted(session, err) : status;
 }
 
 /* The end of its log says why it did not come up. */
@@ -240,8 +245,9 @@ static enum status start(const struct session *session, const char *const *argv,
         return status;
     if (input < 0 || log < 0 || fchown(log, uid, gid) != 0)
         return error_system(err, "could not create %s", path);
-    return process_start_on(&(struct process_spec){.argv = argv, .user = session->database.owner},
-                            (const int[]){input, log, log}, ret_server, err);
+    return process_start_filtered(
+        &(struct process_spec){.argv = argv, .user = session->database.owner},
+        (const int[]){input, log, log}, restored_tablespaces_filter(), ret_server, err);
 }
 
 static enum status examine(const struct method_call *call, const struct session *session,

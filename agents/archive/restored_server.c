@@ -66,6 +66,9 @@ void restored_server_settings(struct buffer *text, const struct method_call *cal
 static const char name_libraries[] = "Name the libraries that replay needs in \"archive: "
                                      "restore-libraries\", and install them on the restoring node.";
 static const char give_resources[] = "The restoring node lacks memory, disk space or open files.";
+static const char back_up_again[] =
+    "A tablespace was created after the backup began, and Ordeal does not let the restored server "
+    "use its location. Restore from a later base backup.";
 
 const char *restored_server_advice(const char *log)
 {
@@ -76,6 +79,8 @@ const char *restored_server_advice(const char *log)
         {"FATAL:  could not load library", name_libraries},
         {"FATAL:  incompatible library", name_libraries},
         {"58P01 FATAL:  could not access file \"", name_libraries},
+        {"FATAL:  could not set permissions on directory", back_up_again},
+        {"PANIC:  unexpected directory entry", back_up_again}, /* an in-place one */
         {" 53000 FATAL:  ", give_resources},
         {" 53100 FATAL:  ", give_resources},
         {" 53100 PANIC:  ", give_resources},

@@ -37,12 +37,21 @@ static void end_users(const char *path, int64_t deadline_ns)
     while (empty < 2 && postgres_wait_turn(deadline_ns));
 }
 
+const char *scratch_annex(struct arena *arena, const char *path)
+{
+    return arena_printf(arena, "%s-tablespaces", path);
+}
+
 enum status scratch_remove(const struct session *session, const char *path, int64_t deadline_ns,
                            struct error *err)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
+
     unsetenv(VARIABLE);
     end_users(path, deadline_ns);
-    return postgres_files_remove(session, path, deadline_ns, err);
+    enum status status =
+        postgres_files_remove(session, scratch_annex(arena, path), deadline_ns, err);
+    return status == STATUS_OK ? postgres_files_remove(session, path, deadline_ns, err) : status;
 }
 
 enum status scratch_create(const struct session *session, const char *path, int64_t deadline_ns,

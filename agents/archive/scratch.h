@@ -8,7 +8,10 @@
 #define ORDEAL_AGENTS_ARCHIVE_SCRATCH_H
 
 #include "agents/core/session.h"
+#include "lib/base/arena.h"
 
+/* A second directory beside it, for tablespaces, which is removed with it. */
+const char *scratch_annex(struct arena *arena, const char *path);
 /* Creates it empty. Every program that the caller starts from now on belongs to it. */
 MUST_CHECK enum status scratch_create(const struct session *session, const char *path,
                                       int64_t deadline_ns, struct error *err);

@@ -50,8 +50,10 @@ static const char server_query[] =
     " + 2 * pg_size_bytes(current_setting('wal_segment_size')),"
     " 'free_slot', (SELECT count(*) FROM pg_replication_slots)"
     " < current_setting('max_replication_slots')::int,"
-    " 'tablespaces', (SELECT json_agg(pg_tablespace_location(oid)) FROM pg_tablespace"
-    " WHERE pg_tablespace_location(oid) LIKE '/%'))";
+    /* a base backup follows the links, also one whose tablespace is not in the catalog */
+    " 'tablespaces', (SELECT json_agg(location) FROM pg_ls_dir('pg_tblspc') AS name,"
+    " pg_tablespace_location(substring(name FROM '^[0-9]+$')::oid) AS location"
+    " WHERE location LIKE '/%'))";
 
 static enum status ask_server(struct verify *verify, struct error *err)
 {

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <grp.h>
 #include <limits.h>
+#include <linux/seccomp.h>
 #include <poll.h>
 #include <pwd.h>
 #include <signal.h>
@@ -19,6 +20,7 @@
 #include "lib/base/owned.h"
 #include "lib/os/cgroup.h"
 #include "lib/os/own_process.h"
+#include "lib/os/process_filter.h"
 #include "lib/os/program_output.h"
 
 enum { OUTPUT_MAX = 1024 * 1024, TERM_GRACE_MS = 1000, KILL_GRACE_MS = 2000, CHUNK = 16 * 1024 };
@@ -26,6 +28,7 @@ enum { OUTPUT_MAX = 1024 * 1024, TERM_GRACE_MS = 1000, KILL_GRACE_MS = 2000, CHU
 /* What the child needs after fork(), looked up before it. */
 struct child_plan {
     const struct process_spec *spec;
+    const struct sock_fprog *filter; /* or NULL */
     bool change_user;
     uid_t uid;
     gid_t gid;
@@ -126,6 +129,16 @@ static void child_identity(const struct child_plan *plan)
         child_fails(plan, "could not change the directory");
 }
 
+/* While it is still privileged, so that programs such as sudo go on working below it. */
+static void child_filter(const struct child_plan *plan)
+{
+    if (plan->filter == NULL || prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, plan->filter) == 0)
+        return;
+    if (prctl(PR_SET_NO_NEW_PRIVS, 1L, 0L, 0L, 0L) != 0 ||
+        prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, plan->filter) != 0)
+        child_fails(plan, "could not set a seccomp filter");
+}
+
 static void child_descriptors(const struct child_plan *plan)
 {
     if (dup2(plan->input, 0) < 0 || (plan->output >= 0 && dup2(plan->output, 1) < 0) ||
@@ -151,6 +164,7 @@ static _Noreturn void child_runs(const struct child_plan *plan)
         setsid();
     else
         setpgid(0, 0);
+    child_filter(plan);
     child_identity(plan);
     /* after setuid(), which clears it */
     if (!plan->spec->service) {
@@ -246,7 +260,15 @@ enum status process_start(const struct process_spec *spec, struct process *ret_p
 enum status process_start_on(const struct process_spec *spec, const int fds[3],
                              struct process *ret_process, struct error *err)
 {
-    struct child_plan plan = {.spec = spec, .input = fds[0], .output = fds[1], .errors = fds[2]};
+    return process_start_filtered(spec, fds, NULL, ret_process, err);
+}
+
+enum status process_start_filtered(const struct process_spec *spec, const int fds[3],
+                                   const struct sock_fprog *filter, struct process *ret_process,
+                                   struct error *err)
+{
+    struct child_plan plan = {
+        .spec = spec, .filter = filter, .input = fds[0], .output = fds[1], .errors = fds[2]};
 
     return start_child(&plan, ret_process, err);
 }

@@ -378,6 +378,33 @@ static bool met_partial_file(enum status status, const struct error *error)
     return status == STATUS_FAILED && strstr(error->message, "has wrong size") != NULL;
 }
 
+static enum status ask_reader(void *argument, json_t *argv, json_t **ret_result, struct error *err)
+{
+    struct engine *engine = argument;
+
+    return archive_ask(engine, archive_reader(engine)->name, argv,
+                       engine->topology->archive.restore_ms, ret_result, err);
+}
+
+/* All but those that say how to fetch. */
+static json_t *restore_params(const struct engine *engine, const struct archive_use *use,
+                              json_t *target, int64_t timeout_ms)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct topology *topology = engine->topology;
+    const json_t *check = params_of(engine, "restore");
+
+    return json_pack("{s:s, s:I, s:I, s:s, s:s, s:b, s:O*, s:O*, s:o*}", "run", engine->run,
+                     "within_ms", (json_int_t) topology->archive.restore_ms, "timeout_ms",
+                     (json_int_t) timeout_ms, "data", use->data, "restore_command",
+                     archiver_command(arena, use->archiver->restore_command, use), "examine",
+                     json_flag(check, "examine", true), "target", target, "rate",
+                     json_object_get(check, "rate"), "libraries",
+                     topology->archive.restore_libraries != NULL
+                         ? json_from_argv(topology->archive.restore_libraries)
+                         : NULL);
+}
+
 /* False, and nothing is journaled, if `may_repeat` and it may have overtaken the archiver. */
 static bool try_restore(struct engine *engine, const struct archiver *archiver,
                         const struct ha_member *primary, bool may_repeat)
@@ -388,7 +415,6 @@ static bool try_restore(struct engine *engine, const struct archiver *archiver,
     struct error error = {0};
     json_t *result = NULL;
     const char *data = arena_printf(arena, "%s/ordeal-restored", archive_scratch(topology));
-    const json_t *check = params_of(engine, "restore");
     int64_t timeout_ms = topology->archive.restore_ms + RESTORE_END_MS;
     OWNED_JSON json_t *target = NULL, *server = server_before(engine, primary);
     struct archive_use use = archiver_use(topology);
@@ -398,20 +424,13 @@ static bool try_restore(struct engine *engine, const struct archiver *archiver,
     enum status status = find_target(engine, primary, &target, &error);
 
     archive_announce(engine, "restoring a backup on", node->name, topology->archive.restore_ms);
+    OWNED_JSON json_t *params = restore_params(engine, &use, target, timeout_ms);
     if (status == STATUS_OK)
-        status = cluster_call(
-            engine->cluster, node->name, "archive.restore",
-            json_pack("{s:s, s:I, s:I, s:o, s:s, s:s, s:b, s:O*, s:O*, s:o*}", "run", engine->run,
-                      "within_ms", (json_int_t) topology->archive.restore_ms, "timeout_ms",
-                      (json_int_t) timeout_ms, "argv", archiver_argv(archiver->fetch, &use), "data",
-                      data, "restore_command",
-                      archiver_command(arena, archiver->restore_command, &use), "examine",
-                      json_flag(check, "examine", true), "target", target, "rate",
-                      json_object_get(check, "rate"), "libraries",
-                      topology->archive.restore_libraries != NULL
-                          ? json_from_argv(topology->archive.restore_libraries)
-                          : NULL),
-            timeout_ms + ARCHIVE_ANSWER_MS, &result, &error);
+        status = archiver_fetch_aside(&use, &(struct archiver_asker){ask_reader, engine}, params,
+                                      &error);
+    if (status == STATUS_OK)
+        status = cluster_call(engine->cluster, node->name, "archive.restore", json_incref(params),
+                              timeout_ms + ARCHIVE_ANSWER_MS, &result, &error);
     if (status != STATUS_OK)
         archive_clean(engine, node->name, data);
     if (may_repeat && met_partial_file(status, &error))

@@ -63,6 +63,12 @@ struct archiver_s3 {
     const char *role, *token; /* with either, the key alone gives no access */
 };
 
+/* Runs the archiver on a node. Takes `argv`; the result is {"text"}, what it printed. */
+struct archiver_asker {
+    enum status (*ask)(void *argument, json_t *argv, json_t **ret_result, struct error *err);
+    void *argument;
+};
+
 struct archiver {
     const char *name, *program; /* as in the topology's `archive: { tool }`; on PATH */
     const char *config_name;    /* of its configuration file: one goes by the ending */
@@ -83,8 +89,18 @@ struct archiver {
     void (*advise)(struct error *err);
     const char *const *retain; /* argv: forget all backups but the newest, and WAL before them */
     const char *const *fetch;  /* argv: a backup into an empty folder */
-    const char *latest;        /* how `fetch` calls the last one; NULL: not at all */
-    const char *const *list;   /* argv: which backups there are, as JSON */
+    /* Options after `fetch` that keep all of a copy in {data} and {data}-tablespaces; or NULL. */
+    const char *const *aside;
+    /*
+     * Appends the directories outside {data} in which `fetch` creates something nevertheless, or
+     * NULL if there are never any.
+     */
+    enum status (*find_places)(const struct archive_use *use, const struct archiver_asker *asker,
+                               json_t *places, struct error *err);
+    bool stages_tablespaces; /* `fetch` puts their files below {data}, not in their locations */
+    bool ignores_pgoptions;  /* but it reads a connection service file */
+    const char *latest;      /* how `fetch` calls the last one; NULL: not at all */
+    const char *const *list; /* argv: which backups there are, as JSON */
     /*
      * Appends {"name", "ended_s" (since 1970, UTC), "first" (segment that it needs)} for each whole
      * one in that answer.
@@ -129,5 +145,9 @@ struct archive_use archiver_latest(const struct archiver *archiver, struct archi
 /* The same of an argv, as an array; an empty word, or one for a backup without a name, is left out.
  */
 json_t *archiver_argv(const char *const *argv, const struct archive_use *use);
+/* The `argv` and `places` of archive.restore, set in `params`, for a copy in {data}. */
+MUST_CHECK enum status archiver_fetch_aside(const struct archive_use *use,
+                                            const struct archiver_asker *asker, json_t *params,
+                                            struct error *err);
 
 #endif

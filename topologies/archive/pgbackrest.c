@@ -38,6 +38,10 @@ static const char *const retain[] = {CALL_WORDS, "--repo1-retention-full={keep}"
 /* Other types add settings of their own, and `preserve` leaves out postgresql.auto.conf. */
 static const char *const fetch[] = {CALL_WORDS,       "--pg1-path={data}", "--type=none",
                                     "--set={backup}", "restore",           NULL};
+/* The configuration may map tablespaces and links, such as pg_wal, to where a server has them. */
+static const char *const aside[] = {"--tablespace-map-all={data}-tablespaces",
+                                    "--reset-tablespace-map", "--no-link-all", "--reset-link-map",
+                                    NULL};
 
 /* 072 is HostInvalidError: "backup command must be run on the repository host". */
 static void advise(struct error *err)
@@ -176,6 +180,7 @@ const struct archiver archiver_pgbackrest = {
     .advise = advise,
     .retain = retain,
     .fetch = fetch,
+    .aside = aside,
     .list = list,
     .read_list = read_list,
     .check_list = check_list,

@@ -22,6 +22,85 @@ static const char *const fetch[] = {"{program}", "--config", "{config}", "backup
 
 static const char *const show[] = {"{program}", "--config", "{config}", "st", "cat", NULL};
 
+enum { DELTAS_MAX = 1000, SENTINEL_MAX = 1000000 };
+
+/* `st` reads only the first storage, unless it is given an option that WAL-G 2 lacks. */
+static enum status print_sentinel(const struct archive_use *use, const struct archiver_asker *asker,
+                                  json_t **ret_result, struct error *err)
+{
+    static const char object[] = "basebackups_005/{backup}_backup_stop_sentinel.json";
+    static const char *const first[] = {"{program}", "--config", "{config}", "st",
+                                        "cat",       object,     NULL};
+    static const char *const any[] = {"{program}", "--config", "{config}",     "st",
+                                      "cat",       object,     "--target=all", NULL};
+    struct error second = {0};
+    enum status status = asker->ask(asker->argument, archiver_argv(first, use), ret_result, err);
+
+    if (status != STATUS_FAILED ||
+        asker->ask(asker->argument, archiver_argv(any, use), ret_result, &second) != STATUS_OK)
+        return status;
+    error_clear(err);
+    return STATUS_OK;
+}
+
+/* Several storages may each print it, and a system identifier can exceed a JSON integer. */
+static enum status read_sentinel(const struct archive_use *use, const struct archiver_asker *asker,
+                                 json_t **ret_sentinel, struct error *err)
+{
+    OWNED_JSON json_t *result = NULL;
+    enum status status = print_sentinel(use, asker, &result, err);
+
+    if (status != STATUS_OK)
+        return error_context(err, "could not read the description of backup %s", use->backup);
+    const char *text = json_text(result, "text", "");
+    *ret_sentinel = json_loads(text, JSON_DISABLE_EOF_CHECK | JSON_DECODE_INT_AS_REAL, NULL);
+    if (*ret_sentinel != NULL)
+        return STATUS_OK;
+    if (strlen(text) >= SENTINEL_MAX) /* the agent has cut it off */
+        return error_set(err, STATUS_UNSUPPORTED, "the description of backup %s is too large",
+                         use->backup);
+    return error_set(err, STATUS_FAILED, "the description of backup %s is not JSON", use->backup);
+}
+
+static void add_places(json_t *spec, json_t *places)
+{
+    const char *key;
+    json_t *tablespace;
+
+    json_object_foreach(spec, key, tablespace)
+    {
+        if (strcmp(key, "base_prefix") == 0)
+            json_array_append_new(places, json_sprintf("%s/pg_tblspc", json_text(spec, key, "")));
+        else if (json_text(tablespace, "loc", NULL) != NULL)
+            json_array_append(places, json_object_get(tablespace, "loc"));
+    }
+}
+
+/*
+ * For a backup and for each one that it is a delta of, backup-fetch creates the original locations
+ * of the tablespaces, and links to them in the original data directory. In 3.0.7, --restore-spec
+ * does not change that.
+ */
+static enum status find_places(const struct archive_use *use, const struct archiver_asker *asker,
+                               json_t *places, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct archive_use of = *use;
+
+    for (int i = 0; i < DELTAS_MAX && of.backup != NULL; i++) {
+        json_t *sentinel = NULL;
+        enum status status = read_sentinel(&of, asker, &sentinel, err);
+        if (status != STATUS_OK)
+            return status;
+        add_places(json_object_get(json_own(arena, sentinel), "Spec"), places);
+        of.backup = json_text(sentinel, "DeltaFrom", NULL);
+    }
+    return of.backup == NULL
+               ? STATUS_OK
+               : error_set(err, STATUS_UNSUPPORTED, "backup %s is based on more than %d others",
+                           use->backup, DELTAS_MAX);
+}
+
 static const char *const list[] = {"{program}",   "--config", "{config}",
                                    "backup-list", "--json",   NULL};
 
@@ -138,6 +217,9 @@ const struct archiver archiver_wal_g = {
     .backup = backup,
     .retain = retain,
     .fetch = fetch,
+    .find_places = find_places,
+    .stages_tablespaces = true,
+    .ignores_pgoptions = true,
     .latest = "LATEST",
     .list = list,
     .read_list = read_list,

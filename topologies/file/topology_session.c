@@ -118,13 +118,15 @@ static json_t *archive_json(const struct topology *topology)
 
     if (archiver == NULL)
         return json_null();
-    return json_pack("{s:s, s:s, s:o, s:s, s:s, s:o, s:o*, s:s}", "tool", archiver->name, "config",
-                     topology->archive.config, "files", text_or_null(topology->archive.files),
-                     "wal", archiver_text(arena, archiver->wal_folder, &use), "backups",
-                     archiver_text(arena, archiver->backup_folder, &use), "back_up",
-                     archiver_argv(archiver->backup, &use), "show",
-                     archiver->show != NULL ? archiver_argv(archiver->show, &use) : NULL, "push",
-                     archiver_command(arena, archiver->archive_command, &use));
+    return json_pack(
+        "{s:s, s:s, s:o, s:s, s:s, s:o, s:o*, s:s, s:b, s:b}", "tool", archiver->name, "config",
+        topology->archive.config, "files", text_or_null(topology->archive.files), "wal",
+        archiver_text(arena, archiver->wal_folder, &use), "backups",
+        archiver_text(arena, archiver->backup_folder, &use), "back_up",
+        archiver_argv(archiver->backup, &use), "show",
+        archiver->show != NULL ? archiver_argv(archiver->show, &use) : NULL, "push",
+        archiver_command(arena, archiver->archive_command, &use), "stages_tablespaces",
+        archiver->stages_tablespaces, "ignores_pgoptions", archiver->ignores_pgoptions);
 }
 
 json_t *topology_session(const struct topology *topology, const struct topology_node *node,

@@ -266,13 +266,27 @@ static int64_t free_bytes(const struct part *part)
                                                 : INT64_MAX / 2;
 }
 
+/* Does the archiver put this part into the data directory's copy, from where it is moved? */
+static bool passes_through(const struct work *work, const struct part *part)
+{
+    return part->kind == PART_TABLESPACE && work->replacement->from_archive &&
+           json_flag(work->layout->session->archive, "stages_tablespaces", false);
+}
+
+static bool takes_room(const struct work *work, const struct part *part, dev_t device)
+{
+    return part->device == device ||
+           (work->parts[0].device == device && passes_through(work, part));
+}
+
 /* What the copy puts on the file system of that part. */
 static int64_t needed_bytes(const struct work *work, const struct part *part, bool with_wal)
 {
     int64_t bytes = 0;
 
     for (size_t i = 0; i < work->count; i++)
-        if (work->parts[i].device == part->device && (with_wal || work->parts[i].kind != PART_WAL))
+        if (takes_room(work, &work->parts[i], part->device) &&
+            (with_wal || work->parts[i].kind != PART_WAL))
             bytes += work->parts[i].bytes;
     return bytes;
 }
@@ -366,6 +380,37 @@ static enum status install_entry(const struct work *work, const char *name, stru
     return status == STATUS_OK ? tree_move(from, to, err) : status;
 }
 
+static enum status link_tablespace(const struct work *work, const struct part *part,
+                                   struct error *err)
+{
+    return tree_set_link(
+        arena_printf(work->arena, "%s/pg_tblspc/%s", work->layout->data, part->oid),
+        part->directory, err);
+}
+
+/* In the archiver's copy: a directory in pg_tblspc, unless it is inside the data directory. */
+static const char *staged_tablespace(const struct work *work, const struct part *part)
+{
+    const char *data = work->layout->data, *staging = work->parts[0].staging;
+    const char *location = tree_resolved(work->arena, part->directory);
+    const char *usual = arena_printf(work->arena, "%s/pg_tblspc/%s", staging, part->oid);
+
+    return tree_type(usual) == 0 && path_is_within(location, data)
+               ? arena_printf(work->arena, "%s%s", staging, location + strlen(data))
+               : usual;
+}
+
+static enum status install_staged(const struct work *work, const struct part *part,
+                                  struct error *err)
+{
+    const char *copied = passes_through(work, part) ? staged_tablespace(work, part) : NULL;
+
+    if (copied == NULL || tree_type(copied) != S_IFDIR)
+        return STATUS_OK;
+    enum status status = tree_move(copied, part->directory, err);
+    return status == STATUS_OK ? link_tablespace(work, part, err) : status;
+}
+
 static enum status install_data(const struct work *work, const struct part *part, struct error *err)
 {
     enum status status = STATUS_OK;
@@ -388,9 +433,7 @@ static enum status install(const struct work *work, const struct part *part, str
     if (status == STATUS_OK && part->kind == PART_WAL) /* a WAL-G backup may have no pg_wal */
         status = tree_create(tree_path(work->arena, part->directory, "archive_status"), err);
     if (status == STATUS_OK && staged && part->kind == PART_TABLESPACE)
-        status = tree_set_link(
-            arena_printf(work->arena, "%s/pg_tblspc/%s", work->layout->data, part->oid),
-            part->directory, err);
+        status = link_tablespace(work, part, err);
     return status;
 }
 
@@ -441,5 +484,7 @@ enum status replace_data(const struct replacement *replacement, struct error *er
         status = copy(&work, err);
     if (status == STATUS_OK && !first)
         status = give_up_old(&work, err);
+    if (status == STATUS_OK)
+        status = each_part(&work, install_staged, err);
     return status == STATUS_OK ? each_part(&work, install, err) : status;
 }

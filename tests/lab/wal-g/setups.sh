@@ -78,6 +78,20 @@ case_delta() {
     passes delta
     on c1 runuser -u postgres -- $call backup-list 2>&1 | grep -q _D_ || fail "no delta backup was taken"
 }
+case_tablespace() { # with limits that WAL-G's sessions must not get; c1 has no such location
+    for node in n1 n2 n3; do on $node install -d -o postgres -m 700 /srv/extra; done
+    sql n1 "CREATE TABLESPACE extra LOCATION '/srv/extra'"
+    sql n1 'CREATE TABLE far TABLESPACE extra AS SELECT generate_series(1, 1000) AS n'
+    configure "$all" 'WALG_DELTA_MAX_STEPS: 3'
+    on n1 runuser -u postgres -- $call backup-push --full /var/lib/postgresql/15/main 2>"$work/err"
+    sql n1 'ALTER ROLE ALL SET idle_session_timeout = 500'
+    passes tablespace
+    sql n1 'ALTER ROLE ALL RESET idle_session_timeout'
+    on c1 test ! -e /srv/extra -a ! -e /var/lib/postgresql/15/main/pg_tblspc ||
+        fail "the restore created an original path"
+    sql n1 'DROP TABLE far'
+    sql n1 'DROP TABLESPACE extra'
+}
 case_failover_storage() {
     on n1 install -d -o postgres /mnt/second
     configure "$all" 'WALG_FAILOVER_STORAGES: { second: { WALG_FILE_PREFIX: /mnt/second } }'
@@ -108,7 +122,7 @@ case_missing() {
     fails missing 'is missing'
 }
 
-cases=(lz4 zstd lzma brotli mixed twice pgp brotli_pgp libsodium delta prefix)
+cases=(lz4 zstd lzma brotli mixed twice pgp brotli_pgp libsodium delta tablespace prefix)
 sed "s#TOOL#wal-g#; s#PROGRAM#$walg#; s#data: 1GiB#data: 512MiB, wal: 768MiB#" "$work/lab.yaml" >"$work/now.yaml"
 if [ "${STORAGE-}" = s3 ]; then
     sed -i 's/^\(archive: .*\) }/\1, storage: s3 }/; s/^  - { name: p1/  - { name: a1, zone: d, roles: [archive], volumes: { system: 1GiB } }\n&/' "$work/now.yaml"
