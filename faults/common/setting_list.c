@@ -107,15 +107,24 @@ static const char *take_plain(struct arena *arena, const char **at)
     return trimmed(arena, start, (size_t) (end - start));
 }
 
-/* Whether NAME= follows a comma or a blank. "user=%u,db=%d" is one log_line_prefix. */
-static bool holds_another(const char *value)
+/* "user=%u,pid=[%p]" is one log_line_prefix, but log_filename has such escapes too. */
+static bool is_escape_label(const char *name, const char *pair)
+{
+    const char *value = strchrnul(pair, '=');
+
+    return strcasestr(name, "log_line_prefix") != NULL && strncasecmp(pair, "log_", 4) != 0 &&
+           value[strcspn(value, "%," BLANKS)] == '%';
+}
+
+/* Whether NAME= follows a comma or a blank. */
+static bool holds_another(const char *name, const char *value)
 {
     for (const char *at = value; (at = strpbrk(at, "," BLANKS)) != NULL;) {
         at += strspn(at, "," BLANKS);
         size_t length = strspn(at, NAME_CHARACTERS);
         const char *after = at + length + strspn(at + length, BLANKS);
 
-        if (length > 0 && after[0] == '=' && after[1] != '%')
+        if (length > 0 && after[0] == '=' && !is_escape_label(name, at))
             return true;
     }
     return false;
@@ -131,7 +140,7 @@ static enum status take_value(struct arena *arena, const char *name, const char 
     if (value == NULL)
         return error_set(err, STATUS_INVALID, "settings: the value of %s has no closing quote",
                          name);
-    if (quoted ? !ends_value(**at) : holds_another(value))
+    if (quoted ? !ends_value(**at) : holds_another(name, value))
         return error_set(err, STATUS_INVALID,
                          "settings: %s is followed by more than one value; separate settings with "
                          "a semicolon, or put the whole value in single quotes",

@@ -95,7 +95,7 @@ static enum status run_pinned(struct replaying *replaying, int *ret_exit_code, s
                                      .scenario = replaying->scenario,
                                      .folder = replaying->folder,
                                      .seed = (uint64_t) start->seed,
-                                     .settings = start->settings,
+                                     .settings = replay_settings(replaying->arena, start->settings),
                                      .delay_ms = start->delay_ms,
                                      .strict = start->strict,
                                      .production =

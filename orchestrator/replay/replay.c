@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "faults/common/setting_list.h"
 #include "lib/base/owned.h"
 #include "lib/base/utf8.h"
 #include "lib/base/version.h"
@@ -205,6 +206,63 @@ enum status replay_place(struct replay *replay, const struct ha_state *state, bo
     return status == STATUS_OK ? compare_roles(replay, state, err) : status;
 }
 
+/* ---- settings that an earlier version recorded ---- */
+
+static char *trimmed(char *text)
+{
+    text += strspn(text, " \t\n");
+    size_t length = strlen(text);
+
+    while (length > 0 && strchr(" \t\n", text[length - 1]) != NULL)
+        text[--length] = '\0';
+    if (length < 2 || text[0] != '\'' || text[length - 1] != '\'')
+        return text;
+    text[length - 1] = '\0';
+    return text + 1;
+}
+
+/* Only a semicolon ended a value then, and a quote in it was not doubled. */
+static const char *requoted(struct arena *arena, const char *recorded)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(2 * strlen(recorded) + 1024);
+    char *rest = arena_strdup(arena, recorded);
+
+    for (char *value; (value = strsep(&rest, ";")) != NULL;) {
+        char *name = strsep(&value, "=");
+
+        if (value == NULL)
+            continue;
+        buffer_printf(&text, "%s%s='", text.length > 0 ? "; " : "", trimmed(name));
+        for (value = trimmed(value); *value != '\0'; value++)
+            buffer_append(&text, *value == '\'' ? "''" : value, *value == '\'' ? 2 : 1);
+        buffer_puts(&text, "'");
+    }
+    return arena_strdup(arena, buffer_text(&text));
+}
+
+const char *replay_settings(struct arena *arena, const char *recorded)
+{
+    OWNED_JSON json_t *list = NULL;
+
+    if (recorded == NULL || setting_list_parse(recorded, &list, NULL) == STATUS_OK)
+        return recorded;
+    return requoted(arena, recorded);
+}
+
+static void update_settings(const struct fault *fault, json_t *params)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_JSON json_t *copy = json_deep_copy(params);
+    struct error ignored = {0};
+
+    for (const struct param *param = fault->params; param->type != PARAM_END; param++) {
+        const char *text = param->settings ? json_text(params, param->name, NULL) : NULL;
+
+        if (text != NULL && fault_validate(fault, copy, &ignored) != STATUS_OK)
+            json_object_set_new(params, param->name, json_string(requoted(arena, text)));
+    }
+}
+
 /* ---- the file ---- */
 
 static json_t *names_now(const struct replay *replay, const json_t *names)
@@ -218,13 +276,15 @@ static json_t *names_now(const struct replay *replay, const json_t *names)
 }
 
 static json_t *with_file(const struct replay *replay, const struct fault *fault,
-                         const json_t *params)
+                         const json_t *recorded)
 {
+    OWNED_JSON json_t *params = json_deep_copy(recorded);
     json_t *with = json_object();
     const char *name;
     json_t *value;
 
-    json_object_foreach((json_t *) (uintptr_t) params, name, value)
+    update_settings(fault, params);
+    json_object_foreach(params, name, value)
     {
         const struct param *param = param_find(fault->params, name);
         OWNED_BUFFER struct buffer text = BUFFER(64 * 1024);
@@ -396,6 +456,8 @@ static void translate(const struct replay *replay, const char *line, struct buff
             json_object_set_new(params, name, names_now(replay, value));
     if (params != NULL && strcmp(head[2], "inject") == 0 && fault_find(head[3]) != NULL)
         add_defaults(fault_find(head[3]), params);
+    if (params != NULL && fault_find(head[3]) != NULL)
+        update_settings(fault_find(head[3]), params);
     OWNED_MEMORY char *dump =
         json_dumps(params, JSON_COMPACT | JSON_SORT_KEYS | JSON_REAL_PRECISION(12));
     buffer_printf(text, "%s %s %s %s %s %s\n", head[0], head[1], head[2], head[3],

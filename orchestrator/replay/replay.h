@@ -36,6 +36,8 @@ MUST_CHECK enum status replay_place(struct replay *replay, const struct ha_state
                                     bool follow, struct error *err);
 MUST_CHECK enum status replay_write(const struct replay *replay, const char *path,
                                     struct error *err);
+/* The recorded text of --set, or NULL, in the syntax of this version. */
+const char *replay_settings(struct arena *arena, const char *recorded);
 /* After it was read back: what of the scenario did not survive becomes a difference. */
 void replay_compare_scenario(struct replay *replay, const struct scenario *scenario);
 /* Member `replays` of event run.start. */

@@ -33,6 +33,7 @@ START_TEST(accepted)
         {"a=ANY 1 (n1, n2)", "a<ANY 1 (n1, n2)>"},
         {"a=stderr,\n csvlog\nb=2", "a<stderr,\n csvlog>b<2>"},
         {"log_line_prefix=%t user=%u,db=%d", "log_line_prefix<%t user=%u,db=%d>"},
+        {"log_line_prefix=%t pid=[%p]", "log_line_prefix<%t pid=[%p]>"},
     };
     OWNED_ARENA struct arena *arena = arena_new();
 
@@ -47,6 +48,9 @@ START_TEST(refused)
         {"a=1, b=2", "semicolon"},
         {"a=1,b = 2", "semicolon"},
         {"a=1 b=2", "semicolon"},
+        {"a=1, log_line_prefix=%m", "semicolon"},
+        {"log_line_prefix=%m, a=1", "semicolon"},
+        {"log_line_prefix=%m, log_filename=%d.log", "semicolon"},
         {"a=1,\nb=2", "semicolon"},
         {"a='1', b='2'", "semicolon"},
         {"a='1; b=2", "no closing quote"},

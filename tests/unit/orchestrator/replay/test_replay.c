@@ -327,6 +327,36 @@ START_TEST(nothing_is_left_open)
 }
 END_TEST
 
+/* Earlier versions accepted `rate: 0/s` for max, and ended a setting only at a semicolon. */
+START_TEST(what_an_earlier_version_accepted_is_repeated)
+{
+    static const char then[] = "application_name = a, b=c; cluster_name='it's';";
+    static const char now[] = "application_name='a, b=c'; cluster_name='it''s'";
+    OWNED_BUFFER struct buffer difference = BUFFER(4096);
+    bool same = false;
+
+    record_run();
+    json_t *start = json_array_get(events, 0), *recorded = json_object_get(start, "scenario");
+    json_object_set_new(json_object_get(recorded, "workload"), "rate", json_real(0));
+    json_object_set_new(json_array_get(json_object_get(recorded, "method"), 0), "fault",
+                        json_string("postgres.settings"));
+    json_object_set_new(json_array_get(events, 1 + NODES), "params",
+                        json_pack("{s:s}", "settings", then));
+    load_record();
+    struct scenario *scenario = pinned(false);
+    ck_assert_str_eq(scenario->rate_text, "max");
+    ck_assert_str_eq(json_text(scenario->steps[0].params, "settings", ""), now);
+    ck_assert_str_eq(replay_settings(arena, then), now);
+    ck_assert_str_eq(replay_settings(arena, "a=1\nb=2"), "a=1\nb=2");
+
+    static const char line[] = "0 lot inject postgres.settings n2 {\"settings\":\"%s\"}\n";
+    write_text(folder, "schedule.txt", arena_printf(arena, line, then));
+    write_text(second, "schedule.txt", arena_printf(arena, line, now));
+    ck_assert_int_eq(replay_compare(&replay, second, &same, &difference, NULL), STATUS_OK);
+    ck_assert_msg(same, "%s", buffer_text(&difference));
+}
+END_TEST
+
 START_TEST(roles_are_followed_when_asked)
 {
     struct error err = {0};
@@ -485,6 +515,7 @@ END_TEST
 
 TEST_MAIN("replay", 20, setup, teardown, every_shipped_scenario_reads_back_as_itself,
           every_key_reads_back, a_seed_gives_one_sequence_of_targets, nothing_is_left_open,
-          roles_are_followed_when_asked, a_member_that_is_down_is_no_replay,
-          what_cannot_be_repeated_is_refused, what_may_change_the_outcome_is_said,
-          schedules_are_compared_line_by_line, nodes_that_are_named_otherwise_now_are_translated)
+          what_an_earlier_version_accepted_is_repeated, roles_are_followed_when_asked,
+          a_member_that_is_down_is_no_replay, what_cannot_be_repeated_is_refused,
+          what_may_change_the_outcome_is_said, schedules_are_compared_line_by_line,
+          nodes_that_are_named_otherwise_now_are_translated)
