@@ -68,9 +68,23 @@ static void check_fault(struct yaml_errors *errors, const struct yaml_node *at, 
 
 static bool looks_like_several(const char *path)
 {
-    for (const char *at = path; (at = strpbrk(at, ",;: \t\n")) != NULL; at++)
+    for (const char *at = path; (at = strpbrk(at, ",;:| \t\n")) != NULL; at++)
         if (*at == '\n' || at[1] == '\0' || strchr("/ ~", at[1]) != NULL)
             return true;
+    return false;
+}
+
+/* A control character, or a space of another width from a web page or a word processor. */
+static bool has_invisible(const char *path)
+{
+    for (const unsigned char *at = (const unsigned char *) path; *at != '\0'; at++) {
+        unsigned code =
+            at[0] == 0xe2 && at[1] != '\0' ? 0x2000U | (at[1] & 0x3fU) << 6 | (at[2] & 0x3fU) : 0;
+
+        if (*at < ' ' || (at[0] == 0xc2 && at[1] == 0xa0) || (code >= 0x2000 && code <= 0x200f) ||
+            code == 0x202f || code == 0x2060)
+            return true;
+    }
     return false;
 }
 
@@ -82,11 +96,24 @@ static void check_protected(struct yaml_errors *errors, const struct yaml_node *
 
     if (path[0] != '/')
         yaml_complain(errors, at, "protected: %s is not an absolute path", path);
-    else if (strpbrk(path, "*?[{$") != NULL)
+    else if (strpbrk(path, "*?[{$") != NULL || strstr(path, "\\ ") != NULL)
         yaml_complain(errors, at, "protected: %s is a pattern, which is not expanded; %s", path,
                       form);
     else if (looks_like_several(path))
         yaml_complain(errors, at, "protected: \"%s\" is not one path; %s", path, form);
+    else if (has_invisible(path))
+        yaml_complain(errors, at, "protected: \"%s\" has an invisible character; type it again",
+                      path);
+}
+
+/* For a key whose absence allows more: its value may be commented out, or missing in a template. */
+static void want_value(const struct yaml_node *root, const char *key, const char *message,
+                       struct yaml_errors *errors)
+{
+    const struct yaml_node *value = yaml_get(yaml_written(root), key);
+
+    if (value != NULL && value->null && value->text[0] == '\0')
+        yaml_complain(errors, value, "%s %s", key, message);
 }
 
 static void check_values(const struct yaml_node *root, const struct policy_file *file,
@@ -97,12 +124,10 @@ static void check_values(const struct yaml_node *root, const struct policy_file 
     if (file->schema != NULL && strcmp(file->schema, POLICY_SCHEMA) != 0)
         yaml_complain(errors, yaml_get(root, "schema"), "unknown schema %s, expected %s",
                       file->schema, POLICY_SCHEMA);
-    const struct yaml_node *faults = yaml_get(yaml_written(root), "faults");
-    /* with its entries commented out, it would allow every fault */
-    if (faults != NULL && faults->null && faults->text[0] == '\0')
-        yaml_complain(errors, faults,
-                      "faults has no entries: write faults: [] to allow none, or remove the key to "
-                      "allow all");
+    want_value(root, "faults",
+               "has no entries: write faults: [] to allow none, or remove the key to allow all",
+               errors);
+    want_value(root, "production", "has no value: write yes or no", errors);
     for (size_t i = 0; policy->faults != NULL && policy->faults[i] != NULL; i++)
         check_fault(errors, yaml_get(root, "faults"), policy->faults[i]);
     for (size_t i = 0; policy->protected_paths != NULL && policy->protected_paths[i] != NULL; i++)

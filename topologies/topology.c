@@ -57,7 +57,7 @@ json_t *topology_role_names(unsigned mask)
 
 json_t *topology_roles_schema(void)
 {
-    return yaml_schema_one_or_list(json_pack("{s:o}", "enum", topology_role_names(~0U)));
+    return yaml_schema_one_or_list(yaml_schema_of_words(topology_role_names(~0U)));
 }
 
 unsigned topology_read_role(struct yaml_errors *errors, const struct yaml_node *at,
@@ -66,7 +66,7 @@ unsigned topology_read_role(struct yaml_errors *errors, const struct yaml_node *
     const char *names[ROLE_COUNT + 1] = {NULL};
 
     for (size_t i = 0; i < ROLE_COUNT; i++) {
-        if (strcmp(roles[i].name, name) == 0)
+        if (strcasecmp(roles[i].name, name) == 0)
             return roles[i].role;
         names[i] = roles[i].name;
     }

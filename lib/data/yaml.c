@@ -131,6 +131,15 @@ static void split_words(struct arena *arena, const char *choices, const char *wo
     words[count] = NULL;
 }
 
+/* In { max:30s }, YAML reads one key without a value. */
+static bool lacks_space(const char *name, const char *const *words)
+{
+    for (; *words != NULL; words++)
+        if (strncmp(name, *words, strlen(*words)) == 0 && name[strlen(*words)] == ':')
+            return true;
+    return false;
+}
+
 void yaml_complain_unknown(struct yaml_errors *errors, const struct yaml_node *at, const char *what,
                            const char *name, const char *const *words)
 {
@@ -139,7 +148,9 @@ void yaml_complain_unknown(struct yaml_errors *errors, const struct yaml_node *a
 
     for (size_t i = 0; words[i] != NULL; i++)
         buffer_printf(&list, "%s%s", i == 0 ? "" : ", ", words[i]);
-    if (near != NULL)
+    if ((strcmp(what, "key") == 0 || strcmp(what, "parameter") == 0) && lacks_space(name, words))
+        yaml_complain(errors, at, "unknown %s %s; put a space after the colon", what, name);
+    else if (near != NULL)
         yaml_complain(errors, at, "unknown %s %s, did you mean %s?", what, name, near);
     else
         yaml_complain(errors, at, "unknown %s %s, expected one of: %s", what, name,
@@ -283,15 +294,20 @@ static void read_path(const struct value *value)
     *(const char **) value->target = yaml_path(value->errors, value->key, value->node);
 }
 
-/* A space belongs to a path in a directory's name, or where a quoted list item says so. */
+/*
+ * A space belongs to a path in a directory's name, or where a quoted list item says so. Programs
+ * in a directory bin or sbin have none.
+ */
 static bool is_command_line(const struct yaml_node *node, const char *program)
 {
     if (strpbrk(program, " \t\n") == NULL)
         return false;
     if (program[0] != '/' || strstr(program, " -") != NULL || strstr(program, " /") != NULL)
         return true;
-    return strpbrk(path_base(program), " \t\n") != NULL &&
-           !(node->kind == YAML_SEQUENCE && node->items[0]->quoted);
+    const char *base = path_base(program);
+    bool in_bin = base - program > 4 && strncmp(base - 4, "bin/", 4) == 0;
+    return strpbrk(base, " \t\n") != NULL &&
+           (in_bin || !(node->kind == YAML_SEQUENCE && node->items[0]->quoted));
 }
 
 static void read_command(const struct value *value)

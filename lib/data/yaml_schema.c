@@ -1,7 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 #include "lib/data/yaml_schema.h"
 
+#include <ctype.h>
 #include <string.h>
+
+#include "lib/base/buffer.h"
+#include "lib/base/owned.h"
 
 /* An unquoted 15 or yes is a text for the reader, but not for an editor. */
 static json_t *scalar(void)
@@ -24,12 +28,36 @@ static json_t *or_null(json_t *schema)
     return either(schema, json_pack("{s:s}", "type", "null"));
 }
 
+/* The patterns of JSON schemas have no flag for this. */
+static json_t *in_any_case(const json_t *words)
+{
+    OWNED_BUFFER struct buffer pattern = BUFFER(64 * 1024);
+
+    for (size_t i = 0; i < json_array_size(words); i++) {
+        buffer_puts(&pattern, i == 0 ? "^(" : "|");
+        for (const char *at = json_string_value(json_array_get(words, i)); *at != '\0'; at++)
+            if (isalpha((unsigned char) *at))
+                buffer_printf(&pattern, "[%c%c]", toupper((unsigned char) *at),
+                              tolower((unsigned char) *at));
+            else
+                buffer_printf(&pattern, "[%c]", *at);
+    }
+    buffer_puts(&pattern, ")$");
+    return json_pack("{s:s, s:s}", "type", "string", "pattern", buffer_text(&pattern));
+}
+
+json_t *yaml_schema_of_words(json_t *words)
+{
+    json_t *others = in_any_case(words);
+
+    return either(json_pack("{s:o}", "enum", words), others);
+}
+
 static json_t *boolean(void)
 {
-    return either(json_pack("{s:s}", "type", "boolean"),
-                  json_pack("{s:s, s:s}", "type", "string", "pattern",
-                            "^([Yy][Ee][Ss]|[Nn][Oo]|[Oo][Nn]|[Oo][Ff][Ff]|[Tt][Rr][Uu][Ee]|"
-                            "[Ff][Aa][Ll][Ss][Ee])$"));
+    OWNED_JSON json_t *words = json_pack("[ssssss]", "yes", "no", "on", "off", "true", "false");
+
+    return either(json_pack("{s:s}", "type", "boolean"), in_any_case(words));
 }
 
 static json_t *choice(const char *choices)
@@ -45,7 +73,7 @@ static json_t *choice(const char *choices)
         json_array_append_new(words, word);
         choices += length + (choices[length] == '|');
     }
-    json_t *schema = json_pack("{s:o}", "enum", words);
+    json_t *schema = yaml_schema_of_words(words);
     return any_boolean ? either(schema, boolean()) : schema;
 }
 

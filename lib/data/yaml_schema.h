@@ -15,6 +15,7 @@ json_t *yaml_schema_of_fields(const struct yaml_field *fields);
 json_t *yaml_schema_of_params(const struct param *params, json_t *(*nodes)(void) );
 /* These take over their argument. */
 json_t *yaml_schema_of_mapping(json_t *properties);
+json_t *yaml_schema_of_words(json_t *words); /* one of them, in any case */
 json_t *yaml_schema_one_or_list(json_t *item);
 json_t *yaml_schema_or_scalar(json_t *schema);
 

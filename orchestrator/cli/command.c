@@ -133,6 +133,29 @@ static enum status unknown_option(const struct command *command, const char *tex
     return STATUS_USAGE;
 }
 
+static bool is_long_option(const struct command *command, const char *word)
+{
+    return strncmp(word, "--", 2) == 0 &&
+           find_option(command, word + 2, strcspn(word + 2, "=")) != NULL;
+}
+
+/* -tFILE, as getopt() reads it; -topology is a long option that lacks a dash. */
+static const struct command_option *with_attached_value(const struct command *command,
+                                                        const char *text)
+{
+    if (text[1] == '-' || find_option(command, text + 1, strcspn(text + 1, "=")) != NULL)
+        return NULL;
+    const struct command_option *option = find_option(command, text + 1, 1);
+    return option != NULL && option->value != NULL ? option : NULL;
+}
+
+static void add_option(struct invocation *invocation, const struct command_option *option,
+                       const char *value)
+{
+    invocation->options[invocation->option_count++] =
+        (struct given_option){.name = option->name, .value = value != NULL ? value : ""};
+}
+
 /* One option at argv[*index], with its value in the same or the next word. */
 static enum status parse_option(struct invocation *invocation, int argc, char **argv, int *index,
                                 struct error *err)
@@ -148,13 +171,13 @@ static enum status parse_option(struct invocation *invocation, int argc, char **
     if (option->value == NULL && value != NULL)
         return error_set(err, STATUS_USAGE, "option --%s takes no value", option->name);
     if (option->value != NULL && value == NULL) {
-        if (*index + 1 >= argc)
+        /* an empty $DIR in "-o $DIR --strict" must not cost the option after it */
+        if (*index + 1 >= argc || is_long_option(invocation->command, argv[*index + 1]))
             return error_set(err, STATUS_USAGE, "option --%s needs a value (%s)", option->name,
                              option->value);
         value = argv[++*index];
     }
-    invocation->options[invocation->option_count++] =
-        (struct given_option){.name = option->name, .value = value != NULL ? value : ""};
+    add_option(invocation, option, value);
     return STATUS_OK;
 }
 
@@ -185,7 +208,13 @@ static enum status parse(struct invocation *invocation, int argc, char **argv, s
             continue;
         }
         if (options && argv[i][0] == '-' && argv[i][1] != '\0') {
-            enum status status = parse_option(invocation, argc, argv, &i, err);
+            const struct command_option *option = with_attached_value(invocation->command, argv[i]);
+            enum status status = STATUS_OK;
+
+            if (option != NULL)
+                add_option(invocation, option, argv[i] + 2);
+            else
+                status = parse_option(invocation, argc, argv, &i, err);
             if (status != STATUS_OK)
                 return status;
             continue;

@@ -177,6 +177,9 @@ static enum status prepare(struct inject *inject, struct error *err)
 
     if (status == STATUS_OK && text == NULL)
         status = error_set(err, STATUS_USAGE, "--target is missing");
+    if (status == STATUS_OK && invocation_repeated(inject->invocation, "target", 1) != NULL)
+        status = error_set(err, STATUS_USAGE,
+                           "--target can be given only once; write --target node=n1,node=n2");
     if (status == STATUS_OK)
         status = read_hold(inject, err);
     if (status == STATUS_OK)

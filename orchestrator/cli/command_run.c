@@ -18,6 +18,7 @@ struct running {
     const struct invocation *invocation;
     struct arena *arena;
     const struct topology *topology;
+    const char *settings; /* of --set */
     bool json;
     size_t position, count; /* of the current run among several */
 };
@@ -30,19 +31,13 @@ static enum status options_of(const struct running *running, const struct scenar
     *ret_options =
         (struct engine_options){.topology = running->topology,
                                 .scenario = scenario,
+                                .settings = running->settings,
                                 .strict = invocation_flag(running->invocation, "strict"),
                                 .production = invocation_flag(running->invocation, "production"),
                                 .json = running->json,
                                 .verbose = invocation_flag(running->invocation, "verbose"),
                                 .position = running->position,
                                 .count = running->count};
-    enum status status = files_settings(running->invocation, 0, &ret_options->settings, err);
-
-    if (status == STATUS_OK && invocation_repeated(running->invocation, "set", 1) != NULL)
-        status = error_set(err, STATUS_USAGE,
-                           "--set can be given only once; separate the settings with semicolons");
-    if (status != STATUS_OK)
-        return status;
     return files_seed(running->invocation, scenario, &ret_options->seed, err);
 }
 
@@ -259,12 +254,22 @@ static enum status run_profile(struct running *running, const struct profile *pr
 
 /* ---- the command ---- */
 
+static enum status read_settings(struct running *running, struct error *err)
+{
+    if (invocation_repeated(running->invocation, "set", 1) != NULL)
+        return error_set(err, STATUS_USAGE,
+                         "--set can be given only once; separate the settings with semicolons");
+    return files_settings(running->invocation, 0, &running->settings, err);
+}
+
 static enum status run_any(struct running *running, int *ret_exit_code, struct error *err)
 {
     struct scenario_file file = {0};
     struct topology *topology = NULL;
-    enum status status = files_topology(running->arena, running->invocation, &topology, err);
+    enum status status = read_settings(running, err);
 
+    if (status == STATUS_OK)
+        status = files_topology(running->arena, running->invocation, &topology, err);
     if (status == STATUS_OK)
         status = files_scenario(running->arena, invocation_argument(running->invocation, 0),
                                 topology, &file, err);

@@ -10,8 +10,10 @@
 
 static int validate_one(struct arena *arena, const char *name, const struct topology **topology)
 {
-    struct input_file file = {
-        .path = scenario_find(arena, name), .topology = *topology, .errors = {.arena = arena}};
+    struct input_file file = {.path = strcmp(name, "-") == 0 ? "/dev/stdin"
+                                                             : scenario_find(arena, name),
+                              .topology = *topology,
+                              .errors = {.arena = arena}};
     struct yaml_node *root = NULL;
     struct error err = {0};
 
@@ -66,7 +68,7 @@ const struct command command_validate = {
         "Validates scenario, profile, topology, lab, policy and Redfish files, and prints every "
         "error with file, line and column. Scenarios listed after a topology are also checked "
         "against its nodes and zones. The command does not connect to the cluster or resolve "
-        "host names.",
+        "host names. The FILE - is standard input.",
     .options = options,
     .run = run_validate,
 };

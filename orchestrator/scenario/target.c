@@ -277,12 +277,21 @@ static void check_link(const struct reading *reading)
                       "link cannot be combined with other keys: it names the roles of both sides");
 }
 
+/* As the table spells it; other text as it is, for check_role() to refuse. */
+static const char *role_spelling(const char *text)
+{
+    for (size_t i = 0; text != NULL && i < ROLE_COUNT; i++)
+        if (strcasecmp(roles[i].name, text) == 0)
+            return roles[i].name;
+    return text;
+}
+
 static void take_fields(const struct reading *reading, const struct target_fields *given)
 {
     struct target *target = reading->target;
 
     target->nodes = given->nodes;
-    target->role = given->role;
+    target->role = role_spelling(given->role);
     target->zone = given->zone;
     target->process = given->process;
     target->link = given->link;
@@ -369,6 +378,19 @@ void target_read(const struct yaml_node *node, const struct topology *topology,
 
 /* ---- from a command line ---- */
 
+static const char *const *with_name(struct arena *arena, const char *const *names, const char *name)
+{
+    size_t count = 0;
+
+    while (names != NULL && names[count] != NULL)
+        count++;
+    const char **longer = arena_array(arena, count + 2, sizeof *longer);
+    for (size_t i = 0; i < count; i++)
+        longer[i] = names[i];
+    longer[count] = name;
+    return longer;
+}
+
 static bool set_pair(struct arena *arena, struct target_fields *given, char *pair)
 {
     char *equals = strchr(pair, '=');
@@ -381,13 +403,13 @@ static bool set_pair(struct arena *arena, struct target_fields *given, char *pai
         if (strcmp(field->name, pair) != 0)
             continue;
         if (field->type == YAML_TEXTS) {
-            const char **nodes = arena_array(arena, 2, sizeof *nodes);
-            nodes[0] = equals + 1;
-            given->nodes = nodes;
-        } else {
-            *(const char **) ((char *) given + field->offset) = equals + 1;
+            given->nodes = with_name(arena, given->nodes, equals + 1);
+            return true;
         }
-        return true;
+        const char **value = (const char **) ((char *) given + field->offset);
+        bool first = *value == NULL;
+        *value = equals + 1;
+        return first;
     }
     return false;
 }
@@ -401,7 +423,7 @@ static enum status take_pairs(const struct reading *reading, char *text, struct 
         if (!set_pair(reading->arena, &given, pair))
             return error_set(err, STATUS_USAGE,
                              "target: %s is not KEY=VALUE with one of the keys node, role, zone, "
-                             "mode, process and link",
+                             "mode, process and link; only node may be repeated",
                              pair);
     }
     take_fields(reading, &given);

@@ -24,7 +24,7 @@ enum { TEXT_MAX = 16384 };
 const struct archiver *archiver_find(const char *name)
 {
     for (size_t i = 0; archivers[i] != NULL; i++)
-        if (strcmp(archivers[i]->name, name) == 0)
+        if (strcasecmp(archivers[i]->name, name) == 0)
             return archivers[i];
     return NULL;
 }

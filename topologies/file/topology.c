@@ -83,6 +83,35 @@ void topology_want_name(struct loading *loading, const struct yaml_node *at, con
                       name, TOPOLOGY_NAME_MAX);
 }
 
+/* "{name}", but not "{at}" or a shell's "${name}". */
+static bool has_placeholder(const char *word)
+{
+    for (const char *at = word; (at = strchr(at, '{')) != NULL; at++) {
+        size_t length = strspn(at + 1, " _-abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ");
+
+        if (length > 0 && at[1 + length] == '}' && strncmp(at, "{at}", 4) != 0 &&
+            (at == word || at[-1] != '$'))
+            return true;
+    }
+    return false;
+}
+
+/* Such a command would fence or power off no node, which shows only in a failover. */
+void topology_want_placeholders(struct loading *loading, const struct yaml_node *section,
+                                const char *key, const char *const *argv)
+{
+    bool names_node = false;
+
+    for (size_t i = 0; argv != NULL && argv[i] != NULL; i++)
+        names_node = names_node || strstr(argv[i], "{node}") != NULL;
+    for (size_t i = 0; argv != NULL && argv[i] != NULL; i++)
+        if (strstr(argv[i], "{{node}}") != NULL || strstr(argv[i], "${node}") != NULL ||
+            (!names_node && has_placeholder(argv[i])))
+            yaml_complain(loading->errors, yaml_get(section, key),
+                          "%s: %s is not replaced by the node's name; write \"{node}\"", key,
+                          argv[i]);
+}
+
 /* A path on the orchestrator's host may be relative to the topology file, or to "~/". */
 static const char *local_path(const struct loading *loading, const struct yaml_node *section,
                               const char *key)
@@ -147,6 +176,16 @@ static void read_ssh(struct loading *loading, const struct yaml_node *section)
     ssh->key = local_path(loading, section, "key");
     ssh->known_hosts = local_path(loading, section, "known-hosts");
     ssh->config = local_path(loading, section, "config");
+}
+
+static void read_power(struct loading *loading, const struct yaml_node *section)
+{
+    struct topology *topology = loading->topology;
+
+    yaml_read(section, power_fields, topology, loading->errors);
+    topology_want_placeholders(loading, section, "off", topology->power.off);
+    topology_want_placeholders(loading, section, "cut", topology->power.cut);
+    topology_want_placeholders(loading, section, "on", topology->power.on);
 }
 
 struct database_section {
@@ -267,18 +306,41 @@ static void check_whole(struct loading *loading, const struct yaml_node *root)
                       "missing key database, which is required when a node has the role database");
     if (!serves && topology->node_count > 0)
         yaml_complain(loading->errors, nodes, "no node has the role database");
-    if (topology->power.off != NULL && topology_first(topology, ROLE_POWER) == NULL)
+    if (topology->power.off != NULL && topology->node_count > 0 &&
+        topology_first(topology, ROLE_POWER) == NULL)
         yaml_complain(loading->errors, yaml_get(root, "power"),
                       "power is configured, but no node has the role power");
     check_places(loading, nodes);
     topology_check_ha(loading, root);
 }
 
-static void check_schema(struct loading *loading, const struct yaml_node *root, const char *schema)
+/* The keys of another kind of file would give an error each. */
+static bool check_schema(struct loading *loading, const struct yaml_node *root)
 {
-    if (schema != NULL && strcmp(schema, schema_name) != 0)
-        yaml_complain(loading->errors, yaml_get(root, "schema"), "unknown schema %s, expected %s",
-                      schema, schema_name);
+    const struct yaml_node *schema = yaml_get(root, "schema");
+
+    if (schema == NULL || schema->kind != YAML_SCALAR || strcmp(schema->text, schema_name) == 0)
+        return true;
+    if (strcmp(schema->text, "ordeal/lab-1") == 0)
+        yaml_complain(loading->errors, schema,
+                      "this is a lab file, not a topology (%s); start the lab with \"ordeal lab up "
+                      "-t FILE\", then omit -t",
+                      schema_name);
+    else
+        yaml_complain(loading->errors, schema, "unknown schema %s, expected %s", schema->text,
+                      schema_name);
+    return false;
+}
+
+static void check_libraries(struct loading *loading, const struct yaml_node *section)
+{
+    const char *const *library = loading->topology->archive.restore_libraries;
+
+    for (; library != NULL && *library != NULL; library++)
+        if (strchr(*library, ',') != NULL)
+            yaml_complain(loading->errors, yaml_get(section, "restore-libraries"),
+                          "restore-libraries: %s is not one library; write a list such as [a, b]",
+                          *library);
 }
 
 /* Programs and their files are called by path: no shell looks for them. */
@@ -290,7 +352,13 @@ static void read_archive(struct loading *loading, const struct yaml_node *sectio
     topology->archive.backup_ms = BACKUP_MS;
     topology->archive.restore_ms = RESTORE_MS;
     yaml_read(section, archive_fields, topology, loading->errors);
-    if (topology->archive.tool != NULL && archiver_find(topology->archive.tool) == NULL)
+    check_libraries(loading, section);
+    if (topology->archive.tool == NULL)
+        return;
+    const struct archiver *archiver = archiver_find(topology->archive.tool);
+    if (archiver != NULL)
+        topology->archive.tool = archiver->name;
+    else
         yaml_complain(loading->errors, yaml_get(section, "tool"),
                       "unknown tool %s, expected one of: wal-g, pgbackrest",
                       topology->archive.tool);
@@ -343,7 +411,6 @@ static void read_root(struct loading *loading, const struct yaml_node *root)
     yaml_read(root, topology_file_fields, &sections, loading->errors);
     if (root->kind != YAML_MAPPING)
         return;
-    check_schema(loading, root, sections.schema);
     topology_want_name(loading, yaml_get(root, "name"), sections.name, "topology name");
     loading->topology->name = sections.name;
     loading->topology->kind = sections.kind;
@@ -356,7 +423,7 @@ static void read_root(struct loading *loading, const struct yaml_node *root)
     if (sections.archive != NULL)
         read_archive(loading, sections.archive);
     if (sections.power != NULL)
-        yaml_read(sections.power, power_fields, loading->topology, loading->errors);
+        read_power(loading, sections.power);
     if (sections.logs != NULL)
         read_logs(loading, sections.logs);
     topology_read_nodes(loading, sections.nodes);
@@ -374,7 +441,8 @@ struct topology *topology_read(struct arena *arena, const char *path, const stru
     size_t before = errors->count;
 
     loading.topology->file = arena_strdup(arena, path);
-    read_root(&loading, root);
+    if (check_schema(&loading, root))
+        read_root(&loading, root);
     return errors->count == before ? loading.topology : NULL;
 }
 

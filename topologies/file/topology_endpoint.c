@@ -41,6 +41,8 @@ static const struct topology_node *read_host(struct loading *loading, const stru
 {
     const struct topology_node *node = topology_node(loading->topology, name);
 
+    if (loading->topology->node_count == 0)
+        return NULL; /* the list of nodes was refused */
     if (node == NULL)
         complain_node(loading, at, name);
     else if ((node->roles & ROLE_DATABASE) == 0)

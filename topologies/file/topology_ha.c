@@ -61,14 +61,15 @@ static void refuse_api_keys(struct loading *loading, const struct yaml_node *sec
                           manager);
 }
 
-static void read_api(struct loading *loading, const struct yaml_node *section,
-                     struct ha_section *ha)
+static void read_manager(struct loading *loading, const struct yaml_node *section,
+                         struct ha_section *ha)
 {
     const struct ha_driver *driver = ha_find(ha->manager);
     struct topology_api *api = &ha->api;
 
     if (driver == NULL)
         return;
+    ha->manager = driver->name;
     if (driver->api_port == 0) {
         refuse_api_keys(loading, section, driver->name);
         return;
@@ -98,12 +99,15 @@ void topology_read_ha(struct loading *loading, const struct yaml_node *section)
 
     if (section != NULL) {
         yaml_read(section, topology_ha_fields, &ha, loading->errors);
-        read_api(loading, section, &ha);
+        read_manager(loading, section, &ha);
     }
     for (size_t i = 0; ha.dcs != NULL && ha.dcs[i] != NULL; i++)
         topology_want_address(loading, yaml_get(section, "dcs"), ha.dcs[i]);
     if (strcmp(ha.fence, "script") == 0 && ha.fence_script == NULL)
         yaml_complain(loading->errors, section, "fence: script needs the key fence-script");
+    if (ha.fence_script != NULL && yaml_get(section, "fence") == NULL)
+        yaml_complain(loading->errors, section, "fence-script is not run without fence: script");
+    topology_want_placeholders(loading, section, "fence-script", ha.fence_script);
     topology->ha.manager = ha.manager;
     topology->ha.fence = ha.fence;
     topology->ha.management_network = ha.management_network;

@@ -87,6 +87,17 @@ static void want_application_name(struct loading *loading, const struct yaml_nod
                       TOPOLOGY_NAME_MAX);
 }
 
+/* From the root of the hierarchy; systemctl shows a slash before it, and ls the mount point. */
+static const char *relative_cgroup(struct arena *arena, const char *written)
+{
+    static const char mount[] = "/sys/fs/cgroup/";
+    const char *path = path_normalized(arena, written);
+
+    if (strncmp(path, mount, strlen(mount)) == 0)
+        return path + strlen(mount);
+    return path + (path[0] == '/');
+}
+
 static struct topology_node read_node(struct loading *loading, const struct yaml_node *at)
 {
     struct node_section section = {.node = {.agent_port = AGENT_PORT, .zone = ""}};
@@ -102,7 +113,7 @@ static struct topology_node read_node(struct loading *loading, const struct yaml
         section.node.roles |= topology_read_role(
             loading->errors, list->kind == YAML_SEQUENCE ? list->items[i] : list, section.roles[i]);
     if (section.node.cgroup != NULL && section.node.cgroup[0] != '\0')
-        section.node.cgroup = path_normalized(loading->arena, section.node.cgroup);
+        section.node.cgroup = relative_cgroup(loading->arena, section.node.cgroup);
     read_volumes(loading, section.volumes, &section.node);
     if (section.node.name == NULL)
         section.node.name = "";

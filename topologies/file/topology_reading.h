@@ -30,6 +30,9 @@ void topology_want_name(struct loading *loading, const struct yaml_node *at, con
                         const char *what);
 void topology_want_address(struct loading *loading, const struct yaml_node *at,
                            const char *address);
+/* For a command in which "{node}" is replaced. */
+void topology_want_placeholders(struct loading *loading, const struct yaml_node *section,
+                                const char *key, const char *const *argv);
 
 void topology_read_ha(struct loading *loading, const struct yaml_node *section);
 /* After all sections were read. */

@@ -31,7 +31,7 @@ static const struct ha_driver *const drivers[] = {
 const struct ha_driver *ha_find(const char *name)
 {
     for (size_t i = 0; i < sizeof drivers / sizeof drivers[0]; i++)
-        if (strcmp(drivers[i]->name, name) == 0)
+        if (strcasecmp(drivers[i]->name, name) == 0)
             return drivers[i];
     return NULL;
 }

@@ -4,6 +4,7 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "lib/base/units.h"
 #include "lib/pg/slot_name.h"
 #include "topologies/archive/archiver.h"
 #include "topologies/lab/postgres_programs.h"
@@ -71,9 +72,9 @@ static const struct yaml_field database_fields[] = {
 };
 
 struct node_section {
-    const char *name, *zone;
+    const char *name, *zone, *link;
     const char *const *roles;
-    int64_t memory, swap, boot_clock_offset, link;
+    int64_t memory, swap, boot_clock_offset;
     double cpu;
     const struct yaml_node *volumes;
 };
@@ -100,8 +101,7 @@ static const struct yaml_field node_fields[] = {
     FIELD(struct node_section, "cpu", YAML_PERCENT, cpu, .minimum = 5, .maximum = 100000),
     FIELD(struct node_section, "boot-clock-offset", YAML_DURATION, boot_clock_offset, .minimum = 0,
           .maximum = INT64_C(31536000000)),
-    FIELD(struct node_section, "link", YAML_SIZE, link, .minimum = 64 * 1024,
-          .maximum = INT64_C(1) << 40),
+    FIELD(struct node_section, "link", YAML_TEXT, link),
     FIELD(struct node_section, "volumes", YAML_NODE, volumes, .fields = volume_fields),
     {.type = YAML_END},
 };
@@ -211,7 +211,7 @@ static void read_archive(const struct yaml_node *section, struct lab_spec *spec,
         yaml_read(archive.backups, backup_fields, spec, errors);
     spec->archive.program = archive.program;
     spec->archive.s3 = strcmp(archive.storage, "s3") == 0;
-    spec->archive.any = archive.tool != NULL && strcmp(archive.tool, "auto") == 0;
+    spec->archive.any = archive.tool != NULL && strcasecmp(archive.tool, "auto") == 0;
     if (archive.tool != NULL)
         spec->archive.archiver = archiver_find(archive.tool);
     if (archive.tool != NULL && !spec->archive.any && spec->archive.archiver == NULL)
@@ -232,6 +232,23 @@ static unsigned read_roles(const struct yaml_node *at, const char *const *names,
         yaml_complain(errors, at,
                       "the power node cannot have another role: it runs outside the other nodes");
     return found;
+}
+
+/* A throughput, or a size for each second; 0 without the key. */
+static int64_t read_link(const struct yaml_node *at, const char *text, struct yaml_errors *errors)
+{
+    struct error error = {0};
+    int64_t rate = 0;
+
+    if (text == NULL)
+        return 0;
+    if (units_size(text, &rate, NULL) != STATUS_OK &&
+        units_throughput(text, &rate, &error) != STATUS_OK)
+        yaml_complain(errors, at, "link: %s; %s", error.message, error.hint);
+    else if (rate < 64 * 1024 || rate > INT64_C(1) << 40)
+        yaml_complain(errors, at, "link: %s is out of range, it must be from 64kB/s to 1024GB/s",
+                      text);
+    return rate;
 }
 
 static void check_volumes(const struct yaml_node *at, const struct lab_node *node,
@@ -280,7 +297,7 @@ static void read_node(const struct yaml_node *at, struct lab_node *node, struct 
                               .swap_bytes = section.swap,
                               .cpu_percent = (int64_t) section.cpu,
                               .boot_clock_offset_ms = section.boot_clock_offset,
-                              .link_rate = section.link};
+                              .link_rate = read_link(yaml_get(at, "link"), section.link, errors)};
     if (section.volumes != NULL)
         yaml_read(section.volumes, volume_fields, node, errors);
     check_volumes(at, node, errors);

@@ -116,8 +116,7 @@ void lab_read_ha(struct arena *arena, const struct yaml_node *root, const char *
     bool written_for_patroni = ha_find(spec->ha.manager)->uses_dcs;
     if (written_for_patroni)
         refuse_idle_keys(section, errors);
-    if (manager != NULL)
-        spec->ha.manager = manager;
+    spec->ha.manager = ha_find(manager != NULL ? manager : spec->ha.manager)->name;
     spec->ha.patroni = ha_find(spec->ha.manager)->uses_dcs;
     if (spec->ha.patroni) {
         if (!written_for_patroni && spec->failover_ms > 0 && spec->failover_ms < PATRONI_PROMISE_MS)

@@ -331,6 +331,16 @@ static const char *const mistakes[][3] = {
     {START, "start: /usr/bin/systemctl start postgresql", "start: expected a list"},
     {START, "start: [\"/usr/bin/pg_ctl -D /data\"]", "start: expected a list"},
     {"on: [prog, on, \"{node}\"]", "on: []", "on: expected a list with the program"},
+    {START, "start: [\"/usr/bin/systemctl start postgresql\"]", "start: expected a list"},
+    {"on: [prog, on, \"{node}\"]", "on: [prog, \"{name}\"]", "on: {name} is not replaced"},
+    {"on: [prog, on, \"{node}\"]", "on: [prog, \"{{node}}\"]", "on: {{node}} is not replaced"},
+    {"on: [prog, on, \"{node}\"]", "on: [prog, \"${node}\"]", "on: ${node} is not replaced"},
+    {"fence: control", "fence: script, fence-script: [prog, \"-H{{ node }}\"]",
+     "fence-script: -H{{ node }} is not replaced"},
+    {"fence: control", "fence-script: [prog]", "fence-script is not run without fence: script"},
+    {"nodes:",
+     "archive: { tool: wal-g, program: /a, config: /b, restore-libraries: 'a,b' }\nnodes:",
+     "restore-libraries: a,b is not one library"},
     {"power: {", "power: { cut: prog cut,", "cut: expected a list"},
     {"fence: control", "fence: script, fence-script: []", "fence-script: expected a list"},
     {"fence: control", "fence: control, paused-script: is it", "paused-script: expected a list"},
@@ -348,6 +358,50 @@ START_TEST(names_the_mistake)
     ck_assert_ptr_null(load(changed(mistakes[_i][0], mistakes[_i][1])));
     ck_assert_msg(complained(mistakes[_i][2]), "expected: %s, got: %s", mistakes[_i][2],
                   errors.count > 0 ? errors.texts[0] : "nothing");
+}
+END_TEST
+
+START_TEST(products_are_found_as_they_spell_themselves)
+{
+    ck_assert_str_eq(load(changed("manager: manual", "manager: Manual"))->ha.manager, "manual");
+    ck_assert_str_eq(
+        load(changed("nodes:", "archive: { tool: WAL-G, program: /a, config: /b }\nnodes:"))
+            ->archive.tool,
+        "wal-g");
+}
+END_TEST
+
+START_TEST(a_cgroup_is_read_as_systemctl_and_ls_show_it)
+{
+    static const char *const forms[] = {"a/b", "/a/b", "/sys/fs/cgroup/a/b/"};
+
+    for (size_t i = 0; i < sizeof forms / sizeof forms[0]; i++) {
+        const char *text = changed("agent-port: 9999", arena_printf(arena, "cgroup: %s", forms[i]));
+
+        ck_assert_str_eq(load(text)->nodes[1].cgroup, "a/b");
+    }
+}
+END_TEST
+
+START_TEST(braces_of_other_programs_are_no_placeholders)
+{
+    ck_assert_ptr_nonnull(load(
+        changed("on: [prog, on, \"{node}\"]", "on: [sh, -c, \"${BMC} {node} | awk '{print}'\"]")));
+    ck_assert_ptr_nonnull(
+        load(changed("on: [prog, on, \"{node}\"]", "on: [sh, -c, \"${BMC} {at}\"]")));
+}
+END_TEST
+
+START_TEST(too_many_nodes_are_the_only_error)
+{
+    const char *text = whole;
+
+    for (int i = 0; i < 32; i++)
+        text =
+            arena_printf(arena, "%s  - { name: m%d, address: m%d, roles: client }\n", text, i, i);
+    ck_assert_ptr_null(load(text));
+    ck_assert(complained("nodes must be a list of 1 to 32 nodes"));
+    ck_assert_uint_eq(errors.count, 1);
 }
 END_TEST
 
@@ -429,6 +483,10 @@ int main(void)
     tcase_add_test(topology, paths_are_normalized);
     tcase_add_test(topology, a_program_may_have_a_space_in_its_path);
     tcase_add_loop_test(topology, names_the_mistake, 0, sizeof mistakes / sizeof mistakes[0]);
+    tcase_add_test(topology, products_are_found_as_they_spell_themselves);
+    tcase_add_test(topology, a_cgroup_is_read_as_systemctl_and_ls_show_it);
+    tcase_add_test(topology, braces_of_other_programs_are_no_placeholders);
+    tcase_add_test(topology, too_many_nodes_are_the_only_error);
     tcase_add_test(topology, power_fence_needs_power);
     tcase_add_test(topology, reports_all_mistakes_at_once);
     tcase_add_test(topology, not_even_a_mapping);

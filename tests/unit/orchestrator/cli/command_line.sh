@@ -38,6 +38,13 @@ expect 4 'could not open --help' validate -- --help
 expect 64 'too many arguments' lab down x -- y
 expect 64 'Did you mean --name' lab up --nmae x
 expect 64 'needs a value' lab up --name
+expect 64 'option --output needs a value' run smoke -o --strict -t no-such-file.yaml
+expect 4 'could not open no-such-file.yaml' validate -tno-such-file.yaml smoke
+expect 64 'unknown option -topology' validate -topology no-such-file.yaml smoke
+expect 0 ': valid' validate - <scenarios/baseline.yaml
+expect 4 'this is a lab file' validate -t topologies/lab-quorum.yaml smoke
+expect 64 '--target can be given only once' inject process.kill --target a --target b -t no-such-file.yaml
+expect 64 'semicolon' run smoke --set 'work_mem=64kB, jit=off' -t no-such-file.yaml
 expect 64 'an argument is missing' run
 expect 64 'too many arguments' lab down x y
 mapfile -t many < <(yes scenarios/baseline.yaml | head -n 200)

@@ -43,12 +43,22 @@ ACCEPTED = [
     POLICY + "faults: null\n",
     LAB.replace("768MiB", "768MB").replace("max_connections:", "TimeZone: UTC\n    max_connections:"),
     LAB.replace("name: n1, zone: a", "name: PG_1.db, zone: DC_1"),
+    LAB.replace("[database]", "[Database]") + "archive: { tool: pgBackRest, storage: Files }\n",
+    TOPOLOGY + "promise: { durability: Quorum }\nha: { manager: Patroni }\n",
+    SCENARIO.replace("PG_1.db", "{ role: Primary }, expect: { failover: Any, writes: Stall }"),
+    POLICY.replace("[/srv/archive]", "\n#  - /srv/archive"),
 ]
 REFUSED = [
     (POLICY.replace("[/srv/archive]", entry), "protected: [/srv/archive, /srv/backup]")
     for entry in ("/srv/a, /srv/b", "/srv/a,/srv/b", "/srv/a /srv/b", "/srv/a:/srv/b", "[/srv/*]",
-                  "'/srv/{a,b}'", "|\n  /srv/a\n  /srv/b")
+                  "'/srv/{a,b}'", "|\n  /srv/a\n  /srv/b", "/srv/a|/srv/b", "/srv/my\\ archive")
 ] + [
+    (POLICY.replace("archive", "archive" + character), "invisible character")
+    for character in ("\u00a0", "\u200b", "\u202f", "\u2060")
+] + [
+    (POLICY + "production:\n", "production has no value"),
+    (TOPOLOGY + "protected:\n", "unknown key protected"),
+    (SCENARIO.replace("process: ", "process:"), "put a space after the colon"),
     (POLICY + "faults:\n#  - process.kill\n", "faults has no entries"),
     (REDFISH + NODE, "node n1 is already defined on line 3"),
     (REDFISH.replace(NODE, "  []\n"), "at least one node"),

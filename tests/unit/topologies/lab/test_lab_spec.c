@@ -238,6 +238,26 @@ START_TEST(what_is_wrong_is_said)
 }
 END_TEST
 
+START_TEST(a_link_is_a_throughput_or_a_size)
+{
+    static const char node[] =
+        GOOD_NODES "  - {name: c2, zone: c, roles: client, link: %s, volumes: {system: 1GB}}\n";
+    static const struct {
+        const char *text;
+        int64_t rate;
+    } rows[] = {{"25MiB", 25 << 20}, {"25MB/s", 25 << 20}, {"100Mbit/s", 12500000}};
+    struct lab_spec *spec = NULL;
+
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        ck_assert_int_eq(load("{version: 15}", arena_printf(arena, node, rows[i].text), &spec),
+                         STATUS_OK);
+        ck_assert_int_eq(lab_spec_node(spec, "c2")->link_rate, rows[i].rate);
+    }
+    expect_error("{version: 15}", arena_printf(arena, node, "1kB/s"), "out of range");
+    expect_error("{version: 15}", arena_printf(arena, node, "25"), "the unit is missing");
+}
+END_TEST
+
 START_TEST(all_errors_are_said_at_once)
 {
     struct lab_spec *spec = NULL;
@@ -301,6 +321,7 @@ int main(void)
     tcase_add_test(cases, addresses_follow_roles);
     tcase_add_test(cases, another_name_can_be_given);
     tcase_add_loop_test(cases, what_is_wrong_is_said, 0, sizeof(wrong) / sizeof(wrong[0]));
+    tcase_add_test(cases, a_link_is_a_throughput_or_a_size);
     tcase_add_test(cases, all_errors_are_said_at_once);
     tcase_add_test(cases, too_little_room_is_refused_with_figures);
     suite_add_tcase(suite, cases);
