@@ -66,6 +66,10 @@ static struct opt_int take_number(struct reading *reading, json_t *json, const c
     if (!number.known)
         on_problem(reading, SCHEMA_UNREADABLE, key,
                    json_object_get(json, key) == NULL ? "is missing" : "is not an integer");
+    if (!schema_in_range(number.value, SCHEMA_MOST_NS)) {
+        on_problem(reading, SCHEMA_UNREADABLE, key, "is out of range");
+        number = (struct opt_int){0};
+    }
     json_object_del(json, key);
     return number;
 }

@@ -25,7 +25,6 @@ enum {
 };
 
 #define LINE_START "{\"t\":"
-#define LATEST_NS (INT64_MAX / 4) /* leaves room for arithmetic */
 
 /* --- lines ------------------------------------------------------------------------------------ */
 
@@ -134,7 +133,7 @@ static const char *take_line(struct indexer *indexer, const char *text, size_t l
     if (!starts_with(text, LINE_START) || text[length - 2] != '}' || length > UINT32_MAX)
         return "not a sample";
     int64_t t_ns = strtoll(text + strlen(LINE_START), &rest, 10);
-    if (rest == text + strlen(LINE_START) || *rest != ',' || t_ns < 0 || t_ns > LATEST_NS)
+    if (rest == text + strlen(LINE_START) || *rest != ',' || t_ns < 0 || t_ns > SCHEMA_MOST_NS)
         return "invalid timestamp";
     indexer->stream->cut_off = !starts_with(rest, ",\"end\"");
     if (starts_with(rest, ",\"samples\""))

@@ -145,6 +145,23 @@ static bool read_texts(const json_t *json, struct texts *texts, const struct pla
     return true;
 }
 
+bool schema_in_range(int64_t value, int64_t most)
+{
+    return value >= -most - 1 && value <= most;
+}
+
+static bool read_integer(const struct schema_field *field, int64_t value, void *out,
+                         const struct place *place, const struct schema_reader *reader)
+{
+    if (!schema_in_range(value, field->most))
+        return unreadable(reader, place, "is out of range");
+    if (may_be_absent(field))
+        *(struct opt_int *) out = (struct opt_int){value, true};
+    else
+        *(int64_t *) out = value;
+    return true;
+}
+
 static bool read_lsn(const struct schema_field *field, const char *text, void *out,
                      const struct place *place, const struct schema_reader *reader)
 {
@@ -201,11 +218,7 @@ static bool read_value(const struct schema_field *field, const json_t *json, voi
         *(const char **) out = arena_strdup(reader->arena, json_string_value(json));
         return true;
     case SCHEMA_INT:
-        if (may_be_absent(field))
-            *(struct opt_int *) out = (struct opt_int){json_integer_value(json), true};
-        else
-            *(int64_t *) out = json_integer_value(json);
-        return true;
+        return read_integer(field, json_integer_value(json), out, place, reader);
     case SCHEMA_REAL:
         if (may_be_absent(field))
             *(struct opt_real *) out = (struct opt_real){json_number_value(json), true};

@@ -11,6 +11,8 @@
  *     type       member of the struct                  when it may be absent
  *     TEXT       const char *                          NULL
  *     INT        int64_t                               struct opt_int
+ *     MS, NS     the same, for a time in that unit
+ *     BITS(n)    the same, for a magnitude of n bits
  *     REAL       double                                struct opt_real
  *     FLAG       bool                                  false
  *     LSN        uint64_t                              struct opt_lsn; "" is absent, too
@@ -20,6 +22,10 @@
  *     VALUES     struct values                         empty
  *     A(o)       struct o                              const struct o *, NULL
  *     LIST(o)    {count, const struct o *items}        empty
+ *
+ * An integer beyond the range of its type is unreadable, so that the evaluation can calculate with
+ * the others: 15 times can be added, also after a conversion to ns, and an INT can be multiplied by
+ * 1024. A member that may be larger, or is a factor, has the type BITS.
  *
  * REQUIRED: has a value. NULLABLE: the key is there, and may be null. OPTIONAL: may be absent or
  * null. ON_SUCCESS: required, unless the object has `error` or `skipped`; test those first.
@@ -57,6 +63,11 @@ enum schema_type {
     SCHEMA_LIST
 };
 
+#define SCHEMA_MOST(bits) (INT64_MAX >> (63 - (bits)))
+#define SCHEMA_MOST_INT SCHEMA_MOST(48)
+#define SCHEMA_MOST_MS SCHEMA_MOST(39) /* 17 years */
+#define SCHEMA_MOST_NS SCHEMA_MOST(59) /* 18 years */
+
 enum schema_presence { SCHEMA_REQUIRED, SCHEMA_ON_SUCCESS, SCHEMA_NULLABLE, SCHEMA_OPTIONAL };
 
 struct schema_field {
@@ -64,6 +75,7 @@ struct schema_field {
     enum schema_type type;
     enum schema_presence presence;
     size_t offset;
+    int64_t most;                     /* INT: the range is from -most - 1 to most */
     const struct schema *(*of)(void); /* A, LIST */
     const char *const *words;         /* ONE_OF, SET_OF: by value, from 1, ends with NULL */
 };
@@ -75,7 +87,7 @@ struct schema {
 
 enum schema_problem {
     SCHEMA_UNKNOWN_KEY, /* the other members were read */
-    SCHEMA_UNREADABLE   /* a member is missing, or has the wrong type or an unknown value */
+    SCHEMA_UNREADABLE   /* a member is missing, or has the wrong type or an impossible value */
 };
 
 struct schema_reader {
@@ -91,6 +103,7 @@ struct schema_reader {
  */
 bool schema_read(const struct schema *schema, const json_t *json, void *out,
                  const struct schema_reader *reader);
+bool schema_in_range(int64_t value, int64_t most);
 /* NULL when the schema has no such key. */
 const struct schema_field *schema_find(const struct schema *schema, const char *key);
 /* "a string", "an integer" ... */

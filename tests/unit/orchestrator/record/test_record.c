@@ -168,6 +168,45 @@ START_TEST(every_required_key_of_every_event_is_missed)
 }
 END_TEST
 
+static void expect_range(const char *name, const char *key, int64_t most)
+{
+    OWNED_JSON json_t *start =
+        json_pack("{s:s, s:i, s:i, s:i}", "event", "run.start", "seq", 1, "t", 1, "version", 1);
+    OWNED_JSON json_t *event = json_pack("{s:s, s:i, s:i}", "event", name, "seq", 2, "t", 2);
+    const int64_t values[] = {most, -most - 1, most + 1, -most - 2, INT64_MAX, INT64_MIN};
+
+    run_complete(start);
+    run_complete(event);
+    for (size_t i = 0; i < sizeof values / sizeof values[0]; i++) {
+        json_object_set_new(event, key, json_integer(values[i]));
+        ck_assert_uint_eq(defects_with(start, event), i >= 2);
+        if (i >= 2)
+            ck_assert_str_eq(record->defects[0],
+                             arena_printf(arena,
+                                          "journal.ndjson line 2, %s: \"%s\" is out of range", name,
+                                          key));
+    }
+}
+
+START_TEST(integers_have_the_range_of_their_type)
+{
+    expect_range("clock", "t", (INT64_C(1) << 59) - 1);
+    expect_range("clock", "offset_ns", (INT64_C(1) << 59) - 1);
+    expect_range("recovered", "ms", (INT64_C(1) << 39) - 1);
+    expect_range("ha.wait", "resolution_ms", (INT64_C(1) << 39) - 1);
+    expect_range("baseline", "acked", (INT64_C(1) << 48) - 1);
+}
+END_TEST
+
+START_TEST(a_seed_may_be_any_integer)
+{
+    json_object_set_new(run_find(run, "run.start"), "seed", json_integer(INT64_MAX));
+    load();
+    ck_assert_uint_eq(record->defect_count, 0);
+    ck_assert_int_eq(record->start->seed, INT64_MAX);
+}
+END_TEST
+
 START_TEST(no_run)
 {
     expect_refused("{\"event\":\"note\"}\n", "does not begin with run.start");
@@ -251,5 +290,6 @@ END_TEST
 
 TEST_MAIN("record", 30, setup, teardown, whole, events_in_order, torn_journal, orchestrator_died,
           damaged_in_the_middle, only_a_clock_or_a_note_may_follow_the_end,
-          every_required_key_of_every_event_is_missed, no_run, empty, unknown_version, no_journal,
+          every_required_key_of_every_event_is_missed, integers_have_the_range_of_their_type,
+          a_seed_may_be_any_integer, no_run, empty, unknown_version, no_journal,
           ledger_that_is_none, clocks, clock_of_a_rebooted_node)
