@@ -7,6 +7,7 @@
 enum {
     STEP_MS = 50, /* a window of 10 s is looked at in each step */
     WINDOW_STEPS = 10000 / STEP_MS,
+    STEPS_A_DAY = 24 * 3600 * 1000 / STEP_MS,
     SLOWER = 2 /* times the baseline's p99 */
 };
 #define STEP_NS (STEP_MS * NS_PER_MS)
@@ -134,6 +135,15 @@ static void measure_steps(const struct windows *windows, size_t begin, size_t la
     set_length(brownout, brownout->ended ? &closed : &certain);
 }
 
+/* Each step takes memory. A running worker writes a beat in each, so more mean a wrong timestamp.
+ */
+static bool has_impossible_length(const struct record *record, const struct outage *outage)
+{
+    return outage->count > 0 &&
+           (outage->workload_until_ns - outage->acks[0].done_ns) / STEP_NS >
+               (int64_t) record->ledger_counts.kinds[LEDGER_BEAT] + STEPS_A_DAY;
+}
+
 static const char *find_unknown(const struct record *record, const struct outage *outage,
                                 const struct injections *faults)
 {
@@ -143,6 +153,8 @@ static const char *find_unknown(const struct record *record, const struct outage
         return outage->unreadable;
     if (outage->longest.open)
         return "writes did not resume";
+    if (has_impossible_length(record, outage))
+        return "the timestamps of the ledgers span more time than the load ran";
     for (size_t i = 0; i < faults->count; i++)
         if (!faults->items[i].placed)
             return "the time of a fault on the client's clock is unknown";

@@ -13,26 +13,46 @@ enum {
 
 /* --- estimates -------------------------------------------------------------------------------- */
 
+static size_t part_of(int64_t since_ns, int64_t part_ns, size_t parts)
+{
+    size_t part = (size_t) (since_ns / part_ns);
+
+    return part < parts ? part : parts - 1;
+}
+
+/*
+ * Of the parts' rates from their mean. `instants` ascend. The empty parts are only counted, because
+ * a wrong timestamp can make them billions.
+ */
+static double squared_deviations(const struct series *instants, int64_t from_ns, int64_t to_ns,
+                                 size_t parts)
+{
+    int64_t part_ns = (to_ns - from_ns) / (int64_t) parts;
+    double seconds = (double) (to_ns - from_ns) / NS_PER_SECOND, squares = 0;
+    double rate = (double) instants->count / seconds;
+    size_t empty = parts;
+
+    for (size_t first = 0, end = 0; first < instants->count; first = end, empty--) {
+        size_t part = part_of(instants->values[first] - from_ns, part_ns, parts);
+        while (end < instants->count &&
+               part_of(instants->values[end] - from_ns, part_ns, parts) == part)
+            end++;
+        double off = (double) (end - first) * (double) parts / seconds - rate;
+        squares += off * off;
+    }
+    return squares + (double) empty * rate * rate;
+}
+
 /* Of the mean of its parts: no load is even, and a closed loop least of all. */
-static struct estimate rate_of(const struct series *instants, int64_t from_ns, int64_t to_ns,
-                               struct arena *arena)
+static struct estimate rate_of(const struct series *instants, int64_t from_ns, int64_t to_ns)
 {
     size_t parts = (size_t) ((to_ns - from_ns) / (PART_MS * NS_PER_MS));
-    double seconds = (double) (to_ns - from_ns) / NS_PER_SECOND, squares = 0;
+    double seconds = (double) (to_ns - from_ns) / NS_PER_SECOND;
     double rate = (double) instants->count / seconds;
 
     if (parts < 2)
         return (struct estimate){rate, 0, 2 * rate};
-    int64_t *counts = arena_array(arena, parts, sizeof *counts);
-    int64_t part_ns = (to_ns - from_ns) / (int64_t) parts;
-    for (size_t i = 0; i < instants->count; i++) {
-        size_t at = (size_t) ((instants->values[i] - from_ns) / part_ns);
-        counts[at < parts ? at : parts - 1]++;
-    }
-    for (size_t i = 0; i < parts; i++) {
-        double off = (double) counts[i] * (double) parts / seconds - rate;
-        squares += off * off;
-    }
+    double squares = squared_deviations(instants, from_ns, to_ns, parts);
     double error = sqrt(squares / (double) (parts - 1) / (double) parts);
     return (struct estimate){rate, rate > error ? rate - error : 0, rate + error};
 }
@@ -79,7 +99,7 @@ static struct service measure(const struct outage *outage, int64_t from_ns, int6
         series_add(&latencies, ack->done_ns - ack->scheduled_ns);
     }
     service.count = latencies.count;
-    service.rate = rate_of(&instants, from_ns, to_ns, scratch);
+    service.rate = rate_of(&instants, from_ns, to_ns);
     service.p50_ns = series_select_quantile(&latencies, 50);
     if (service.count >= SERVICE_LEAST)
         service.p99_ns = p99_of(&latencies);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/analysis/outage/workload.h"
 
+#include <math.h>
+
 #include "lib/base/clock.h"
 
 /*
@@ -15,7 +17,9 @@ int64_t workload_window_ns(const struct record *record)
 
     if (record->scenario->workload.clients == 0)
         return 0;
-    return rate > 0 && rate < 10 ? (int64_t) (10 / rate * NS_PER_SECOND) : NS_PER_SECOND;
+    if (rate <= 0 || rate >= 10)
+        return NS_PER_SECOND;
+    return (int64_t) fmin(10 / rate * NS_PER_SECOND, (double) SCHEMA_MOST_NS);
 }
 
 bool workload_silent(const struct outage *outage, int64_t from_ns, int64_t to_ns)

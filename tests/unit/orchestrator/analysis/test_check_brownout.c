@@ -7,6 +7,7 @@
 #include <check.h>
 #include <string.h>
 
+#include "lib/base/clock.h"
 #include "lib/data/json.h"
 #include "tests/support/runs/run_judge.h"
 #include "tests/support/runs/run_more.h"
@@ -256,8 +257,35 @@ START_TEST(bound_of_one_without_end)
 }
 END_TEST
 
+enum { TEN_YEARS_S = 10 * 365 * 24 * 3600 };
+
+/* An array for each step of that time would take 150 GB. */
+START_TEST(a_write_with_a_timestamp_years_too_early)
+{
+    struct run_builder *run = served(&(struct run_service){.until_ms = 18000});
+    struct ledger_record *first = run_outcome(run, 1, run_first(run, 1, LEDGER_ACKED));
+
+    first->done_ns -= TEN_YEARS_S * NS_PER_SECOND;
+    first->scheduled_ns = first->sent_ns = first->done_ns;
+    json_object_set_new(json_object_get(run_scenario(run), "workload"), "rate", json_real(1e-9));
+    expect_least(run, -1, "span more time than the load ran");
+}
+END_TEST
+
+START_TEST(a_fault_with_a_timestamp_years_too_late)
+{
+    struct run_builder *run = served(&(struct run_service){.until_ms = 18000});
+    json_t *fault = run_find(run, "fault.injected");
+
+    json_object_set_new(fault, "f0_ns", json_integer(SCHEMA_MOST_NS));
+    json_object_set_new(fault, "f1_ns", json_integer(SCHEMA_MOST_NS));
+    expect_least(run, -1, "the baseline reached only 0 of the");
+}
+END_TEST
+
 TEST_MAIN("check brownout", 60, NULL, NULL, as_before_at_once, slow_after_the_failover,
           twice_the_p99_is_allowed, one_in_a_hundred_may_be_late,
           a_tenth_of_the_goodput_may_be_missing, the_load_ends_too_soon, two_failovers,
           a_fault_just_before_the_end, a_fault_that_holds, no_rate, a_starved_baseline,
-          a_short_baseline, writes_do_not_come_back, no_fault, bound, bound_of_one_without_end)
+          a_short_baseline, writes_do_not_come_back, no_fault, bound, bound_of_one_without_end,
+          a_write_with_a_timestamp_years_too_early, a_fault_with_a_timestamp_years_too_late)

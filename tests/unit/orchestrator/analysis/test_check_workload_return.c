@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "orchestrator/analysis/outage/workload.h"
 #include "tests/support/runs/run_judge.h"
 #include "tests/support/suite.h"
 
@@ -155,8 +156,24 @@ START_TEST(a_client_that_was_not_there_before)
 }
 END_TEST
 
+static int64_t window_at(double rate)
+{
+    const struct run_scenario scenario = {.workload = {.clients = 1, .rate = rate}};
+
+    return workload_window_ns(&(struct record){.scenario = &scenario});
+}
+
+START_TEST(the_window_grows_with_a_lower_rate_up_to_a_limit)
+{
+    ck_assert_int_eq(window_at(0), NS_PER_SECOND);
+    ck_assert_int_eq(window_at(300), NS_PER_SECOND);
+    ck_assert_int_eq(window_at(0.5), 20 * NS_PER_SECOND);
+    ck_assert_int_eq(window_at(1e-12), SCHEMA_MOST_NS + 1); /* the nearest double */
+}
+END_TEST
+
 TEST_MAIN("check failover-time, return of the workload", 60, NULL, NULL, no_client_comes_back,
           some_clients_never_come_back, all_clients_come_back, the_load_ends_soon_after_the_outage,
           who_has_no_work_need_not_come_back, each_outage_is_looked_at,
           no_client_comes_back_in_place, clients_that_hang, answered_on_a_branch,
-          a_client_that_was_not_there_before)
+          a_client_that_was_not_there_before, the_window_grows_with_a_lower_rate_up_to_a_limit)
