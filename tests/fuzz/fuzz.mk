@@ -35,6 +35,9 @@ build-fuzz/tests/fuzz/fuzz_rpc: private override LDFLAGS += -Wl,--wrap=tls_check
 # Tracing the comparisons in the loops over ledger records would take half of the time.
 build-fuzz/orchestrator/analysis/%.o build-fuzz/orchestrator/checks/%.o: \
 	override CFLAGS += -fno-sanitize-coverage=trace-cmp
+build-fuzz/tests/fuzz/mutator.o: override CFLAGS += -O2 -fno-sanitize=all
+
+$(addprefix $(BUILD)/tests/fuzz/fuzz_,archiver run_journal scenario topology): $(BUILD)/tests/fuzz/mutator.o
 
 $(FUZZ_PROGRAMS): %: %.o $(BUILD)/tests/fuzz/harness.o $(FUZZ_ARCHIVE)
 	$(LINK) -fsanitize=fuzzer $^ $(MODULE_LIBS) -o $@

@@ -12,6 +12,10 @@
 
 /* Each target defines it; libFuzzer calls it for each input. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+/* libFuzzer calls the first, of mutator.c, if a target is linked with it, and defines the second.
+ */
+size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t room, unsigned seed);
+size_t LLVMFuzzerMutate(uint8_t *data, size_t size, size_t room);
 
 struct fuzz_bytes {
     const uint8_t *data;
