@@ -12,7 +12,7 @@
 #include <stdint.h>
 
 #include "agents/load/plan.h"
-#include "lib/base/histogram.h"
+#include "lib/data/histogram.h"
 
 struct load_counters { /* written by one worker */
     _Atomic uint64_t acked, errors;

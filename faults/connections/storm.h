@@ -22,7 +22,7 @@
 #include <sys/socket.h>
 
 #include "lib/base/error.h"
-#include "lib/base/histogram.h"
+#include "lib/data/histogram.h"
 #include "lib/pgwire/wire.h"
 
 enum { STORM_CLIENTS_MAX = 200000, STORM_HOSTS_MAX = 16, STORM_ERRORS = 12 };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "lib/base/histogram.h"
+#include "lib/data/histogram.h"
 
 #include <stddef.h>
 

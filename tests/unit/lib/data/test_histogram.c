@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/base/histogram.h"
+#include "lib/data/histogram.h"
 #include "tests/support/suite.h"
 
 static struct histogram histogram, other;
