@@ -280,10 +280,12 @@ static enum status read_archive(struct session *session, const json_t *json, str
 {
     const char *tool, *config, *wal, *backups, *push = NULL;
     const json_t *files = NULL, *back_up = NULL, *show = NULL;
-    enum status status =
-        json_read(json, "session.open: archive", err, "{s:s, s:s, s?o, s:s, s:s, s:o, s?o, s?s !}",
-                  "tool", &tool, "config", &config, "files", &files, "wal", &wal, "backups",
-                  &backups, "back_up", &back_up, "show", &show, "push", &push);
+    int flag;
+    enum status status = json_read(json, "session.open: archive", err,
+                                   "{s:s, s:s, s?o, s:s, s:s, s:o, s?o, s?s, s?b, s?b !}", "tool",
+                                   &tool, "config", &config, "files", &files, "wal", &wal,
+                                   "backups", &backups, "back_up", &back_up, "show", &show, "push",
+                                   &push, "stages_tablespaces", &flag, "ignores_pgoptions", &flag);
 
     if (status == STATUS_OK)
         session->archive = json;

@@ -251,7 +251,9 @@ static json_t *params_of(const char *sections)
 /* The agent checks the parameters against its table of methods before it reads them. */
 START_TEST(a_real_agent_accepts_what_a_topology_sends)
 {
-    static const char *const sections[] = {PATRONI, MANUAL, ""};
+    static const char *const sections[] = {
+        PATRONI, MANUAL, "", "archive: { tool: wal-g, config: /etc/wal-g.json }\n",
+        "archive: { tool: pgbackrest, config: /etc/pgbackrest.conf, stanza: main }\n"};
 
     agent_fixture_start();
     struct agent_peer *peer = agent_peer_new("control");
