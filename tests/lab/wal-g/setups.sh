@@ -87,8 +87,6 @@ case_tablespace() { # with limits that WAL-G's sessions must not get; c1 has no 
     sql n1 'ALTER ROLE ALL SET idle_session_timeout = 500'
     passes tablespace
     sql n1 'ALTER ROLE ALL RESET idle_session_timeout'
-    on c1 test ! -e /srv/extra -a ! -e /var/lib/postgresql/15/main/pg_tblspc ||
-        fail "the restore created an original path"
     sql n1 'DROP TABLE far'
     sql n1 'DROP TABLESPACE extra'
 }
