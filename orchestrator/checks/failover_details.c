@@ -13,10 +13,12 @@ static void set_outages(const struct failover *f, struct availability *figures)
 
     EACH (item, f->incidents)
         if (failover_is_outage(f, item))
-            spans[count++] = (struct outage_span){item->gap.begin_ns, item->gap.end_ns};
+            spans[count++] =
+                (struct outage_span){item->gap.begin_ns, item->gap.end_ns, item->gap.open};
     EACH (item, f->connections)
         if (failover_requires(f, item))
-            spans[count++] = (struct outage_span){item->gap.begin_ns, item->gap.end_ns};
+            spans[count++] =
+                (struct outage_span){item->gap.begin_ns, item->gap.end_ns, item->gap.open};
     series_sort_items(spans, count, sizeof *spans);
     figures->outages.count = count;
     figures->outages.items = spans;

@@ -10,6 +10,7 @@
 
 struct outage_span {
     int64_t begin_ns, end_ns;
+    bool open; /* writes had not returned by end_ns */
 };
 
 struct phase_figure {

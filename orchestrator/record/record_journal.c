@@ -116,7 +116,8 @@ static void read_event(struct reading *reading, json_t *json)
     enum event_kind kind = take_kind(reading, json);
 
     follow_sequence(reading, take_number(reading, json, "seq"));
-    if (kind != EVENT_clock && kind != EVENT_note) /* older versions wrote these after the end */
+    /* a game day's closing notes follow the end, and so did the others in older versions */
+    if (kind != EVENT_operator_note && kind != EVENT_clock && kind != EVENT_note)
         record->complete = kind == EVENT_run_end;
     if (kind == EVENT_KINDS) {
         record->events_lost = true;

@@ -136,6 +136,8 @@ static void put_body(const struct text *text)
     text_list(text, "skipped", result->skipped_steps, TEXT_UNLIMITED);
     text_figures(text);
     put_availability(text);
+    text_responses(text, TEXT_UNLIMITED);
+    text_gameday_log(text);
     EACH (load, result->loads)
         text_load_details(text, load);
     if (result->samples != NULL)

@@ -197,6 +197,50 @@ static json_t *loads_json(const struct result *result)
     return list;
 }
 
+/* --- game days -------------------------------------------------------------------------------- */
+
+static json_t *span_json(struct opt_int ns)
+{
+    return ns.known ? ms_json(ns.value) : json_null();
+}
+
+static json_t *response_json(const struct result *result, const struct gameday_response *response)
+{
+    static const char *const recoveries[] = {[RECOVERY_UNKNOWN] = "unknown",
+                                             [RECOVERY_NO_OUTAGE] = "no-outage",
+                                             [RECOVERY_MEASURED] = "recovered",
+                                             [RECOVERY_PENDING] = "not-recovered"};
+    const struct injected *fault = response->fault;
+
+    return json_pack("{s:s, s:s, s:o, s:o, s:s?, s:o, s:s, s:o}", "step", fault->step, "fault",
+                     fault->fault, "at", time_json(result, fault->placed ? fault->f0_ns : 0),
+                     "time_to_detect_ms", span_json(response->detect_ns), "first_note",
+                     response->detection == NULL ? NULL : response->detection->text,
+                     "time_to_recover_ms", span_json(response->recover_ns), "writes",
+                     recoveries[response->recovery], "time_to_healthy_ms",
+                     span_json(response->healthy_ns));
+}
+
+static json_t *gameday_json(const struct result *result)
+{
+    if (!result->gameday.played)
+        return json_null();
+    json_t *steps = json_array(), *decisions = json_array(), *notes = json_array();
+
+    EACH (response, result->gameday.responses)
+        json_array_append_new(steps, response_json(result, response));
+    EACH (made, result->gameday.decisions)
+        json_array_append_new(
+            decisions, json_pack("{s:o, s:s?, s:s, s:I}", "at", ms_json(made->since_start_ns),
+                                 "step", made->step, "decision", decision_words[made->decision],
+                                 "waited_ms", (json_int_t) made->waited_ms));
+    EACH (note, result->gameday.notes)
+        json_array_append_new(notes,
+                              json_pack("{s:o, s:s, s:b}", "at", ms_json(note->since_start_ns),
+                                        "text", note->text, "comment", note->comment));
+    return json_pack("{s:o, s:o, s:o}", "steps", steps, "decisions", decisions, "notes", notes);
+}
+
 /* --- the cluster ------------------------------------------------------------------------------ */
 
 static json_t *leftovers_json(const struct result_node *node)
@@ -339,6 +383,7 @@ json_t *result_json(const struct result *result)
         {"faults", faults_json(result)},
         {"ledger", ledger_json(result)},
         {"loads", loads_json(result)},
+        {"gameday", gameday_json(result)},
         {"failover", failover_json(result)},
         {"failover_advice", text_json(result->advice)},
         {"rpo", values_member_json(details_of(result, "durability"), "rpo")},

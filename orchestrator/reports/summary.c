@@ -111,6 +111,7 @@ static void put_body(const struct text *text, const struct brevity *brevity)
     put_faults(text, brevity->items);
     text_list(text, "skipped", result->skipped_steps, brevity->items);
     text_figures(text);
+    text_responses(text, brevity->items);
     EACH (load, result->loads)
         text_load(text, load);
     buffer_puts(text->out, "\n");

@@ -37,6 +37,9 @@ const char *text_seconds(const struct text *text, int64_t ns);
 /* A user load's throughput and errors, in one entry; and all that is known of it. */
 void text_load(const struct text *text, const struct user_load *load);
 void text_load_details(const struct text *text, const struct user_load *load);
+/* Of a game day: time to detect and to recover for each step; and its decisions and notes. */
+void text_responses(const struct text *text, size_t most);
+void text_gameday_log(const struct text *text);
 /* A table of the metrics of each kind of fault that has some. */
 void text_metric_tables(const struct text *text);
 

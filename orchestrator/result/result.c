@@ -225,6 +225,7 @@ enum status result_evaluate(struct arena *arena, const char *folder, struct resu
     result_find_warnings(result);
     list_omissions(result);
     result_list_events(result);
+    result_find_gameday(result);
     chart(result);
     result->samples = samples_summary(result->analysis);
     *ret_result = result;

@@ -13,6 +13,7 @@
 #include "orchestrator/analysis/time_series.h"
 #include "orchestrator/analysis/user_loads.h"
 #include "orchestrator/checks/check.h"
+#include "orchestrator/result/gameday.h"
 
 enum run_verdict {
     RUN_INCONCLUSIVE,
@@ -60,6 +61,13 @@ struct result {
     struct opt_int start_ns;
     int64_t duration_ns;
 
+    /*
+     * A game day in progress, for its live page: there is no verdict yet, no check and no audit,
+     * and `reason` says what is going on. Faults, events, primaries, series, the outages of
+     * `figures` and `gameday` hold what is known so far; an active fault has no undone_ns.
+     */
+    bool running;
+
     enum run_verdict verdict;
     int exit_code;
     const char *reason;                  /* the main one, for every verdict */
@@ -77,6 +85,7 @@ struct result {
     struct figures figures;
     struct injections faults;
     struct user_loads loads;
+    struct gameday gameday;
     struct {
         size_t count;
         struct result_node *items;

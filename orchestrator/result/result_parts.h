@@ -9,6 +9,8 @@
 void result_decide(struct result *result);
 void result_find_warnings(struct result *result);
 void result_list_events(struct result *result);
+/* After the faults and the figures. */
+void result_find_gameday(struct result *result);
 /* Adds a text, unless the list has it already. */
 void texts_add(struct arena *arena, struct texts *texts, const char *format, ...) PRINTF_LIKE(3, 4);
 

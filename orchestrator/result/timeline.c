@@ -13,6 +13,13 @@ static const char *member_text(struct arena *arena, const struct event_member *m
                         member->sync ? ", synchronous" : "");
 }
 
+static const char *decision_text(struct arena *arena, const struct event_operator_decision *made)
+{
+    const char *word = decision_words[made->decision];
+
+    return made->step == NULL ? word : arena_printf(arena, "step %s: %s", made->step, word);
+}
+
 /* NULL for an event that is only evidence. */
 static const char *text_of(struct arena *arena, const struct event *event)
 {
@@ -37,6 +44,8 @@ static const char *text_of(struct arena *arena, const struct event *event)
         return ((const struct event_switchover *) any)->effect.text;
     case EVENT_member:
         return member_text(arena, any);
+    case EVENT_operator_decision:
+        return decision_text(arena, any);
     case EVENT_recovered:
         return "all members have recovered";
     case EVENT_run_end:

@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: MIT */
+/* A game day in the summary and in the full report. */
+#include "orchestrator/reports/text.h"
+
+static const char *response_text(const struct text *text, const struct gameday_response *response)
+{
+    const char *step = "";
+
+    if (text->result->gameday.responses.count > 1)
+        step = arena_printf(text->arena, "step %s: ", response->fault->step);
+    return arena_printf(text->arena, "%stime to detect: %s; time to recover: %s%s", step,
+                        gameday_detect_text(text->arena, response),
+                        gameday_recover_text(text->arena, response),
+                        response->detection == NULL ? ""
+                                                    : arena_printf(text->arena, "; first note: %s",
+                                                                   response->detection->text));
+}
+
+void text_responses(const struct text *text, size_t most)
+{
+    const struct gameday *gameday = &text->result->gameday;
+    const char **lines = arena_array(text->arena, gameday->responses.count, sizeof *lines);
+    size_t count = 0;
+
+    EACH (response, gameday->responses)
+        lines[count++] = response_text(text, response);
+    text_list(text, "game day", (struct texts){count, lines}, most);
+}
+
+static void put_decision(const struct text *text, const struct gameday_decision *made)
+{
+    const char *word = decision_words[made->decision];
+    double at_s = in_ms(made->since_start_ns) / 1000;
+
+    if (made->step == NULL)
+        text_entry(text, "decision", "at %.1f s: %s", at_s, word);
+    else
+        text_entry(text, "decision", "at %.1f s: %s for step %s, after waiting %.1f s", at_s, word,
+                   made->step, (double) made->waited_ms / 1000);
+}
+
+void text_gameday_log(const struct text *text)
+{
+    const struct gameday *gameday = &text->result->gameday;
+
+    EACH (response, gameday->responses)
+        if (response->healthy_ns.known)
+            text_entry(text, "", "all members had recovered %.1f s after step %s",
+                       in_ms(response->healthy_ns.value) / 1000, response->fault->step);
+    EACH (made, gameday->decisions)
+        put_decision(text, made);
+    EACH (note, gameday->notes)
+        text_entry(text, note->comment ? "comment" : "note", "at %.1f s: %s",
+                   in_ms(note->since_start_ns) / 1000, note->text);
+}

@@ -1,0 +1,165 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/result/gameday.h"
+
+#include <string.h>
+
+#include "orchestrator/result/result_parts.h"
+
+static size_t count_events(const struct record *record, enum event_kind kind)
+{
+    size_t count = 0;
+
+    for (const struct event *event = record->first[kind]; event != NULL;
+         event = event->next_of_kind)
+        count++;
+    return count;
+}
+
+static void list_notes(struct arena *arena, const struct record *record, struct gameday *gameday)
+{
+    gameday->notes.items =
+        arena_array(arena, count_events(record, EVENT_operator_note), sizeof(struct gameday_note));
+    RECORD_EACH (record, operator_note, note)
+        gameday->notes.items[gameday->notes.count++] =
+            (struct gameday_note){note->head.t - record->start->head.t, note->text, note->comment};
+}
+
+static void list_decisions(struct arena *arena, const struct record *record,
+                           struct gameday *gameday)
+{
+    gameday->decisions.items = arena_array(arena, count_events(record, EVENT_operator_decision),
+                                           sizeof(struct gameday_decision));
+    RECORD_EACH (record, operator_decision, made)
+        gameday->decisions.items[gameday->decisions.count++] = (struct gameday_decision){
+            made->head.t - record->start->head.t, made->waited_ms, made->step, made->decision};
+}
+
+/* --- the response to a fault ------------------------------------------------------------------ */
+
+/* From a fault until the operator's next go, on the client node's clock. */
+struct window {
+    int64_t from_ns, until_ns;
+};
+
+static struct window window_of(const struct record *record, const struct injected *fault)
+{
+    RECORD_EACH (record, operator_decision, made) {
+        struct opt_int at = record_time(record, &made->head);
+
+        if (made->decision == DECISION_GO && at.known && at.value > fault->f1_ns)
+            return (struct window){fault->f0_ns, at.value};
+    }
+    return (struct window){fault->f0_ns, INT64_MAX};
+}
+
+static struct opt_int time_in(const struct record *record, const struct event *event,
+                              struct window window)
+{
+    struct opt_int at = record_time(record, event);
+
+    if (!at.known || at.value < window.from_ns || at.value > window.until_ns)
+        return (struct opt_int){0};
+    return (struct opt_int){at.value - window.from_ns, true};
+}
+
+static void find_detection(const struct result *result, struct window window,
+                           struct gameday_response *response)
+{
+    const struct record *record = result->analysis->record;
+    const struct gameday_note *listed = result->gameday.notes.items;
+
+    RECORD_EACH (record, operator_note, note) {
+        response->detect_ns =
+            note->comment ? (struct opt_int){0} : time_in(record, &note->head, window);
+        if (response->detect_ns.known) {
+            response->detection = listed;
+            return;
+        }
+        listed++;
+    }
+}
+
+/* Writes may come and go several times; the last return counts. */
+static void find_recovery(const struct availability *writes, struct window window,
+                          struct gameday_response *response)
+{
+    struct outage_span last = {.end_ns = window.from_ns};
+
+    if (!writes->measured)
+        return;
+    response->recovery = RECOVERY_NO_OUTAGE;
+    EACH (outage, writes->outages) {
+        if (outage->begin_ns >= window.until_ns || outage->end_ns <= last.end_ns)
+            continue;
+        last = *outage;
+        response->recovery = last.open ? RECOVERY_PENDING : RECOVERY_MEASURED;
+    }
+    response->recover_ns = (struct opt_int){last.end_ns - window.from_ns, !last.open};
+}
+
+static struct gameday_response response_to(const struct result *result,
+                                           const struct injected *fault)
+{
+    const struct record *record = result->analysis->record;
+    const struct event_recovered *recovered = RECORD_LAST(record, recovered);
+    struct gameday_response response = {.fault = fault};
+
+    if (!fault->placed)
+        return response;
+    struct window window = window_of(record, fault);
+    find_detection(result, window, &response);
+    find_recovery(&result->figures.availability, window, &response);
+    if (recovered != NULL)
+        response.healthy_ns = time_in(record, &recovered->head, window);
+    return response;
+}
+
+static bool is_first_of_step(const struct injections *faults, const struct injected *fault)
+{
+    for (const struct injected *other = faults->items; other < fault; other++)
+        if (strcmp(other->step, fault->step) == 0)
+            return false;
+    return true;
+}
+
+void result_find_gameday(struct result *result)
+{
+    const struct record *record = result->analysis->record;
+    struct gameday *gameday = &result->gameday;
+
+    gameday->played = record->start->gameday;
+    if (!gameday->played)
+        return;
+    list_notes(result->arena, record, gameday);
+    list_decisions(result->arena, record, gameday);
+    gameday->responses.items =
+        arena_array(result->arena, result->faults.count, sizeof(struct gameday_response));
+    EACH (fault, result->faults)
+        if (is_first_of_step(&result->faults, fault))
+            gameday->responses.items[gameday->responses.count++] = response_to(result, fault);
+}
+
+/* --- words ------------------------------------------------------------------------------------ */
+
+static const char *seconds_text(struct arena *arena, int64_t ns)
+{
+    return arena_printf(arena, "%.1f s", in_ms(ns) / 1000);
+}
+
+const char *gameday_detect_text(struct arena *arena, const struct gameday_response *response)
+{
+    if (!response->fault->placed)
+        return "not measured";
+    return response->detect_ns.known ? seconds_text(arena, response->detect_ns.value) : "no note";
+}
+
+const char *gameday_recover_text(struct arena *arena, const struct gameday_response *response)
+{
+    static const char *const words[] = {[RECOVERY_UNKNOWN] = "not measured",
+                                        [RECOVERY_NO_OUTAGE] = "no outage",
+                                        [RECOVERY_PENDING] = "not recovered"};
+
+    if (response->recovery == RECOVERY_MEASURED)
+        return seconds_text(arena, response->recover_ns.value);
+    return words[response->recovery];
+}
