@@ -36,7 +36,7 @@ PACKAGES_LAB := postgresql-15 xfsprogs kmod openssl procps pgbouncer pgbackrest
 PACKAGES_RUN := $(sort $(PACKAGES_LIBRARIES) $(PACKAGES_AGENT) $(PACKAGES_AGENT_OPTIONAL) $(PACKAGES_ORCHESTRATOR) \
 	$(PACKAGES_LAB) util-linux)
 PACKAGES_BUILD := build-essential pkg-config libpq-dev libjansson-dev libyaml-dev libssl-dev \
-	libcurl4-openssl-dev liblz4-dev libzstd-dev libbrotli-dev zlib1g-dev libxml2-dev libssh2-1-dev check
+	libcurl4-openssl-dev liblz4-dev libzstd-dev libbrotli-dev zlib1g-dev libxml2-dev libssh2-1-dev libjs-dygraphs check
 PACKAGES_TEST := chromium chromium-driver python3-selenium curl debootstrap iptables lz4 python3 python3-jsonschema python3-junitparser python3-yaml openssh-server sudo systemd xz-utils
 PACKAGES_PATRONI := etcd-server haproxy python3-venv
 PACKAGES_VM := qemu-system-x86
@@ -51,6 +51,9 @@ PACKAGES_FUZZ := $(FUZZ_CLANG) libclang-rt-14-dev llvm-14 python3 brotli lz4 xz-
 # Other versions of PostgreSQL, from conda-forge or Debian 13, in a directory that outlives the tree.
 POSTGRES_VERSIONS := 13 14 15 16 17 18
 POSTGRES_FOLDER := /var/cache/ordeal/postgresql
+
+# The chart library of the HTML report, which is built into the program: dygraphs 2.
+DYGRAPHS ?= /usr/share/javascript/dygraphs/dygraph.min.js
 
 # The lab's server for S3, from the proxy for Go's modules.
 STORE := github.com/versity/versitygw/cmd/versitygw@v1.8.0
@@ -168,6 +171,8 @@ $(BUILD)/ordeal-ssh: $(SSH_OBJECTS) $(ARCHIVE)
 	$(LINK) $^ $(MODULE_LIBS) $(shell $(PKG_CONFIG) --libs libssh2) -o $@
 
 $(BUILD)/topologies/archive/s3/%.o: override CPPFLAGS += $(shell $(PKG_CONFIG) --cflags libxml-2.0)
+$(BUILD)/orchestrator/reports/html/report_html.o: override CPPFLAGS += -DDYGRAPHS='"$(DYGRAPHS)"'
+$(BUILD)/orchestrator/reports/html/report_html.o: $(wildcard $(DYGRAPHS))
 $(BUILD)/orchestrator/deploy/agents.o: packaging/ordeald.service
 
 $(BUILD)/ordeal-s3: $(S3_OBJECTS) $(ARCHIVE)

@@ -72,6 +72,7 @@ struct fault {
     const struct param *params;
     const char *limitation; /* what it does not model, for the report of every run that uses it */
     const struct fault_metrics *metrics; /* NULL: reports show none */
+    const struct fault_plot *plots;      /* likewise */
     struct fault_example example;
     unsigned needs; /* enum fault_needs */
     enum fault_destroys destroys;

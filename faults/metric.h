@@ -27,4 +27,17 @@ struct fault_metrics {
     const struct fault_metric *columns; /* of the series */
 };
 
+enum { PLOT_LINES = 4 };
+
+/* One quantity against another, for the HTML report. */
+struct fault_plot {
+    const char *title;
+    /*
+     * false: `x` and `y` are keys of the columns of the fault's metrics. true: they name time
+     * series of the run (docs/reports.md), of the node under the fault, or else of the primary.
+     */
+    bool sampled;
+    const char *x, *y[PLOT_LINES]; /* all of `y` have one unit */
+};
+
 #endif

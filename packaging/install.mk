@@ -18,7 +18,7 @@ FILES = $(call pass,BUILD PROGRAMS PREFIX DESTDIR EMULATOR PACKAGES_RUN PACKAGES
 CAN_INSTALL_PACKAGES = $(shell [ "$$(id -u)" = 0 ] && grep -sx VERSION_CODENAME=$(DEBIAN_RELEASE) /etc/os-release)
 
 libraries:
-	@$(call pass,CC PKG_CONFIG PACKAGES_BUILD) packaging/check-libraries $(MODULES) $(HELPER_MODULES)
+	@$(call pass,CC PKG_CONFIG PACKAGES_BUILD DYGRAPHS) packaging/check-libraries $(MODULES) $(HELPER_MODULES)
 
 install:
 	@$(FILES) check

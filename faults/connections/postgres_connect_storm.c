@@ -358,6 +358,12 @@ static const struct fault_metric totals[] = {
 static const char *const shown_params[] = {"kind", "clients", "rate", NULL};
 static const struct fault_metrics metrics = {.params = shown_params, .totals = totals};
 
+static const struct fault_plot plots[] = {
+    {"Memory against connections", true, "connections", {"postgres_memory", "postgres_swap"}},
+    {"Commit latency against connections", true, "connections", {"latency_p50", "latency_p99"}},
+    {0},
+};
+
 const struct fault fault_postgres_connect_storm = {
     .abi = FAULT_ABI,
     .name = "postgres.connect-storm",
@@ -371,6 +377,7 @@ const struct fault fault_postgres_connect_storm = {
     .excludes = "postgres-connect-storm",
     .params = params,
     .metrics = &metrics,
+    .plots = plots,
     .example = {.target = "c1", .hold_ms = 3000},
     .tests = {.quick = "clients=4", .minimal = "clients=2"},
     .validate = validate,

@@ -398,6 +398,15 @@ static const char *const shown_params[] = {NULL};
 static const struct fault_metrics metrics = {
     .params = shown_params, .totals = totals, .series = "steps", .columns = step_columns};
 
+static const struct fault_plot plots[] = {
+    {"Memory against connections",
+     false,
+     "connections",
+     {"group_bytes", "own_bytes", "page_table_bytes", "swap_used_bytes"}},
+    {"Query latency against connections", false, "connections", {"p50_us", "p99_us"}},
+    {0},
+};
+
 const struct fault fault_postgres_connections = {
     .abi = FAULT_ABI,
     .name = "postgres.connections",
@@ -410,6 +419,7 @@ const struct fault fault_postgres_connections = {
     .excludes = "postgres-connections",
     .params = params,
     .metrics = &metrics,
+    .plots = plots,
     .example = {.target = "c1", .with = "connections=20 step=10 hold=1s", .hold_ms = 5000},
     .tests = {.quick = "connections=4 step=4 hold=1ms",
               .single_server = "connections=4 step=2 hold=100ms",

@@ -382,6 +382,14 @@ static enum status observe(const struct fault_context *context, const json_t *re
     return STATUS_OK;
 }
 
+static const struct fault_plot plots[] = {
+    {"Commit latency against memory pressure",
+     true,
+     "memory_pressure",
+     {"latency_p50", "latency_p99"}},
+    {0},
+};
+
 const struct fault fault_memory_limit = {
     .abi = FAULT_ABI,
     .name = "memory.limit",
@@ -393,6 +401,7 @@ const struct fault fault_memory_limit = {
              "of its processes and all sessions end",
     .excludes = "memory",
     .params = params,
+    .plots = plots,
     .example = {.target = "n3", .with = "memory=16MiB", .hold_ms = 3000},
     .needs = NEEDS_MEMORY_CGROUP,
     .tests = {.quick = "memory=64MiB",

@@ -628,6 +628,15 @@ static enum status observe(const struct fault_context *context, const json_t *re
     return observe_set_point(&pressure, numbers, ret_observation, err);
 }
 
+static const struct fault_plot plots[] = {
+    {"Swap against memory", true, "postgres_memory", {"postgres_swap"}},
+    {"Commit latency against memory pressure",
+     true,
+     "memory_pressure",
+     {"latency_p50", "latency_p99"}},
+    {0},
+};
+
 const struct fault fault_memory_pressure = {
     .abi = FAULT_ABI,
     .name = "memory.pressure",
@@ -639,6 +648,7 @@ const struct fault fault_memory_pressure = {
         "nothing directly; above the limit the OOM killer kills a process and PostgreSQL restarts",
     .excludes = "memory",
     .params = params,
+    .plots = plots,
     .example = {.target = "n3", .with = "usage=80%", .hold_ms = 12000},
     .needs = NEEDS_MEMORY_CGROUP,
     .tests = {.quick = "usage=50% ramp=0s",

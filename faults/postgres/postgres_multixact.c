@@ -339,6 +339,15 @@ static const struct fault_metric totals[] = {
 static const char *const shown_params[] = {"kind", NULL};
 static const struct fault_metrics metrics = {.params = shown_params, .totals = totals};
 
+static const struct fault_plot plots[] = {
+    {"Cache misses against MultiXact age", true, "multixact_age", {"multixact_reads"}},
+    {"Commit latency against cache misses",
+     true,
+     "multixact_reads",
+     {"latency_p50", "latency_p99"}},
+    {0},
+};
+
 const struct fault fault_postgres_multixact = {
     STRESS_FAULT,
     .name = "postgres.multixact",
@@ -348,6 +357,7 @@ const struct fault fault_postgres_multixact = {
     .excludes = "postgres-multixact",
     .settles_ms = settles_ms,
     .metrics = &metrics,
+    .plots = plots,
     .example = {.target = "c1", .with = "clients=8 updaters=20 reach=multixacts", .hold_ms = 3000},
     .tests = {.quick = "clients=4 updaters=2 pause=50ms reach=multixacts",
               .minimal = "clients=2 updaters=1 reach=multixacts",

@@ -146,6 +146,11 @@ static const struct fault_metric totals[] = {
 static const char *const shown_params[] = {"statistics", NULL};
 static const struct fault_metrics metrics = {.params = shown_params, .totals = totals};
 
+static const struct fault_plot plots[] = {
+    {"Commit latency against memory", true, "postgres_memory", {"latency_p50", "latency_p99"}},
+    {0},
+};
+
 const struct fault fault_postgres_query_memory = {
     STRESS_FAULT,
     .name = "postgres.query-memory",
@@ -154,6 +159,7 @@ const struct fault fault_postgres_query_memory = {
     .excludes = "postgres-query-memory",
     .settle_ms = SETTLE_MS,
     .metrics = &metrics,
+    .plots = plots,
     .example = {.target = "c1", .with = "rows=400000 clients=1", .hold_ms = 20000},
     .tests = {.minimal = "clients=1 rows=10000"},
 };

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/analysis/user_loads.h"
 
+#include <math.h>
 #include <string.h>
 
 #include "lib/base/clock.h"
@@ -66,42 +67,38 @@ static struct opt_real rate_in(const struct user_load *load, enum counter counte
         growth(load, counter, span) * NS_PER_SECOND / (double) (span.to_ns - span.from_ns), true};
 }
 
-static double *add_series(const struct user_load *load, const char *figure, const char *unit,
-                          struct time_grid *grid)
+static struct time_series *add_series(const struct user_load *load, const char *figure,
+                                      const char *unit, struct time_grid *grid)
 {
-    return time_grid_add(grid, arena_printf(grid->arena, "load.%s.%s", load->name, figure),
-                         load->start->node, unit);
+    return time_grid_append(grid, arena_printf(grid->arena, "load.%s.%s", load->name, figure),
+                            load->start->node, unit);
 }
 
-static struct span interval(const struct time_grid *grid, size_t index)
+/* A counter's rate, or for LATENCY_SUM the mean latency; NAN when it is unknown. */
+static double value_in(const struct user_load *load, enum counter counter, struct span span)
 {
-    int64_t from_ns = grid->from_ns + (int64_t) index * grid->step_ns;
-
-    return (struct span){from_ns, from_ns + grid->step_ns};
+    if (!clip(load, &span))
+        return (double) NAN;
+    if (counter != LATENCY_SUM)
+        return rate_in(load, counter, span).value;
+    double timed = growth(load, TIMED, span);
+    return timed > 0 ? growth(load, LATENCY_SUM, span) / timed : (double) NAN;
 }
 
-static void add_rates(const struct user_load *load, enum counter counter, const char *figure,
-                      struct time_grid *grid)
+static void add_values(const struct user_load *load, enum counter counter, const char *figure,
+                       struct time_grid *grid)
 {
-    double *values = add_series(load, figure, "1/s", grid);
+    struct time_series *series =
+        add_series(load, figure, counter == LATENCY_SUM ? "ms" : "1/s", grid);
+    int64_t slice_ns = time_slice_ns(grid->step_ns), at_ns = grid->from_ns;
 
     for (size_t i = 0; i < grid->count; i++) {
-        struct opt_real rate = rate_in(load, counter, interval(grid, i));
+        struct span span = {at_ns, at_ns + grid->step_ns};
 
-        if (rate.known)
-            values[i] = rate.value;
-    }
-}
-
-static void add_latencies(const struct user_load *load, struct time_grid *grid)
-{
-    double *values = add_series(load, "latency", "ms", grid);
-
-    for (size_t i = 0; i < grid->count; i++) {
-        struct span span = interval(grid, i);
-
-        if (clip(load, &span) && growth(load, TIMED, span) > 0)
-            values[i] = growth(load, LATENCY_SUM, span) / growth(load, TIMED, span);
+        series->values[i] = value_in(load, counter, span);
+        for (; at_ns < span.to_ns; at_ns += slice_ns)
+            time_series_widen(series, i,
+                              value_in(load, counter, (struct span){at_ns, at_ns + slice_ns}));
     }
 }
 
@@ -109,13 +106,13 @@ void user_load_series(const struct user_loads *loads, struct time_grid *grid)
 {
     EACH (load, *loads) {
         if (load->transactions.known)
-            add_rates(load, TRANSACTIONS, "transactions", grid);
+            add_values(load, TRANSACTIONS, "transactions", grid);
         if (load->errors.known)
-            add_rates(load, ERRORS, "errors", grid);
+            add_values(load, ERRORS, "errors", grid);
         if (load->aborts.known)
-            add_rates(load, ABORTS, "aborts", grid);
+            add_values(load, ABORTS, "aborts", grid);
         if (load->latency_ms.known)
-            add_latencies(load, grid);
+            add_values(load, LATENCY_SUM, "latency", grid);
     }
 }
 

@@ -346,6 +346,8 @@ static const struct param params[] = {
 const struct check check_admin_access = {
     .name = "admin-access",
     .summary = "the superuser and the replication user can always log in to the primary in time",
+    .method = "A client node opens a new connection as each user twice a second. The value is the "
+              "longest wait for a login.",
     .negative_control =
         "tests/calibration/test_calibration_state.c: a superuser who is refused for too long",
     .params = params,

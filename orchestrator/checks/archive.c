@@ -483,6 +483,8 @@ static const struct param params[] = {
 const struct check check_archive = {
     .name = "archive",
     .summary = "every WAL segment and history file since the base backup is archived and intact",
+    .method = "After a final WAL switch, every file in the archive is decompressed, and its page "
+              "headers and record checksums are verified.",
     .negative_control =
         "tests/unit/orchestrator/checks/test_check_archive.c: a_segment_that_is_missing",
     .params = params,

@@ -40,6 +40,7 @@ enum check_need {
 
 struct check {
     const char *name, *summary;
+    const char *method;           /* how it measures, in a sentence or two */
     const char *negative_control; /* "FILE: words" of the test in which it must fail */
     const struct param *params;
     const char *example;    /* of its parameters, "at=time max=10m"; NULL when it has none */

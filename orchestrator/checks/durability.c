@@ -488,7 +488,8 @@ static void set_figures(const struct durability *d)
                                         .transactions = (int64_t) counts->lost,
                                         .bytes = (int64_t) d->loss.rpo_bytes,
                                         .ns = lost_ns(d)},
-                                .counts = counts};
+                                .counts = counts,
+                                .loss = &d->loss};
 }
 
 static void conclude(struct durability *d)
@@ -573,6 +574,8 @@ static const struct param params[] = {
 const struct check check_durability = {
     .name = "durability",
     .summary = "every acknowledged commit is present, and no uncommitted data is",
+    .method =
+        "The ledgers of all clients are compared with the rows on each node after the recovery.",
     .negative_control = "tests/calibration/test_calibration_commits.c: acked row deleted",
     .params = params,
     .guards_data = true,

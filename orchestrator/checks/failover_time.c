@@ -336,6 +336,8 @@ static const struct param params[] = {
 const struct check check_failover_time = {
     .name = "failover-time",
     .summary = "writes resume within the limit, and a failover happens only when expected",
+    .method = "The workload and probes write through the endpoint. The value is the longest gap "
+              "between two acknowledgments after the first fault.",
     .negative_control = "tests/calibration/test_calibration_writes.c: failover never comes",
     .params = params,
     .judges_expectations = true,

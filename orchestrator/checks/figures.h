@@ -59,6 +59,7 @@ struct commit_figures {
     int64_t acked, lost, in_doubt, in_doubt_present;
     struct lost_amount rpo;
     const struct token_counts *counts; /* all of them, for token_counts_json(); or NULL */
+    const struct loss *loss;           /* which ones were lost; NULL as `counts` */
 };
 
 /* By the check restore. */

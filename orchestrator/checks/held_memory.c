@@ -210,6 +210,8 @@ static const struct param params[] = {
 const struct check check_memory = {
     .name = "memory",
     .summary = "servers release their memory, and a connection uses no more than the limit",
+    .method = "The anonymous pages of PostgreSQL's cgroup are sampled ten times a second. The "
+              "median of the last 3 s of the load is compared with that of the baseline.",
     .negative_control = "tests/calibration/test_calibration_state.c: memory that is not given back",
     .params = params,
     .limitation = "The figures include the load's connections and any other process in the cgroup. "

@@ -144,6 +144,8 @@ static const struct param params[] = {
 const struct check check_integrity = {
     .name = "integrity",
     .summary = "no node has corrupt pages, files or indexes",
+    .method = "pg_checksums runs on each standby, a base backup of the primary is verified, and "
+              "amcheck runs on the tables and indexes in scope.",
     .negative_control = "tests/calibration/test_calibration_state.c: a block with a wrong checksum",
     .params = params,
     .guards_data = true,

@@ -42,6 +42,8 @@ static const struct param params[] = {
 const struct check check_latency = {
     .name = "latency",
     .summary = "commit latency returns to the level of the baseline",
+    .method = "Latency runs from the scheduled start of each write to its acknowledgment. Its p99 "
+              "after the faults is compared with that of the baseline.",
     .negative_control =
         "tests/calibration/test_calibration_state.c: writes that stay late after the recovery",
     .params = params,

@@ -184,6 +184,7 @@ static const struct param params[] = {
 const struct check check_recovery = {
     .name = "recovery",
     .summary = "all members recover in time, and their memory pressure returns to the baseline",
+    .method = "The HA manager is polled until all members have recovered.",
     .negative_control = "tests/calibration/test_calibration_state.c: a member does not come back",
     .params = params,
     .judges_faults = true,

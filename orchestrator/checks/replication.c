@@ -374,6 +374,9 @@ static const struct param params[] = {{.name = NULL}};
 const struct check check_replication = {
     .name = "replication",
     .summary = "every standby is streaming, and commits wait for the quorum",
+    .method = "After the recovery, each standby must stream on the primary's timeline and reach a "
+              "position read from the primary. If the promise needs standbys, a test commit must "
+              "wait for them.",
     .negative_control =
         "tests/calibration/test_calibration_state.c: a receiver that does not stream",
     .params = params,

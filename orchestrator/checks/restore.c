@@ -476,6 +476,8 @@ static const struct param params[] = {
 const struct check check_restore = {
     .name = "restore",
     .summary = "a restore from the archive contains every commit up to the end of the archive",
+    .method = "After the load, a base backup is restored and the archive is replayed. The restored "
+              "rows are compared with the clients' ledgers.",
     .negative_control =
         "tests/unit/orchestrator/checks/test_check_restore.c: a_commit_that_does_not_come_back",
     .params = params,

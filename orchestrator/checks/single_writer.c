@@ -452,6 +452,8 @@ static const struct param params[] = {
 const struct check check_single_writer = {
     .name = "single-writer",
     .summary = "at most one node accepts writes at any time",
+    .method = "Every database node is probed directly with real writes. The value is the longest "
+              "time in which an older primary acknowledged commits after a newer one had begun to.",
     .negative_control = "tests/calibration/test_calibration_writes.c: two writers for 200 ms",
     .params = params,
     .guards_data = true,

@@ -29,12 +29,8 @@ static struct opt_int reads_of(const struct sample_slru *slru)
     const struct sample_cache *caches[] = {slru->old_member,         slru->old_offset,
                                            slru->old_subtransaction, slru->multixact_member,
                                            slru->multixact_offset,   slru->subtransaction};
-    struct opt_int reads = {0};
 
-    for (size_t i = 0; i < sizeof caches / sizeof caches[0]; i++)
-        if (caches[i] != NULL)
-            reads = (struct opt_int){reads.value + caches[i]->blks_read, true};
-    return reads;
+    return sample_cache_reads(caches, sizeof caches / sizeof caches[0]);
 }
 
 static void extend(struct span *span, int64_t at_ns, int64_t reads)
@@ -147,6 +143,8 @@ static const struct param params[] = {
 const struct check check_slru = {
     .name = "slru",
     .summary = "MultiXact and subtransaction reads that miss the SLRU cache return to the baseline",
+    .method = "The rate of blks_read in pg_stat_slru in the last 5 s of the load is compared with "
+              "that of the baseline.",
     .negative_control =
         "tests/calibration/test_calibration_state.c: buffers that are read until the end",
     .params = params,

@@ -156,6 +156,7 @@ static const struct param params[] = {
 const struct check check_space = {
     .name = "space",
     .summary = "every volume keeps a margin of free space",
+    .method = "The space that is available to users other than root is sampled once a second.",
     .negative_control = "tests/calibration/test_calibration_state.c: a volume that fills",
     .params = params,
     .by_name = true,

@@ -58,6 +58,7 @@ const struct check check_steady_state = {
     .name = "steady-state",
     .summary =
         "the scenario's steady-state probes are within their limits before and after the method",
+    .method = "The probes run before the method and after the recovery, each time for up to 10 s.",
     .negative_control = "tests/calibration/test_calibration_state.c: unhealthy after the method",
     .params = params,
     .judges_steady_state = true,

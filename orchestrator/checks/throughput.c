@@ -36,6 +36,8 @@ static const struct param params[] = {
 const struct check check_throughput = {
     .name = "throughput",
     .summary = "the commit rate returns to the level of the baseline",
+    .method =
+        "The rate of acknowledged writes after the faults is compared with that of the baseline.",
     .negative_control =
         "tests/calibration/test_calibration_state.c: fewer writes than in the baseline",
     .params = params,

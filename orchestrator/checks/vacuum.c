@@ -174,6 +174,8 @@ static const struct param params[] = {{.name = NULL}};
 const struct check check_vacuum = {
     .name = "vacuum",
     .summary = "nothing keeps vacuum from removing dead rows, and autovacuum is on",
+    .method = "The oldest holders of the primary's xmin horizon are sampled once a second. At the "
+              "end of the load, none may predate the end of the last fault.",
     .negative_control = "tests/calibration/test_calibration_state.c: a transaction that stays open",
     .params = params,
     .by_name = true,

@@ -45,6 +45,7 @@ static void print_one(const struct check *check)
     OWNED_BUFFER struct buffer text = BUFFER(64 * 1024);
 
     buffer_printf(&text, "%s\n  %s\n\n", check->name, check->summary);
+    put_entry(&text, "method", check->method);
     put_entry(&text, "counts", counts_when(check));
     if (check->needs == CHECK_NEEDS_ARCHIVE)
         put_entry(&text, "needs", "an archive in the topology");

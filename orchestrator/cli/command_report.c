@@ -53,7 +53,7 @@ static int run_report(const struct invocation *invocation)
 static const struct command_option options[] = {
     {.name = "format",
      .value = "NAME",
-     .help = "what to print: text (the summary), full, json or junit"},
+     .help = "what to print: text (the summary), full, json, junit or html"},
     {.name = "verbose", .letter = 'v', .help = "same as --format full"},
     {.name = "json", .help = "same as --format json"},
     {.name = NULL},
@@ -67,7 +67,8 @@ const struct command command_report = {
     .summary = "evaluate a recorded run again",
     .text = "Evaluates the checks of the run's scenario from the run directory alone, writes "
             "summary.txt, "
-            "report.txt, result.json and junit.xml into it, and exits with the run's exit code.",
+            "report.txt, result.json, junit.xml and report.html into it, and exits with the run's "
+            "exit code.",
     .options = options,
     .run = run_report,
 };

@@ -140,8 +140,10 @@ static void on_clock(void *argument, const struct topology_node *node, int64_t o
     if (engine->resumed)
         return; /* another boot may be behind us: its estimates would be taken for the run's */
     journal_event(engine->journal, EVENT_clock,
-                  json_pack("{s:s, s:I, s:I}", "node", node->name, "offset_ns",
-                            (json_int_t) offset_ns, "error_ns", (json_int_t) error_ns));
+                  json_pack("{s:s, s:I, s:I, s:I}", "node", node->name, "offset_ns",
+                            (json_int_t) offset_ns, "error_ns", (json_int_t) error_ns,
+                            "wall_ahead_ms",
+                            (json_int_t) cluster_wall_ahead_ms(engine->cluster, node->name)));
 }
 
 static void on_heartbeat(void *argument, const struct topology_node *node, int64_t took_ns,

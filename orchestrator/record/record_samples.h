@@ -57,8 +57,7 @@ struct record_samples record_samples_load(struct arena *arena, const struct reco
 
 struct sample_range {
     int64_t from_ns, to_ns; /* client node's clock, inclusive */
-    size_t most;     /* not 0: about so many at most, evenly spaced, with the first and the last */
-    int64_t step_ns; /* not 0: only the last sample of each interval of this length */
+    size_t most; /* not 0: about so many at most, evenly spaced, with the first and the last */
 };
 
 struct sample_cursor {

@@ -133,9 +133,6 @@ static bool is_selected(const struct sample_cursor *cursor, size_t index)
         return false;
     if (index + 1 == cursor->end)
         return true;
-    if (range->step_ns != 0)
-        return (line[0].ns - range->from_ns) / range->step_ns !=
-               (line[1].ns - range->from_ns) / range->step_ns;
     return index == cursor->first || index % cursor->stride == 0;
 }
 

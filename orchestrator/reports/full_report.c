@@ -6,7 +6,7 @@
 #include "lib/base/owned.h"
 #include "orchestrator/reports/text.h"
 
-static void put_versions(const struct text *text)
+void text_versions(const struct text *text)
 {
     const struct result *result = text->result;
     const struct result_versions *versions = &result->versions;
@@ -19,7 +19,7 @@ static void put_versions(const struct text *text)
         text_entry(text, "archiver", "%s %s", versions->archiver, versions->archiver_version);
 }
 
-static void put_fault(const struct text *text, const struct injected *fault)
+void text_fault(const struct text *text, const struct injected *fault)
 {
     const struct event_fault_heartbeats *heartbeats = fault->heartbeats;
 
@@ -50,20 +50,27 @@ static void put_phases(const struct text *text, const struct availability *write
         text_entry(text, "phases", "%s", list);
 }
 
-static void put_prediction(const struct text *text, const struct availability *writes)
+const char *text_prediction(const struct text *text)
 {
+    const struct availability *writes = &text->result->figures.availability;
     const struct event_ha_prediction *prediction = writes->prediction;
     const char *outcome = writes->prediction_missed ? "writes did not return within the window"
                                                     : "no return of writes to compare it with";
-    const char *list = NULL;
 
     if (writes->predicted_measure_ns.known)
         outcome = arena_printf(text->arena, "measured %s, %s the window",
                                text_seconds(text, writes->predicted_measure_ns.value),
                                writes->prediction_met ? "inside" : "outside");
-    text_entry(text, "predicted", "%.1f to %.1f s (failure: %s); %s",
-               (double) prediction->min_ms / 1000, (double) prediction->max_ms / 1000,
-               prediction->failure, outcome);
+    return arena_printf(text->arena, "%.1f to %.1f s (failure: %s); %s",
+                        (double) prediction->min_ms / 1000, (double) prediction->max_ms / 1000,
+                        prediction->failure, outcome);
+}
+
+static void put_prediction(const struct text *text, const struct event_ha_prediction *prediction)
+{
+    const char *list = NULL;
+
+    text_entry(text, "predicted", "%s", text_prediction(text));
     EACH (phase, prediction->phases)
         list = arena_printf(text->arena, "%s%s%s %.1f to %.1f s", list == NULL ? "" : list,
                             list == NULL ? "" : ", ", phase->name, (double) phase->min_ms / 1000,
@@ -72,7 +79,7 @@ static void put_prediction(const struct text *text, const struct availability *w
         text_entry(text, "", "%s", list);
 }
 
-static void put_availability(const struct text *text)
+void text_availability(const struct text *text)
 {
     const struct availability *writes = &text->result->figures.availability;
 
@@ -84,11 +91,18 @@ static void put_availability(const struct text *text)
                    text_seconds(text, writes->new_connections_ns.value));
     if (writes->endpoint_cause != NULL)
         text_entry(text, "endpoint", "%s", writes->endpoint_cause);
-    put_phases(text, writes);
-    if (writes->prediction != NULL)
-        put_prediction(text, writes);
     if (writes->brownout != NULL)
         text_entry(text, "brownout", "%s", writes->brownout);
+}
+
+static void put_availability(const struct text *text)
+{
+    const struct availability *writes = &text->result->figures.availability;
+
+    text_availability(text);
+    put_phases(text, writes);
+    if (writes->prediction != NULL)
+        put_prediction(text, writes->prediction);
 }
 
 /* --- checks ----------------------------------------------------------------------------------- */
@@ -130,9 +144,9 @@ static void put_body(const struct text *text)
 {
     const struct result *result = text->result;
 
-    put_versions(text);
+    text_versions(text);
     EACH (fault, result->faults)
-        put_fault(text, fault);
+        text_fault(text, fault);
     text_list(text, "skipped", result->skipped_steps, TEXT_UNLIMITED);
     text_figures(text);
     put_availability(text);
@@ -157,7 +171,7 @@ static void put_body(const struct text *text)
 static void render(const struct result *result, bool color, struct buffer *out)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const struct text text = {result, arena, out, color, TEXT_UNLIMITED};
+    const struct text text = {result, arena, out, color, TEXT_UNLIMITED, NULL};
 
     text_headline(&text);
     text_reasons(&text, TEXT_UNLIMITED);

@@ -16,37 +16,43 @@ struct table {
     bool ratio; /* the kind was used exactly twice: a last column compares the two */
 };
 
-static const char *cell_text(const struct text *text, const struct fault_metric *metric,
-                             struct values numbers)
+const char *text_metric(const struct text *text, const struct fault_metric *metric,
+                        struct values numbers)
 {
     struct opt_real value = result_metric(metric, numbers);
 
     return value.known ? arena_printf(text->arena, "%.*f", metric->decimals, value.value) : "-";
 }
 
+const char *text_metric_label(const struct text *text, const struct fault_metric *metric)
+{
+    return metric->unit[0] == '\0'
+               ? metric->label
+               : arena_printf(text->arena, "%s (%s)", metric->label, metric->unit);
+}
+
 static void put_label(const struct text *text, const struct fault_metric *metric)
 {
-    buffer_printf(text->out, "  %-*s", LABEL,
-                  metric->unit[0] == '\0'
-                      ? metric->label
-                      : arena_printf(text->arena, "%s (%s)", metric->label, metric->unit));
+    buffer_printf(text->out, "  %-*s", LABEL, text_metric_label(text, metric));
 }
 
 /* --- totals ----------------------------------------------------------------------------------- */
 
-/* As it was written in the scenario. */
+const char *text_param(const struct text *text, const struct injected *injected, const char *name)
+{
+    OWNED_BUFFER struct buffer value = BUFFER(64);
+    OWNED_JSON json_t *given = values_member_json(injected->params, name);
+
+    if (values_has(injected->params, name))
+        param_text(param_find(fault_find(injected->fault)->params, name), given, &value);
+    return value.length == 0 ? "-" : arena_strdup(text->arena, buffer_text(&value));
+}
+
 static void put_param(const struct table *table, const char *name)
 {
     buffer_printf(table->text->out, "  %-*s", LABEL, name);
-    EACH (injected, *table) {
-        OWNED_BUFFER struct buffer value = BUFFER(64);
-        OWNED_JSON json_t *given = values_member_json((*injected)->params, name);
-
-        if (values_has((*injected)->params, name))
-            param_text(param_find(table->fault->params, name), given, &value);
-        buffer_printf(table->text->out, " %*s", CELL,
-                      value.length == 0 ? "-" : buffer_text(&value));
-    }
+    EACH (injected, *table)
+        buffer_printf(table->text->out, " %*s", CELL, text_param(table->text, *injected, name));
     buffer_puts(table->text->out, "\n");
 }
 
@@ -71,13 +77,13 @@ static void put_metric(const struct table *table, const struct fault_metric *met
     put_label(table->text, metric);
     EACH (injected, *table)
         buffer_printf(table->text->out, " %*s", CELL,
-                      cell_text(table->text, metric, (*injected)->effect->numbers));
+                      text_metric(table->text, metric, (*injected)->effect->numbers));
     if (table->ratio)
         put_ratio(table, metric);
     buffer_puts(table->text->out, "\n");
 }
 
-static void put_errors(const struct text *text, const struct injected *injected)
+void text_fault_errors(const struct text *text, const struct injected *injected)
 {
     struct values errors = values_in(injected->effect->numbers, "errors");
 
@@ -102,7 +108,8 @@ static void put_series_part(const struct text *text, const struct fault_metrics 
         buffer_puts(text->out, "\n");
         put_label(text, metric);
         for (size_t i = first; i < end; i++)
-            buffer_printf(text->out, " %*s", NARROW, cell_text(text, metric, values_at(series, i)));
+            buffer_printf(text->out, " %*s", NARROW,
+                          text_metric(text, metric, values_at(series, i)));
     }
     buffer_puts(text->out, "\n");
 }
@@ -138,7 +145,7 @@ static void put_table(const struct table *table)
     for (const struct fault_metric *metric = metrics->totals; metric->key != NULL; metric++)
         put_metric(table, metric);
     EACH (injected, *table)
-        put_errors(text, *injected);
+        text_fault_errors(text, *injected);
     EACH (injected, *table)
         if (metrics->series != NULL)
             put_series(text, metrics, *injected);

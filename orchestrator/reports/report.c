@@ -11,8 +11,8 @@
 
 const struct report_format *const *report_formats(void)
 {
-    static const struct report_format *const formats[] = {&report_summary, &report_full,
-                                                          &report_json, &report_junit, NULL};
+    static const struct report_format *const formats[] = {
+        &report_summary, &report_full, &report_json, &report_junit, &report_html, NULL};
 
     return formats;
 }

@@ -14,7 +14,8 @@ struct report_format {
     void (*render)(const struct result *result, bool color, struct buffer *out);
 };
 
-extern const struct report_format report_summary, report_full, report_json, report_junit;
+extern const struct report_format report_summary, report_full, report_json, report_junit,
+    report_html;
 
 /* Ends with NULL. */
 const struct report_format *const *report_formats(void);

@@ -140,7 +140,7 @@ static void render(const struct result *result, bool color, struct buffer *out)
     OWNED_BUFFER struct buffer summary = BUFFER(REPORT_BYTES);
 
     for (size_t i = 0; i < sizeof brevities / sizeof brevities[0]; i++) {
-        const struct text text = {result, arena, &summary, color, brevities[i].lines};
+        const struct text text = {result, arena, &summary, color, brevities[i].lines, NULL};
 
         buffer_reset(&summary);
         text_headline(&text);
@@ -148,7 +148,7 @@ static void render(const struct result *result, bool color, struct buffer *out)
         text_identity(&text);
         if (result->verdict != RUN_REFUSED)
             put_body(&text, &brevities[i]);
-        buffer_printf(&summary, "\nfull report: %s/%s\n", result->folder, report_full.file);
+        buffer_printf(&summary, "\nfull report: %s/%s\n", result->folder, report_html.file);
         if (count_lines(buffer_text(&summary)) <= SCREEN_LINES)
             break;
     }

@@ -71,7 +71,10 @@ void text_entry(const struct text *text, const char *label, const char *format, 
     va_start(args, format);
     utf8_format(words, sizeof words, format, args);
     va_end(args);
-    put_wrapped(text, label_text(text, label), words, INDENT, (struct mark){0});
+    if (text->entry != NULL)
+        text->entry(text->out, label, words);
+    else
+        put_wrapped(text, label_text(text, label), words, INDENT, (struct mark){0});
 }
 
 void text_list(const struct text *text, const char *label, struct texts texts, size_t most)
@@ -89,25 +92,29 @@ const char *text_seconds(const struct text *text, int64_t ns)
 
 /* --- the verdict ------------------------------------------------------------------------------ */
 
+const char *verdict_word(struct arena *arena, const char *name)
+{
+    char *word = arena_strdup(arena, name);
+
+    for (char *at = word; *at != '\0'; at++)
+        *at = (char) (*at == '-' ? ' ' : toupper((unsigned char) *at));
+    return word;
+}
+
 void text_headline(const struct text *text)
 {
-    static const struct {
-        const char *word, *color;
-    } verdicts[] = {[RUN_PASS] = {"PASS", green},
-                    [RUN_FAIL] = {"FAIL", red},
-                    [RUN_INCONCLUSIVE] = {"INCONCLUSIVE", yellow},
-                    [RUN_ABORTED] = {"ABORTED", yellow},
-                    [RUN_REFUSED] = {"REFUSED", yellow},
-                    [RUN_NOT_RECOVERED] = {"NOT RECOVERED", red}};
+    static const char *const colors[] = {
+        [RUN_PASS] = green,     [RUN_FAIL] = red,       [RUN_INCONCLUSIVE] = yellow,
+        [RUN_ABORTED] = yellow, [RUN_REFUSED] = yellow, [RUN_NOT_RECOVERED] = red};
     const struct result *result = text->result;
-    const char *word = verdicts[result->verdict].word;
+    const char *word = verdict_word(text->arena, run_verdict_name(result->verdict));
     struct text in_full = *text;
 
     in_full.lines = TEXT_UNLIMITED;
     put_wrapped(&in_full, word,
                 arena_printf(text->arena, "  %s%s", result->reason,
                              result->verdict == RUN_REFUSED ? "; nothing was changed" : ""),
-                2, (struct mark){0, strlen(word), verdicts[result->verdict].color});
+                2, (struct mark){0, strlen(word), colors[result->verdict]});
 }
 
 void text_reasons(const struct text *text, size_t most)

@@ -13,6 +13,8 @@ struct text {
     struct buffer *out;
     bool color;
     size_t lines; /* the most that one entry takes; what is longer ends in "..." */
+    /* Optional: writes an entry in another format. The label is "" when it continues the last. */
+    void (*entry)(struct buffer *out, const char *label, const char *words);
 };
 
 /* "  label          words", wrapped. Control characters are replaced. */
@@ -20,6 +22,8 @@ void text_entry(const struct text *text, const char *label, const char *format, 
     PRINTF_LIKE(3, 4);
 /* An entry for each of the first `most` texts, and the number of the others. */
 void text_list(const struct text *text, const char *label, struct texts texts, size_t most);
+/* "NOT RECOVERED" for "not-recovered". */
+const char *verdict_word(struct arena *arena, const char *name);
 /* The verdict and its reason. */
 void text_headline(const struct text *text);
 /* The scenario, the run, and what was special about it. */
@@ -28,6 +32,14 @@ void text_identity(const struct text *text);
 void text_reasons(const struct text *text, size_t most);
 /* Outage, failover, commits and RPO. */
 void text_figures(const struct text *text);
+/* The cluster's name and software. */
+void text_versions(const struct text *text);
+/* What the full report says of writes besides text_figures(), without phases and prediction. */
+void text_availability(const struct text *text);
+/* The predicted window, and whether writes returned within it. */
+const char *text_prediction(const struct text *text);
+/* A fault with its effect, as its node and others observed it. */
+void text_fault(const struct text *text, const struct injected *fault);
 void text_check(const struct text *text, const struct result_check *slot);
 void text_leftovers(const struct text *text, size_t most);
 /* "at 4.1 s, for 10.0 s" */
@@ -40,6 +52,13 @@ void text_load_details(const struct text *text, const struct user_load *load);
 /* Of a game day: time to detect and to recover for each step; and its decisions and notes. */
 void text_responses(const struct text *text, size_t most);
 void text_gameday_log(const struct text *text);
+/* A metric's label with its unit; its value, or "-"; a parameter as in the scenario, or "-". */
+const char *text_metric_label(const struct text *text, const struct fault_metric *metric);
+const char *text_metric(const struct text *text, const struct fault_metric *metric,
+                        struct values numbers);
+const char *text_param(const struct text *text, const struct injected *injected, const char *name);
+/* The errors that a fault counted. */
+void text_fault_errors(const struct text *text, const struct injected *injected);
 /* A table of the metrics of each kind of fault that has some. */
 void text_metric_tables(const struct text *text);
 

@@ -227,6 +227,8 @@ enum status result_evaluate(struct arena *arena, const char *folder, struct resu
     result_list_events(result);
     result_find_gameday(result);
     chart(result);
+    result->plots = plots_of(result);
+    result->logs = logs_read(result->analysis, result->duration_ns);
     result->samples = samples_summary(result->analysis);
     *ret_result = result;
     return STATUS_OK;
@@ -238,6 +240,14 @@ const struct result_check *result_check(const struct result *result, const char 
         if (strcmp(slot->check->name, name) == 0)
             return slot;
     return NULL;
+}
+
+bool result_node_is_database(const struct result *result, const char *name)
+{
+    EACH (node, result->run->topology.nodes)
+        if (strcmp(node->name, name) == 0)
+            return (node->roles & (1U << NODE_DATABASE)) != 0;
+    return false;
 }
 
 struct texts result_reasons(const struct result *result)

@@ -9,11 +9,13 @@
 #define ORDEAL_ORCHESTRATOR_RESULT_RESULT_H
 
 #include "faults/fault.h"
+#include "orchestrator/analysis/logs/log_lines.h"
 #include "orchestrator/analysis/outage/primaries.h"
 #include "orchestrator/analysis/time_series.h"
 #include "orchestrator/analysis/user_loads.h"
 #include "orchestrator/checks/check.h"
 #include "orchestrator/result/gameday.h"
+#include "orchestrator/result/plots.h"
 
 enum run_verdict {
     RUN_INCONCLUSIVE,
@@ -99,6 +101,8 @@ struct result {
     struct time_grid series;
     const char *samples; /* one line on their gaps and cost, or NULL */
     bool has_logs;
+    struct logs logs;
+    struct plots plots;
 
     struct analysis *analysis; /* not for reports */
 };
@@ -116,6 +120,7 @@ struct texts result_reasons(const struct result *result);
 struct opt_real result_ms(const struct result *result, int64_t client_ns);
 /* The value of one of a fault's metrics, in the metric's unit. */
 struct opt_real result_metric(const struct fault_metric *metric, struct values numbers);
+bool result_node_is_database(const struct result *result, const char *name);
 const char *run_verdict_name(enum run_verdict verdict); /* "not-recovered" ... */
 
 #endif

@@ -61,6 +61,13 @@ static void estimate_clock(struct link *link, int64_t sent_ns, int64_t received_
         events->clock(link->cluster->options.argument, link->node, link->offset_ns, error_ns);
 }
 
+int64_t cluster_wall_ahead_ms(const struct cluster *cluster, const char *node)
+{
+    const struct link *link = cluster_link(cluster, node);
+
+    return link == NULL ? 0 : link->wall_ahead_ms;
+}
+
 enum status cluster_clock(const struct cluster *cluster, const char *node, int64_t *ret_offset_ns,
                           int64_t *ret_error_ns, struct error *err)
 {
@@ -111,6 +118,8 @@ static void on_beat(void *argument, enum status status, const json_t *result,
     int64_t boot_ns = json_number(result, "boot_ns", 0), received_ns = clock_boot_ns();
     if (json_is_object(halted) && options->events.notification != NULL)
         options->events.notification(options->argument, link->node, "node.halted", halted);
+    int64_t wall_ns = clock_wall_ns() - (received_ns - link->beat_sent_ns) / 2;
+    link->wall_ahead_ms = json_number(result, "wall_ns", wall_ns) / NS_PER_MS - wall_ns / NS_PER_MS;
     if (boot_ns != 0)
         estimate_clock(link, link->beat_sent_ns, received_ns, boot_ns);
     tell_heartbeat(link, silence_ns(link, received_ns), json_number(result, "guardian_ns", -1));

@@ -86,6 +86,8 @@ bool cluster_uses_ssh(const struct cluster *cluster, const char *node);
 const struct error *cluster_ssh_failure(const struct cluster *cluster, const char *node);
 /* The numeric address by which the agents know a node; NULL when its name did not resolve. */
 const char *cluster_address(const struct cluster *cluster, const char *node);
+/* By how much the node's wall clock was ahead of ours at its last heartbeat. */
+int64_t cluster_wall_ahead_ms(const struct cluster *cluster, const char *node);
 /* STATUS_NOT_FOUND while there is no estimate. */
 MUST_CHECK enum status cluster_clock(const struct cluster *cluster, const char *node,
                                      int64_t *ret_offset_ns, int64_t *ret_error_ns,

@@ -63,6 +63,7 @@ struct link {
     char boot_id[BOOT_ID_SIZE];
     bool clock_known;
     int64_t offset_ns, error_ns, estimated_ns;
+    int64_t wall_ahead_ms; /* of its wall clock, at the last heartbeat */
 };
 
 struct cluster {

@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/analysis/ledger/loss.h"
 
+#include "orchestrator/analysis/series.h"
+
 /* The last outcome of a client, until its upper bound is known. */
 struct pending {
     bool set;
     struct ledger_record outcome;
     enum ledger_level level;
+    const char *node;
 };
 
 struct examination {
@@ -25,6 +28,29 @@ static struct loss_span *span_of(struct arena *arena, struct loss *loss, uint32_
         arena_grow(arena, loss->spans, loss->span_count, loss->span_count + 1, sizeof *loss->spans);
     loss->spans[loss->span_count].timeline = timeline;
     return &loss->spans[loss->span_count++];
+}
+
+static void keep_oldest(struct loss *loss)
+{
+    series_sort_items(loss->oldest.items, loss->oldest.count, sizeof *loss->oldest.items);
+    if (loss->oldest.count > LOST_COMMITS_KEPT)
+        loss->oldest.count = LOST_COMMITS_KEPT;
+}
+
+static void list_lost(struct arena *arena, struct loss *loss, const struct pending *pending)
+{
+    const struct ledger_record *outcome = &pending->outcome;
+    struct lost_commit commit = {.acked_ns = outcome->done_ns,
+                                 .client = outcome->client,
+                                 .timeline = outcome->timeline,
+                                 .seq = outcome->seq,
+                                 .lsn = outcome->lsn,
+                                 .node = pending->node,
+                                 .level = pending->level};
+
+    ROOM_APPEND(loss->oldest, arena, commit);
+    if (loss->oldest.count > 2 * (size_t) LOST_COMMITS_KEPT)
+        keep_oldest(loss);
 }
 
 static void note_lost(struct arena *arena, struct loss *loss, const struct pending *pending)
@@ -66,6 +92,7 @@ static uint64_t *kind_of_loss(struct examination *exam, const struct pending *pe
 static void place_lost(struct examination *exam, const struct pending *pending, uint64_t hi)
 {
     note_lost(exam->walk.arena, exam->loss, pending);
+    list_lost(exam->walk.arena, exam->loss, pending);
     ++*kind_of_loss(exam, pending, hi);
 }
 
@@ -95,15 +122,18 @@ static void examine_outcome(struct examination *exam)
 {
     const struct ledger_record *at = exam->walk.at;
     struct pending *pending = &exam->pending[exam->walk.slot];
+    struct pending next = {.set = true,
+                           .outcome = *at,
+                           .level = exam->walk.client->level,
+                           .node = exam->walk.nodes[exam->walk.node]};
 
     if (at->lsn == 0) { /* bounds nothing; settled alone, so that the one before keeps waiting */
-        struct pending alone = {.outcome = *at, .level = exam->walk.client->level};
-        settle(exam, &alone, UINT64_MAX);
+        settle(exam, &next, UINT64_MAX);
         return;
     }
     if (pending->set)
         settle(exam, pending, pending->outcome.timeline == at->timeline ? at->lsn : UINT64_MAX);
-    *pending = (struct pending){.set = true, .outcome = *at, .level = exam->walk.client->level};
+    *pending = next;
 }
 
 /* When a timeline's writer was certainly deposed: a newer timeline was made or acknowledged. */
@@ -185,4 +215,5 @@ void loss_examine(struct tokens *tokens, const struct history *history, struct l
     for (size_t slot = 0; slot < tokens->walk.client_count; slot++)
         if (exam.pending[slot].set)
             settle(&exam, &exam.pending[slot], UINT64_MAX);
+    keep_oldest(ret_loss);
 }

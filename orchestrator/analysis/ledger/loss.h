@@ -12,6 +12,17 @@
 #define ORDEAL_ORCHESTRATOR_CHECKS_LOSS_H
 
 #include "orchestrator/analysis/ledger/tokens.h"
+#include "orchestrator/analysis/room.h"
+
+enum { LOST_COMMITS_KEPT = 1000 };
+
+struct lost_commit {
+    int64_t acked_ns;
+    uint32_t client, timeline;
+    uint64_t seq, lsn; /* lsn: read inside its transaction; 0: unknown */
+    const char *node;  /* that acknowledged it */
+    enum ledger_level level;
+};
 
 struct loss {
     uint64_t tail;      /* acknowledged, absent, may lie behind the fork */
@@ -29,6 +40,7 @@ struct loss {
         struct commit_span commits;
     } * spans;
     uint64_t by_level[LEDGER_REMOTE_APPLY + 1]; /* acknowledged and absent, by level in force */
+    ROOM_LIST(struct lost_commit) oldest;       /* LOST_COMMITS_KEPT of them at most, in order */
     struct {
         uint32_t client, timeline;
         uint64_t seq, lsn;

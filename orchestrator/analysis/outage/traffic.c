@@ -7,17 +7,19 @@
 #include "lib/base/owned.h"
 #include "orchestrator/analysis/outage/outage.h"
 
+#define FINEST_NS (TIME_GRID_FINEST_MS * NS_PER_MS)
+
 struct interval {
     int64_t from_ns, to_ns;
 };
 
-/* Per second of load; unknown when the load ran for less than half of the interval. */
+/* Per second of load; unknown when the load ran for less than half of the finest interval. */
 static double rate_in(struct interval interval, struct interval load, size_t count)
 {
     int64_t from_ns = load.from_ns > interval.from_ns ? load.from_ns : interval.from_ns;
     int64_t to_ns = load.to_ns < interval.to_ns ? load.to_ns : interval.to_ns;
 
-    if (2 * (to_ns - from_ns) < interval.to_ns - interval.from_ns)
+    if (2 * (to_ns - from_ns) < FINEST_NS)
         return (double) NAN;
     return (double) count * (double) NS_PER_SECOND / (double) (to_ns - from_ns);
 }
@@ -33,30 +35,56 @@ static void collect_latencies(const struct outage *outage, struct interval inter
             series_add(latencies, outage->acks[i].done_ns - outage->acks[i].scheduled_ns);
 }
 
+static double commit_rate(const struct outage *outage, struct interval interval)
+{
+    size_t end = outage_ack_index(outage, interval.to_ns), count = 0;
+
+    for (size_t i = outage_ack_index(outage, interval.from_ns); i < end; i++)
+        count += outage->acks[i].workload;
+    return rate_in(interval, (struct interval){outage->work_from_ns, outage->workload_until_ns},
+                   count);
+}
+
+static double failure_rate(const struct outage *outage, struct interval interval)
+{
+    return rate_in(interval, (struct interval){outage->work_from_ns, outage->work_until_ns},
+                   outage_failure_index(outage, interval.to_ns) -
+                       outage_failure_index(outage, interval.from_ns));
+}
+
+static void set_rate(struct time_series *series, size_t index, const struct outage *outage,
+                     struct interval interval,
+                     double (*rate)(const struct outage *outage, struct interval interval))
+{
+    int64_t slice_ns = time_slice_ns(interval.to_ns - interval.from_ns);
+
+    series->values[index] = rate(outage, interval);
+    for (int64_t at_ns = interval.from_ns; at_ns < interval.to_ns; at_ns += slice_ns)
+        time_series_widen(series, index, rate(outage, (struct interval){at_ns, at_ns + slice_ns}));
+}
+
 void traffic_series(struct analysis *analysis, struct time_grid *grid)
 {
     OWNED_ARENA struct arena *scratch = arena_new();
     const struct outage *outage = outage_of(analysis);
-    const struct interval load = {outage->work_from_ns, outage->work_until_ns};
-    const struct interval workload = {outage->work_from_ns, outage->workload_until_ns};
-    double *commits = time_grid_add(grid, "commits", NULL, "1/s");
+    struct time_series *commits = time_grid_append(grid, "commits", NULL, "1/s");
     double *p50 = time_grid_add(grid, "latency_p50", NULL, "ms");
     double *p99 = time_grid_add(grid, "latency_p99", NULL, "ms");
-    double *failed = time_grid_add(grid, "failed_attempts", NULL, "1/s");
+    struct time_series *failed = time_grid_append(grid, "failed_attempts", NULL, "1/s");
+    double *slowest = time_grid_add(grid, "latency_max", NULL, "ms");
     struct series latencies = {.arena = scratch};
 
     for (size_t i = 0; outage->unreadable == NULL && i < grid->count; i++) {
         int64_t from_ns = grid->from_ns + (int64_t) i * grid->step_ns;
         struct interval interval = {from_ns, from_ns + grid->step_ns};
 
+        set_rate(commits, i, outage, interval, commit_rate);
+        set_rate(failed, i, outage, interval, failure_rate);
         collect_latencies(outage, interval, &latencies);
-        commits[i] = rate_in(interval, workload, latencies.count);
-        failed[i] = rate_in(interval, load,
-                            outage_failure_index(outage, interval.to_ns) -
-                                outage_failure_index(outage, interval.from_ns));
         if (latencies.count == 0)
             continue;
         p50[i] = in_ms(series_select_quantile(&latencies, 50));
         p99[i] = in_ms(series_select_quantile(&latencies, 99));
+        slowest[i] = in_ms(series_select_quantile(&latencies, 100));
     }
 }

@@ -7,14 +7,16 @@
 #include "orchestrator/analysis/time_series.h"
 
 /*
- * Adds four series of the whole cluster:
+ * Adds these series of the whole cluster:
  *
  *     commits           1/s   acknowledged transactions of the workload
  *     latency_p50       ms    of those, from their scheduled start; unknown without any
  *     latency_p99       ms
+ *     latency_max       ms
  *     failed_attempts   1/s   through the endpoint, of the workload and the probes
  *
- * Values are unknown where the load did not run, and everywhere when a ledger is missing.
+ * The rates have extremes. Values are unknown where the load did not run, and everywhere when a
+ * ledger is missing.
  */
 void traffic_series(struct analysis *analysis, struct time_grid *grid);
 

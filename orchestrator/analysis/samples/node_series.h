@@ -8,14 +8,16 @@
 
 /*
  * Adds these series for each node, except those without any known value. An interval has the value
- * of its last sample, so that a shorter peak may be missing; pressure is the mean of the interval.
+ * of its last sample, or for a rate its mean, and the extremes of all its samples.
  *
  *     memory_available, swap_used    MiB, of the node
  *     postgres_memory                MiB, of PostgreSQL's cgroup, with its page cache
+ *     postgres_swap                  MiB, of that cgroup
  *     memory_pressure, io_pressure   % of the time in which some task of the node was stalled
  *     connections                    client backends
  *     replication_lag                MiB of WAL that the standby has not replayed, by its primary
  *     multixact_age                  MultiXacts
+ *     multixact_reads                pages a second that missed the two MultiXact caches
  *     archive_backlog                segments
  */
 void node_series(struct analysis *analysis, struct time_grid *grid);

@@ -62,3 +62,13 @@ struct opt_int sample_connections(const struct kernel_sample *sample)
         return (struct opt_int){0};
     return (struct opt_int){pg->backend == NULL ? 0 : pg->backend->processes, true};
 }
+
+struct opt_int sample_cache_reads(const struct sample_cache *const *caches, size_t count)
+{
+    struct opt_int reads = {0};
+
+    for (size_t i = 0; i < count; i++)
+        if (caches[i] != NULL)
+            reads = (struct opt_int){reads.value + caches[i]->blks_read, true};
+    return reads;
+}

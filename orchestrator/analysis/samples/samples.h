@@ -27,5 +27,7 @@ struct opt_int sample_node_swap(const struct kernel_sample *sample);
 struct opt_int sample_cgroup_swap(const struct kernel_sample *sample);
 /* The number of client backends; unknown when PostgreSQL is not running. */
 struct opt_int sample_connections(const struct kernel_sample *sample);
+/* The pages that these SLRU caches have read; unknown when all of them are NULL. */
+struct opt_int sample_cache_reads(const struct sample_cache *const *caches, size_t count);
 
 #endif

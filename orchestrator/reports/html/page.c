@@ -2,6 +2,7 @@
 #include "orchestrator/reports/html/page.h"
 
 #include <assert.h>
+#include <ctype.h>
 #include <inttypes.h>
 #include <openssl/evp.h>
 #include <openssl/sha.h>
@@ -11,6 +12,7 @@
 #include "lib/base/embed.h"
 #include "lib/base/owned.h"
 #include "lib/base/utf8.h"
+#include "orchestrator/base/exit_code.h"
 
 EMBED_TEXT(page_css, "orchestrator/reports/html/page.css");
 
@@ -158,7 +160,44 @@ void page_end(struct buffer *out, const struct page *page)
     buffer_puts(out, "</body>\n</html>\n");
 }
 
-/* --- verdicts --------------------------------------------------------------------------------- */
+/* --- parts ------------------------------------------------------------------------------------ */
+
+void page_link(struct buffer *out, const char *path, const char *text)
+{
+    buffer_puts(out, "<a href=\"./");
+    for (; *path != '\0'; path++)
+        if (isalnum((unsigned char) *path) || strchr("/.-_", *path) != NULL)
+            buffer_append(out, path, 1);
+        else
+            buffer_printf(out, "%%%02X", (unsigned char) *path);
+    page_printf(out, "\">%s</a>", text);
+}
+
+void page_heading(struct buffer *out, const char *id, const char *title)
+{
+    page_printf(out, "<h2 id=\"%s\">%s</h2>\n", id, title);
+}
+
+void page_figure(struct buffer *out, enum tone tone, const char *name, const char *value,
+                 const char *remark)
+{
+    page_printf(out, "<div class=\"%s\"><dt>%s</dt><dd>%s</dd><dd>%s</dd></div>\n",
+                tone == TONE_NEUTRAL ? "" : tone_name(tone), name, value, remark);
+}
+
+void page_fact(struct buffer *out, const char *label, const char *words)
+{
+    if (label[0] != '\0')
+        page_printf(out, "<dt>%s</dt>", label);
+    page_printf(out, "<dd>%s</dd>\n", words);
+}
+
+enum tone tone_of_exit_code(int exit_code)
+{
+    if (exit_code == EXIT_FAIL || exit_code == EXIT_NOT_RECOVERED)
+        return TONE_FAIL;
+    return exit_code == EXIT_PASS ? TONE_PASS : TONE_WARN;
+}
 
 const char *tone_name(enum tone tone)
 {

@@ -42,7 +42,18 @@ void page_verdict(struct buffer *out, enum tone tone, const char *verdict, const
                   const char *reason);
 /* A verdict in a table or a line. */
 void page_badge(struct buffer *out, enum tone tone, const char *verdict);
-/* Its class in page.css. */
+/* A link to a file, by its path from the page's directory. */
+void page_link(struct buffer *out, const char *path, const char *text);
+/* A heading that "#id" leads to. */
+void page_heading(struct buffer *out, const char *id, const char *title);
+/* One item of a <dl class="figures">. `remark` may be NULL. */
+void page_figure(struct buffer *out, enum tone tone, const char *name, const char *value,
+                 const char *remark);
+/* One item of a <dl class="facts">; with the label "" it continues the previous one. */
+void page_fact(struct buffer *out, const char *label, const char *words);
+/* The color of a run with that exit code. */
+enum tone tone_of_exit_code(int exit_code);
+/* The class of a tone in page.css. */
 const char *tone_name(enum tone tone);
 
 #endif

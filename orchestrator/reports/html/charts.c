@@ -1,0 +1,207 @@
+/* SPDX-License-Identifier: MIT */
+/* The result's time series as the charts of the timeline. charts.js describes the JSON. */
+#include <math.h>
+#include <string.h>
+
+#include "lib/data/json.h"
+#include "orchestrator/reports/html/sections.h"
+
+enum {
+    MOST_NUMBERS = 240 * 1000, /* of all charts together; beyond it, intervals are merged */
+    MOST_LINES = 64,           /* of one chart */
+    COLORS = 8
+};
+
+static const struct chart {
+    const char *title, *unit;
+    const char *series[3]; /* names; "load." stands for all series of user loads with this unit */
+    double notable;        /* it is folded away unless one of its lines changes by so much */
+    bool logarithmic;
+    bool floating; /* its axis need not include 0 */
+} charts[] = {
+    {"Throughput", "1/s", {"commits", "failed_attempts"}, .notable = 0},
+    {"Commit latency", "ms", {"latency_p50", "latency_p99", "latency_max"}, .logarithmic = true},
+    {"User loads", "1/s", {"load."}, .notable = 0},
+    {"User loads, mean latency", "ms", {"load."}, .logarithmic = true},
+    {"Replication lag", "MiB", {"replication_lag"}, .notable = 0},
+    {"PostgreSQL memory", "MiB", {"postgres_memory"}, .notable = 0},
+    {"PostgreSQL swap", "MiB", {"postgres_swap"}, .notable = 4},
+    {"Node swap", "MiB", {"swap_used"}, .notable = 16},
+    {"Available memory", "MiB", {"memory_available"}, .notable = 512, .floating = true},
+    {"Memory pressure", "%", {"memory_pressure"}, .notable = 5},
+    {"I/O pressure", "%", {"io_pressure"}, .notable = 75},
+    {"Connections", "", {"connections"}, .notable = 40},
+    {"MultiXact age", "", {"multixact_age"}, .notable = 100},
+    {"MultiXact cache misses", "1/s", {"multixact_reads"}, .notable = 10},
+    {"Archive backlog", "segments", {"archive_backlog"}, .notable = 1},
+};
+enum { CHARTS = sizeof charts / sizeof charts[0] };
+
+static const struct {
+    const char *name, *label;
+} labels[] = {{"commits", "commits"},
+              {"failed_attempts", "failed attempts"},
+              {"latency_p50", "p50"},
+              {"latency_p99", "p99"},
+              {"latency_max", "max"}};
+
+/* Of one or several intervals. */
+struct extent {
+    double low, mean, high;
+};
+
+/* --- which series a chart shows --------------------------------------------------------------- */
+
+const char *html_series_label(const char *name)
+{
+    for (size_t i = 0; i < sizeof labels / sizeof labels[0]; i++)
+        if (strcmp(labels[i].name, name) == 0)
+            return labels[i].label;
+    for (size_t i = 0; i < CHARTS; i++)
+        if (strcmp(charts[i].series[0], name) == 0)
+            return charts[i].title;
+    return name;
+}
+
+static bool is_load(const struct time_series *series)
+{
+    return strncmp(series->name, "load.", strlen("load.")) == 0;
+}
+
+static bool shows(const struct result *result, const struct chart *chart,
+                  const struct time_series *series)
+{
+    if (is_load(series))
+        return strcmp(chart->series[0], "load.") == 0 && strcmp(chart->unit, series->unit) == 0;
+    for (size_t i = 0; i < sizeof chart->series / sizeof chart->series[0]; i++)
+        if (chart->series[i] != NULL && strcmp(chart->series[i], series->name) == 0)
+            return series->node == NULL || result_node_is_database(result, series->node);
+    return false;
+}
+
+size_t html_node_color(const struct result *result, const char *name)
+{
+    size_t index = 0;
+
+    EACH (node, result->run->topology.nodes) {
+        if (strcmp(node->name, name) == 0)
+            break;
+        index += (node->roles & (1U << NODE_DATABASE)) != 0;
+    }
+    return index % COLORS;
+}
+
+/* --- numbers ---------------------------------------------------------------------------------- */
+
+static struct extent extent_of(const struct time_series *series, size_t from, size_t to)
+{
+    struct extent extent = {NAN, 0, NAN};
+    double known = 0;
+
+    for (size_t i = from; i < to; i++) {
+        extent.low = fmin(extent.low, fmin(series->values[i], series->lows[i]));
+        extent.high = fmax(extent.high, fmax(series->values[i], series->highs[i]));
+        extent.mean += isnan(series->values[i]) ? 0 : series->values[i];
+        known += isnan(series->values[i]) ? 0 : 1;
+    }
+    extent.mean = known > 0 ? extent.mean / known : (extent.low + extent.high) / 2;
+    return extent;
+}
+
+/* Three significant digits and at most three decimals, but every digit before the point. */
+static json_t *number_json(double value)
+{
+    double size = fabs(value), scale = size >= 100 ? 1 : size >= 10 ? 10 : size >= 1 ? 100 : 1000;
+    double rounded = round(value * scale) / scale;
+
+    if (!(size < 1e15))
+        return json_null();
+    return rounded == floor(rounded) ? json_integer((json_int_t) rounded) : json_real(rounded);
+}
+
+static void set_numbers(json_t *line, const struct time_series *series, size_t count, size_t merged)
+{
+    json_t *lows = json_array(), *values = json_array(), *highs = json_array();
+
+    for (size_t i = 0; i < count; i += merged) {
+        struct extent extent = extent_of(series, i, i + merged < count ? i + merged : count);
+
+        json_array_append_new(lows, number_json(extent.low));
+        json_array_append_new(values, number_json(extent.mean));
+        json_array_append_new(highs, number_json(extent.high));
+    }
+    if (!json_equal(lows, values))
+        json_object_set(line, "lows", lows);
+    if (!json_equal(highs, values))
+        json_object_set(line, "highs", highs);
+    json_object_set_new(line, "values", values);
+    json_decref(lows);
+    json_decref(highs);
+}
+
+/* --- charts ----------------------------------------------------------------------------------- */
+
+static json_t *line_json(const struct result *result, const struct time_series *series,
+                         size_t index, size_t merged)
+{
+    bool of_node = series->node != NULL && !is_load(series);
+    const char *label = is_load(series) ? series->name + strlen("load.")
+                        : of_node       ? series->node
+                                        : html_series_label(series->name);
+    json_t *line =
+        json_pack("{s:o, s:I}", "label", json_lossy_string(label), "color",
+                  (json_int_t) (of_node ? html_node_color(result, series->node) : index % COLORS));
+
+    set_numbers(line, series, result->series.count, merged);
+    return line;
+}
+
+static void add_chart(json_t *list, const struct result *result, const struct chart *chart,
+                      size_t merged)
+{
+    json_t *lines = json_array();
+    size_t count = 0;
+    bool notable = false;
+
+    for (const struct time_series *series = result->series.first; series != NULL;
+         series = series->next) {
+        if (!shows(result, chart, series))
+            continue;
+        struct extent all = extent_of(series, 0, result->series.count);
+        if (isnan(all.high) || count++ >= MOST_LINES)
+            continue;
+        notable |= all.high - all.low >= chart->notable;
+        json_array_append_new(lines, line_json(result, series, count - 1, merged));
+    }
+    if (count > 0)
+        json_array_append_new(list,
+                              json_pack("{s:s, s:s, s:b, s:b, s:b, s:I, s:O}", "title",
+                                        chart->title, "unit", chart->unit, "logarithmic",
+                                        chart->logarithmic, "floating", chart->floating, "notable",
+                                        notable, "total", (json_int_t) count, "lines", lines));
+    json_decref(lines);
+}
+
+/* How many intervals of the result make one of the page. */
+static size_t intervals_merged(const struct result *result)
+{
+    size_t lines = 0;
+
+    for (const struct time_series *series = result->series.first; series != NULL;
+         series = series->next)
+        for (size_t i = 0; i < CHARTS; i++)
+            lines += shows(result, &charts[i], series);
+    return 3 * lines * result->series.count / MOST_NUMBERS + 1;
+}
+
+json_t *html_charts(const struct text *text)
+{
+    const struct result *result = text->result;
+    size_t merged = intervals_merged(result);
+    json_t *list = json_array();
+
+    for (size_t i = 0; result->start_ns.known && i < CHARTS; i++)
+        add_chart(list, result, &charts[i], merged);
+    return json_pack("{s:f, s:f, s:o}", "from", html_seconds(text, result->series.from_ns), "step",
+                     in_ms(result->series.step_ns) / 1000 * (double) merged, "list", list);
+}

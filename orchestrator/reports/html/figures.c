@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: MIT */
+/* The few figures below the verdict. */
+#include <inttypes.h>
+
+#include "orchestrator/reports/html/sections.h"
+
+/* A figure has a color only if its check counts and failed. */
+static enum tone tone_of(const struct text *text, const char *check)
+{
+    const struct result_check *slot = result_check(text->result, check);
+
+    if (slot == NULL || !slot->counts || slot->result.verdict != VERDICT_FAIL)
+        return TONE_NEUTRAL;
+    return TONE_FAIL;
+}
+
+static const char *error_text(const struct text *text, int64_t ns)
+{
+    return arena_printf(text->arena, "\u00b1 %s", text_seconds(text, ns));
+}
+
+static void put_outage(const struct text *text, const struct availability *writes)
+{
+    const char *length = text_seconds(text, writes->outage_ns);
+    enum tone tone = tone_of(text, "failover-time");
+
+    if (!writes->interrupted)
+        page_figure(text->out, tone, "Write outage", "none",
+                    arena_printf(text->arena, "longest gap %s", length));
+    else if (writes->open)
+        page_figure(text->out, tone, "Write outage", arena_printf(text->arena, "\u2265 %s", length),
+                    "writes had not returned");
+    else
+        page_figure(text->out, tone, "Write outage", length,
+                    error_text(text, writes->resolution_ns));
+    if (writes->failover_ns.known)
+        page_figure(text->out, TONE_NEUTRAL, "Failover",
+                    text_seconds(text, writes->failover_ns.value),
+                    error_text(text, writes->failover_error_ns));
+}
+
+static void put_commits(const struct text *text, const struct commit_figures *commits)
+{
+    enum tone tone = tone_of(text, "durability");
+
+    page_figure(text->out,
+                commits->lost == 0  ? TONE_NEUTRAL
+                : tone == TONE_FAIL ? tone
+                                    : TONE_WARN,
+                "Lost commits",
+                commits->verified ? arena_printf(text->arena, "%" PRId64, commits->lost)
+                                  : "not verified",
+                arena_printf(text->arena, "of %" PRId64 " acknowledged", commits->acked));
+    if (commits->rpo.known && commits->lost > 0)
+        page_figure(
+            text->out, tone, "RPO", text_seconds(text, commits->rpo.ns),
+            arena_printf(text->arena, "at least %" PRId64 " bytes of WAL", commits->rpo.bytes));
+}
+
+static void put_recovery(const struct text *text)
+{
+    const struct result_check *slot = result_check(text->result, "recovery");
+    struct opt_real ms = check_number(slot == NULL || !slot->counts ? NULL : slot->result.value);
+    struct opt_int restore_ms = text->result->figures.restore.took_ms;
+
+    if (ms.known && slot->result.verdict == VERDICT_PASS)
+        page_figure(text->out, TONE_NEUTRAL, "Recovery",
+                    arena_printf(text->arena, "%.1f s", ms.value / 1000), "of all members");
+    if (restore_ms.known)
+        page_figure(text->out, tone_of(text, "restore"), "Restore",
+                    arena_printf(text->arena, "%.1f s", (double) restore_ms.value / 1000),
+                    "from the archive");
+}
+
+static void put_checks(const struct text *text)
+{
+    size_t verdicts[VERDICT_SKIPPED + 1] = {0}, count = 0;
+
+    EACH (slot, text->result->checks) {
+        verdicts[slot->result.verdict] += slot->counts;
+        count += slot->counts && slot->result.verdict != VERDICT_SKIPPED;
+    }
+    if (count > 0)
+        page_figure(text->out, verdicts[VERDICT_FAIL] > 0 ? TONE_FAIL : TONE_NEUTRAL,
+                    "Checks passed",
+                    arena_printf(text->arena, "%zu of %zu", verdicts[VERDICT_PASS], count),
+                    arena_printf(text->arena, "%zu failed, %zu inconclusive",
+                                 verdicts[VERDICT_FAIL], verdicts[VERDICT_INCONCLUSIVE]));
+}
+
+void html_figures(const struct text *text)
+{
+    const struct figures *figures = &text->result->figures;
+
+    buffer_puts(text->out, "<dl class=\"figures\">");
+    if (figures->availability.measured)
+        put_outage(text, &figures->availability);
+    if (figures->commits.counted)
+        put_commits(text, &figures->commits);
+    put_recovery(text);
+    put_checks(text);
+    buffer_puts(text->out, "</dl>\n");
+}

@@ -1,0 +1,199 @@
+/* SPDX-License-Identifier: MIT */
+/* report.html of a run: the verdict first, then the timeline and all that the full report says. */
+#include <string.h>
+
+#include "lib/base/embed.h"
+#include "lib/base/owned.h"
+#include "orchestrator/reports/html/sections.h"
+
+#ifndef DYGRAPHS /* the Makefile sets it */
+#define DYGRAPHS "/usr/share/javascript/dygraphs/dygraph.min.js"
+#endif
+
+EMBED_TEXT(dygraphs_js, DYGRAPHS);
+EMBED_TEXT(dygraphs_notice, "orchestrator/reports/html/dygraphs.notice");
+EMBED_TEXT(report_css, "orchestrator/reports/html/report.css");
+EMBED_TEXT(common_js, "orchestrator/reports/html/common.js");
+EMBED_TEXT(lanes_js, "orchestrator/reports/html/lanes.js");
+EMBED_TEXT(charts_js, "orchestrator/reports/html/charts.js");
+EMBED_TEXT(log_js, "orchestrator/reports/html/log.js");
+EMBED_TEXT(timeline_js, "orchestrator/reports/html/timeline.js");
+
+enum { REFRESH_SECONDS = 2 };
+
+double html_seconds(const struct text *text, int64_t client_ns)
+{
+    return result_ms(text->result, client_ns).value / 1000;
+}
+
+void html_left_out(const struct text *text, size_t shown, size_t count, const char *what)
+{
+    if (count > shown)
+        page_printf(text->out,
+                    "<p class=\"muted\">Only %zu of %zu %s are shown; result.json has all.</p>\n",
+                    shown, count, what);
+}
+
+/* --- the top ---------------------------------------------------------------------------------- */
+
+static const char *verdict_of(const struct text *text)
+{
+    const struct result *result = text->result;
+
+    return result->running ? "RUNNING"
+                           : verdict_word(text->arena, run_verdict_name(result->verdict));
+}
+
+static void put_verdict(const struct text *text)
+{
+    const struct result *result = text->result;
+    const struct event_run_start *run = result->run;
+
+    page_verdict(text->out, result->running ? TONE_NEUTRAL : tone_of_exit_code(result->exit_code),
+                 verdict_of(text), run->scenario.title,
+                 arena_printf(text->arena, "%s%s", result->reason,
+                              result->verdict == RUN_REFUSED ? "; nothing was changed" : ""));
+    page_printf(text->out, "<p class=\"muted\">Scenario %s on cluster %s, started %s, %.0f s</p>\n",
+                run->scenario.name, run->topology.name, run->wall,
+                in_ms(result->duration_ns) / 1000);
+}
+
+static void put_leftovers(const struct text *text)
+{
+    size_t count = 0;
+
+    EACH (node, text->result->nodes) {
+        EACH (leftover, *node) {
+            if (count++ >= HTML_MOST_ITEMS)
+                continue;
+            text_entry(text, "leftover", "%s: %s", node->node->name, leftover->text);
+            if (leftover->difference->remedy != NULL)
+                page_printf(text->out, "<dd>on %s: <code>%s</code></dd>\n", node->node->name,
+                            leftover->difference->remedy);
+        }
+    }
+    if (count > HTML_MOST_ITEMS)
+        text_entry(text, "", "and %zu more", count - HTML_MOST_ITEMS);
+}
+
+/* What the reader must know besides the reason. An empty list takes no room. */
+static void put_remarks(const struct text *text)
+{
+    const struct result *result = text->result;
+
+    buffer_puts(text->out, "<dl class=\"facts remarks\">");
+    text_reasons(text, HTML_MOST_ITEMS);
+    put_leftovers(text);
+    text_list(text, "skipped", result->skipped_steps, HTML_MOST_ITEMS);
+    text_list(text, "warning", result->warnings, HTML_MOST_ITEMS);
+    if (result->advice != NULL)
+        text_entry(text, "advice", "%s", result->advice);
+    buffer_puts(text->out, "</dl>\n");
+}
+
+/* --- details ---------------------------------------------------------------------------------- */
+
+static void put_outcome(const struct text *text)
+{
+    const struct result *result = text->result;
+
+    for (size_t i = 0; i < result->faults.count && i < HTML_MOST_FAULTS; i++)
+        text_fault(text, &result->faults.items[i]);
+    text_figures(text);
+    text_availability(text);
+    EACH (load, result->loads)
+        text_load_details(text, load);
+    if (result->samples != NULL)
+        text_entry(text, "samples", "%s", result->samples);
+}
+
+static void put_details(const struct text *text)
+{
+    const struct event_run_start *run = text->result->run;
+
+    page_heading(text->out, "details", "Details");
+    buffer_puts(text->out, "<dl class=\"facts\">\n");
+    if (!text->result->running)
+        text_identity(text);
+    if (run->scenario.description != NULL)
+        text_entry(text, "description", "%s", run->scenario.description);
+    text_versions(text);
+    text_entry(text, "promise", "durability %s, failover within %g s",
+               promise_words[run->topology.promise.durability],
+               (double) run->topology.promise.failover_ms / 1000);
+    if (text->result->verdict != RUN_REFUSED)
+        put_outcome(text);
+    buffer_puts(text->out, "</dl>\n");
+    html_left_out(text, HTML_MOST_FAULTS, text->result->faults.count, "faults");
+}
+
+static void put_limitations(const struct text *text)
+{
+    if (text->result->limitations.count == 0)
+        return;
+    page_heading(text->out, "limitations", "Limitations");
+    buffer_puts(text->out, "<ul class=\"muted\">\n");
+    EACH (limitation, text->result->limitations)
+        page_printf(text->out, "<li>%s</li>\n", *limitation);
+    buffer_puts(text->out, "</ul>\n");
+}
+
+/* --- all of it -------------------------------------------------------------------------------- */
+
+static void put_sections(const struct text *text)
+{
+    html_figures(text);
+    html_gameday(text);
+    html_timeline(text);
+    html_failover(text);
+    html_checks(text);
+    html_lost_commits(text);
+    html_measurements(text);
+    put_details(text);
+    put_limitations(text);
+}
+
+static void put_footer(const struct text *text, bool charts)
+{
+    page_printf(text->out, "<footer>Recorded by Ordeal %s as run %s.\n",
+                text->result->versions.ordeal, text->result->run->run);
+    if (charts)
+        page_printf(text->out,
+                    "<details class=\"screen-only\"><summary>Charts by dygraphs, under the MIT "
+                    "license</summary><pre>%s</pre></details>\n",
+                    dygraphs_notice);
+    buffer_puts(text->out, "</footer>\n");
+}
+
+/* Without its last line, which makes a browser's debugger ask for a source map. */
+static const char *library(struct arena *arena)
+{
+    const char *map = strstr(dygraphs_js, "\n//# sourceMappingURL");
+
+    return map == NULL ? dygraphs_js
+                       : arena_strndup(arena, dygraphs_js, (size_t) (map - dygraphs_js));
+}
+
+static void render(const struct result *result, bool color, struct buffer *out)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct text text = {result, arena, out, color, HTML_MOST_ITEMS, page_fact};
+    const char *const scripts[] = {library(arena), common_js,   lanes_js, charts_js,
+                                   log_js,         timeline_js, NULL};
+    bool ran = result->verdict != RUN_REFUSED;
+    const struct page page = {
+        .title = arena_printf(arena, "%s: %s", verdict_of(&text), result->run->scenario.title),
+        .style = report_css,
+        .scripts = ran ? scripts : NULL,
+        .refresh_seconds = result->running ? REFRESH_SECONDS : 0};
+
+    page_begin(out, &page);
+    put_verdict(&text);
+    put_remarks(&text);
+    (ran ? put_sections : put_details)(&text);
+    html_events(&text);
+    put_footer(&text, ran);
+    page_end(out, &page);
+}
+
+const struct report_format report_html = {"html", "report.html", render};
