@@ -11,11 +11,13 @@
 enum { HTTP_ANSWER_MAX = 960 * 1024 };
 
 struct http_request {
-    const char *method, *path;
+    const char *method;
+    const char *url; /* NULL: it follows from the next five */
+    const char *path;
     const char *address; /* where to connect */
     const char *name;    /* what the server's certificate must name; NULL: the address */
     int port, tls, timeout_ms;
-    const char *ca, *certificate, *key, *user, *password_file; /* or NULL */
+    const char *ca, *certificate, *key, *user, *password_file, *token_file; /* or NULL */
     const char *body;                                          /* JSON text, or NULL */
 };
 

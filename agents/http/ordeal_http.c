@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * ordeal-http: one HTTP request for the agent, which does not link libcurl itself.
+ * ordeal-http: one HTTP request for ordeald or ordeal, which do not link libcurl themselves.
  *
  * The request is a JSON object on stdin (http_request.h), so that no secret is in the arguments.
  * The first line of the output is {"status": N}, followed by the body as it came; or it is
@@ -47,7 +47,7 @@ int main(int argc, char **argv)
     struct error err = {0};
 
     if (argc != 1) {
-        fprintf(stderr, "usage: %s < REQUEST.json\nordeald runs this program.\n", argv[0]);
+        fprintf(stderr, "usage: %s < REQUEST.json\nordeald and ordeal run this program.\n", argv[0]);
         return EXIT_USAGE;
     }
     curl_global_init(CURL_GLOBAL_DEFAULT);

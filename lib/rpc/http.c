@@ -56,6 +56,10 @@ static void set_transfer(CURL *curl, const struct http_call *call, struct buffer
         curl_easy_setopt(curl, CURLOPT_USERNAME, call->user);
         curl_easy_setopt(curl, CURLOPT_PASSWORD, call->password);
     }
+    if (call->token != NULL) {
+        curl_easy_setopt(curl, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
+        curl_easy_setopt(curl, CURLOPT_XOAUTH2_BEARER, call->token);
+    }
     if (call->body != NULL)
         curl_easy_setopt(curl, CURLOPT_POSTFIELDS, call->body);
 }

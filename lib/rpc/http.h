@@ -19,6 +19,7 @@ struct http_call {
     const char *ca;         /* the only CA to trust; NULL: the system's */
     const char *pinned_key; /* "sha256//BASE64" of the server's key, checked instead of its name */
     const char *certificate, *key, *user, *password; /* or NULL */
+    const char *token;                               /* a bearer token, or NULL */
     const char *body;                                /* JSON text, or NULL */
 };
 

@@ -26,3 +26,14 @@ size_t terminal_width(int fd, size_t fallback)
 
     return ioctl(fd, TIOCGWINSZ, &size) == 0 && size.ws_col > 0 ? size.ws_col : fallback;
 }
+
+char *terminal_plain(char *text)
+{
+    for (unsigned char *at = (unsigned char *) text; *at != '\0'; at++) {
+        if (*at == 0xC2 && at[1] >= 0x80 && at[1] <= 0x9F)
+            at[0] = at[1] = ' ';
+        else if (*at < ' ' || *at == 0x7F)
+            *at = ' ';
+    }
+    return text;
+}

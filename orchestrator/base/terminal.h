@@ -12,5 +12,7 @@ bool terminal_can_redraw(int fd);
 bool terminal_has_color(int fd);
 /* In columns; `fallback` when it is no terminal or does not report a size. */
 size_t terminal_width(int fd, size_t fallback);
+/* Replaces control characters, also U+0080 to U+009F, with spaces. Returns `text`. */
+char *terminal_plain(char *text);
 
 #endif

@@ -26,6 +26,7 @@ struct check_result {
     json_t *details;         /* object, only for result.json; nothing else reads it */
     json_t *unjudged;        /* array of strings: what it could not evaluate */
     json_t *warnings;        /* array of strings; also in the details */
+    bool of_growth;          /* it depends on how long the workload ran, such as used space */
     struct figures *figures; /* set by the caller, and shared by all checks of the run */
 };
 
@@ -50,6 +51,7 @@ struct check {
     bool judges_faults;       /* counts in every run in which a fault was injected */
     bool judges_steady_state; /* counts in every run whose scenario declares one */
     bool guards_data;         /* a failure counts in every run */
+    bool judges_outages;      /* a game day that waits during an outage may prolong it */
     bool by_name;             /* counts only when the scenario names it */
     /* `params` are valid and complete. Any status but STATUS_OK makes the check inconclusive. */
     enum status (*evaluate)(struct analysis *analysis, struct values params,

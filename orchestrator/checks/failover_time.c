@@ -341,6 +341,7 @@ const struct check check_failover_time = {
     .negative_control = "tests/calibration/test_calibration_writes.c: failover never comes",
     .params = params,
     .judges_expectations = true,
+    .judges_outages = true,
     .limitation = "Delays that an application's own pool adds are not seen, nor are outages "
                   "between two attempts.",
     .example = "max=30s",

@@ -182,6 +182,7 @@ static enum status evaluate(struct analysis *analysis, struct values params,
     const char *problem = windows_find(analysis->record, SETTLED_MS, &all.windows);
 
     (void) err;
+    result->of_growth = true;
     if (problem != NULL)
         reasons_add(&all.doubtful, "%s", problem);
     for (size_t i = 0; problem == NULL && nodes[i] != NULL; i++)

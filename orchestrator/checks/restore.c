@@ -258,6 +258,13 @@ static const char *server_failure(const struct restoring *all, const char *damag
     if (event->target != NULL && all->end_lsn < event->target->at)
         return arena_printf(all->arena, "recovery ended at %s, before the target %s",
                             lsn_text(all, all->end_lsn), lsn_text(all, event->target->at));
+    return NULL;
+}
+
+static const char *time_failure(const struct restoring *all)
+{
+    const struct event_restore *event = all->event;
+
     if (all->most_ms > 0 && took_ms(event) > all->most_ms)
         return arena_printf(all->arena, "the restore took %.1f s, limit %.1f s",
                             (double) took_ms(event) / 1000, (double) all->most_ms / 1000);
@@ -368,6 +375,9 @@ static void compare(struct restoring *all, const struct tokens *tokens, struct c
     const char *failure = ended_early(all) ? early_end_text(all) : data_failure(all);
     if (failure == NULL)
         failure = server_failure(all, damage);
+    result->of_growth = failure == NULL;
+    if (failure == NULL)
+        failure = time_failure(all);
     const char *doubt = doubt_of(all, tokens);
     if (failure != NULL)
         check_conclude(result, VERDICT_FAIL, "%s", failure);

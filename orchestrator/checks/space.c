@@ -129,6 +129,7 @@ static enum status evaluate(struct analysis *analysis, struct values params,
                           .unknown.arena = analysis->arena};
 
     (void) err;
+    result->of_growth = true;
     for (; *nodes != NULL; nodes++)
         read_node(&space, *nodes);
     result->unit = space.in_mib ? "MiB free" : "% free";

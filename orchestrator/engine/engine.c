@@ -97,8 +97,7 @@ static void on_halted(struct engine *engine, const struct topology_node *node, c
     json_t *event = json_pack("{s:s, s:s}", "node", node->name, "text", reason.message);
     json_object_update_missing(event, (json_t *) (uintptr_t) halted);
     journal_event(engine->journal, EVENT_node_halted, event);
-    engine_outcome(engine, "aborted", &reason);
-    cluster_abort(engine->cluster, &reason);
+    engine_abort(engine, &reason);
 }
 
 static void on_notification(void *argument, const struct topology_node *node, const char *method,
@@ -186,6 +185,17 @@ void engine_outcome(struct engine *engine, const char *outcome, const struct err
     engine->reason = *reason;
 }
 
+void engine_abort(struct engine *engine, const struct error *reason)
+{
+    engine_outcome(engine, "aborted", reason);
+    cluster_abort(engine->cluster, reason);
+}
+
+bool engine_aborted(const struct engine *engine)
+{
+    return engine->reason.message[0] != '\0';
+}
+
 bool engine_hurried(const struct engine *engine)
 {
     return engine->signals > 1;
@@ -264,6 +274,8 @@ static void journal_start(struct engine *engine)
                   "production", engine->options->production);
     if (engine->options->settings != NULL)
         json_object_set_new(start, "settings", json_string(engine->options->settings));
+    if (engine->options->gameday)
+        json_object_set_new(start, "gameday", json_true());
     if (replays != NULL)
         json_object_set_new(start, "replays", json_deep_copy(replays));
     json_object_set_new(start, "prefix", json_string(engine->prefix));
@@ -304,7 +316,8 @@ struct engine *engine_new(const struct engine_options *options)
                                                         .directory = options->folder,
                                                         .position = options->position,
                                                         .count = options->count,
-                                                        .verbose = options->verbose});
+                                                        .verbose = options->verbose,
+                                                        .interactive = options->gameday});
     engine->ha = (struct ha){.driver = ha_of(engine->topology, engine->scenario->manager_must),
                              .topology = engine->topology,
                              .event = on_ha_event,
@@ -327,6 +340,8 @@ void engine_free(struct engine *engine)
         json_decref(injection->standbys);
         json_decref(injection->doubted);
     }
+    exercise_free(engine->exercise);
+    json_decref(engine->standbys);
     json_decref(engine->members);
     json_decref(engine->ledgers);
     json_decref(engine->fingerprints);
@@ -357,6 +372,8 @@ enum status engine_connect(struct engine *engine, struct error *err)
     loop_on_signal(cluster_loop(engine->cluster), SIGHUP, on_signal, engine);
     if (progress_is_live(engine->progress))
         loop_every(cluster_loop(engine->cluster), PROGRESS_TICK_MS, on_progress_tick, engine);
+    if (engine->exercise != NULL)
+        exercise_connected(engine->exercise);
     engine->ha.cluster = engine->cluster;
     return cluster_wait_connected(engine->cluster, NULL, deadline_in_ms(patience_ms), err);
 }
@@ -403,20 +420,10 @@ static enum status begin(struct engine *engine, struct error *err)
     if (status == STATUS_OK)
         status = settings_check(engine, err);
     if (status == STATUS_OK)
+        status = stop_queries_check(engine, err);
+    if (status == STATUS_OK)
         status = residue_before(engine, err);
     return status;
-}
-
-/* The preflight found the cluster healthy; what happened to it since was none of this run. */
-static enum status hold_back(struct engine *engine, struct error *err)
-{
-    enum status status = steady_state(engine, STEADY_BEFORE, deadline_in_ms(STEADY_MS), err);
-
-    if (status != STATUS_FAILED)
-        return status;
-    error_hint(
-        err, "The cluster was healthy when the run started. Find out what has changed since then.");
-    return error_context(err, "no fault was injected");
 }
 
 static enum status work(struct engine *engine, struct error *err)
@@ -445,8 +452,6 @@ static enum status work(struct engine *engine, struct error *err)
     if (status == STATUS_OK)
         status = user_loads_working(engine, err);
     if (status == STATUS_OK)
-        status = hold_back(engine, err);
-    if (status == STATUS_OK)
         status = method_run(engine, err);
     return status;
 }
@@ -460,11 +465,15 @@ static void conduct(struct engine *engine)
         engine_outcome(engine, status == STATUS_ABORTED ? "aborted" : "refused", &error);
     } else {
         engine->changed = true;
+        stop_queries_begin(engine);
         if (work(engine, &error) != STATUS_OK)
             engine_outcome(engine, "aborted", &error);
+        stop_queries_end(engine);
         engine_wind_up(engine);
     }
     engine_close(engine);
+    if (engine->exercise != NULL)
+        exercise_close(engine->exercise);
 }
 
 /* ---- signals outside the loop ---- */
@@ -480,14 +489,20 @@ static sigset_t ending_signals(void)
     return set;
 }
 
+bool engine_take_signal(int64_t timeout_ms)
+{
+    const sigset_t set = ending_signals();
+    const struct timespec timeout = {timeout_ms / 1000, timeout_ms % 1000 * NS_PER_MS};
+
+    return sigtimedwait(&set, NULL, &timeout) > 0;
+}
+
 /* A signal during the report, which is finished all the same: everything is undone by then. */
 static bool take_late_signals(void)
 {
-    const sigset_t set = ending_signals();
-    const struct timespec now = {0};
     bool any = false;
 
-    while (sigtimedwait(&set, NULL, &now) > 0)
+    while (engine_take_signal(0))
         any = true;
     return any;
 }
@@ -515,9 +530,11 @@ static enum status run_blocked(const struct engine_options *options,
 {
     junit_write_unfinished(options->folder, options->scenario->name, "the run did not finish");
     struct engine *engine = engine_new(options);
-    enum status status =
-        journal_open(options->folder, progress_event, engine->progress, &engine->journal, err);
+    enum status status = options->gameday ? exercise_new(engine, err) : STATUS_OK;
 
+    if (status == STATUS_OK)
+        status =
+            journal_open(options->folder, progress_event, engine->progress, &engine->journal, err);
     if (status != STATUS_OK) {
         engine_free(engine);
         return status;

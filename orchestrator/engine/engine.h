@@ -21,6 +21,8 @@ struct engine_options {
     uint64_t seed;
     const char *settings;   /* of PostgreSQL, "work_mem=64kB; jit=off", for the run; NULL: none */
     int64_t delay_ms;       /* before the method's first step: spreads repeats */
+    bool gameday;           /* each step waits for the operator, on standard input */
+    int64_t max_wait_ms;    /* for all answers of a game day together; 0: the default */
     bool strict;            /* optional steps count */
     bool production;        /* production nodes may be used */
     const json_t *replays;  /* of event run.start: the run that is replayed; NULL: none */

@@ -372,9 +372,15 @@ static bool acknowledged(void *argument)
     return load_last_ack_ns(argument) != 0;
 }
 
-static void journal_baseline(struct engine *engine, int64_t from_ns, int64_t acked)
+struct load_mark load_mark(const struct engine *engine)
+{
+    return (struct load_mark){engine->loads[0].now_ns, acked_total(engine)};
+}
+
+void load_journal_baseline(struct engine *engine, struct load_mark from)
 {
     const struct load_node *load = &engine->loads[0];
+    int64_t from_ns = from.at_ns, acked = acked_total(engine) - from.acked;
     double seconds = (double) (load->now_ns - from_ns) / NS_PER_SECOND;
 
     journal_event(engine->journal, EVENT_baseline,
@@ -463,13 +469,12 @@ enum status load_baseline(struct engine *engine, struct error *err)
         load_explain_timeout(engine, err);
     if (status != STATUS_OK)
         return status;
-    int64_t from_ns = engine->loads[0].now_ns;
-    int64_t acked = acked_total(engine);
+    struct load_mark from = load_mark(engine);
     status = cluster_pause(engine->cluster, engine->scenario->baseline_ms, err);
     if (status != STATUS_OK)
         return status;
     load_expect_move(engine, &engine->writer);
-    journal_baseline(engine, from_ns, acked_total(engine) - acked);
+    load_journal_baseline(engine, from);
     return STATUS_OK;
 }
 

@@ -27,6 +27,13 @@ struct load_sample {
 
 MUST_CHECK enum status load_begin(struct engine *engine, const char *primary, struct error *err);
 MUST_CHECK enum status load_baseline(struct engine *engine, struct error *err);
+/* The workload's counter at an instant of the first client node's clock. */
+struct load_mark {
+    int64_t at_ns, acked;
+};
+struct load_mark load_mark(const struct engine *engine);
+/* Records the time since the mark as the baseline. */
+void load_journal_baseline(struct engine *engine, struct load_mark from);
 /* The error of a baseline that saw no acknowledged write. */
 void load_explain_timeout(const struct engine *engine, struct error *err);
 MUST_CHECK enum status load_end(struct engine *engine, struct error *err);

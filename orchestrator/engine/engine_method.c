@@ -8,18 +8,11 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
-#include "lib/base/units.h"
 #include "lib/data/json.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/scenario/plan.h"
 
-enum {
-    ATTEND_MS = 50,
-    SURVEY_EVERY_MS = 1000,
-    SURVEY_MS = 2000,
-    STOP_EVERY_MS = 200,
-    UNDER_WAY_MS = 1000
-};
+enum { ATTEND_MS = 50, SURVEY_EVERY_MS = 1000, SURVEY_MS = 2000, UNDER_WAY_MS = 1000 };
 
 /* ---- scheduling ---- */
 
@@ -29,6 +22,8 @@ static int64_t due_ns(const struct engine *engine, const struct step_run *run)
     const struct step *step = run->step;
     const struct step_run *other = &engine->steps[step->reference];
 
+    if (run->withheld || run->fixed_ns != 0)
+        return run->fixed_ns;
     if (step->timing == STEP_IN_TURN && run->index == 0)
         return engine->method_ns;
     if (step->timing == STEP_IN_TURN)
@@ -67,8 +62,6 @@ static void make_steps(struct engine *engine)
     for (size_t i = 0; i < count; i++)
         engine->steps[i] =
             (struct step_run){.engine = engine, .step = &engine->scenario->steps[i], .index = i};
-    engine->method_ns = deadline_in_ms(engine->options->delay_ms);
-    steps_advance(engine);
 }
 
 static bool all_ended(const struct engine *engine)
@@ -96,6 +89,8 @@ static void on_survey(void *argument, const struct ha_state *state)
     struct engine *engine = argument;
 
     engine->surveying = false;
+    json_decref(engine->standbys);
+    engine->standbys = step_standbys_json(state);
     engine_journal_members(engine, state, false);
     archive_look(engine, state, engine->faults_before_survey);
 }
@@ -111,47 +106,11 @@ static void survey_again(void *argument)
     survey_start(engine->cluster, engine->topology, SURVEY_MS, on_survey, engine);
 }
 
-static void stop_run(struct engine *engine, const struct probe_use *use, double value)
-{
-    struct error reason = {0};
-    char words[32];
-
-    error_set(&reason, STATUS_ABORTED, "stop condition: %s was not met for %s", use->probe->name,
-              units_duration_text(use->false_for_ms, words, sizeof words));
-    journal_event(engine->journal, EVENT_stop_condition,
-                  json_pack("{s:s, s:s, s:o}", "probe", use->probe->name, "text", reason.message,
-                            "value", probe_json(value)));
-    cluster_abort(engine->cluster, &reason);
-}
-
-static void look_at_stops(void *argument)
-{
-    struct engine *engine = argument;
-    struct probe_view view = load_view(engine, NULL);
-    int64_t now_ns = clock_boot_ns();
-
-    for (size_t i = 0; i < engine->scenario->stop_count; i++) {
-        const struct probe_use *use = &engine->scenario->stops[i];
-        struct open_stop *stop = &engine->stops[i];
-        double value;
-
-        if (probe_holds(use, &view, &value))
-            stop->false_since_ns = 0;
-        else if (stop->false_since_ns == 0)
-            stop->false_since_ns = now_ns;
-        else if (now_ns - stop->false_since_ns >= use->false_for_ms * NS_PER_MS)
-            stop_run(engine, use, value);
-    }
-}
-
 static void watch(struct engine *engine)
 {
-    struct loop *loop = cluster_loop(engine->cluster);
-
-    engine->stops =
-        arena_array(engine->arena, engine->scenario->stop_count + 1, sizeof *engine->stops);
-    engine->survey_timer = loop_every(loop, SURVEY_EVERY_MS, survey_again, engine);
-    engine->stop_timer = loop_every(loop, STOP_EVERY_MS, look_at_stops, engine);
+    engine->survey_timer =
+        loop_every(cluster_loop(engine->cluster), SURVEY_EVERY_MS, survey_again, engine);
+    stop_probes_begin(engine);
 }
 
 static void unwatch(struct engine *engine)
@@ -159,7 +118,7 @@ static void unwatch(struct engine *engine)
     struct loop *loop = cluster_loop(engine->cluster);
 
     loop_remove(loop, engine->survey_timer);
-    loop_remove(loop, engine->stop_timer);
+    stop_probes_end(engine);
     for (size_t i = 0; i < engine->scenario->step_count; i++) {
         loop_remove(loop, engine->steps[i].timer);
         if (engine->steps[i].state != STEP_ENDED)
@@ -186,11 +145,22 @@ static enum status attend(struct engine *engine, char last[1024], struct error *
     return STATUS_OK;
 }
 
+static bool expects_failover(const struct engine *engine)
+{
+    for (size_t i = 0; i < engine->scenario->step_count; i++) {
+        const char *expected = engine->steps[i].step->expect_failover;
+
+        if (!engine->steps[i].declined && expected != NULL && strcmp(expected, "yes") == 0)
+            return true;
+    }
+    return false;
+}
+
 /* The last one that is expected is waited for, when something was injected that could cause it. */
 static bool failover_pending(const struct engine *engine)
 {
-    return scenario_expects_failover(engine->scenario) &&
-           count_bitten(engine) + engine->switchovers > 0 && !load_moved(engine);
+    return expects_failover(engine) && count_bitten(engine) + engine->switchovers > 0 &&
+           !load_moved(engine);
 }
 
 static enum status turn(struct engine *engine, char last[1024], struct error *err)
@@ -291,18 +261,69 @@ int64_t method_planned_ms(const struct engine *engine)
     return engine->options->delay_ms + end_ms + scenario->settle_ms;
 }
 
-enum status method_run(struct engine *engine, struct error *err)
+/* The preflight found the cluster healthy; what happened to it since was none of this run. */
+static enum status hold_back(struct engine *engine, struct error *err)
+{
+    enum status status = steady_state(engine, STEADY_BEFORE, deadline_in_ms(STEADY_MS), err);
+
+    if (status != STATUS_FAILED)
+        return status;
+    error_hint(
+        err, "The cluster was healthy when the run started. Find out what has changed since then.");
+    return error_context(err, "no fault was injected");
+}
+
+/* The baseline of a game day goes on until the first go, and its last part counts. */
+static enum status await_operator(struct engine *engine, struct error *err)
+{
+    struct load_mark older = load_mark(engine), newer = older;
+    int64_t length_ms = engine->scenario->baseline_ms;
+    enum status status = STATUS_OK;
+
+    exercise_ask(engine->exercise);
+    watch(engine);
+    while (status == STATUS_OK && !exercise_may_start(engine)) {
+        status = turn_until(engine, exercise_may_start, deadline_in_ms(length_ms), err);
+        if (!exercise_may_start(engine)) {
+            older = newer;
+            newer = load_mark(engine);
+        }
+    }
+    if (status == STATUS_OK && older.at_ns != newer.at_ns)
+        load_journal_baseline(engine, older);
+    return status;
+}
+
+static enum status start_steps(struct engine *engine, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct ha_state state;
-    enum status status = engine_members(engine, arena, &state, err);
+    enum status status = hold_back(engine, err);
 
+    if (status == STATUS_OK)
+        status = engine_members(engine, arena, &state, err);
     if (status != STATUS_OK)
         return status;
     engine_phase(engine, "method");
-    make_steps(engine);
+    if (engine->exercise != NULL) {
+        exercise_start(engine->exercise);
+        return STATUS_OK;
+    }
+    engine->method_ns = deadline_in_ms(engine->options->delay_ms);
+    steps_advance(engine);
     watch(engine);
-    status = attend_steps(engine, err);
+    return STATUS_OK;
+}
+
+enum status method_run(struct engine *engine, struct error *err)
+{
+    make_steps(engine);
+    enum status status = engine->exercise != NULL ? await_operator(engine, err) : STATUS_OK;
+
+    if (status == STATUS_OK)
+        status = start_steps(engine, err);
+    if (status == STATUS_OK)
+        status = attend_steps(engine, err);
     unwatch(engine);
     return status;
 }

@@ -18,6 +18,8 @@
 #include "topologies/cluster/cluster.h"
 #include "topologies/ha/ha.h"
 
+struct exercise;
+struct query_watch;
 struct record;
 
 enum { LOAD_SAMPLES = 16, STATE_MS = 3000, UNDO_MS = 60000, POWER_MS = 90000 };
@@ -57,8 +59,11 @@ struct engine {
     bool surveying;
     loop_handle survey_timer, stop_timer;
     struct open_stop *stops;
-    struct error failed; /* of a step; ends the method */
-    json_t *members;     /* last event per node */
+    struct query_watch *queries;
+    struct exercise *exercise; /* NULL unless it is a game day */
+    struct error failed;       /* of a step; ends the method */
+    json_t *standbys;          /* their lag at the last survey of the method, or NULL */
+    json_t *members;           /* last event per node */
     char first_writer[TOPOLOGY_NAME_MAX + 1];
     struct writer writer; /* the newest that the load has reported */
     struct writer left;   /* by the failover that is expected last */
@@ -91,6 +96,11 @@ void engine_free(struct engine *engine);
 /* Dials every node, heeds signals; STATUS_OK when all of them answer. */
 MUST_CHECK enum status engine_connect(struct engine *engine, struct error *err);
 void engine_outcome(struct engine *engine, const char *outcome, const struct error *reason);
+/* From a callback: ends the run as aborted. The first reason counts. */
+void engine_abort(struct engine *engine, const struct error *reason);
+bool engine_aborted(const struct engine *engine);
+/* Outside of the loop: waits so long for a signal that asks for an end. */
+bool engine_take_signal(int64_t timeout_ms);
 /* It ended so only because this cluster cannot do what the scenario asks for: no power driver, or
  * no step that a node supports. */
 bool engine_unsupported(const struct engine *engine, int exit_code);
@@ -129,6 +139,27 @@ MUST_CHECK enum status fit_settings(struct engine *engine, struct error *err);
 int64_t method_planned_ms(const struct engine *engine);
 MUST_CHECK enum status method_run(struct engine *engine, struct error *err);
 void steps_advance(struct engine *engine); /* schedule what has become due */
+
+/* ---- control/stop_probes.c, control/stop_queries.c: the scenario's stop conditions ---- */
+void stop_probes_begin(struct engine *engine);
+void stop_probes_end(struct engine *engine);
+/* Part of the preflight: refuses the run if a query cannot be evaluated, or fires already. */
+MUST_CHECK enum status stop_queries_check(struct engine *engine, struct error *err);
+void stop_queries_begin(struct engine *engine);
+void stop_queries_end(struct engine *engine);
+/* Takes `value`. */
+void stop_run(struct engine *engine, const char *probe, json_t *value, const struct error *reason);
+
+/* ---- control/exercise.c: a game day, in the order of the calls ---- */
+MUST_CHECK enum status exercise_new(struct engine *engine, struct error *err);
+void exercise_connected(struct exercise *exercise);
+/* After the baseline: withholds every step, and asks about the first ones. */
+void exercise_ask(struct exercise *exercise);
+bool exercise_may_start(const struct engine *engine);
+void exercise_start(struct exercise *exercise);
+/* After the last event: takes the closing notes, and ends the live page. */
+void exercise_close(struct exercise *exercise);
+void exercise_free(struct exercise *exercise); /* NULL is allowed */
 
 /* ---- engine_recovery.c ---- */
 MUST_CHECK enum status recovery_run(struct engine *engine, struct error *err);

@@ -13,6 +13,7 @@
 
 #include "lib/base/error.h"
 #include "lib/os/loop.h"
+#include "orchestrator/scenario/target.h"
 #include "topologies/ha/ha.h"
 #include "topologies/topology.h"
 
@@ -68,6 +69,13 @@ struct step_run {
     struct writer writer; /* at its start */
     struct switchover *switchover; /* that it has requested, or NULL */
     int surveys;                   /* looks at the cluster so far */
+
+    /* On a game day: */
+    bool withheld, declined;   /* it waits for the operator; who said skip */
+    int64_t fixed_ns;          /* not 0: when it is due, whatever the earlier steps did */
+    struct target_nodes shown; /* not empty: it may act only on these */
+    bool has_random;
+    uint64_t random; /* makes the choices that the operator was shown */
 };
 
 void step_begin(void *argument);

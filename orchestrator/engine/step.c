@@ -13,14 +13,6 @@
 enum { SURVEY_MS = 1500, SURVEY_AGAIN_MS = 4000, SURVEYS_MAX = 4 };
 enum { TARGET_MS = 30000, TARGET_PAUSE_MS = 100 }; /* for a target that is still to come */
 
-static const char *fault_name(const struct step *step)
-{
-    static const char *const names[] = {
-        [STEP_POWER] = "power", [STEP_PAUSE] = "pause", [STEP_SWITCHOVER] = "switchover"};
-
-    return step->kind == STEP_FAULT ? step->fault->name : names[step->kind];
-}
-
 /* The step from whose start or end it counts, or NULL. */
 static const struct step_run *predecessor(const struct step_run *run)
 {
@@ -117,7 +109,7 @@ static void journal_begin(struct step_run *run, const struct target_nodes *nodes
         json_array_append_new(targets, json_string(nodes->nodes[i]->name));
     json_t *event =
         json_pack("{s:s, s:s, s:I, s:o, s:o}", "step", run->step->name, "fault",
-                  fault_name(run->step), "offset_ms", (json_int_t) offset_ms(run), "targets",
+                  outlook_action(run->step), "offset_ms", (json_int_t) offset_ms(run), "targets",
                   targets, "params", params != NULL ? json_deep_copy(params) : json_object());
     if (is_relative(run))
         json_object_set_new(event, "relative", json_true());
@@ -142,7 +134,7 @@ void step_ended(struct step_run *run)
 void step_skip(struct step_run *run, const char *node, const char *reason)
 {
     struct engine *engine = run->engine;
-    bool optional = run->step->optional && !engine->options->strict;
+    bool optional = run->step->optional && !engine->options->strict && !run->declined;
 
     engine->skipped = true;
     journal_event(engine->journal, EVENT_step_skipped,
@@ -323,19 +315,24 @@ static void on_survey(void *argument, const struct ha_state *state)
 {
     struct step_run *run = argument;
     struct engine *engine = run->engine;
-    struct target_scope scope = {
-        .topology = engine->topology, .state = state, .random = &engine->random};
+    uint64_t random = run->random;
+    struct target_scope scope = {.topology = engine->topology,
+                                 .state = state,
+                                 .random = run->has_random ? &random : &engine->random};
     OWNED_JSON json_t *params = NULL;
     struct target_nodes nodes = {0};
     struct error error = {0};
 
-    if (run->state != STEP_RUNNING)
+    if (run->state != STEP_RUNNING || engine_aborted(engine))
         return; /* the run was wound up meanwhile */
     engine_journal_members(engine, state, false);
     if (target_resolve(engine->arena, &run->step->target, &scope, &nodes, &error) != STATUS_OK ||
         outlook_params(engine->arena, run->step, &scope, &nodes, &params, &error) != STATUS_OK) {
         if (!look_again(run, state))
             fail_step(run, &error);
+    } else if (run->shown.count > 0 && !target_same_nodes(&nodes, &run->shown)) {
+        error_set(&error, STATUS_ABORTED, "its target has changed since the operator's go");
+        fail_step(run, &error);
     } else if (run->step->kind == STEP_POWER) {
         power_all(run, &nodes, state);
     } else if (run->step->kind == STEP_SWITCHOVER) {
@@ -360,7 +357,10 @@ void step_begin(void *argument)
     run->started_ns = clock_boot_ns();
     if (run->step->kind == STEP_POWER || run->step->kind == STEP_PAUSE)
         run->effective_ns = run->started_ns;
-    if (run->step->kind == STEP_PAUSE) {
+    if (run->declined) {
+        step_skip(run, "-", "the operator said skip");
+        step_ended(run);
+    } else if (run->step->kind == STEP_PAUSE) {
         OWNED_JSON json_t *params = json_pack("{s:I}", "for_ms", (json_int_t) run->step->pause_ms);
 
         journal_begin(run, NULL, NULL, NULL);

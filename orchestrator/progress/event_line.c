@@ -174,6 +174,25 @@ static enum event_level write_undone(const json_t *event, struct buffer *line)
                                                                         : EVENT_PROBLEM;
 }
 
+/* ---- game days ---- */
+
+static enum event_level write_operator_note(const json_t *event, struct buffer *line)
+{
+    buffer_printf(line, "%s: %s", json_flag(event, "comment", false) ? "comment" : "note",
+                  text_of(event, "text"));
+    return EVENT_MILESTONE;
+}
+
+static enum event_level write_decision(const json_t *event, struct buffer *line)
+{
+    const char *step = json_text(event, "step", NULL);
+
+    buffer_printf(line, "decision: %s", text_of(event, "decision"));
+    if (step != NULL)
+        buffer_printf(line, " for step %s", step);
+    return EVENT_MILESTONE;
+}
+
 /* ---- checks ---- */
 
 /* The summary lists all differences, with the commands that remove them. */
@@ -245,6 +264,8 @@ static const struct {
     {"stop-condition", write_problem},
     {"node.halted", write_problem},
     {"note", write_problem},
+    {"operator.note", write_operator_note},
+    {"operator.decision", write_decision},
     {"residue", write_residue},
     {"integrity", write_integrity},
     {"present", write_present},

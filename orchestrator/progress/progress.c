@@ -34,7 +34,7 @@ struct progress {
 struct progress *progress_new(FILE *stream, const struct progress_options *options)
 {
     struct progress *progress = malloc(sizeof *progress);
-    bool live = terminal_can_redraw(fileno(stream));
+    bool live = !options->interactive && terminal_can_redraw(fileno(stream));
 
     if (progress == NULL)
         abort(); /* lib/base/arena.h says why */
@@ -142,10 +142,9 @@ void progress_free(struct progress *progress)
 /* Text from a node may contain control characters, which must not reach the terminal. */
 static void put_line(const char *prefix, const char *text, struct buffer *lines)
 {
-    buffer_puts(lines, prefix);
-    for (; *text != '\0'; text++)
-        buffer_append(lines, (unsigned char) *text < ' ' || *text == '\177' ? " " : text, 1);
-    buffer_puts(lines, "\n");
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    buffer_printf(lines, "%s%s\n", prefix, terminal_plain(arena_strdup(arena, text)));
 }
 
 /* One of several runs is named before its first line. */
@@ -186,6 +185,20 @@ static bool follow(struct progress *progress, const json_t *event)
     return true;
 }
 
+void progress_say(struct progress *progress, const char *text)
+{
+    progress->now_ns = clock_boot_ns();
+    print_event(progress, text, NULL);
+}
+
+static enum event_level least_level(const struct progress *progress)
+{
+    bool eventful =
+        strcmp(progress->phase, "method") == 0 || strcmp(progress->phase, "recovery") == 0;
+
+    return progress->options.interactive && eventful ? EVENT_DETAIL : progress->least;
+}
+
 void progress_next_is_routine(struct progress *progress)
 {
     progress->routine = true;
@@ -205,7 +218,7 @@ void progress_event(void *argument, const json_t *event)
         progress->started_ns = progress->now_ns;
     progress->started = true;
     bool changed = follow(progress, event);
-    if (level >= progress->least)
+    if (level >= least_level(progress))
         print_event(progress, buffer_text(&line), json_text(event, "hint", NULL));
     if (changed || !progress->drawn)
         draw(progress);

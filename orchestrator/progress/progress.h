@@ -19,6 +19,7 @@ struct progress_options {
     const char *scenario, *directory; /* must outlive the progress */
     size_t position, count;           /* 3 and 11 for "3/11"; count 0: a single run */
     bool verbose;
+    bool interactive; /* the user types: no status line, but all events of method and recovery */
 };
 
 struct progress;
@@ -30,6 +31,8 @@ void progress_free(struct progress *progress); /* ends it; NULL is allowed */
 
 /* The journal's watcher; `argument` is the progress. Time counts from the first event. */
 void progress_event(void *argument, const json_t *event);
+/* A line that is no event. */
+void progress_say(struct progress *progress, const char *text);
 /* A note counts as a problem, unless this is called just before it is written. */
 void progress_next_is_routine(struct progress *progress);
 

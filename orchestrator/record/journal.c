@@ -37,7 +37,7 @@ struct journal {
     struct waiting *synced, *behind; /* those whom it answers; those whose events came later */
     int reserve; /* room kept for the end of a run on a disk that fills up; -1: none or given up */
     int64_t sequence;
-    bool ended; /* by run.end, which is the last event */
+    bool ended; /* by run.end, which only a game day's closing notes follow */
     void (*watch)(void *argument, const json_t *event);
     void *argument;
     struct error failure; /* of the first line that could not be written */
@@ -221,11 +221,12 @@ static void verify(const struct event_type *type, const json_t *members)
 void journal_event(struct journal *journal, enum event_kind kind, json_t *members)
 {
     assert(kind < EVENT_KINDS);
-    if (journal->ended) { /* a late heartbeat, while the connections are being closed */
+    /* such as a late heartbeat, while the connections are being closed */
+    if (journal->ended && kind != EVENT_operator_note) {
         json_decref(members);
         return;
     }
-    journal->ended = kind == EVENT_run_end;
+    journal->ended = journal->ended || kind == EVENT_run_end;
     OWNED_BUFFER struct buffer line = BUFFER(LINE_MAX_BYTES);
     OWNED_JSON json_t *object =
         json_pack("{s:I, s:I, s:s}", "seq", (json_int_t) ++journal->sequence, "t",

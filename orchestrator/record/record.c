@@ -6,8 +6,8 @@
 #include "lib/base/utf8.h"
 #include "orchestrator/record/record_loading.h"
 
-enum status record_load(struct arena *arena, const char *folder, struct record **ret_record,
-                        struct error *err)
+enum status record_load_journal(struct arena *arena, const char *folder, struct record **ret_record,
+                                struct error *err)
 {
     struct record *record = arena_alloc(arena, sizeof *record);
 
@@ -18,8 +18,20 @@ enum status record_load(struct arena *arena, const char *folder, struct record *
         return status;
     const struct event_load_start *load = RECORD_LAST(record, load_start);
     record->client = load == NULL ? NULL : load->node;
-    record_check_structure(record);
     record_index_clocks(record);
+    *ret_record = record;
+    return STATUS_OK;
+}
+
+enum status record_load(struct arena *arena, const char *folder, struct record **ret_record,
+                        struct error *err)
+{
+    struct record *record = NULL;
+    enum status status = record_load_journal(arena, folder, &record, err);
+
+    if (status != STATUS_OK)
+        return status;
+    record_check_structure(record);
     status = record_open_ledgers(record, err);
     if (status != STATUS_OK)
         return status;

@@ -105,6 +105,9 @@ struct record {
 /* An error only when the journal cannot be read, or does not begin with a run of this version. */
 MUST_CHECK enum status record_load(struct arena *arena, const char *folder,
                                    struct record **ret_record, struct error *err);
+/* Only the journal, of a run that may still be going on. Nothing needs to be closed. */
+MUST_CHECK enum status record_load_journal(struct arena *arena, const char *folder,
+                                           struct record **ret_record, struct error *err);
 void record_close(struct record *record); /* closes the ledgers; the arena owns the rest */
 /* STATUS_REFUSED, with the first defect, unless the whole journal could be read. */
 MUST_CHECK enum status record_require_intact(const struct record *record, struct error *err);

@@ -39,17 +39,27 @@ static void put_decision(const struct text *text, const struct gameday_decision 
                    made->step, (double) made->waited_ms / 1000);
 }
 
+static void put_note(const struct text *text, const struct gameday_note *note)
+{
+    text_entry(text, note->comment ? "comment" : "note", "at %.1f s: %s",
+               in_ms(note->since_start_ns) / 1000, note->text);
+}
+
 void text_gameday_log(const struct text *text)
 {
     const struct gameday *gameday = &text->result->gameday;
+    size_t noted = 0;
 
+    EACH (made, gameday->decisions) {
+        while (noted < gameday->notes.count &&
+               gameday->notes.items[noted].since_start_ns <= made->since_start_ns)
+            put_note(text, &gameday->notes.items[noted++]);
+        put_decision(text, made);
+    }
+    while (noted < gameday->notes.count)
+        put_note(text, &gameday->notes.items[noted++]);
     EACH (response, gameday->responses)
         if (response->healthy_ns.known)
-            text_entry(text, "", "all members had recovered %.1f s after step %s",
+            text_entry(text, "members", "all had recovered %.1f s after the fault of step %s",
                        in_ms(response->healthy_ns.value) / 1000, response->fault->step);
-    EACH (made, gameday->decisions)
-        put_decision(text, made);
-    EACH (note, gameday->notes)
-        text_entry(text, note->comment ? "comment" : "note", "at %.1f s: %s",
-                   in_ms(note->since_start_ns) / 1000, note->text);
 }

@@ -8,6 +8,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/utf8.h"
 #include "lib/data/wrap.h"
+#include "orchestrator/base/terminal.h"
 
 enum { LABEL_WIDTH = 14, INDENT = 2 + LABEL_WIDTH + 1 };
 
@@ -44,11 +45,8 @@ static void put_wrapped(const struct text *text, const char *start, char *words,
 {
     OWNED_BUFFER struct buffer lines = BUFFER(REPORT_BYTES);
 
-    for (char *at = words; *at != '\0'; at++)
-        if (iscntrl((unsigned char) *at))
-            *at = ' ';
     buffer_puts(&lines, start);
-    wrap_text(&lines, words, indent, TEXT_WIDTH);
+    wrap_text(&lines, terminal_plain(words), indent, TEXT_WIDTH);
     shorten(&lines, text->lines);
     if (text->color && mark.color != NULL)
         buffer_printf(text->out, "%.*s%s%.*s\033[0m%s", (int) mark.column, lines.data, mark.color,

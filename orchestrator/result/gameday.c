@@ -3,7 +3,10 @@
 
 #include <string.h>
 
+#include "lib/base/clock.h"
 #include "orchestrator/result/result_parts.h"
+
+enum { AFTERMATH_MS = 60000 }; /* unless the run has recorded its failover limit */
 
 static size_t count_events(const struct record *record, enum event_kind kind)
 {
@@ -79,17 +82,44 @@ static void find_detection(const struct result *result, struct window window,
     }
 }
 
-/* Writes may come and go several times; the last return counts. */
-static void find_recovery(const struct availability *writes, struct window window,
+int64_t result_aftermath_ns(const struct result *result)
+{
+    const struct event_limits *limits = RECORD_LAST(result->analysis->record, limits);
+    bool plausible = limits != NULL && limits->failover_ms > 0 && limits->failover_ms < INT32_MAX;
+
+    return (plausible ? limits->failover_ms : AFTERMATH_MS) * NS_PER_MS;
+}
+
+/* Of the fault, and of those that were decided together with it. */
+static int64_t last_fault_end_ns(const struct result *result, struct window window)
+{
+    int64_t end_ns = window.from_ns;
+
+    EACH (fault, result->faults) {
+        int64_t over_ns = !fault->holds           ? fault->f1_ns
+                          : fault->undone_ns != 0 ? fault->undone_ns
+                                                  : result->start_ns.value + result->duration_ns;
+
+        if (fault->placed && fault->f0_ns < window.until_ns && over_ns > end_ns)
+            end_ns = over_ns;
+    }
+    return end_ns;
+}
+
+/* Writes may come and go several times; the last return counts, but not a hiccup much later. */
+static void find_recovery(const struct result *result, struct window window,
                           struct gameday_response *response)
 {
+    const struct availability *writes = &result->figures.availability;
+    int64_t latest_ns = last_fault_end_ns(result, window) + result_aftermath_ns(result);
     struct outage_span last = {.end_ns = window.from_ns};
 
-    if (!writes->measured)
+    if (!writes->measured && !result->running)
         return;
     response->recovery = RECOVERY_NO_OUTAGE;
     EACH (outage, writes->outages) {
-        if (outage->begin_ns >= window.until_ns || outage->end_ns <= last.end_ns)
+        if (outage->begin_ns >= window.until_ns || outage->begin_ns > latest_ns ||
+            outage->end_ns <= last.end_ns)
             continue;
         last = *outage;
         response->recovery = last.open ? RECOVERY_PENDING : RECOVERY_MEASURED;
@@ -108,7 +138,7 @@ static struct gameday_response response_to(const struct result *result,
         return response;
     struct window window = window_of(record, fault);
     find_detection(result, window, &response);
-    find_recovery(&result->figures.availability, window, &response);
+    find_recovery(result, window, &response);
     if (recovered != NULL)
         response.healthy_ns = time_in(record, &recovered->head, window);
     return response;

@@ -86,6 +86,11 @@ static void evaluate_check(struct result *result, struct result_check *slot)
     if (found->verdict == VERDICT_FAIL && !failure_is_proven(slot, record))
         check_conclude(found, VERDICT_INCONCLUSIVE, "damaged evidence suggests a failure: %s",
                        arena_strdup(result->arena, found->text));
+    const char *excuse =
+        found->verdict == VERDICT_FAIL ? result_operator_excuse(result, slot) : NULL;
+    if (excuse != NULL)
+        check_conclude(found, VERDICT_INCONCLUSIVE, "%s, which may explain this: %s", excuse,
+                       arena_strdup(result->arena, found->text));
     slot->counts |= check->guards_data && found->verdict == VERDICT_FAIL;
 }
 
@@ -193,18 +198,12 @@ static void release_record(void *record)
     record_close(record);
 }
 
-enum status result_evaluate(struct arena *arena, const char *folder, struct result **ret_result,
-                            struct error *err)
+static struct result *result_of(const struct record *record)
 {
+    struct arena *arena = record->arena;
     struct result *result = arena_alloc(arena, sizeof *result);
-    struct record *record = NULL;
-    enum status status = record_load(arena, folder, &record, err);
-
-    if (status != STATUS_OK)
-        return status;
-    arena_adopt(arena, record, release_record);
-    check_names(record);
     const struct event_ha_settings *settings = RECORD_LAST(record, ha_settings);
+
     *result = (struct result){.arena = arena,
                               .folder = record->folder,
                               .run = record->start,
@@ -212,9 +211,39 @@ enum status result_evaluate(struct arena *arena, const char *folder, struct resu
                               .reasons.arena = arena,
                               .advice = settings == NULL ? NULL : settings->failover_advice,
                               .versions = versions_of(record),
-                              .has_logs = access(arena_printf(arena, "%s/logs", folder), F_OK) == 0,
                               .analysis = analysis_new(record, arena)};
     result->faults = result->analysis->faults;
+    return result;
+}
+
+enum status result_so_far(struct arena *arena, const char *folder, struct result **ret_result,
+                          struct error *err)
+{
+    struct record *record = NULL;
+    enum status status = record_load_journal(arena, folder, &record, err);
+
+    if (status != STATUS_OK)
+        return status;
+    struct result *result = *ret_result = result_of(record);
+    list_omissions(result);
+    result_list_events(result);
+    result_fill_so_far(result);
+    result_find_gameday(result);
+    return STATUS_OK;
+}
+
+enum status result_evaluate(struct arena *arena, const char *folder, struct result **ret_result,
+                            struct error *err)
+{
+    struct record *record = NULL;
+    enum status status = record_load(arena, folder, &record, err);
+
+    if (status != STATUS_OK)
+        return status;
+    arena_adopt(arena, record, release_record);
+    check_names(record);
+    struct result *result = result_of(record);
+    result->has_logs = access(arena_printf(arena, "%s/logs", folder), F_OK) == 0;
     result->defects = (struct texts){
         record->defect_count < RECORD_DEFECTS_KEPT ? record->defect_count : RECORD_DEFECTS_KEPT,
         record->defects};

@@ -11,6 +11,12 @@ void result_find_warnings(struct result *result);
 void result_list_events(struct result *result);
 /* After the faults and the figures. */
 void result_find_gameday(struct result *result);
+/* Why the operator, and not the cluster, may have made this check fail; or NULL. */
+const char *result_operator_excuse(const struct result *result, const struct result_check *slot);
+/* How long after the end of a fault an outage may still be its effect. */
+int64_t result_aftermath_ns(const struct result *result);
+/* After the events: what a running game day has in place of checks and ledgers. */
+void result_fill_so_far(struct result *result);
 /* Adds a text, unless the list has it already. */
 void texts_add(struct arena *arena, struct texts *texts, const char *format, ...) PRINTF_LIKE(3, 4);
 

@@ -216,7 +216,17 @@ static void write_unsupported(struct writing *writing, const struct step *step)
                       step->optional ? "the step is skipped" : "the run is refused");
 }
 
-static void write_fault(struct writing *writing, const struct step *step, size_t index)
+static void write_target(struct writing *writing, const struct step *step,
+                         const struct target_nodes *nodes)
+{
+    buffer_puts(writing->text, target_text(writing->arena, &step->target));
+    if (nodes->count > 0)
+        buffer_puts(writing->text, ", now: ");
+    write_names(writing->text, nodes);
+}
+
+static void write_fault(struct writing *writing, const struct step *step,
+                        const struct target_nodes *nodes)
 {
     const struct fault *fault = step->fault;
     struct buffer *text = writing->text;
@@ -228,11 +238,8 @@ static void write_fault(struct writing *writing, const struct step *step, size_t
                       units_duration_text(step->hold_ms, hold, sizeof hold));
     buffer_puts(text, step->optional ? " (optional)\n  with     " : "\n  with     ");
     write_params(writing, step);
-    buffer_printf(text, "\n  target   %s", target_text(writing->arena, &step->target));
-    if (writing->state != NULL) {
-        buffer_puts(text, ", now: ");
-        write_names(text, &writing->targets[index]);
-    }
+    buffer_puts(text, "\n  target   ");
+    write_target(writing, step, nodes);
     buffer_printf(
         text, "\n  undo     %s\n",
         fault->reversible
@@ -242,40 +249,74 @@ static void write_fault(struct writing *writing, const struct step *step, size_t
         : fault->restores != NULL ? fault->restores
                                   : "by the HA manager");
     buffer_printf(text, "  at risk  %s\n", fault->loses != NULL ? fault->loses : "nothing");
-    buffer_printf(text, "  expect   failover %s, writes %s\n", step->expect_failover,
-                  step->expect_writes);
 }
 
-static void write_switchover(struct writing *writing, const struct step *step, size_t index)
+static void write_switchover(struct writing *writing, const struct step *step,
+                             const struct target_nodes *nodes)
 {
     buffer_puts(writing->text, "  switch   over from the primary");
-    if (writing->targets[index].count > 0)
-        buffer_printf(writing->text, " (now: %s)", writing->targets[index].nodes[0]->name);
-    buffer_printf(writing->text, " to %s\n  expect   failover %s, writes %s\n",
+    if (nodes->count > 0)
+        buffer_printf(writing->text, " (now: %s)", nodes->nodes[0]->name);
+    buffer_printf(writing->text, " to %s\n",
                   step->node_count > 0 ? target_text(writing->arena, &step->nodes[0].target)
-                                       : "the standby that the HA manager picks",
-                  step->expect_failover, step->expect_writes);
+                                       : "the standby that the HA manager picks");
+}
+
+static void write_action(struct writing *writing, const struct step *step,
+                         const struct target_nodes *nodes)
+{
+    char words[32];
+
+    if (step->kind == STEP_PAUSE) {
+        buffer_printf(writing->text, "  pause    %s\n",
+                      units_duration_text(step->pause_ms, words, sizeof words));
+    } else if (step->kind == STEP_POWER) {
+        buffer_puts(writing->text, "  power    on, ");
+        write_target(writing, step, nodes);
+        buffer_puts(writing->text, "\n");
+    } else if (step->kind == STEP_SWITCHOVER) {
+        write_switchover(writing, step, nodes);
+    } else {
+        write_fault(writing, step, nodes);
+    }
 }
 
 static void write_step(struct writing *writing, size_t index)
 {
     const struct step *step = &writing->scenario->steps[index];
-    const struct plan_span *span = &writing->spans[index];
+
+    buffer_printf(writing->text, "%8.3f s  %s\n", (double) writing->spans[index].start_ms / 1000,
+                  step->name);
+    write_action(writing, step, &writing->targets[index]);
+    if (step->kind == STEP_FAULT || step->kind == STEP_SWITCHOVER)
+        buffer_printf(writing->text, "  expect   failover %s, writes %s\n", step->expect_failover,
+                      step->expect_writes);
+    write_unsupported(writing, step);
+}
+
+void plan_step_text(struct arena *arena, const struct scenario *scenario, size_t index,
+                    const struct topology *topology, const struct target_nodes *nodes,
+                    struct buffer *text)
+{
+    struct writing writing = {
+        .arena = arena, .scenario = scenario, .topology = topology, .text = text};
+
+    write_action(&writing, &scenario->steps[index], nodes);
+    write_unsupported(&writing, &scenario->steps[index]);
+}
+
+static void write_stops(const struct scenario *scenario, struct buffer *text)
+{
     char words[32];
 
-    buffer_printf(writing->text, "%8.3f s  %s\n", (double) span->start_ms / 1000, step->name);
-    if (step->kind == STEP_PAUSE) {
-        buffer_printf(writing->text, "  pause    %s\n",
-                      units_duration_text(step->pause_ms, words, sizeof words));
-    } else if (step->kind == STEP_POWER) {
-        buffer_printf(writing->text, "  power    on, %s\n",
-                      target_text(writing->arena, &step->target));
-    } else if (step->kind == STEP_SWITCHOVER) {
-        write_switchover(writing, step, index);
-    } else {
-        write_fault(writing, step, index);
+    for (size_t i = 0; i < scenario->stop_count; i++)
+        buffer_printf(text, "stop     when %s is not met for %s\n", scenario->stops[i].probe->name,
+                      units_duration_text(scenario->stops[i].false_for_ms, words, sizeof words));
+    for (size_t i = 0; i < scenario->query_count; i++) {
+        buffer_puts(text, "stop     ");
+        prometheus_query_text(&scenario->queries[i], text);
+        buffer_puts(text, "\n");
     }
-    write_unsupported(writing, step);
 }
 
 static bool share_node(const struct target_nodes *left, const struct target_nodes *right,
@@ -335,6 +376,7 @@ enum status plan_text(struct arena *arena, const struct scenario *scenario,
                   units_duration_text(scenario->baseline_ms, baseline, sizeof baseline),
                   units_duration_text(scenario->recovery_ms, recovery, sizeof recovery));
     scenario_loads_text(scenario, topology, text);
+    write_stops(scenario, text);
     for (size_t i = 0; i < scenario->step_count; i++)
         write_step(&writing, i);
     return refuse_overlap(&writing, err);
@@ -383,11 +425,11 @@ static bool may_hit_database(const struct step *step, const struct ha_state *sta
     return false;
 }
 
-void plan_outlook(struct arena *arena, const struct scenario *scenario, const struct ha *ha,
-                  const struct ha_state *state, uint64_t seed, struct buffer *text)
+/* Of the steps from `first` on, and before `end`. */
+static void write_outlook(struct arena *arena, const struct scenario *scenario, size_t first,
+                          size_t end, const struct ha *ha, const struct target_scope *scope,
+                          struct buffer *text)
 {
-    const struct target_scope scope = {.topology = ha->topology, .state = state, .random = &seed};
-    const char *loss = outlook_unrecoverable(arena, scenario, ha->topology, ha->driver);
     int64_t manager_until_ms = 0;
     struct plan_span *spans;
     struct error ignored;
@@ -395,22 +437,42 @@ void plan_outlook(struct arena *arena, const struct scenario *scenario, const st
 
     if (plan_spans(arena, scenario, &spans, &ignored) != STATUS_OK)
         return;
-    for (size_t i = 0; i < scenario->step_count; i++) {
+    for (size_t i = 0; i < end; i++) {
         const struct step *step = &scenario->steps[i];
-        enum fault_failure failure = failure_now(arena, step, &scope);
+        enum fault_failure failure = failure_now(arena, step, scope);
 
         if (failure == FAILURE_MANAGER)
             manager_until_ms = spans[i].end_ms;
         else if (failure == FAILURE_POSTGRES && spans[i].start_ms < manager_until_ms)
             failure = FAILURE_NODE; /* nothing restarts PostgreSQL */
+        if (i < first)
+            continue;
         write_window(step, ha, failure, text);
-        if (outlook_resets(step, &ha->settings) && may_hit_database(step, state))
+        if (outlook_resets(step, &ha->settings) && may_hit_database(step, scope->state))
             buffer_printf(text,
                           "watchdog   step %s: the primary's host will be reset within %s; its "
                           "policy must allow node.reboot\n",
                           step->name,
                           units_duration_text(ha->settings.watchdog_ms, after, sizeof after));
     }
+}
+
+void plan_outlook(struct arena *arena, const struct scenario *scenario, const struct ha *ha,
+                  const struct ha_state *state, uint64_t seed, struct buffer *text)
+{
+    const struct target_scope scope = {.topology = ha->topology, .state = state, .random = &seed};
+    const char *loss = outlook_unrecoverable(arena, scenario, ha->topology, ha->driver);
+
+    write_outlook(arena, scenario, 0, scenario->step_count, ha, &scope, text);
     if (loss != NULL)
         buffer_printf(text, "cannot     %s: the run is refused\n", loss);
+}
+
+void plan_step_outlook(struct arena *arena, const struct scenario *scenario, size_t index,
+                       const struct ha *ha, const struct ha_state *state, uint64_t seed,
+                       struct buffer *text)
+{
+    const struct target_scope scope = {.topology = ha->topology, .state = state, .random = &seed};
+
+    write_outlook(arena, scenario, index, index + 1, ha, &scope, text);
 }

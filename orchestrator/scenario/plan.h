@@ -29,6 +29,13 @@ MUST_CHECK enum status plan_text(struct arena *arena, const struct scenario *sce
 /* Lines below a plan: what the HA manager's settings mean for its steps. */
 void plan_outlook(struct arena *arena, const struct scenario *scenario, const struct ha *ha,
                   const struct ha_state *state, uint64_t seed, struct buffer *text);
+/* Both for one step, without its expectations. `nodes` are its targets now. */
+void plan_step_text(struct arena *arena, const struct scenario *scenario, size_t index,
+                    const struct topology *topology, const struct target_nodes *nodes,
+                    struct buffer *text);
+void plan_step_outlook(struct arena *arena, const struct scenario *scenario, size_t index,
+                       const struct ha *ha, const struct ha_state *state, uint64_t seed,
+                       struct buffer *text);
 /* Lines above the plans: the cluster as it is now, and whose work it is to keep it alive. */
 void plan_cluster(const struct topology *topology, const struct ha_state *state,
                   struct buffer *text);

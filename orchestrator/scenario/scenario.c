@@ -63,7 +63,7 @@ const struct yaml_field scenario_file_fields[] = {
     SECTION("method", YAML_NODE, method, .schema = scenario_schema_step, .list = true,
             .required = true),
     SECTION("recovery", YAML_NODE, recovery, .fields = scenario_recovery_fields),
-    SECTION("stop-conditions", YAML_NODE, stops, .fields = scenario_stop_fields, .list = true),
+    SECTION("stop-conditions", YAML_NODE, stops, .schema = scenario_schema_stop, .list = true),
     SECTION("minimum-exposure", YAML_INTEGER, minimum_exposure),
     SECTION("ha", YAML_NODE, ha, .fields = scenario_ha_fields),
     SECTION("checks", YAML_NODE, checks, .schema = scenario_schema_checks),
@@ -395,6 +395,33 @@ static void read_use(struct scenario_reading *reading, const struct yaml_node *n
                       probe->name);
 }
 
+const struct yaml_field scenario_query_fields[] = {
+    {.name = PROMETHEUS_KEY, .type = YAML_NODE, .required = true, .fields = prometheus_query_fields},
+    {.type = YAML_END},
+};
+
+/* False for a stop condition of another kind. */
+static bool read_query(struct scenario_reading *reading, const struct yaml_node *node)
+{
+    struct scenario *scenario = reading->scenario;
+    const struct yaml_node *query = NULL;
+    const char *probe = yaml_get(node, "probe") != NULL ? yaml_get(node, "probe")->text : NULL;
+
+    if (yaml_get(node, "query") != NULL || (probe != NULL && strcmp(probe, PROMETHEUS_KEY) == 0)) {
+        yaml_complain(reading->errors, node,
+                      "write a Prometheus query as `prometheus: { url: URL, query: QUERY }`");
+        return true;
+    }
+    if (yaml_get(node, PROMETHEUS_KEY) == NULL)
+        return false;
+    yaml_read(node, scenario_query_fields, &query, reading->errors);
+    scenario->queries = arena_grow(reading->arena, scenario->queries, scenario->query_count,
+                                   scenario->query_count + 1, sizeof *scenario->queries);
+    scenario->queries[scenario->query_count++] =
+        prometheus_query_read(query, scenario->file, reading->errors);
+    return true;
+}
+
 static struct probe_use *read_uses(struct scenario_reading *reading, const struct yaml_node *list,
                                    bool stop, size_t *ret_count)
 {
@@ -408,8 +435,8 @@ static struct probe_use *read_uses(struct scenario_reading *reading, const struc
     }
     struct probe_use *uses = arena_array(reading->arena, list->count + 1, sizeof *uses);
     for (size_t i = 0; i < list->count; i++)
-        read_use(reading, list->items[i], stop, &uses[i]);
-    *ret_count = list->count;
+        if (!stop || !read_query(reading, list->items[i]))
+            read_use(reading, list->items[i], stop, &uses[(*ret_count)++]);
     return uses;
 }
 

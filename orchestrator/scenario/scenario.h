@@ -13,6 +13,7 @@
 
 #include "faults/fault.h"
 #include "lib/data/yaml.h"
+#include "orchestrator/prometheus/query.h"
 #include "orchestrator/scenario/probe.h"
 #include "orchestrator/scenario/scenario_limits.h"
 #include "orchestrator/scenario/target.h"
@@ -74,8 +75,9 @@ struct scenario {
     bool optional;     /* the profile that it is part of goes on without it */
     int64_t minimum_exposure;
     bool has_minimum_exposure;
-    size_t steady_count, stop_count, step_count;
+    size_t steady_count, stop_count, query_count, step_count;
     struct probe_use *steady, *stops;
+    struct prometheus_query *queries; /* the stop conditions that are no probes */
     struct step *steps;
     json_t *checks; /* name -> parameters, complete */
 };
@@ -117,8 +119,6 @@ int64_t scenario_hold_ms(const struct step *step, const struct limits *limits);
 const char *scenario_find(struct arena *arena, const char *name);
 /* The whole resolved scenario for the journal. */
 json_t *scenario_json(const struct scenario *scenario);
-/* Does any step expect a failover for certain? */
-bool scenario_expects_failover(const struct scenario *scenario);
 
 /*
  * A scenario file that reads as the recorded one (what scenario_json() gave), without its method:

@@ -78,23 +78,26 @@ static void add_bound(json_t *file, const json_t *use, const char *key)
     json_object_set_new(file, key, text_of(&param, real ? value : whole));
 }
 
+static json_t *use_file(const json_t *use)
+{
+    const json_t *query = json_object_get(use, PROMETHEUS_KEY);
+
+    if (query != NULL)
+        return json_pack("{s:o}", PROMETHEUS_KEY, prometheus_query_file(query));
+    json_t *file = json_pack("{s:s}", "probe", json_text(use, "probe", ""));
+    add_bound(file, use, "at-least");
+    add_bound(file, use, "at-most");
+    if (json_object_get(use, "false-for") != NULL)
+        json_object_set_new(file, "false-for", scenario_duration(json_number(use, "false-for", 0)));
+    return file;
+}
+
 static json_t *uses_file(const json_t *uses)
 {
     json_t *list = json_array();
-    const json_t *use;
-    size_t index;
 
-    json_array_foreach(uses, index, use)
-    {
-        json_t *file = json_pack("{s:s}", "probe", json_text(use, "probe", ""));
-
-        add_bound(file, use, "at-least");
-        add_bound(file, use, "at-most");
-        if (json_object_get(use, "false-for") != NULL)
-            json_object_set_new(file, "false-for",
-                                scenario_duration(json_number(use, "false-for", 0)));
-        json_array_append_new(list, file);
-    }
+    for (size_t i = 0; i < json_array_size(uses); i++)
+        json_array_append_new(list, use_file(json_array_get(uses, i)));
     return list;
 }
 

@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: MIT */
 /* A scenario as the journal records it: every default filled in, keys as in the file. */
-#include <string.h>
-
 #include "orchestrator/scenario/scenario.h"
 
 static json_t *uses_json(const struct probe_use *uses, size_t count)
@@ -19,6 +17,16 @@ static json_t *uses_json(const struct probe_use *uses, size_t count)
             json_object_set_new(use, "false-for", json_integer(uses[i].false_for_ms));
         json_array_append_new(list, use);
     }
+    return list;
+}
+
+static json_t *stops_json(const struct scenario *scenario)
+{
+    json_t *list = uses_json(scenario->stops, scenario->stop_count);
+
+    for (size_t i = 0; i < scenario->query_count; i++)
+        json_array_append_new(list, json_pack("{s:s, s:o}", "probe", PROMETHEUS_KEY, PROMETHEUS_KEY,
+                                              prometheus_query_json(&scenario->queries[i])));
     return list;
 }
 
@@ -93,8 +101,8 @@ json_t *scenario_json(const struct scenario *scenario)
         "method", method_json(scenario), "recovery", "timeout", (json_int_t) scenario->recovery_ms,
         "settle", (json_int_t) scenario->settle_ms, "steady-state",
         uses_json(scenario->steady, scenario->steady_count), "stop-conditions",
-        uses_json(scenario->stops, scenario->stop_count), "manager-must", scenario->manager_must,
-        "checks", json_deep_copy(scenario->checks));
+        stops_json(scenario), "manager-must", scenario->manager_must, "checks",
+        json_deep_copy(scenario->checks));
 
     if (scenario->description != NULL)
         json_object_set_new(json, "description", json_string(scenario->description));
@@ -103,13 +111,4 @@ json_t *scenario_json(const struct scenario *scenario)
     if (scenario->has_minimum_exposure)
         json_object_set_new(json, "minimum-exposure", json_integer(scenario->minimum_exposure));
     return json;
-}
-
-bool scenario_expects_failover(const struct scenario *scenario)
-{
-    for (size_t i = 0; i < scenario->step_count; i++)
-        if (scenario->steps[i].expect_failover != NULL &&
-            strcmp(scenario->steps[i].expect_failover, "yes") == 0)
-            return true;
-    return false;
 }

@@ -34,6 +34,12 @@ json_t *scenario_schema_probe_name(void)
     return json_pack("{s:o}", "anyOf", names);
 }
 
+json_t *scenario_schema_stop(void)
+{
+    return json_pack("{s:[o, o]}", "anyOf", yaml_schema_of_fields(scenario_stop_fields),
+                     yaml_schema_of_fields(scenario_query_fields));
+}
+
 json_t *scenario_schema_fault_name(void)
 {
     json_t *names = json_array();

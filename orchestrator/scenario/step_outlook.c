@@ -36,6 +36,14 @@ static const char *role_lack(const struct target *target, const struct topology 
                : "the topology has no node with the role dcs and no hosts under ha.dcs";
 }
 
+const char *outlook_action(const struct step *step)
+{
+    static const char *const names[] = {
+        [STEP_POWER] = "power", [STEP_PAUSE] = "pause", [STEP_SWITCHOVER] = "switchover"};
+
+    return step->kind == STEP_FAULT ? step->fault->name : names[step->kind];
+}
+
 const char *outlook_lack(const struct step *step, const struct topology *topology,
                          const struct ha_driver *driver)
 {

@@ -8,6 +8,8 @@
 
 #include "orchestrator/scenario/scenario.h"
 
+/* The name of its fault, or "power", "pause" or "switchover". */
+const char *outlook_action(const struct step *step);
 /* Why this topology and driver cannot do the step, or NULL. A power driver is not looked at. */
 const char *outlook_lack(const struct step *step, const struct topology *topology,
                          const struct ha_driver *driver);

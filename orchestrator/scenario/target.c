@@ -526,6 +526,14 @@ static bool fits(const struct target *target, const struct target_scope *scope,
     return roles[find_role(target->role)].fits(&candidate);
 }
 
+bool target_same_nodes(const struct target_nodes *left, const struct target_nodes *right)
+{
+    for (size_t i = 0; i < left->count; i++)
+        if (!target_includes(right, left->nodes[i]))
+            return false;
+    return left->count == right->count;
+}
+
 bool target_may_be(const struct target *target, const struct topology_node *node)
 {
     const struct candidate candidate = {.node = node};

@@ -83,6 +83,7 @@ json_t *target_without_self(const json_t *params, const struct topology_node *no
 void target_add_dcs_hosts(const struct target *peers, const struct param *table, json_t *params);
 bool target_has_role(const struct target *target, const char *role);
 bool target_includes(const struct target_nodes *nodes, const struct topology_node *node);
+bool target_same_nodes(const struct target_nodes *left, const struct target_nodes *right);
 /* May this node be hit, whoever is primary by then? */
 bool target_may_be(const struct target *target, const struct topology_node *node);
 json_t *target_json(const struct target *target);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* A game day: time to detect beside time to recover, and the operator's decisions and notes. */
+#include <inttypes.h>
+
+#include "lib/base/clock.h"
 #include "orchestrator/reports/html/sections.h"
 
 static void put_responses(const struct text *text)
@@ -17,12 +20,26 @@ static void put_responses(const struct text *text)
 
 void html_gameday(const struct text *text)
 {
-    if (!text->result->gameday.played)
+    if (text->result->gameday.responses.count == 0)
         return;
     page_heading(text->out, "gameday", "Game day");
-    if (text->result->gameday.responses.count > 0)
-        put_responses(text);
+    put_responses(text);
+}
+
+void html_gameday_log(const struct text *text)
+{
+    if (text->result->gameday.decisions.count + text->result->gameday.notes.count == 0)
+        return;
+    page_heading(text->out, "notes", "Decisions and notes");
     buffer_puts(text->out, "<dl class=\"facts\">\n");
     text_gameday_log(text);
     buffer_puts(text->out, "</dl>\n");
+}
+
+void html_stale_warning(const struct text *text)
+{
+    if (text->result->running)
+        page_printf(text->out,
+                    "<p id=\"stale\" role=\"alert\" data-written=\"%" PRId64 "\" hidden></p>\n",
+                    clock_wall_ns() / NS_PER_MS);
 }

@@ -17,6 +17,7 @@ EMBED_TEXT(common_js, "orchestrator/reports/html/common.js");
 EMBED_TEXT(lanes_js, "orchestrator/reports/html/lanes.js");
 EMBED_TEXT(charts_js, "orchestrator/reports/html/charts.js");
 EMBED_TEXT(log_js, "orchestrator/reports/html/log.js");
+EMBED_TEXT(live_js, "orchestrator/reports/html/live.js");
 EMBED_TEXT(timeline_js, "orchestrator/reports/html/timeline.js");
 
 enum { REFRESH_SECONDS = 2 };
@@ -145,6 +146,7 @@ static void put_sections(const struct text *text)
     html_figures(text);
     html_gameday(text);
     html_timeline(text);
+    html_gameday_log(text);
     html_failover(text);
     html_checks(text);
     html_lost_commits(text);
@@ -178,8 +180,14 @@ static void render(const struct result *result, bool color, struct buffer *out)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const struct text text = {result, arena, out, color, HTML_MOST_ITEMS, page_fact};
-    const char *const scripts[] = {library(arena), common_js,   lanes_js, charts_js,
-                                   log_js,         timeline_js, NULL};
+    const char *const scripts[] = {library(arena),
+                                   common_js,
+                                   lanes_js,
+                                   charts_js,
+                                   log_js,
+                                   timeline_js,
+                                   result->running ? live_js : NULL,
+                                   NULL};
     bool ran = result->verdict != RUN_REFUSED;
     const struct page page = {
         .title = arena_printf(arena, "%s: %s", verdict_of(&text), result->run->scenario.title),
@@ -188,6 +196,7 @@ static void render(const struct result *result, bool color, struct buffer *out)
         .refresh_seconds = result->running ? REFRESH_SECONDS : 0};
 
     page_begin(out, &page);
+    html_stale_warning(&text);
     put_verdict(&text);
     put_remarks(&text);
     (ran ? put_sections : put_details)(&text);

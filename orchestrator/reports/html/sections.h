@@ -14,6 +14,8 @@ enum { HTML_MOST_FAULTS = 200, HTML_MOST_EVENTS = 1500, HTML_MOST_ITEMS = 50 };
 
 void html_figures(const struct text *text);
 void html_gameday(const struct text *text);
+void html_gameday_log(const struct text *text);
+void html_stale_warning(const struct text *text); /* of a running game day; live.js fills it */
 void html_timeline(const struct text *text);
 void html_failover(const struct text *text);
 void html_lost_commits(const struct text *text);

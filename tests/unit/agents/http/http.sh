@@ -60,3 +60,5 @@ chmod 644 "$work/password"
 expect 1 'is readable by users other than its owner' / "$login"
 chmod 600 "$work/password"
 expect 0 "Basic $(printf api:secret | base64)" / "$login"
+expect 0 'Bearer secret' / ", \"token_file\": \"$work/password\""
+expect 1 'either url, or address' / ', "url": "http://127.0.0.1/"'

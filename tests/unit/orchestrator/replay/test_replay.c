@@ -152,6 +152,8 @@ START_TEST(every_key_reads_back)
                "  - { probe: replication.lag, at-most: 1MiB }\n"
                "  - { probe: replication.streaming, at-least: 2 }\n"
                "stop-conditions:\n  - { probe: writes.available, false-for: 90s }\n"
+               "  - prometheus: { url: 'https://127.0.0.1/p/', query: 'up{a=\"b\"} == 0',\n"
+               "      token-file: token, ca: /ca.crt, for: 2s, interval: 10s }\n"
                "baseline: { for: 1500ms }\nrecovery: { timeout: 61s, settle: 10ms }\n"
                "minimum-exposure: 17\nha: { acts: no }\nmethod: []\n"
                "checks: { durability: {}, failover-time: { max: 31s } }\n");

@@ -108,7 +108,6 @@ START_TEST(defaults)
     ck_assert_str_eq(scenario->steps[0].expect_failover, "any");
     ck_assert_ptr_nonnull(json_object_get(scenario->checks, "durability"));
     ck_assert_ptr_null(json_object_get(scenario->checks, "latency")); /* that wants a name */
-    ck_assert(!scenario_expects_failover(scenario));
 }
 END_TEST
 
@@ -162,7 +161,6 @@ START_TEST(everything_given)
     ck_assert_int_eq(steps[3].timing, STEP_AT_STEP);
     ck_assert_uint_eq(steps[3].reference, 2);
     ck_assert_int_eq(steps[4].timing, STEP_AT_START);
-    ck_assert(scenario_expects_failover(scenario));
 }
 END_TEST
 
@@ -233,6 +231,19 @@ static const char *const mistakes[][3] = {
      "missing key false-for"},
     {"stop-conditions:\n  - { probe: replication.streaming, false-for: 5s }\n",
      "  - { pause: 1s }\n", "too slow for a stop condition"},
+    {"stop-conditions:\n  - prometheus: { url: localhost, query: up }\n", "  - { pause: 1s }\n",
+     "url must begin with http://"},
+    {"stop-conditions:\n  - prometheus: { url: 'http://a:b@localhost', query: up }\n",
+     "  - { pause: 1s }\n", "url must not hold credentials"},
+    {"stop-conditions:\n  - prometheus: { url: 'http://localhost' }\n", "  - { pause: 1s }\n",
+     "missing key query"},
+    {"stop-conditions:\n  - prometheus: { url: 'http://localhost', query: up, user: a }\n",
+     "  - { pause: 1s }\n", "both user and password-file"},
+    {"stop-conditions:\n  - prometheus: { url: 'http://localhost', query: up, ca: a }\n",
+     "  - { pause: 1s }\n", "ca needs a url that begins with https"},
+    {"stop-conditions:\n  - prometheus: up\n", "  - { pause: 1s }\n", "mapping"},
+    {"stop-conditions:\n  - { probe: prometheus, query: up }\n", "  - { pause: 1s }\n",
+     "write a Prometheus query as"},
     {"checks: { durabilty: {} }\n", "  - { pause: 1s }\n",
      "unknown check durabilty, did you mean durability?"},
     {"checks: { recovery: { maximum: 3s } }\n", "  - { pause: 1s }\n", "unknown parameter maximum"},

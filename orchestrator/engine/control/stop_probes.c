@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: MIT */
+/* Stop conditions on the workload's own figures. */
+#include "lib/base/units.h"
+#include "orchestrator/engine/engine_state.h"
+
+enum { POLL_MS = 200 };
+
+void stop_run(struct engine *engine, const char *probe, json_t *value, const struct error *reason)
+{
+    if (engine_aborted(engine)) {
+        json_decref(value);
+        return;
+    }
+    journal_event(
+        engine->journal, EVENT_stop_condition,
+        json_pack("{s:s, s:s, s:o}", "probe", probe, "text", reason->message, "value", value));
+    engine_abort(engine, reason);
+}
+
+static void stop_for(struct engine *engine, const struct probe_use *use, double value)
+{
+    struct error reason = {0};
+    char words[32];
+
+    error_set(&reason, STATUS_ABORTED, "stop condition: %s was not met for %s", use->probe->name,
+              units_duration_text(use->false_for_ms, words, sizeof words));
+    stop_run(engine, use->probe->name, probe_json(value), &reason);
+}
+
+static void poll_probes(void *argument)
+{
+    struct engine *engine = argument;
+    struct probe_view view = load_view(engine, NULL);
+    int64_t now_ns = clock_boot_ns();
+
+    for (size_t i = 0; i < engine->scenario->stop_count; i++) {
+        const struct probe_use *use = &engine->scenario->stops[i];
+        struct open_stop *stop = &engine->stops[i];
+        double value;
+
+        if (probe_holds(use, &view, &value))
+            stop->false_since_ns = 0;
+        else if (stop->false_since_ns == 0)
+            stop->false_since_ns = now_ns;
+        else if (now_ns - stop->false_since_ns >= use->false_for_ms * NS_PER_MS)
+            stop_for(engine, use, value);
+    }
+}
+
+void stop_probes_begin(struct engine *engine)
+{
+    engine->stops =
+        arena_array(engine->arena, engine->scenario->stop_count + 1, sizeof *engine->stops);
+    engine->stop_timer = loop_every(cluster_loop(engine->cluster), POLL_MS, poll_probes, engine);
+}
+
+void stop_probes_end(struct engine *engine)
+{
+    loop_remove(cluster_loop(engine->cluster), engine->stop_timer);
+}

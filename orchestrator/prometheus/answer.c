@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/prometheus/answer.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/base/owned.h"
+#include "lib/base/utf8.h"
+#include "lib/data/json.h"
+
+enum { HTTP_OK = 200, HTTP_UNAUTHORIZED = 401, HTTP_FORBIDDEN = 403 };
+
+/* A sample is [TIME, "VALUE"]. */
+static const char *value_of(const json_t *sample)
+{
+    const char *value = json_string_value(json_array_get(sample, 1));
+
+    return value != NULL ? value : "NaN";
+}
+
+static void write_series(json_t *series, struct buffer *text)
+{
+    json_t *labels = json_object_get(series, "metric"), *value;
+    const char *name, *separator = "";
+
+    buffer_printf(text, "%s{", json_text(labels, "__name__", ""));
+    json_object_foreach(labels, name, value)
+    {
+        if (strcmp(name, "__name__") == 0 || !json_is_string(value))
+            continue;
+        buffer_printf(text, "%s%s=\"%s\"", separator, name, json_string_value(value));
+        separator = ", ";
+    }
+    buffer_printf(text, "} = %s", value_of(json_object_get(series, "value")));
+}
+
+static void read_vector(json_t *vector, struct prometheus_answer *answer)
+{
+    OWNED_BUFFER struct buffer first = BUFFER(65536);
+    size_t count = json_array_size(vector);
+    char more[48] = "";
+
+    answer->firing = count > 0;
+    if (count == 0)
+        return;
+    write_series(json_array_get(vector, 0), &first);
+    if (count > 1)
+        snprintf(more, sizeof more, " (and %zu more)", count - 1);
+    snprintf(answer->text, sizeof answer->text, "%.340s%s", buffer_text(&first), more);
+    utf8_repair(answer->text);
+}
+
+static enum status read_scalar(const json_t *sample, struct prometheus_answer *answer,
+                               struct error *err)
+{
+    double value = strtod(value_of(sample), NULL);
+
+    if (isnan(value))
+        return error_set(err, STATUS_INVALID, "the query returned the scalar NaN");
+    answer->firing = value != 0;
+    snprintf(answer->text, sizeof answer->text, "the scalar %g", value);
+    return STATUS_OK;
+}
+
+static enum status read_data(json_t *data, struct prometheus_answer *answer, struct error *err)
+{
+    const char *type = json_text(data, "resultType", "");
+    json_t *result = json_object_get(data, "result");
+
+    if (!json_is_array(result))
+        return error_set(err, STATUS_PROTOCOL, "the response has no result");
+    if (strcmp(type, "scalar") == 0)
+        return read_scalar(result, answer, err);
+    if (strcmp(type, "vector") == 0) {
+        read_vector(result, answer);
+        return STATUS_OK;
+    }
+    error_set(err, STATUS_INVALID, "the query returned a %s, not an instant vector",
+              strcmp(type, "matrix") == 0 ? "range vector" : type);
+    error_hint(err, "Write it like the expression of an alerting rule, such as "
+                    "rate(errors_total[1m]) > 5.");
+    return STATUS_INVALID;
+}
+
+/* The body is not quoted: a proxy's error page may repeat the credentials. */
+static enum status not_prometheus(long http_status, struct error *err)
+{
+    if (http_status == HTTP_UNAUTHORIZED || http_status == HTTP_FORBIDDEN) {
+        error_set(err, STATUS_REFUSED, "access was denied with HTTP status %ld", http_status);
+        error_hint(err, "Check token-file, or user and password-file.");
+        return STATUS_REFUSED;
+    }
+    error_set(err, STATUS_PROTOCOL,
+              "the response, with HTTP status %ld, is not one of the Prometheus API", http_status);
+    error_hint(err, "Check that url is the server's base URL. Redirects are not followed.");
+    return STATUS_PROTOCOL;
+}
+
+enum status prometheus_answer_read(long http_status, const char *body, size_t length,
+                                   struct prometheus_answer *ret_answer, struct error *err)
+{
+    OWNED_JSON json_t *json = json_loadb(body, length, 0, NULL);
+    const char *outcome = json_text(json, "status", "");
+    const char *type = json_text(json, "errorType", NULL);
+
+    *ret_answer = (struct prometheus_answer){0};
+    if (strcmp(outcome, "error") == 0 && type != NULL)
+        return error_set(err, strcmp(type, "bad_data") == 0 ? STATUS_INVALID : STATUS_FAILED,
+                         "%.40s: %.600s", type, json_text(json, "error", ""));
+    if (http_status != HTTP_OK || strcmp(outcome, "success") != 0)
+        return not_prometheus(http_status, err);
+    return read_data(json_object_get(json, "data"), ret_answer, err);
+}

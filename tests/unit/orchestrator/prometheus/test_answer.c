@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: MIT */
+/* tier: fast */
+/* Responses of the query API, and the metrics of a query. tests/lab/gameday has a real server. */
+#include <string.h>
+
+#include "lib/base/owned.h"
+#include "orchestrator/prometheus/answer.h"
+#include "orchestrator/prometheus/metrics.h"
+#include "tests/support/suite.h"
+
+#define DATA(type, result)                                                                         \
+    "{\"status\":\"success\",\"data\":{\"resultType\":\"" type "\",\"result\":" result "}}"
+#define SERIES "{\"metric\":{\"__name__\":\"up\",\"job\":\"pg\"},\"value\":[1,\"0\"]}"
+
+START_TEST(responses)
+{
+    static const struct {
+        long http_status;
+        const char *body;
+        enum status status;
+        const char *text; /* of what fires, or of the error; NULL: nothing fires */
+    } rows[] = {
+        {200, DATA("vector", "[]"), STATUS_OK, NULL},
+        {200, DATA("vector", "[" SERIES "," SERIES "]"), STATUS_OK,
+         "up{job=\"pg\"} = 0 (and 1 more)"},
+        {200, DATA("scalar", "[1,\"0\"]"), STATUS_OK, NULL},
+        {200, DATA("scalar", "[1,\"1\"]"), STATUS_OK, "the scalar 1"},
+        {200, DATA("scalar", "[1,\"NaN\"]"), STATUS_INVALID, "NaN"},
+        {200, DATA("matrix", "[]"), STATUS_INVALID, "range vector"},
+        {200, DATA("vector", "null"), STATUS_PROTOCOL, "no result"},
+        {200, "<html>Sign in</html>", STATUS_PROTOCOL, "not one of the Prometheus API"},
+        {500, DATA("vector", "[]"), STATUS_PROTOCOL, "HTTP status 500"},
+        {401, "Unauthorized", STATUS_REFUSED, "denied"},
+        {503, "{\"status\":\"error\",\"errorType\":\"timeout\",\"error\":\"too slow\"}",
+         STATUS_FAILED, "timeout: too slow"},
+    };
+
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct prometheus_answer answer;
+        struct error err = {0};
+        enum status status = prometheus_answer_read(rows[i].http_status, rows[i].body,
+                                                    strlen(rows[i].body), &answer, &err);
+
+        ck_assert_msg(status == rows[i].status, "%s", rows[i].body);
+        ck_assert(answer.firing == (status == STATUS_OK && rows[i].text != NULL));
+        if (rows[i].text != NULL)
+            ck_assert_ptr_nonnull(
+                strstr(status == STATUS_OK ? answer.text : err.message, rows[i].text));
+    }
+}
+END_TEST
+
+static void expect_metrics(const char *query, const char *metrics)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *found = "";
+
+    for (const char *name; (name = prometheus_next_metric(arena, &query)) != NULL;)
+        found = arena_printf(arena, "%s%s ", found, name);
+    ck_assert_str_eq(found, metrics);
+}
+
+START_TEST(metrics_of_a_query)
+{
+    expect_metrics("ALERTS{alertstate=\"firing\", team=~\"a}b|c\"}", "ALERTS ");
+    expect_metrics("sum by (job) (rate(job:errors[5m:1m] offset 1h)) > bool 1e3", "job:errors ");
+    expect_metrics("a / on (x, y) group_left(z) b UNLESS sum(c) without (l) # d", "a b c ");
+    expect_metrics("label_replace(up, 'a', \"\\\"b\", `c\\`, '') < Inf", "up ");
+}
+END_TEST
+
+TEST_MAIN("prometheus", 20, NULL, NULL, responses, metrics_of_a_query)
