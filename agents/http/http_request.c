@@ -52,13 +52,14 @@ enum status http_request_read(const json_t *json, struct http_request *ret_reque
                               struct error *err)
 {
     struct http_request request = {0};
-    enum status status = json_read(
-        json, "request", err, "{s:s, s?s, s?s, s?s, s?s, s?i, s?b, s:i, s?s, s?s, s?s, s?s, s?s, s?s, s?s !}",
-        "method", &request.method, "url", &request.url, "path", &request.path, "address", &request.address, "name",
-        &request.name, "port", &request.port, "tls", &request.tls, "timeout_ms",
-        &request.timeout_ms, "ca", &request.ca, "certificate", &request.certificate, "key",
-        &request.key, "user", &request.user, "password_file", &request.password_file, "token_file", &request.token_file, "body",
-        &request.body);
+    enum status status =
+        json_read(json, "request", err,
+                  "{s:s, s?s, s?s, s?s, s?s, s?i, s?b, s:i, s?s, s?s, s?s, s?s, s?s, s?s, s?s !}",
+                  "method", &request.method, "url", &request.url, "path", &request.path, "address",
+                  &request.address, "name", &request.name, "port", &request.port, "tls",
+                  &request.tls, "timeout_ms", &request.timeout_ms, "ca", &request.ca, "certificate",
+                  &request.certificate, "key", &request.key, "user", &request.user, "password_file",
+                  &request.password_file, "token_file", &request.token_file, "body", &request.body);
 
     if (status == STATUS_OK)
         status = check_request(&request, err);

@@ -18,7 +18,7 @@ struct http_request {
     const char *name;    /* what the server's certificate must name; NULL: the address */
     int port, tls, timeout_ms;
     const char *ca, *certificate, *key, *user, *password_file, *token_file; /* or NULL */
-    const char *body;                                          /* JSON text, or NULL */
+    const char *body;                                                       /* JSON text, or NULL */
 };
 
 /* The texts stay those of `json`. */

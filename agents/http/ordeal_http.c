@@ -47,7 +47,8 @@ int main(int argc, char **argv)
     struct error err = {0};
 
     if (argc != 1) {
-        fprintf(stderr, "usage: %s < REQUEST.json\nordeald and ordeal run this program.\n", argv[0]);
+        fprintf(stderr, "usage: %s < REQUEST.json\nordeald and ordeal run this program.\n",
+                argv[0]);
         return EXIT_USAGE;
     }
     curl_global_init(CURL_GLOBAL_DEFAULT);

@@ -9,6 +9,7 @@
 #include "lib/base/clock.h"
 #include "orchestrator/engine/engine.h"
 #include "orchestrator/engine/engine_archive.h"
+#include "orchestrator/engine/engine_control.h"
 #include "orchestrator/engine/engine_load.h"
 #include "orchestrator/engine/injection.h"
 #include "orchestrator/progress/progress.h"
@@ -18,8 +19,6 @@
 #include "topologies/cluster/cluster.h"
 #include "topologies/ha/ha.h"
 
-struct exercise;
-struct query_watch;
 struct record;
 
 enum { LOAD_SAMPLES = 16, STATE_MS = 3000, UNDO_MS = 60000, POWER_MS = 90000 };
@@ -140,43 +139,11 @@ int64_t method_planned_ms(const struct engine *engine);
 MUST_CHECK enum status method_run(struct engine *engine, struct error *err);
 void steps_advance(struct engine *engine); /* schedule what has become due */
 
-/* ---- control/stop_probes.c, control/stop_queries.c: the scenario's stop conditions ---- */
-void stop_probes_begin(struct engine *engine);
-void stop_probes_end(struct engine *engine);
-/* Part of the preflight: refuses the run if a query cannot be evaluated, or fires already. */
-MUST_CHECK enum status stop_queries_check(struct engine *engine, struct error *err);
-void stop_queries_begin(struct engine *engine);
-void stop_queries_end(struct engine *engine);
-/* Takes `value`. */
-void stop_run(struct engine *engine, const char *probe, json_t *value, const struct error *reason);
-
-/* ---- control/exercise.c: a game day, in the order of the calls ---- */
-MUST_CHECK enum status exercise_new(struct engine *engine, struct error *err);
-void exercise_connected(struct exercise *exercise);
-/* After the baseline: withholds every step, and asks about the first ones. */
-void exercise_ask(struct exercise *exercise);
-bool exercise_may_start(const struct engine *engine);
-void exercise_start(struct exercise *exercise);
-/* After the last event: takes the closing notes, and ends the live page. */
-void exercise_close(struct exercise *exercise);
-void exercise_free(struct exercise *exercise); /* NULL is allowed */
-
 /* ---- engine_recovery.c ---- */
 MUST_CHECK enum status recovery_run(struct engine *engine, struct error *err);
 /* How long the workload goes on after the cluster has recovered. */
 int64_t recovery_load_ms(const struct scenario *scenario);
 void recovery_reach_nodes(struct engine *engine); /* powered on where they are silent */
-
-/* ---- engine_steady.c ---- */
-enum { STEADY_MS = 10000 }; /* a node that answers late on a busy host gets a while */
-enum steady_when { STEADY_BEFORE, STEADY_AFTER };
-/*
- * Asks the scenario's probes until they hold or the deadline has passed, and journals them. Before
- * the method every member must be in its place, too. STATUS_FAILED says what is not as it should
- * be; what cannot be asked is not.
- */
-MUST_CHECK enum status steady_state(struct engine *engine, enum steady_when when,
-                                    int64_t deadline_ns, struct error *err);
 
 /* ---- engine_collect.c, engine_integrity.c ---- */
 void collect_ledgers(struct engine *engine);

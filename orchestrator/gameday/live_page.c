@@ -11,7 +11,9 @@
 #include "lib/base/owned.h"
 #include "orchestrator/reports/report.h"
 
-enum { NICENESS = 10, REST_FACTOR = 9 /* the child uses at most a tenth of a CPU */ };
+enum { NICENESS = 10 };
+/* The child uses a tenth of a CPU at most, unless the page would look out of date for it. */
+enum { REST_FACTOR = 9, REST_MAX_MS = 4000 };
 
 static const char *draft_path(struct arena *arena, const char *folder)
 {
@@ -62,7 +64,8 @@ static int serve(void *argument)
         if (failed && !failing)
             fprintf(stderr, "ordeal: the live page is not updated: %s\n", error.message);
         failing = failed;
-        poll(NULL, 0, (int) ((clock_process_cpu_ns() - began_ns) * REST_FACTOR / NS_PER_MS));
+        int64_t rest_ms = (clock_process_cpu_ns() - began_ns) * REST_FACTOR / NS_PER_MS;
+        poll(NULL, 0, rest_ms < REST_MAX_MS ? (int) rest_ms : REST_MAX_MS);
     }
     return 0;
 }

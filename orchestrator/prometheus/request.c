@@ -79,7 +79,8 @@ static enum status read_output(struct prometheus_request *request, struct error 
     if (pread(request->output, text, length, 0) != (ssize_t) length)
         return error_system(err, "could not read the output of ordeal-http");
     const char *body = strchr(text, '\n');
-    OWNED_JSON json_t *head = body == NULL ? NULL : json_loadb(text, (size_t) (body - text), 0, NULL);
+    OWNED_JSON json_t *head =
+        body == NULL ? NULL : json_loadb(text, (size_t) (body - text), 0, NULL);
     if (head == NULL)
         return error_set(err, STATUS_PROTOCOL, "ordeal-http returned no result: %.200s", text);
     if (json_object_get(head, "failure") != NULL)

@@ -396,7 +396,10 @@ static void read_use(struct scenario_reading *reading, const struct yaml_node *n
 }
 
 const struct yaml_field scenario_query_fields[] = {
-    {.name = PROMETHEUS_KEY, .type = YAML_NODE, .required = true, .fields = prometheus_query_fields},
+    {.name = PROMETHEUS_KEY,
+     .type = YAML_NODE,
+     .required = true,
+     .fields = prometheus_query_fields},
     {.type = YAML_END},
 };
 

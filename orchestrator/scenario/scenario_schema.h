@@ -8,8 +8,8 @@
 extern const struct yaml_field scenario_file_fields[], profile_file_fields[];
 extern const struct yaml_field scenario_repeat_fields[], scenario_baseline_fields[],
     scenario_recovery_fields[], scenario_ha_fields[], scenario_steady_fields[],
-    scenario_stop_fields[], scenario_query_fields[], scenario_step_fields[], scenario_expect_fields[],
-    scenario_load_fields[], scenario_target_fields[];
+    scenario_stop_fields[], scenario_query_fields[], scenario_step_fields[],
+    scenario_expect_fields[], scenario_load_fields[], scenario_target_fields[];
 extern const struct param scenario_probe_params[];
 
 json_t *scenario_schema_repeat(void);

@@ -142,9 +142,9 @@ static void ask(struct gate *gate, const struct ha_state *state, const struct ta
     OWNED_ARENA struct arena *arena = arena_new();
     struct engine *engine = gate->engine;
     const char *name = engine->scenario->steps[gate->index].name;
-    const struct briefing briefing = {arena,       engine->scenario, gate->spans,
-                                      &gate->group, gate->index,      &engine->ha,
-                                      state,       nodes,            engine->options->seed};
+    const struct briefing briefing = {
+        arena, engine->scenario,     gate->spans, &gate->group, gate->index, &engine->ha, state,
+        nodes, engine->options->seed};
 
     gate->state = GATE_ASKING;
     gate->asked_ns = clock_boot_ns();

@@ -8,8 +8,8 @@
 #include "orchestrator/gameday/groups.h"
 
 enum gate_state {
-    GATE_IDLE,     /* before the first question, and after the last group has started */
-    GATE_BLOCKED,  /* the group before is not over */
+    GATE_IDLE,      /* before the first question, and after the last group has started */
+    GATE_BLOCKED,   /* the group before is not over */
     GATE_SURVEYING, /* for the targets of the next question */
     GATE_ASKING,
     GATE_DECIDED /* the first group waits for the steady state */

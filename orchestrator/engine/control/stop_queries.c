@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Stop conditions that are Prometheus queries. Each is tried in the preflight, and then polled until
- * the recovery begins. One that cannot be evaluated stops the run, too.
+ * Stop conditions that are Prometheus queries. Each is tried in the preflight, and then polled
+ * until the recovery begins. One that cannot be evaluated stops the run, too.
  */
 #include <string.h>
 
@@ -154,8 +154,8 @@ static void stop_for_silence(struct query_watch *watch)
     struct error reason = {0};
     char words[32];
 
-    error_set(&reason, STATUS_ABORTED,
-              "stop condition: no answer from Prometheus at %s for %s: %s", watch->query->url,
+    error_set(&reason, STATUS_ABORTED, "stop condition: no answer from Prometheus at %s for %s: %s",
+              watch->query->url,
               units_duration_text(watch->query->no_answer_for_ms, words, sizeof words),
               watch->failure.code == STATUS_OK ? "the request timed out" : watch->failure.message);
     stop_run(watch->engine, PROMETHEUS_KEY, json_null(), &reason);

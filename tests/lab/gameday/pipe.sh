@@ -48,6 +48,18 @@ play 0 overlap "$work/overlap.yaml" <<<$'go\ngo'
 [ "$(grep -o '"event":"fault\.\(injected\|undone\)"' "$work/overlap/journal.ndjson" | cut -d. -f2 | tr -d '"\n')" = \
     injectedinjectedundone ] || fail "the faults did not overlap"
 
+# The target goes down during the wait: the step is shown again, and a go finds no steady state.
+"$ordeal" gameday "$here/long-fault.yaml" -t "$topology" -o "$work/moved" <&$keys >"$work/moved.out" 2>&1 &
+player=$!
+until_ok 60 grep -q 'Start step' "$work/moved.out"
+target=$(sed -n 's/.*now: //p' "$work/moved.out")
+# shellcheck disable=SC2016 # the node's shell expands it
+on "$target" sh -c 'kill -INT "$(head -n 1 "$1/postmaster.pid")"' sh "$(sed -n 's/^  data: //p' "$topology")"
+until_ok 30 grep -q "now: n[^${target#n}]" "$work/moved.out"
+echo go >&$keys
+expect 3 wait $player
+grep -q 'no fault was injected' "$work/moved.out" || fail "a fault hit an unhealthy cluster"
+
 interrupt() { # NAME: starts a game day, and returns during its fault
     echo go >&$keys
     "$ordeal" gameday "$here/long-fault.yaml" -t "$topology" -o "$work/$1" <&$keys >"$work/$1.out" 2>&1 &

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * What decides whether a run goes on: the steady state, stop conditions, and the operator of a game
+ * day. Part of the insides of a run, like engine_state.h, which includes this.
+ */
+#ifndef ORDEAL_ORCHESTRATOR_ENGINE_CONTROL_H
+#define ORDEAL_ORCHESTRATOR_ENGINE_CONTROL_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/base/error.h"
+
+struct engine;
+struct exercise;
+struct query_watch;
+
+/* ---- control/steady_state.c ---- */
+enum { STEADY_MS = 10000 }; /* a node that answers late on a busy host gets a while */
+enum steady_when { STEADY_BEFORE, STEADY_AFTER };
+/*
+ * Asks the scenario's probes until they hold or the deadline has passed, and journals them. Before
+ * the method every member must be in its place, too. STATUS_FAILED says what is not as it should
+ * be; what cannot be asked is not.
+ */
+MUST_CHECK enum status steady_state(struct engine *engine, enum steady_when when,
+                                    int64_t deadline_ns, struct error *err);
+
+/* ---- control/stop_probes.c, control/stop_queries.c: the scenario's stop conditions ---- */
+void stop_probes_begin(struct engine *engine);
+void stop_probes_end(struct engine *engine);
+/* Part of the preflight: refuses the run if a query cannot be evaluated, or fires already. */
+MUST_CHECK enum status stop_queries_check(struct engine *engine, struct error *err);
+void stop_queries_begin(struct engine *engine);
+void stop_queries_end(struct engine *engine);
+/* Takes `value`. */
+void stop_run(struct engine *engine, const char *probe, json_t *value, const struct error *reason);
+
+/* ---- control/exercise.c: a game day, in the order of the calls ---- */
+MUST_CHECK enum status exercise_new(struct engine *engine, struct error *err);
+void exercise_connected(struct exercise *exercise);
+/* After the baseline: withholds every step, and asks about the first ones. */
+void exercise_ask(struct exercise *exercise);
+bool exercise_may_start(const struct engine *engine);
+void exercise_start(struct exercise *exercise);
+/* After the last event: takes the closing notes, and ends the live page. */
+void exercise_close(struct exercise *exercise);
+void exercise_free(struct exercise *exercise); /* NULL is allowed */
+
+#endif
