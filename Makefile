@@ -223,7 +223,7 @@ endif
 
 bench-programs: $(BENCHES)
 
-SCRIPT_PROGRAMS := $(TEST_TOOLS) $(KILL_PROGRAMS) $(BUILD)/tests/kill/kill_table
+SCRIPT_PROGRAMS := $(TEST_TOOLS) $(KILL_PROGRAMS) $(BUILD)/tests/kill/kill_table $(BUILD)/tests/bench/bench_evaluate
 
 test-programs: $(UNIT_TESTS) $(SCRIPT_PROGRAMS)
 

@@ -5,7 +5,7 @@
 
 #include "lib/base/owned.h"
 #include "orchestrator/cli/command.h"
-#include "orchestrator/reports/junit.h"
+#include "orchestrator/profile/sequence_reports.h"
 
 static enum status choose_format(const struct invocation *invocation,
                                  const struct report_format **ret_format, struct error *err)
@@ -30,6 +30,40 @@ static enum status choose_format(const struct invocation *invocation,
     return STATUS_USAGE;
 }
 
+static enum status choose_sequence_format(const struct report_format *wanted,
+                                          const struct sequence_format **ret_format,
+                                          struct error *err)
+{
+    for (const struct sequence_format *const *format = sequence_formats(); *format != NULL;
+         format++) {
+        *ret_format = *format;
+        if ((*format)->of_run == wanted)
+            return STATUS_OK;
+    }
+    error_set(err, STATUS_USAGE, "a profile or repeats have no report in the format \"%s\"",
+              wanted->name);
+    error_hint(err, "Name the directory of one of the runs, or choose another format.");
+    return STATUS_USAGE;
+}
+
+static int report_sequence(struct arena *arena, const char *folder,
+                           const struct report_format *wanted)
+{
+    const struct sequence_format *format = NULL;
+    struct sequence sequence;
+    struct error err = {0};
+
+    if (choose_sequence_format(wanted, &format, &err) != STATUS_OK)
+        return command_fail(&err);
+    if (sequence_load(arena, folder, true, &sequence, &err) != STATUS_OK ||
+        sequence_write_reports(&sequence, &err) != STATUS_OK) {
+        junit_write_unfinished(folder, "ordeal", err.message);
+        return command_fail(&err);
+    }
+    return sequence_print(&sequence, format, &err) == STATUS_OK ? sequence.exit_code
+                                                                : command_fail(&err);
+}
+
 static int run_report(const struct invocation *invocation)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -40,6 +74,8 @@ static int run_report(const struct invocation *invocation)
 
     if (choose_format(invocation, &format, &err) != STATUS_OK)
         return command_fail(&err);
+    if (sequence_is_in(folder))
+        return report_sequence(arena, folder, format);
     if (result_evaluate(arena, folder, &result, &err) != STATUS_OK) {
         if (access(arena_printf(arena, "%s/result.json", folder), F_OK) == 0) /* it was a run */
             junit_write_unfinished(folder, "ordeal", err.message);
@@ -66,9 +102,10 @@ const struct command command_report = {
     .maximum = 1,
     .summary = "evaluate a recorded run again",
     .text = "Evaluates the checks of the run's scenario from the run directory alone, writes "
-            "summary.txt, "
-            "report.txt, result.json, junit.xml and report.html into it, and exits with the run's "
-            "exit code.",
+            "summary.txt, report.txt, result.json, junit.xml and report.html into it, and exits "
+            "with the run's exit code.\n\n"
+            "RUN may also be the directory of a profile or of repeats. Then every run in it is "
+            "evaluated again, and the whole is reported in any format but full.",
     .options = options,
     .run = run_report,
 };

@@ -3,12 +3,10 @@
 #include <stdio.h>
 
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "orchestrator/base/directories.h"
 #include "orchestrator/cli/files.h"
 #include "orchestrator/engine/engine.h"
-#include "orchestrator/profile/sequence.h"
-#include "orchestrator/profile/spread.h"
+#include "orchestrator/profile/sequence_reports.h"
 
 enum { REPEATS_MAX = 1000 };
 
@@ -60,42 +58,6 @@ static enum status run_single(struct running *running, const struct scenario *sc
 
 /* ---- several ---- */
 
-static void print_repeats(const struct running *running, const struct sequence *sequence)
-{
-    OWNED_JSON json_t *spread = spread_json(running->arena, sequence->parts, sequence->count);
-    OWNED_BUFFER struct buffer text = BUFFER(16 << 20);
-
-    if (running->json) {
-        OWNED_JSON json_t *all = json_pack("{s:s, s:o}", "folder", sequence->folder, "runs",
-                                           part_json(sequence->parts, sequence->count));
-        json_object_update(all, spread);
-        json_object_set_new(all, "exit_code", json_integer(sequence->exit_code));
-        files_print_json(all);
-        return;
-    }
-    part_table(sequence->parts, sequence->count, &text);
-    spread_text(spread, &text);
-    fputs(buffer_text(&text), stdout);
-}
-
-static void print_profile(const struct running *running, const struct sequence *sequence)
-{
-    OWNED_BUFFER struct buffer text = BUFFER(16 << 20);
-
-    if (running->json) {
-        OWNED_JSON json_t *all = json_pack(
-            "{s:s, s:s, s:o, s:i}", "profile", sequence->name, "folder", sequence->folder, "runs",
-            part_json(sequence->parts, sequence->count), "exit_code", sequence->exit_code);
-        files_print_json(all);
-    } else {
-        part_table(sequence->parts, sequence->count, &text);
-        fputs(buffer_text(&text), stdout);
-    }
-    if (sequence->count < sequence->wanted)
-        fprintf(stderr, "%zu of %zu scenarios did not run\n", sequence->wanted - sequence->count,
-                sequence->wanted);
-}
-
 /* A profile, or repeats of a scenario. `times` is that of --repeat, or 0: as each scenario says. */
 static enum status run_several(struct running *running, const struct scenario_file *file,
                                int64_t times, int *ret_exit_code, struct error *err)
@@ -115,12 +77,13 @@ static enum status run_several(struct running *running, const struct scenario_fi
     status = sequence_run(
         &sequence, &(struct sequence_options){.prepare = options_of, .argument = running}, err);
     *ret_exit_code = sequence.exit_code;
-    if (profile != NULL)
-        print_profile(running, &sequence);
-    else
-        print_repeats(running, &sequence);
+    enum status printed = sequence_print(&sequence, running->json ? &sequence_json : &sequence_text,
+                                         status == STATUS_OK ? err : NULL);
+    if (profile != NULL && sequence.count < sequence.wanted)
+        fprintf(stderr, "%zu of %zu scenarios did not run\n", sequence.wanted - sequence.count,
+                sequence.wanted);
     fprintf(stderr, "run directory %s\n", folder);
-    return status;
+    return status != STATUS_OK ? status : printed;
 }
 
 /* ---- the command ---- */

@@ -2,10 +2,9 @@
 #include "orchestrator/profile/part.h"
 
 #include "lib/base/clock.h"
-#include "lib/base/owned.h"
-#include "lib/base/path.h"
 #include "orchestrator/base/directories.h"
 #include "orchestrator/base/exit_code.h"
+#include "orchestrator/reports/text.h"
 
 int part_rank(int exit_code)
 {
@@ -46,6 +45,40 @@ static void take_faults(struct arena *arena, struct part *part, const struct res
             effect_state_words[fault->effect->state], arena_strdup(arena, fault->effect->text)};
 }
 
+/* Nothing is evaluated in a run that was refused. */
+static void take_checks(struct arena *arena, struct part *part, const struct result *result)
+{
+    part->checks.count = 0;
+    part->checks.items = arena_array(arena, result->checks.count, sizeof *part->checks.items);
+    EACH (slot, result->checks) {
+        const struct check_result *found = &slot->result;
+
+        if (slot->counts && result->verdict != RUN_REFUSED)
+            part->checks.items[part->checks.count++] = (struct part_check){
+                .name = slot->check->name,
+                .text = arena_strdup(arena, found->text),
+                .unit = found->unit == NULL ? NULL : arena_strdup(arena, found->unit),
+                .verdict = found->verdict,
+                .value = check_number(found->value),
+                .limit = check_number(found->bound)};
+    }
+}
+
+static void take_context(struct arena *arena, struct part *part, const struct result *result)
+{
+    const struct event_ha_prediction *window = result->figures.availability.prediction;
+    const char **warnings = arena_array(arena, result->warnings.count, sizeof *warnings);
+
+    part->title = arena_strdup(arena, result->run->scenario.title);
+    part->started = arena_strdup(arena, result->run->wall);
+    part->cluster = cluster_text(arena, result);
+    part->window_min_ms = window == NULL ? 0 : window->min_ms;
+    part->window_max_ms = window == NULL ? 0 : window->max_ms;
+    part->warnings = (struct texts){result->warnings.count, warnings};
+    EACH (warning, result->warnings)
+        *warnings++ = arena_strdup(arena, *warning);
+}
+
 void part_take(struct arena *arena, struct part *part, const struct result *result)
 {
     const struct availability *writes = &result->figures.availability;
@@ -66,6 +99,22 @@ void part_take(struct arena *arena, struct part *part, const struct result *resu
     part->measures = measures_of(arena, result);
     part->junit = junit_of_result(arena, result);
     take_faults(arena, part, result);
+    take_checks(arena, part, result);
+    take_context(arena, part, result);
+}
+
+void part_skip(struct arena *arena, struct part *part, const char *reason, bool strict)
+{
+    *part = (struct part){.name = part->name,
+                          .folder = part->folder,
+                          .verdict = "skipped",
+                          .skipped = reason,
+                          .reason = reason,
+                          .exit_code = strict ? EXIT_INCONCLUSIVE : EXIT_PASS,
+                          .interrupted = part->interrupted,
+                          .seconds = part->seconds};
+    part->junit = strict ? junit_of_exit_code(arena, part->name, part->exit_code, reason)
+                         : junit_skipped(arena, part->name, reason);
 }
 
 struct taking {
@@ -122,42 +171,4 @@ const struct planned_part *part_plan(struct arena *arena, const struct profile *
     }
     *ret_count = count;
     return parts;
-}
-
-/* ---- JUnit ---- */
-
-static const char *overall_reason(struct arena *arena, const struct part *parts, size_t count,
-                                  int exit_code)
-{
-    if (exit_code == EXIT_PASS)
-        return "all runs passed";
-    for (size_t i = 0; i < count; i++)
-        if (parts[i].exit_code == exit_code)
-            return arena_printf(arena, "%s: %s", parts[i].name, parts[i].reason);
-    return exit_code == EXIT_INCONCLUSIVE ? "every scenario was skipped"
-                                          : "ended before all runs were done";
-}
-
-enum status part_junit(const char *folder, const char *name, const struct part *parts, size_t count,
-                       const char *const *remaining, int exit_code, struct error *err)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-    size_t total = count;
-
-    while (remaining[total - count] != NULL)
-        total++;
-    struct junit_suite *suites = arena_array(arena, total + 1, sizeof *suites);
-    for (size_t i = 0; i < count; i++) {
-        suites[i] = parts[i].junit.count > 0
-                        ? parts[i].junit
-                        : junit_of_exit_code(arena, "", parts[i].exit_code, parts[i].reason);
-        suites[i].name = arena_printf(arena, "%s.%s", name, path_base(parts[i].folder));
-    }
-    for (size_t i = count; i < total; i++)
-        suites[i] = junit_skipped(
-            arena, arena_printf(arena, "%s.%02zu-%s", name, i + 1, remaining[i - count]),
-            "not run, since an earlier run ended the profile");
-    suites[total] =
-        junit_of_exit_code(arena, name, exit_code, overall_reason(arena, parts, count, exit_code));
-    return junit_write(folder, name, suites, total + 1, err);
 }

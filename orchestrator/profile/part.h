@@ -30,6 +30,13 @@ struct part_fault {
     const char *fault, *target, *state, *text;
 };
 
+/* A check that counts. */
+struct part_check {
+    const char *name, *text, *unit; /* unit may be NULL */
+    enum verdict verdict;
+    struct opt_real value, limit;
+};
+
 struct part {
     const char *name, *folder, *verdict;
     const char *skipped; /* why an optional scenario was not done, or NULL */
@@ -44,8 +51,15 @@ struct part {
     size_t fault_count;
     const struct part_fault *faults;
     struct restore_figures restore;
-    bool predicted, inside; /* it had a predicted window; writes returned within it */
-    const char *reason;     /* the main one for its verdict */
+    bool predicted, inside;               /* it had a predicted window; writes returned within it */
+    const char *reason;                   /* the main one for its verdict */
+    int64_t window_min_ms, window_max_ms; /* if `predicted` */
+    const char *title, *started, *cluster; /* NULL unless it was evaluated */
+    struct {
+        size_t count;
+        struct part_check *items;
+    } checks;
+    struct texts warnings;
     struct measures measures;
     struct junit_suite junit;
 };
@@ -74,16 +88,11 @@ MUST_CHECK enum status part_run(struct arena *arena, const struct engine_options
                                 struct engine_result *ret_result, struct error *err);
 /* Copies what `part` keeps of a result into the arena. */
 void part_take(struct arena *arena, struct part *part, const struct result *result);
+/* Makes it a scenario that was not done. With `strict` that is inconclusive. */
+void part_skip(struct arena *arena, struct part *part, const char *reason, bool strict);
 /* At most 100 columns wide. */
 void part_table(const struct part *parts, size_t count, struct buffer *text);
 /* A list of objects, a part each; the caller owns it. */
 json_t *part_json(const struct part *parts, size_t count);
-/*
- * Writes FOLDER/junit.xml: a suite for each part, one for each of `remaining`, which did not run
- * (it ends with NULL), and one for the exit code of the whole.
- */
-MUST_CHECK enum status part_junit(const char *folder, const char *name, const struct part *parts,
-                                  size_t count, const char *const *remaining, int exit_code,
-                                  struct error *err);
 
 #endif

@@ -3,15 +3,23 @@
 
 #include "orchestrator/base/exit_code.h"
 
+static struct sequence with_parts(struct sequence sequence)
+{
+    sequence.parts = arena_array(sequence.arena, sequence.wanted + 1, sizeof *sequence.parts);
+    for (size_t i = 0; i < sequence.wanted; i++)
+        sequence.parts[i] = (struct part){.name = sequence.planned[i].scenario->name,
+                                          .folder = sequence_run_folder(&sequence, i)};
+    return sequence;
+}
+
 struct sequence sequence_of_profile(struct arena *arena, const struct profile *profile,
                                     int64_t times, const char *folder)
 {
     struct sequence sequence = {
-        .arena = arena, .name = profile->name, .folder = folder, .profile = profile};
+        .arena = arena, .name = profile->name, .title = profile->title, .folder = folder};
 
     sequence.planned = part_plan(arena, profile, times, &sequence.wanted);
-    sequence.parts = arena_array(arena, sequence.wanted + 1, sizeof *sequence.parts);
-    return sequence;
+    return with_parts(sequence);
 }
 
 struct sequence sequence_of_repeats(struct arena *arena, const struct scenario *scenario,
@@ -21,17 +29,18 @@ struct sequence sequence_of_repeats(struct arena *arena, const struct scenario *
 
     for (int64_t i = 0; i < times; i++)
         planned[i] = (struct planned_part){scenario, scenario->spread_ms * i / times};
-    return (struct sequence){.arena = arena,
-                             .name = scenario->name,
-                             .folder = folder,
-                             .wanted = (size_t) times,
-                             .planned = planned,
-                             .parts = arena_array(arena, (size_t) times, sizeof(struct part))};
+    return with_parts((struct sequence){.arena = arena,
+                                        .name = scenario->name,
+                                        .title = scenario->title,
+                                        .folder = folder,
+                                        .repeats = true,
+                                        .wanted = (size_t) times,
+                                        .planned = planned});
 }
 
 const char *sequence_run_folder(const struct sequence *sequence, size_t index)
 {
-    if (sequence->profile == NULL)
+    if (sequence->repeats)
         return arena_printf(sequence->arena, "%s/%02zu", sequence->folder, index + 1);
     return arena_printf(sequence->arena, "%s/%02zu-%s", sequence->folder, index + 1,
                         sequence->planned[index].scenario->name);
@@ -45,38 +54,29 @@ const char *sequence_run_folder(const struct sequence *sequence, size_t index)
  */
 static enum status skip_part(struct arena *arena, bool strict, struct part *part, struct error *err)
 {
-    *part = (struct part){.name = part->name,
-                          .folder = part->folder,
-                          .verdict = "skipped",
-                          .skipped = part->reason,
-                          .reason = part->reason,
-                          .exit_code = strict ? EXIT_INCONCLUSIVE : EXIT_PASS,
-                          .interrupted = part->interrupted,
-                          .seconds = part->seconds};
-    part->junit = strict ? junit_of_exit_code(arena, part->name, part->exit_code, part->reason)
-                         : junit_skipped(arena, part->name, part->reason);
+    part_skip(arena, part, part->reason, strict);
     /* for a CI system that collects every junit.xml below the profile's directory */
     return junit_write(part->folder, part->name, &part->junit, 1, err);
 }
 
-static enum status run_next(struct sequence *sequence, const struct sequence_options *how,
-                            struct error *err)
+enum status sequence_run_next(struct sequence *sequence, const struct sequence_options *options,
+                              struct error *err)
 {
     const struct planned_part *planned = &sequence->planned[sequence->count];
     struct part *part = &sequence->parts[sequence->count];
-    struct engine_options options = {0};
+    struct engine_options own = {0};
     struct engine_result result = {0};
-    enum status status = how->prepare(how->argument, planned->scenario, &options, err);
+    enum status status = options->prepare(options->argument, planned->scenario, &own, err);
 
-    options.position = sequence->count + 1;
-    options.count = sequence->wanted;
-    options.delay_ms = planned->delay_ms;
+    own.position = sequence->count + 1;
+    own.count = sequence->wanted;
+    own.delay_ms = planned->delay_ms;
     if (status == STATUS_OK)
-        status = part_run(sequence->arena, &options, sequence_run_folder(sequence, sequence->count),
+        status = part_run(sequence->arena, &own, sequence_run_folder(sequence, sequence->count),
                           part, &result, err);
     if (status == STATUS_OK && result.unsupported &&
         (planned->scenario->optional || result.unrecoverable))
-        status = skip_part(sequence->arena, options.strict, part, err);
+        status = skip_part(sequence->arena, own.strict, part, err);
     sequence->count += status == STATUS_OK;
     return status;
 }
@@ -84,14 +84,16 @@ static enum status run_next(struct sequence *sequence, const struct sequence_opt
 /* After a refused repeat, the next one would be refused as well. */
 static bool ends_sequence(const struct sequence *sequence, const struct part *part)
 {
-    return part_ends_all(part) || (sequence->profile == NULL && part->exit_code == EXIT_REFUSED);
+    return part_ends_all(part) || (sequence->repeats && part->exit_code == EXIT_REFUSED);
 }
 
 /* ---- the whole ---- */
 
 /* Parts that a signal kept from being begun make it aborted, however good those before were. */
-static int worst_of(const struct part *parts, size_t count, size_t wanted)
+int sequence_worst(const struct sequence *sequence)
 {
+    const struct part *parts = sequence->parts;
+    size_t count = sequence->count, wanted = sequence->wanted;
     int worst = EXIT_PASS;
     size_t skipped = 0;
 
@@ -105,7 +107,7 @@ static int worst_of(const struct part *parts, size_t count, size_t wanted)
         if (part_rank(exit_code) > part_rank(worst))
             worst = exit_code;
     }
-    return worst == EXIT_PASS && skipped == count && count > 0 ? EXIT_INCONCLUSIVE : worst;
+    return worst == EXIT_PASS && (skipped == count || count < wanted) ? EXIT_INCONCLUSIVE : worst;
 }
 
 int sequence_exit_code_with(int exit_code, const struct error *err)
@@ -114,41 +116,73 @@ int sequence_exit_code_with(int exit_code, const struct error *err)
                                                                : exit_code_of(err->code);
 }
 
-/* The scenarios of a profile that did not run. Ends with NULL. */
-static const char *const *remaining_names(const struct sequence *sequence)
+const char *sequence_verdict(const struct sequence *sequence)
 {
-    const char **names = arena_array(sequence->arena, sequence->wanted + 1, sizeof *names);
+    static const enum run_verdict verdicts[] = {[EXIT_PASS] = RUN_PASS,
+                                                [EXIT_FAIL] = RUN_FAIL,
+                                                [EXIT_INCONCLUSIVE] = RUN_INCONCLUSIVE,
+                                                [EXIT_ABORTED] = RUN_ABORTED,
+                                                [EXIT_REFUSED] = RUN_REFUSED,
+                                                [EXIT_NOT_RECOVERED] = RUN_NOT_RECOVERED};
 
-    for (size_t i = sequence->count; sequence->profile != NULL && i < sequence->wanted; i++)
-        names[i - sequence->count] = sequence->planned[i].scenario->name;
-    return names;
+    if (sequence->exit_code < EXIT_PASS || sequence->exit_code > EXIT_NOT_RECOVERED)
+        return "error";
+    return run_verdict_name(verdicts[sequence->exit_code]);
 }
 
-/* Every report of a profile or of repeats is written here. */
-static enum status write_reports(const struct sequence *sequence, int exit_code, struct error *err)
+const char *sequence_reason(const struct sequence *sequence)
 {
-    return part_junit(sequence->folder, sequence->name, sequence->parts, sequence->count,
-                      remaining_names(sequence), exit_code, err);
+    size_t skipped = 0;
+
+    if (sequence->reason != NULL)
+        return sequence->reason;
+    for (const struct part *part = sequence->parts; part < sequence->parts + sequence->count;
+         part++) {
+        if (part->exit_code != EXIT_PASS && part->exit_code == sequence->exit_code)
+            return arena_printf(sequence->arena, "%s: %s", part->name, part->reason);
+        skipped += part->skipped != NULL;
+    }
+    if (sequence->exit_code == EXIT_PASS)
+        return skipped == 0
+                   ? "all runs passed"
+                   : arena_printf(sequence->arena, "all runs passed; %zu of %zu were skipped",
+                                  skipped, sequence->count);
+    return skipped == sequence->wanted ? "every scenario was skipped"
+                                       : "ended before all runs were done";
+}
+
+/* runs.json follows the runs, so that `ordeal report` knows what a killed sequence had planned. */
+static enum status run_all(struct sequence *sequence, const struct sequence_options *options,
+                           struct error *err)
+{
+    enum status status = STATUS_OK;
+
+    while (status == STATUS_OK && sequence->count < sequence->wanted) {
+        sequence->exit_code = sequence_worst(sequence);
+        status = sequence_record(sequence, err);
+        if (status == STATUS_OK)
+            status = sequence_run_next(sequence, options, err);
+        if (status == STATUS_OK && ends_sequence(sequence, &sequence->parts[sequence->count - 1]))
+            break;
+    }
+    return status;
 }
 
 enum status sequence_run(struct sequence *sequence, const struct sequence_options *options,
                          struct error *err)
 {
-    enum status status = STATUS_OK;
-
     junit_write_unfinished(sequence->folder, sequence->name,
-                           sequence->profile != NULL ? "the profile did not finish"
-                                                     : "the repeats did not finish");
-    while (status == STATUS_OK && sequence->count < sequence->wanted) {
-        status = run_next(sequence, options, err);
-        if (status == STATUS_OK && ends_sequence(sequence, &sequence->parts[sequence->count - 1]))
-            break;
-    }
-    sequence->exit_code = worst_of(sequence->parts, sequence->count, sequence->wanted);
+                           sequence->repeats ? "the repeats did not finish"
+                                             : "the profile did not finish");
+    enum status status = run_all(sequence, options, err);
+
+    sequence->exit_code = sequence_worst(sequence);
     if (status == STATUS_OK)
-        return write_reports(sequence, sequence->exit_code, err);
-    enum status ignored =
-        write_reports(sequence, sequence_exit_code_with(sequence->exit_code, err), NULL);
+        return sequence_write_reports(sequence, err);
+    struct sequence failed = *sequence;
+    failed.exit_code = sequence_exit_code_with(sequence->exit_code, err);
+    failed.reason = failed.exit_code == sequence->exit_code ? NULL : err->message;
+    enum status ignored = sequence_write_reports(&failed, NULL);
     (void) ignored; /* the first error is the one to report */
     return status;
 }

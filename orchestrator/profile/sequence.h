@@ -5,6 +5,9 @@
  *
  *     struct sequence sequence = sequence_of_profile(arena, profile, 0, folder);
  *     status = sequence_run(&sequence, &options, err);
+ *
+ * It is also all that the reports of several runs show (sequence_reports.h), and sequence_load()
+ * makes it again from the directory.
  */
 #ifndef ORDEAL_ORCHESTRATOR_PROFILE_SEQUENCE_H
 #define ORDEAL_ORCHESTRATOR_PROFILE_SEQUENCE_H
@@ -13,12 +16,14 @@
 
 struct sequence {
     struct arena *arena;
-    const char *name, *folder;
-    const struct profile *profile; /* NULL: repeats of one scenario */
-    size_t wanted, count;          /* runs that are planned, and done */
-    const struct planned_part *planned;
-    struct part *parts;
-    int exit_code; /* of the whole */
+    const char *name, *title, *folder;  /* title may be NULL */
+    bool repeats;                       /* of one scenario; else it is a profile */
+    size_t wanted, count;               /* runs that are planned, and done */
+    const struct planned_part *planned; /* NULL if it was loaded */
+    struct part *parts;                 /* those that are not done have only a name and a folder */
+    int exit_code;                      /* of the whole */
+    const char *reason;                 /* for it, if no run gives it; else NULL */
+    bool unrecorded;                    /* it was loaded from a directory without runs.json */
 };
 
 struct sequence_options {
@@ -41,6 +46,25 @@ const char *sequence_run_folder(const struct sequence *sequence, size_t index);
  */
 MUST_CHECK enum status sequence_run(struct sequence *sequence,
                                     const struct sequence_options *options, struct error *err);
+/* Does the run `count`, and counts it. */
+MUST_CHECK enum status sequence_run_next(struct sequence *sequence,
+                                         const struct sequence_options *options, struct error *err);
+/* Every report of a profile or of repeats is written here, and runs.json unless it was loaded. */
+MUST_CHECK enum status sequence_write_reports(const struct sequence *sequence, struct error *err);
+/* Writes runs.json. */
+MUST_CHECK enum status sequence_record(const struct sequence *sequence, struct error *err);
+
+/* Whether a directory is that of a profile or of repeats. */
+bool sequence_is_in(const char *folder);
+/* Evaluates every run again. `rewrite`: and writes its reports. */
+MUST_CHECK enum status sequence_load(struct arena *arena, const char *folder, bool rewrite,
+                                     struct sequence *ret_sequence, struct error *err);
+
+/* The exit code that follows from the runs that are done. */
+int sequence_worst(const struct sequence *sequence);
+/* For the exit code of the whole: a verdict as that of a run, or "error"; and the main reason. */
+const char *sequence_verdict(const struct sequence *sequence);
+const char *sequence_reason(const struct sequence *sequence);
 /* The exit code for an error, unless a run had found something worse. */
 int sequence_exit_code_with(int exit_code, const struct error *err);
 

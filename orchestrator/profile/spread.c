@@ -16,8 +16,12 @@ static int by_value(const void *left, const void *right)
     return (a > b) - (a < b);
 }
 
-/* Nearest rank: the value that at least the given part of all values do not exceed. */
-static double percentile(const double *sorted, size_t count, double part)
+void spread_sort(double *values, size_t count)
+{
+    qsort(values, count, sizeof *values, by_value);
+}
+
+double spread_percentile(const double *sorted, size_t count, double part)
 {
     size_t index = 0;
 
@@ -40,10 +44,10 @@ static json_t *figure_json(struct arena *arena, const struct part *parts, size_t
             values[known++] = of(&parts[i]).ms;
     if (known == 0)
         return json_null();
-    qsort(values, known, sizeof *values, by_value);
+    spread_sort(values, known);
     return json_pack("{s:I, s:f, s:f, s:f, s:f}", "runs", (json_int_t) known, "min_ms", values[0],
-                     "median_ms", percentile(values, known, 0.5), "p95_ms",
-                     percentile(values, known, 0.95), "max_ms", values[known - 1]);
+                     "median_ms", spread_percentile(values, known, 0.5), "p95_ms",
+                     spread_percentile(values, known, 0.95), "max_ms", values[known - 1]);
 }
 
 static struct figure failover_of(const struct part *part)
@@ -81,10 +85,11 @@ static json_t *measure_json(struct arena *arena, const struct measures *runs, si
         if (found != NULL)
             values[known++] = found->value;
     }
-    qsort(values, known, sizeof *values, by_value);
+    spread_sort(values, known);
     return json_pack("{s:s, s:I, s:f, s:f, s:f, s:f}", "unit", measure->unit, "runs",
-                     (json_int_t) known, "min", values[0], "median", percentile(values, known, 0.5),
-                     "p95", percentile(values, known, 0.95), "max", values[known - 1]);
+                     (json_int_t) known, "min", values[0], "median",
+                     spread_percentile(values, known, 0.5), "p95",
+                     spread_percentile(values, known, 0.95), "max", values[known - 1]);
 }
 
 /* Those of steps, "STEP.NAME"; a run that left no record has none. */

@@ -19,6 +19,9 @@
  *  "predicted": {"runs", "inside"} or null}; the caller owns it.
  */
 json_t *spread_json(struct arena *arena, const struct part *parts, size_t count);
+void spread_sort(double *values, size_t count);
+/* Nearest rank: the value that at least the given part of all values do not exceed. */
+double spread_percentile(const double *sorted, size_t count, double part);
 /* A line for each figure. */
 void spread_text(const json_t *spread, struct buffer *text);
 

@@ -6,15 +6,21 @@
 #include "lib/base/owned.h"
 #include "orchestrator/reports/text.h"
 
-void text_versions(const struct text *text)
+const char *cluster_text(struct arena *arena, const struct result *result)
 {
-    const struct result *result = text->result;
     const struct result_versions *versions = &result->versions;
 
-    text_entry(text, "cluster", "%s: PostgreSQL %" PRId64 ", HA manager %s%s%s",
-               result->run->topology.name, versions->postgresql, versions->manager,
-               versions->manager_version == NULL ? "" : " ",
-               versions->manager_version == NULL ? "" : versions->manager_version);
+    return arena_printf(arena, "%s: PostgreSQL %" PRId64 ", HA manager %s%s%s",
+                        result->run->topology.name, versions->postgresql, versions->manager,
+                        versions->manager_version == NULL ? "" : " ",
+                        versions->manager_version == NULL ? "" : versions->manager_version);
+}
+
+void text_versions(const struct text *text)
+{
+    const struct result_versions *versions = &text->result->versions;
+
+    text_entry(text, "cluster", "%s", cluster_text(text->arena, text->result));
     if (versions->archiver != NULL)
         text_entry(text, "archiver", "%s %s", versions->archiver, versions->archiver_version);
 }

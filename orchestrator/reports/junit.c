@@ -146,8 +146,8 @@ static void put_case(struct buffer *out, const char *suite, const struct junit_c
     buffer_printf(out, "</%s>\n    </testcase>\n", elements[one->outcome]);
 }
 
-static void put_document(struct buffer *out, const char *name, const struct junit_suite *suites,
-                         size_t count)
+void junit_render(struct buffer *out, const char *name, const struct junit_suite *suites,
+                  size_t count)
 {
     buffer_puts(out, "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n");
     open_group(out, "testsuites", name, suites, count);
@@ -168,7 +168,7 @@ enum status junit_write(const char *folder, const char *name, const struct junit
 {
     OWNED_BUFFER struct buffer text = BUFFER(REPORT_BYTES);
 
-    put_document(&text, name, suites, count);
+    junit_render(&text, name, suites, count);
     return report_write_file(folder, report_junit.file, &text, err);
 }
 
@@ -186,7 +186,7 @@ static void render(const struct result *result, bool color, struct buffer *out)
     struct junit_suite suite = junit_of_result(result->arena, result);
 
     (void) color;
-    put_document(out, suite.name, &suite, 1);
+    junit_render(out, suite.name, &suite, 1);
 }
 
 const struct report_format report_junit = {"junit", "junit.xml", render};

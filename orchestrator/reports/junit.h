@@ -30,6 +30,8 @@ struct junit_suite junit_of_result(struct arena *arena, const struct result *res
 struct junit_suite junit_of_exit_code(struct arena *arena, const char *name, int exit_code,
                                       const char *message);
 struct junit_suite junit_skipped(struct arena *arena, const char *name, const char *message);
+void junit_render(struct buffer *out, const char *name, const struct junit_suite *suites,
+                  size_t count);
 /* Writes FOLDER/junit.xml. */
 MUST_CHECK enum status junit_write(const char *folder, const char *name,
                                    const struct junit_suite *suites, size_t count,

@@ -46,15 +46,20 @@ static enum status write_all(const struct result *result, struct error *err)
     return STATUS_OK;
 }
 
+enum status report_print(const struct buffer *text, struct error *err)
+{
+    if (fputs(buffer_text(text), stdout) == EOF || fflush(stdout) != 0)
+        return error_system(err, "could not write the report to standard output");
+    return STATUS_OK;
+}
+
 static enum status print(const struct result *result, const struct report_format *format,
                          struct error *err)
 {
     OWNED_BUFFER struct buffer text = BUFFER(REPORT_BYTES);
 
     format->render(result, terminal_has_color(STDOUT_FILENO), &text);
-    if (fputs(buffer_text(&text), stdout) == EOF || fflush(stdout) != 0)
-        return error_system(err, "could not write the report to standard output");
-    return STATUS_OK;
+    return report_print(&text, err);
 }
 
 enum status report_deliver(const struct result *result, const struct report_format *printed,

@@ -32,7 +32,8 @@ void text_identity(const struct text *text);
 void text_reasons(const struct text *text, size_t most);
 /* Outage, failover, commits and RPO. */
 void text_figures(const struct text *text);
-/* The cluster's name and software. */
+/* The cluster's name and software; and as entries, with its archiver. */
+const char *cluster_text(struct arena *arena, const struct result *result);
 void text_versions(const struct text *text);
 /* What the full report says of writes besides text_figures(), without phases and prediction. */
 void text_availability(const struct text *text);

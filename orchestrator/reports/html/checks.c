@@ -12,6 +12,16 @@ enum { FIRST_COMMITS = 10 }; /* the others are folded away */
 
 /* --- checks ----------------------------------------------------------------------------------- */
 
+enum tone tone_of_check(enum verdict verdict)
+{
+    static const enum tone tones[] = {[VERDICT_INCONCLUSIVE] = TONE_WARN,
+                                      [VERDICT_PASS] = TONE_PASS,
+                                      [VERDICT_FAIL] = TONE_FAIL,
+                                      [VERDICT_SKIPPED] = TONE_NEUTRAL};
+
+    return tones[verdict];
+}
+
 static void put_number(const struct text *text, const char *name, const json_t *json,
                        const char *unit)
 {
@@ -43,16 +53,12 @@ static void put_values(const struct text *text, const struct check_result *found
 
 static void put_check(const struct text *text, const struct result_check *slot)
 {
-    static const enum tone tones[] = {[VERDICT_INCONCLUSIVE] = TONE_WARN,
-                                      [VERDICT_PASS] = TONE_PASS,
-                                      [VERDICT_FAIL] = TONE_FAIL,
-                                      [VERDICT_SKIPPED] = TONE_NEUTRAL};
     const struct check_result *found = &slot->result;
     struct texts unjudged = check_texts(text->arena, found->unjudged);
 
     page_printf(text->out, "<article class=\"check\" id=\"check-%s\">\n<h3>%s ", slot->check->name,
                 slot->check->name);
-    page_badge(text->out, tones[found->verdict], verdict_name(found->verdict));
+    page_badge(text->out, tone_of_check(found->verdict), verdict_name(found->verdict));
     page_printf(text->out, "</h3>\n<div><p>%s</p>\n", found->text);
     for (size_t i = 0; i < unjudged.count && i < HTML_MOST_ITEMS; i++)
         page_printf(text->out, "<p>Not evaluated: %s</p>\n", unjudged.items[i]);

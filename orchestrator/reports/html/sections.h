@@ -30,6 +30,7 @@ size_t html_node_color(const struct result *result, const char *name);
 /* What a time series is called on the page. */
 const char *html_series_label(const char *name);
 
+enum tone tone_of_check(enum verdict verdict);
 /* Seconds since the start of the run. */
 double html_seconds(const struct text *text, int64_t client_ns);
 /* "Only 200 of 513 faults are shown; result.json has all." if `count` exceeds `shown`. */

@@ -5,10 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/base/file.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "orchestrator/profile/part.h"
+#include "orchestrator/profile/sequence_reports.h"
 #include "tests/support/runs/run_result.h"
 #include "tests/support/suite.h"
 
@@ -135,24 +134,22 @@ END_TEST
 
 START_TEST(the_junit_file_has_every_scenario_and_the_exit_code)
 {
-    struct run_builder *place = run_standard(&(struct run_plan){0});
-    const struct part parts[] = {
+    struct part parts[] = {
         part_of(run_standard(&(struct run_plan){0})),
-        {.name = "lost", .folder = "runs/02-lost", .exit_code = 70, .reason = "no result"}};
-    char xml[16384];
+        {.name = "lost", .folder = "runs/02-lost", .exit_code = 70, .reason = "no result"},
+        {.name = "later", .folder = "runs/03-later"}};
+    const struct sequence sequence = {
+        .arena = arena, .name = "smoke", .wanted = 3, .count = 2, .parts = parts, .exit_code = 70};
+    OWNED_BUFFER struct buffer text = BUFFER(65536);
 
-    ck_assert_int_eq(part_junit(place->folder, "smoke", parts, 2,
-                                (const char *const[]){"later", NULL}, 70, NULL),
-                     STATUS_OK);
-    ck_assert_int_gt(
-        file_read_text(arena_printf(arena, "%s/junit.xml", place->folder), xml, sizeof xml), 0);
+    sequence_junit.render(&sequence, &text);
+    const char *xml = buffer_text(&text);
     expect_words(xml, "failures=\"0\" errors=\"2\" skipped=\"2\"");
     expect_words(xml, "name=\"durability\"");
     expect_words(xml, "classname=\"smoke.03-later\" name=\"verdict\" time=\"0.000\"> <skipped");
     expect_words(
         xml,
         "classname=\"smoke\" name=\"verdict\" time=\"0.000\"> <error message=\"lost: no result\"");
-    run_free(place);
 }
 END_TEST
 

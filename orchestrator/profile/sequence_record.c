@@ -1,0 +1,261 @@
+/* SPDX-License-Identifier: MIT */
+/* runs.json, which holds what the directories of the runs do not: the plan, and how it ended. */
+#include <ctype.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "lib/base/owned.h"
+#include "lib/base/path.h"
+#include "lib/data/json.h"
+#include "orchestrator/base/exit_code.h"
+#include "orchestrator/profile/sequence.h"
+
+enum { MOST_RUNS = 100000 };
+
+static const char record_file[] = "runs.json", record_schema[] = "ordeal/runs-1";
+
+static const char *path_in(struct arena *arena, const char *folder, const char *name)
+{
+    return arena_printf(arena, "%s/%s", folder, name);
+}
+
+/* ---- writing ---- */
+
+static json_t *run_json(const struct part *part, bool done)
+{
+    json_t *run =
+        json_pack("{s:s, s:s}", "scenario", part->name, "directory", path_base(part->folder));
+
+    if (done)
+        json_object_set_new(
+            run, "done",
+            json_pack("{s:i, s:b, s:f, s:o*}", "exit_code", part->exit_code, "interrupted",
+                      part->interrupted, "seconds", part->seconds, "skipped",
+                      part->skipped == NULL ? NULL : json_lossy_string(part->skipped)));
+    return run;
+}
+
+enum status sequence_record(const struct sequence *sequence, struct error *err)
+{
+    json_t *runs = json_array();
+    OWNED_JSON json_t *record =
+        json_pack("{s:s, s:s, s:s*, s:b, s:o, s:i, s:o*}", "schema", record_schema, "name",
+                  sequence->name, "title", sequence->title, "repeats", sequence->repeats, "runs",
+                  runs, "exit_code", sequence->exit_code, "reason",
+                  sequence->reason == NULL ? NULL : json_lossy_string(sequence->reason));
+
+    for (size_t i = 0; record != NULL && i < sequence->wanted; i++)
+        json_array_append_new(runs, run_json(&sequence->parts[i], i < sequence->count));
+    return json_write_file(path_in(sequence->arena, sequence->folder, record_file), record, err);
+}
+
+/* ---- one run ---- */
+
+static bool has_journal(struct arena *arena, const char *folder)
+{
+    return access(path_in(arena, folder, "journal.ndjson"), F_OK) == 0;
+}
+
+/* A run that cannot be read is inconclusive. Only a report that cannot be written is an error. */
+static enum status evaluate_part(struct arena *arena, struct part *part, bool rewrite,
+                                 struct error *err)
+{
+    OWNED_ARENA struct arena *scratch = arena_new();
+    struct result *result = NULL;
+    struct error problem = {0};
+
+    if (result_evaluate(scratch, part->folder, &result, &problem) != STATUS_OK) {
+        part->verdict = "unknown";
+        part->exit_code = EXIT_INCONCLUSIVE;
+        part->reason = arena_printf(arena, "the run could not be evaluated: %s", problem.message);
+        return STATUS_OK;
+    }
+    part_take(arena, part, result);
+    part->name = part->name != NULL ? part->name : arena_strdup(arena, result->run->scenario.name);
+    part->exit_code = result->exit_code;
+    part->seconds = part->seconds > 0 ? part->seconds : in_ms(result->duration_ns) / 1000;
+    return rewrite ? report_deliver(result, NULL, err) : STATUS_OK;
+}
+
+static enum status load_done(struct arena *arena, const json_t *done, bool rewrite,
+                             struct part *part, struct error *err)
+{
+    const char *skipped = NULL;
+    int interrupted = 0;
+    enum status status =
+        json_read(done, record_file, err, "{s:i, s:b, s:F, s?s}", "exit_code", &part->exit_code,
+                  "interrupted", &interrupted, "seconds", &part->seconds, "skipped", &skipped);
+
+    part->interrupted = interrupted;
+    if (status != STATUS_OK || skipped == NULL)
+        return status != STATUS_OK ? status : evaluate_part(arena, part, rewrite, err);
+    part_skip(arena, part, skipped, part->exit_code != EXIT_PASS);
+    return STATUS_OK;
+}
+
+/* A run that had begun when the orchestrator died is evaluated as far as it goes. */
+static enum status load_run(struct sequence *sequence, const json_t *run, size_t index,
+                            bool rewrite, struct error *err)
+{
+    struct part *part = &sequence->parts[index];
+    const char *directory = "";
+    const json_t *done = NULL;
+    enum status status = json_read(run, record_file, err, "{s:s, s:s, s?o}", "scenario",
+                                   &part->name, "directory", &directory, "done", &done);
+
+    if (status != STATUS_OK)
+        return status;
+    if (!isdigit((unsigned char) directory[0]) || strchr(directory, '/') != NULL ||
+        (done != NULL && index > sequence->count))
+        return error_set(err, STATUS_USAGE, "%s: run %zu is not valid", record_file, index + 1);
+    part->folder = path_in(sequence->arena, sequence->folder, directory);
+    if (index > sequence->count || (done == NULL && !has_journal(sequence->arena, part->folder)))
+        return STATUS_OK;
+    sequence->count++;
+    return done != NULL ? load_done(sequence->arena, done, rewrite, part, err)
+                        : evaluate_part(sequence->arena, part, rewrite, err);
+}
+
+/* ---- with a record ---- */
+
+static enum status read_record(struct sequence *sequence, const json_t **ret_runs,
+                               struct error *err)
+{
+    json_t *record = NULL;
+    const char *schema = "";
+    int repeats = 0;
+    enum status status =
+        json_read_file(path_in(sequence->arena, sequence->folder, record_file), &record, err);
+
+    if (status == STATUS_OK)
+        status =
+            json_read(json_own(sequence->arena, record), record_file, err,
+                      "{s:s, s:s, s?s, s:b, s:o, s:i, s?s}", "schema", &schema, "name",
+                      &sequence->name, "title", &sequence->title, "repeats", &repeats, "runs",
+                      ret_runs, "exit_code", &sequence->exit_code, "reason", &sequence->reason);
+    sequence->repeats = repeats;
+    if (status == STATUS_OK &&
+        (strcmp(schema, record_schema) != 0 || json_array_size(*ret_runs) == 0))
+        return error_set(err, STATUS_USAGE, "%s is not a list of runs in the format %s",
+                         record_file, record_schema);
+    return status;
+}
+
+/* A reason in the record explains its exit code, which only a worse run replaces. */
+static enum status load_recorded(struct sequence *sequence, bool rewrite, struct error *err)
+{
+    const json_t *runs = NULL;
+    enum status status = read_record(sequence, &runs, err);
+
+    sequence->wanted = json_array_size(runs);
+    sequence->parts = arena_array(sequence->arena, sequence->wanted + 1, sizeof *sequence->parts);
+    for (size_t i = 0; status == STATUS_OK && i < sequence->wanted; i++)
+        status = load_run(sequence, json_array_get(runs, i), i, rewrite, err);
+    int worst = sequence_worst(sequence);
+    if (sequence->reason == NULL || part_rank(worst) > part_rank(sequence->exit_code)) {
+        sequence->exit_code = worst;
+        sequence->reason = NULL;
+    }
+    return status;
+}
+
+/* ---- without one ---- */
+
+/* "03" or "03-primary-kill"; 0 for any other name. */
+static size_t number_of(const char *name)
+{
+    char *end = NULL;
+    size_t number = isdigit((unsigned char) name[0]) ? strtoul(name, &end, 10) : 0;
+
+    return number > 0 && number <= MOST_RUNS && (*end == '\0' || *end == '-') ? number : 0;
+}
+
+static void place_run(struct sequence *sequence, const char *name)
+{
+    size_t number = number_of(name);
+    const char *folder = path_in(sequence->arena, sequence->folder, name),
+               *hyphen = strchr(name, '-');
+    struct stat about;
+
+    if (number == 0 || stat(folder, &about) != 0 || !S_ISDIR(about.st_mode))
+        return;
+    if (number > sequence->wanted) {
+        sequence->parts = arena_grow(sequence->arena, sequence->parts, sequence->wanted, number,
+                                     sizeof *sequence->parts);
+        sequence->wanted = number;
+    }
+    /* Of two directories with one number, neither can be trusted to be the run. */
+    if (sequence->parts[number - 1].folder != NULL)
+        sequence->reason =
+            arena_printf(sequence->arena, "two directories have the number %zu", number);
+    sequence->parts[number - 1] =
+        (struct part){.name = hyphen == NULL ? NULL : arena_strdup(sequence->arena, hyphen + 1),
+                      .folder = folder};
+    sequence->repeats = hyphen == NULL;
+}
+
+/* A number that is missing is a run that cannot be evaluated. */
+static struct sequence find_runs(struct arena *arena, const char *folder)
+{
+    OWNED_DIR DIR *directory = opendir(folder);
+    OWNED_MEMORY char *real = realpath(folder, NULL);
+    struct sequence sequence = {.arena = arena,
+                                .name =
+                                    arena_strdup(arena, path_base(real == NULL ? folder : real)),
+                                .folder = folder,
+                                .unrecorded = true};
+
+    for (struct dirent *entry; directory != NULL && (entry = readdir(directory)) != NULL;)
+        place_run(&sequence, entry->d_name);
+    for (size_t i = 0; i < sequence.wanted; i++)
+        if (sequence.parts[i].folder == NULL)
+            sequence.parts[i].folder = arena_printf(arena, "%s/%02zu", folder, i + 1);
+    return sequence;
+}
+
+static enum status load_unrecorded(struct sequence *sequence, bool rewrite, struct error *err)
+{
+    enum status status = STATUS_OK;
+
+    *sequence = find_runs(sequence->arena, sequence->folder);
+    if (sequence->reason != NULL)
+        return error_set(err, STATUS_USAGE, "%s is not one profile: %s", sequence->folder,
+                         sequence->reason);
+    for (; status == STATUS_OK && sequence->count < sequence->wanted; sequence->count++) {
+        struct part *part = &sequence->parts[sequence->count];
+
+        status = evaluate_part(sequence->arena, part, rewrite, err);
+        part->name = part->name != NULL ? part->name : "unknown";
+    }
+    sequence->exit_code = sequence_worst(sequence);
+    if (sequence->exit_code == EXIT_PASS)
+        sequence->reason = "all runs in this directory passed; without runs.json, it is not known "
+                           "whether more were planned";
+    return status;
+}
+
+/* ---- either ---- */
+
+bool sequence_is_in(const char *folder)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    if (has_journal(arena, folder))
+        return false;
+    if (access(path_in(arena, folder, record_file), F_OK) == 0)
+        return true;
+    struct sequence found = find_runs(arena, folder);
+    for (size_t i = 0; i < found.wanted; i++)
+        if (has_journal(arena, found.parts[i].folder))
+            return true;
+    return false;
+}
+
+enum status sequence_load(struct arena *arena, const char *folder, bool rewrite,
+                          struct sequence *ret_sequence, struct error *err)
+{
+    *ret_sequence = (struct sequence){.arena = arena, .folder = folder};
+    if (access(path_in(arena, folder, record_file), F_OK) != 0)
+        return load_unrecorded(ret_sequence, rewrite, err);
+    return load_recorded(ret_sequence, rewrite, err);
+}

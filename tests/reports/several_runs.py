@@ -1,0 +1,66 @@
+# SPDX-License-Identifier: MIT
+"""several_runs.py ORDEAL"""
+import json
+import tempfile
+from pathlib import Path
+
+from junitparser import JUnitXml
+
+from recorded import record_runs, report, unpack
+
+
+def check_profile(top):
+    record_runs(top, [("01-good", {}), ("02-slow", {}), ("03-optional", {"skipped": "no archive"}),
+                      ("04-later", None)])
+    assert report(top, 1).endswith(f"full report: {top}/report.html\n")
+    result = json.loads(report(top, 1, "--json"))
+    assert [run["verdict"] for run in result["runs"]] == ["pass", "fail", "skipped"], result
+    assert result["reason"].startswith("slow: "), result
+    page = report(top, 1, "--format", "html")
+    assert page == (top / "report.html").read_text()
+    for words in "<strong>FAIL</strong>", "no archive", ">not run<", 'href="./02-slow/report.html"':
+        assert words in page, words
+    assert "<strong>FAIL</strong>" in (top / "02-slow/report.html").read_text()
+    assert [suite.name for suite in JUnitXml.fromfile(str(top / "junit.xml"))] == [
+        "nightly.01-good", "nightly.02-slow", "nightly.03-optional", "nightly.04-later", "nightly"]
+    assert 'no report in the format "full"' in report(top, 64, "--verbose")
+
+
+def check_what_is_no_pass(top):
+    record_runs(top, [("01-good", {})])
+    report(top, 0)
+    record_runs(top, [("01-good", {}), ("04-later", None)])
+    assert "ended before all runs were done" in report(top, 2, "--json")
+    record_runs(top, [("01-good", {}), ("02-slow", None)])
+    report(top, 1)
+    record_runs(top, [("01-good", {"interrupted": True}), ("04-later", None)])
+    report(top, 3)
+    record_runs(top, [("01-good", {}), ("03-deleted", {})])
+    assert "could not be evaluated" in report(top, 2)
+    record_runs(top, [("01-good", {})], exit_code=2, reason="a part was not tested")
+    assert "a part was not tested" in report(top, 2)
+    record_runs(top, [("02-slow", {})], exit_code=0, reason="fine")
+    report(top, 1)
+    record_runs(top, [("../01-good", {})])
+    assert "runs.json: run 1 is not valid" in report(top, 64)
+    assert JUnitXml.fromfile(str(top / "junit.xml")).errors == 1
+
+
+def check_repeats_without_a_record(top):
+    (top / "01-good").rename(top / "01")
+    (top / "02-slow").rename(top / "03")
+    (top / "runs.json").unlink()
+    result = json.loads(report(top, 1, "--json"))
+    assert [run["verdict"] for run in result["runs"]] == ["pass", "unknown", "fail"], result
+    page = (top / "report.html").read_text()
+    assert f"max {result['failover']['max_ms'] / 1000:.3f} s" in page and "in 2 of 3 runs" in page
+    (top / "03").rename(top / "old")
+    assert "not known whether more were planned" in report(top, 0)
+
+
+with tempfile.TemporaryDirectory() as work:
+    unpack("pass", Path(work, "01-good"))
+    unpack("fail", Path(work, "02-slow"))
+    check_profile(Path(work))
+    check_what_is_no_pass(Path(work))
+    check_repeats_without_a_record(Path(work))
