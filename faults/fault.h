@@ -57,6 +57,14 @@ enum fault_failure {
     FAILURE_SWITCHOVER,   /* planned; of the step of that name, not of a fault */
 };
 
+/* Conditions of a server that a certificate asks for. */
+enum fault_condition {
+    CAUSES_SWAPPING = 1 << 0,
+    CAUSES_OOM_KILL = 1 << 1,
+    CAUSES_MULTIXACT_CONTENTION = 1 << 2,
+    CAUSES_CONNECTION_STORM = 1 << 3,
+};
+
 struct fault {
     int abi; /* FAULT_ABI */
     const char *name, *summary;
@@ -114,6 +122,11 @@ struct fault {
     int64_t (*settles_ms)(const json_t *params);
     /* Optional and pure: what it is to an HA manager when it hits the primary's node. */
     enum fault_failure (*failure)(const json_t *params);
+    /*
+     * Optional and pure: the conditions (enum fault_condition, or-ed) that an active effect with
+     * these numbers shows. With `numbers` NULL: those that it may cause.
+     */
+    unsigned (*causes)(const json_t *params, const json_t *numbers);
 };
 
 /* NULL when there is none; the list ends with NULL and is in faults.def's order. */

@@ -14,7 +14,7 @@
 #include "lib/base/path.h"
 #include "lib/data/json.h"
 
-enum { VALUE_SIZE = 32, DEVICES_MAX = 256 };
+enum { VALUE_SIZE = 64, DEVICES_MAX = 256 };
 
 struct device {
     const char *directory;
@@ -78,6 +78,21 @@ static bool add_lower_devices(struct walk *walk, struct device device)
     return any;
 }
 
+static json_t *drive_facts(struct arena *arena, struct device device, bool cache)
+{
+    enum { SECTOR_BYTES = 512 }; /* the unit of `size`, whatever the drive's sectors are */
+    const char *directory = device.directory, *model = attribute(arena, directory, "device/model");
+    size_t length = strlen(model);
+
+    while (length > 0 && model[length - 1] == ' ')
+        length--;
+    return json_pack("{s:s, s:b, s:s*, s:o, s:I}", "name", path_base(directory), "volatile_cache",
+                     cache, "write_through", device.write_through, "model",
+                     json_lossy_string(arena_strndup(arena, model, length)), "bytes",
+                     (json_int_t) strtoll(attribute(arena, directory, "size"), NULL, 10) *
+                         SECTOR_BYTES);
+}
+
 static void add_drive(const struct walk *walk, struct device device)
 {
     const char *name = path_base(device.directory);
@@ -89,8 +104,7 @@ static void add_drive(const struct walk *walk, struct device device)
         set_unknown(walk, arena_printf(walk->arena, "sysfs does not show the cache of %s", name));
     else
         json_array_append_new(json_object_get(walk->facts, "drives"),
-                              json_pack("{s:s, s:b, s:s*}", "name", name, "volatile_cache", cache,
-                                        "write_through", device.write_through));
+                              drive_facts(walk->arena, device, cache));
 }
 
 json_t *host_mount_facts(const char *root, const struct disk_mount *mount)
@@ -100,8 +114,9 @@ json_t *host_mount_facts(const char *root, const struct disk_mount *mount)
     char directory[PATH_MAX];
 
     walk->arena = arena;
-    walk->facts = json_pack("{s:o, s:o, s:[]}", "point", json_lossy_string(mount->point), "options",
-                            json_lossy_string(mount->super), "drives");
+    walk->facts =
+        json_pack("{s:o, s:s?, s:o, s:[]}", "point", json_lossy_string(mount->point), "type",
+                  mount->type, "options", json_lossy_string(mount->super), "drives");
     if (disk_device_directory(arena_printf(arena, "%s/sys", root), mount->device, directory))
         add_device(walk, arena_strdup(arena, directory), NULL);
     else

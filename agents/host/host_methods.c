@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 /* node.facts: what the audit needs to know of this host. The orchestrator judges it. */
 #include <string.h>
+#include <sys/utsname.h>
 
 #include "agents/core/method.h"
 #include "agents/host/host_facts.h"
 #include "lib/base/owned.h"
+#include "lib/data/json.h"
 
 enum { FACTS_MS = 10000 };
 
@@ -19,6 +21,17 @@ static enum status find_mounts(struct arena *arena, const char *data, struct dis
     if (status == STATUS_OK)
         *ret_count = strcmp(mounts[0].point, mounts[1].point) == 0 ? 1 : 2;
     return status;
+}
+
+/* "Linux 6.1.0-18-amd64 x86_64" */
+static json_t *kernel_facts(struct arena *arena)
+{
+    struct utsname name;
+
+    if (uname(&name) != 0)
+        return json_null();
+    return json_lossy_string(
+        arena_printf(arena, "%s %s %s", name.sysname, name.release, name.machine));
 }
 
 static enum status node_facts(const struct method_call *call, json_t **ret_result,
@@ -36,9 +49,9 @@ static enum status node_facts(const struct method_call *call, json_t **ret_resul
     json_t *facts = json_array();
     for (size_t i = 0; i < count; i++)
         json_array_append_new(facts, host_mount_facts("", &mounts[i]));
-    *ret_result =
-        json_pack("{s:o, s:o, s:o}", "mounts", facts, "dcs", host_dcs_facts(mounts, count), "boot",
-                  host_boot_facts("", call->state_folder, getpid()));
+    *ret_result = json_pack("{s:o, s:o, s:o, s:o}", "kernel", kernel_facts(arena), "mounts", facts,
+                            "dcs", host_dcs_facts(mounts, count), "boot",
+                            host_boot_facts("", call->state_folder, getpid()));
     return STATUS_OK;
 }
 

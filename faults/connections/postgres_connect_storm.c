@@ -364,6 +364,15 @@ static const struct fault_plot plots[] = {
     {0},
 };
 
+static unsigned causes(const json_t *values, const json_t *numbers)
+{
+    enum { STORM_CLIENTS = 10 }; /* fewer measure a login; both defaults are higher */
+
+    (void) numbers;
+    return json_number(values, "clients", STORM_CLIENTS) >= STORM_CLIENTS ? CAUSES_CONNECTION_STORM
+                                                                          : 0;
+}
+
 const struct fault fault_postgres_connect_storm = {
     .abi = FAULT_ABI,
     .name = "postgres.connect-storm",
@@ -387,4 +396,5 @@ const struct fault fault_postgres_connect_storm = {
     .observe = observe,
     .undo = burden_undo,
     .settles_ms = settles_ms,
+    .causes = causes,
 };

@@ -407,6 +407,16 @@ static const struct fault_plot plots[] = {
     {0},
 };
 
+static unsigned causes(const json_t *values, const json_t *numbers)
+{
+    const char *reach = json_text(values, "reach", "");
+
+    (void) numbers;
+    if (strcmp(reach, "swap") == 0)
+        return CAUSES_SWAPPING;
+    return strcmp(reach, "crash") == 0 ? CAUSES_OOM_KILL : 0;
+}
+
 const struct fault fault_postgres_connections = {
     .abi = FAULT_ABI,
     .name = "postgres.connections",
@@ -431,4 +441,5 @@ const struct fault fault_postgres_connections = {
     .observe = observe,
     .undo = burden_undo,
     .settles_ms = settles_ms,
+    .causes = causes,
 };

@@ -390,6 +390,13 @@ static const struct fault_plot plots[] = {
     {0},
 };
 
+static unsigned causes(const json_t *values, const json_t *numbers)
+{
+    (void) values;
+    return (numbers == NULL || json_number(numbers, "swap_bytes", 0) >= MIB ? CAUSES_SWAPPING : 0) |
+           (numbers == NULL || json_number(numbers, "oom_kills", 0) > 0 ? CAUSES_OOM_KILL : 0);
+}
+
 const struct fault fault_memory_limit = {
     .abi = FAULT_ABI,
     .name = "memory.limit",
@@ -413,4 +420,5 @@ const struct fault fault_memory_limit = {
     .inject = inject,
     .observe = observe,
     .undo = undo,
+    .causes = causes,
 };

@@ -507,6 +507,12 @@ static enum fault_failure failure(const json_t *values)
                                                                          : FAILURE_OTHER;
 }
 
+static unsigned causes(const json_t *values, const json_t *numbers)
+{
+    (void) numbers;
+    return strcmp(json_text(values, "process", ""), "named") != 0 ? CAUSES_OOM_KILL : 0;
+}
+
 const struct fault fault_memory_oom = {
     .abi = FAULT_ABI,
     .name = "memory.oom",
@@ -533,4 +539,5 @@ const struct fault fault_memory_oom = {
     .undo = undo,
     .witness = witness,
     .failure = failure,
+    .causes = causes,
 };

@@ -637,6 +637,16 @@ static const struct fault_plot plots[] = {
     {0},
 };
 
+static unsigned causes(const json_t *values, const json_t *numbers)
+{
+    enum pressure_measure measure = given_set_point(values)->measure;
+
+    (void) numbers;
+    if (measure == MEASURE_SWAP_IN || measure == MEASURE_HOST_SWAP_IN)
+        return CAUSES_SWAPPING;
+    return measure == MEASURE_OOM_KILLS ? CAUSES_OOM_KILL : 0;
+}
+
 const struct fault fault_memory_pressure = {
     .abi = FAULT_ABI,
     .name = "memory.pressure",
@@ -661,4 +671,5 @@ const struct fault fault_memory_pressure = {
     .observe = observe,
     .undo = undo,
     .settles_ms = settles_ms,
+    .causes = causes,
 };

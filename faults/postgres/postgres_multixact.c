@@ -348,6 +348,13 @@ static const struct fault_plot plots[] = {
     {0},
 };
 
+static unsigned causes(const json_t *values, const json_t *numbers)
+{
+    (void) values;
+    (void) numbers;
+    return CAUSES_MULTIXACT_CONTENTION;
+}
+
 const struct fault fault_postgres_multixact = {
     STRESS_FAULT,
     .name = "postgres.multixact",
@@ -362,4 +369,5 @@ const struct fault fault_postgres_multixact = {
     .tests = {.quick = "clients=4 updaters=2 pause=50ms reach=multixacts",
               .minimal = "clients=2 updaters=1 reach=multixacts",
               .representative = true},
+    .causes = causes,
 };

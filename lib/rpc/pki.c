@@ -21,7 +21,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/rpc/pem.h"
-#include "lib/rpc/tls.h"
+#include "lib/rpc/pki_proxy.h"
 
 enum { SECONDS_PER_DAY = 86400, CLOCK_SLACK_SECONDS = 3600, NAME_MAX_LENGTH = 63 };
 
@@ -142,6 +142,12 @@ static bool set_subject(X509 *certificate, const struct wanted *wanted)
            X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_UTF8, common, -1, -1, 0) == 1;
 }
 
+static bool sign(X509 *certificate, EVP_PKEY *key)
+{
+    return X509_sign(certificate, key,
+                     EVP_PKEY_get_base_id(key) == EVP_PKEY_EC ? EVP_sha256() : NULL) > 0;
+}
+
 /* issuer NULL: signs itself. */
 static enum status make_pair(const struct wanted *wanted, const struct pair *issuer,
                              struct pair *ret_pair, struct error *err)
@@ -152,14 +158,13 @@ static enum status make_pair(const struct wanted *wanted, const struct pair *iss
 
     if (pair.certificate == NULL || pair.key == NULL)
         return tls_error(NULL, 0, err, "could not generate a key");
-    const EVP_MD *digest = EVP_PKEY_get_base_id(signer->key) == EVP_PKEY_EC ? EVP_sha256() : NULL;
     bool done =
         X509_set_version(pair.certificate, X509_VERSION_3) == 1 && set_serial(pair.certificate) &&
         set_validity(pair.certificate, wanted->valid_days) &&
         set_subject(pair.certificate, wanted) && X509_set_pubkey(pair.certificate, pair.key) == 1 &&
         X509_set_issuer_name(pair.certificate, X509_get_subject_name(signer->certificate)) == 1 &&
         add_extensions(pair.certificate, signer->certificate, wanted) &&
-        X509_sign(pair.certificate, signer->key, digest) > 0;
+        sign(pair.certificate, signer->key);
     if (!done)
         return tls_error(NULL, 0, err, "could not create a certificate");
     *ret_pair = take_pair(&pair);
@@ -366,6 +371,62 @@ enum status pki_issue_server(const char *folder, const char *name, const char *a
     if (status == STATUS_OK)
         status = write_pair(folder, name, &leaf, between.certificate, err);
     return status;
+}
+
+/* It gets none of its issuer's rights, and may issue no further proxy. */
+static bool add_proxy_info(X509 *certificate)
+{
+    PROXY_CERT_INFO_EXTENSION *info = PROXY_CERT_INFO_EXTENSION_new();
+
+    if (info == NULL)
+        return false;
+    info->proxyPolicy->policyLanguage = OBJ_nid2obj(NID_Independent);
+    info->pcPathLengthConstraint = ASN1_INTEGER_new();
+    bool done = info->pcPathLengthConstraint != NULL &&
+                ASN1_INTEGER_set(info->pcPathLengthConstraint, 0) == 1 &&
+                X509_add1_ext_i2d(certificate, NID_proxyCertInfo, info, 1, X509V3_ADD_DEFAULT) == 1;
+    PROXY_CERT_INFO_EXTENSION_free(info);
+    return done;
+}
+
+/* Its subject must be the issuer's and one more CN. */
+static bool fill_proxy(const struct pair *proxy, X509 *issuer, time_t expires)
+{
+    X509 *certificate = proxy->certificate;
+
+    return X509_set_version(certificate, X509_VERSION_3) == 1 && set_serial(certificate) &&
+           set_validity(certificate, 0) &&
+           ASN1_TIME_set(X509_getm_notAfter(certificate), expires) != NULL &&
+           X509_set_issuer_name(certificate, X509_get_subject_name(issuer)) == 1 &&
+           X509_set_subject_name(certificate, X509_get_subject_name(issuer)) == 1 &&
+           X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), "CN", MBSTRING_UTF8,
+                                      (const unsigned char *) "signer", -1, -1, 0) == 1 &&
+           X509_set_pubkey(certificate, proxy->key) == 1 &&
+           add_extension(certificate, issuer, NID_key_usage, "critical,digitalSignature") &&
+           add_proxy_info(certificate);
+}
+
+enum status pki_issue_proxy(const struct tls_files *files, time_t expires, X509 **ret_issuer,
+                            X509 **ret_proxy, EVP_PKEY **ret_key, struct error *err)
+{
+    OWNED_PAIR struct pair issuer = {0};
+    OWNED_PAIR struct pair proxy = {X509_new(), EVP_PKEY_Q_keygen(NULL, NULL, "ED25519")};
+
+    if (proxy.certificate == NULL || proxy.key == NULL)
+        return tls_error(NULL, 0, err, "could not generate an Ed25519 key");
+    enum status status = pem_read_certificate(files->certificate, &issuer.certificate, err);
+    if (status == STATUS_OK)
+        status = pem_read_key(files->key, &issuer.key, err);
+    if (status != STATUS_OK)
+        return status;
+    if (!fill_proxy(&proxy, issuer.certificate, expires) || !sign(proxy.certificate, issuer.key))
+        return tls_error(NULL, 0, err, "could not create a proxy certificate");
+    *ret_issuer = issuer.certificate;
+    *ret_proxy = proxy.certificate;
+    *ret_key = proxy.key;
+    issuer.certificate = NULL;
+    proxy = (struct pair){0};
+    return STATUS_OK;
 }
 
 enum status pki_days_left(const char *path, int64_t *ret_days, struct error *err)

@@ -26,6 +26,12 @@ const struct audit_rule *audit_rule_find(const char *id)
 
 /* ---- findings ---- */
 
+bool audit_refuses(const struct audit_finding *finding, bool asynchronous)
+{
+    return finding->checked && finding->rule->severity == AUDIT_REFUSAL &&
+           !(asynchronous && finding->rule->of_durability);
+}
+
 PRINTF_LIKE(3, 0)
 static void add(const struct audit *audit, struct audit_finding finding, const char *format,
                 va_list args)

@@ -21,6 +21,7 @@ struct audit_rule {
     enum fact_source source;
     enum audit_severity severity;
     bool preflight;
+    bool of_durability;    /* asynchronous replication violates it */
     bool of_failure;       /* `check` is also called when asking for the fact failed */
     const char *why, *fix; /* sentences; a finding may bring a more exact fix */
     void (*check)(const struct audit *audit);
@@ -47,6 +48,9 @@ const struct audit_rule *audit_rule_find(const char *id);
 struct audit_findings audit_all(const struct facts *facts);
 /* The preflight's rules of one source, node by node. A fact that is not known gives nothing. */
 struct audit_findings audit_preflight(const struct facts *facts, enum fact_source source);
+/* Does it keep a run from starting? `asynchronous`: the run is to show what that replication loses.
+ */
+bool audit_refuses(const struct audit_finding *finding, bool asynchronous);
 
 /* ---- for the rules ---- */
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/audit/facts.h"
 
+#include <string.h>
+
 #include "lib/data/json.h"
 #include "lib/os/process.h"
 #include "lib/rpc/rpc.h"
@@ -139,4 +141,23 @@ void facts_ask_servers(struct facts *facts)
             *server = fact_not_asked("the agent could not connect to PostgreSQL");
     }
     facts_ask_nodes(facts, FACT_SERVER, "postgres.preflight");
+}
+
+const char *facts_asynchronous(const struct facts *facts)
+{
+    const struct topology_node *primary = facts->state.primary;
+
+    if (primary == NULL)
+        return NULL;
+    const json_t *server = facts->nodes[primary - facts->topology->nodes].facts[FACT_SERVER].json;
+    const json_t *settings = json_object_get(server, "settings");
+    const char *commit = json_text(json_object_get(server, "workload"), "synchronous_commit",
+                                   json_text(settings, "synchronous_commit", "on"));
+
+    if (json_text(settings, "synchronous_standby_names", "?")[0] == '\0')
+        return arena_printf(facts->arena, "synchronous_standby_names is empty on %s",
+                            primary->name);
+    if (strcmp(commit, "off") == 0 || strcmp(commit, "local") == 0)
+        return arena_printf(facts->arena, "synchronous_commit is %s on %s", commit, primary->name);
+    return NULL;
 }

@@ -70,5 +70,7 @@ MUST_CHECK enum status facts_ask_members(struct facts *facts, struct error *err)
 void facts_ask_nodes(struct facts *facts, enum fact_source source, const char *method);
 /* After facts_ask_members(). */
 void facts_ask_servers(struct facts *facts);
+/* The setting by which the workload's commits wait for no standby; NULL if none is known. */
+const char *facts_asynchronous(const struct facts *facts);
 
 #endif

@@ -220,7 +220,7 @@ static uint64_t forbidden_losses(const struct durability *d)
 
     if (is_within_rpo(d))
         return 0;
-    if (tokens_promises_standby(d->promise) || exceeds_rpo(d) ||
+    if (tokens_promises_standby(d->promise) || d->record->start->certifying || exceeds_rpo(d) ||
         loss->present_after > 0) /* not the tail alone */
         return d->counts.lost;
     if (d->promise == PROMISE_NONE)

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "lib/base/owned.h"
+#include "orchestrator/certificate/state.h"
 #include "orchestrator/cli/command.h"
 #include "orchestrator/profile/sequence_reports.h"
 
@@ -76,12 +77,17 @@ static int run_report(const struct invocation *invocation)
         return command_fail(&err);
     if (sequence_is_in(folder))
         return report_sequence(arena, folder, format);
+    bool signed_run = state_holds(folder);
     if (result_evaluate(arena, folder, &result, &err) != STATUS_OK) {
-        if (access(arena_printf(arena, "%s/result.json", folder), F_OK) == 0) /* it was a run */
+        if (!signed_run &&
+            access(arena_printf(arena, "%s/result.json", folder), F_OK) == 0) /* it was a run */
             junit_write_unfinished(folder, "ordeal", err.message);
         return command_fail(&err);
     }
-    if (report_deliver(result, format, &err) != STATUS_OK)
+    if (signed_run)
+        fprintf(stderr, "%s is evidence of a certificate, so its files are not rewritten\n",
+                folder);
+    if ((signed_run ? report_show : report_deliver)(result, format, &err) != STATUS_OK)
         return command_fail(&err);
     return result->exit_code;
 }

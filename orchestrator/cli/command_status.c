@@ -209,33 +209,13 @@ static enum status recover(struct arena *arena, const struct invocation *invocat
     return STATUS_OK;
 }
 
-/* A run that is under way has an orchestrator of its own, which would lose its sessions to us. */
-static enum status want_dead(struct arena *arena, const struct topology *topology, const char *run,
-                             struct error *err)
-{
-    struct cluster *look = NULL;
-    const char *serving = NULL;
-    enum status status = files_look(arena, topology, "recover", &look, err);
-
-    if (status == STATUS_OK)
-        status = files_find_run(look, topology, arena, &serving, err);
-    cluster_free(look);
-    if (status != STATUS_OK || serving == NULL)
-        return status;
-    error_set(err, STATUS_REFUSED, "run %s is in progress", serving);
-    error_hint(err,
-               strcmp(serving, run) == 0 ? "Stop it with SIGINT. It then undoes its faults itself."
-                                         : "Wait until it has finished, then recover run %s.",
-               run);
-    return STATUS_REFUSED;
-}
-
 /* The whole end of a run whose orchestrator died. */
 static enum status recover_run(struct arena *arena, const struct invocation *invocation,
                                int *ret_exit_code, struct error *err)
 {
     struct engine_options options = {.folder = invocation_argument(invocation, 0),
                                      .verbose = invocation_flag(invocation, "verbose")};
+    struct engine_result result = {0};
     struct record *record = NULL;
     struct topology *topology = NULL;
     enum status status = record_load(arena, options.folder, &record, err);
@@ -243,10 +223,11 @@ static enum status recover_run(struct arena *arena, const struct invocation *inv
     if (status == STATUS_OK)
         status = files_topology_of(arena, invocation, record->topology->file, &topology, err);
     if (status == STATUS_OK)
-        status = want_dead(arena, topology, record->start->run, err);
+        status = files_require_idle(arena, topology, record->start->run, err);
     options.topology = topology;
     if (status == STATUS_OK)
-        status = engine_resume(&options, ret_exit_code, err);
+        status = engine_resume(&options, &result, err);
+    *ret_exit_code = result.exit_code;
     record_close(record);
     return status;
 }

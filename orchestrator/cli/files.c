@@ -158,6 +158,26 @@ enum status files_find_run(struct cluster *look, const struct topology *topology
     return STATUS_OK;
 }
 
+enum status files_require_idle(struct arena *arena, const struct topology *topology,
+                               const char *run, struct error *err)
+{
+    struct cluster *look = NULL;
+    const char *serving = NULL;
+    enum status status = files_look(arena, topology, "recover", &look, err);
+
+    if (status == STATUS_OK)
+        status = files_find_run(look, topology, arena, &serving, err);
+    cluster_free(look);
+    if (status != STATUS_OK || serving == NULL)
+        return status;
+    error_set(err, STATUS_REFUSED, "run %s is in progress", serving);
+    error_hint(err,
+               strcmp(serving, run) == 0 ? "Stop it with SIGINT. It then undoes its faults itself."
+                                         : "Wait until it has finished, then recover run %s.",
+               run);
+    return STATUS_REFUSED;
+}
+
 enum status files_settings(const struct invocation *invocation, size_t index,
                            const char **ret_settings, struct error *err)
 {

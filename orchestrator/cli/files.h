@@ -86,6 +86,9 @@ MUST_CHECK enum status files_look(struct arena *arena, const struct topology *to
 /* The run whose orchestrator is connected to any node now, or NULL. */
 MUST_CHECK enum status files_find_run(struct cluster *look, const struct topology *topology,
                                       struct arena *arena, const char **ret_run, struct error *err);
+/* Before `run` is recovered: a run that is under way would lose its sessions to us. */
+MUST_CHECK enum status files_require_idle(struct arena *arena, const struct topology *topology,
+                                          const char *run, struct error *err);
 /*
  * The value of the index-th --set, NULL past the last: settings of PostgreSQL as the fault
  * postgres.settings takes them.

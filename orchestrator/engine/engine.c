@@ -233,6 +233,7 @@ static void on_signal(void *argument, int signal)
               signal == SIGINT    ? "SIGINT"
               : signal == SIGTERM ? "SIGTERM"
                                   : "SIGHUP");
+    journal_event(engine->journal, EVENT_run_interrupted, json_pack("{s:b}", "died", false));
     journal_note(engine->journal, "%s; %s", reason.message, signal_words(engine));
     if (engine->changed)
         engine_outcome(engine, "aborted", &reason);
@@ -278,6 +279,8 @@ static void journal_start(struct engine *engine)
         json_object_set_new(start, "gameday", json_true());
     if (replays != NULL)
         json_object_set_new(start, "replays", json_deep_copy(replays));
+    if (engine->options->certifying)
+        json_object_set_new(start, "certifying", json_true());
     json_object_set_new(start, "prefix", json_string(engine->prefix));
     journal_event(engine->journal, EVENT_run_start, start);
 }
@@ -497,8 +500,14 @@ bool engine_take_signal(int64_t timeout_ms)
     return sigtimedwait(&set, NULL, &timeout) > 0;
 }
 
-/* A signal during the report, which is finished all the same: everything is undone by then. */
-static bool take_late_signals(void)
+void engine_block_signals(void)
+{
+    const sigset_t set = ending_signals();
+
+    sigprocmask(SIG_BLOCK, &set, NULL);
+}
+
+bool engine_take_signals(void)
 {
     bool any = false;
 
@@ -562,7 +571,8 @@ enum status engine_run(const struct engine_options *options, struct engine_resul
 
     sigprocmask(SIG_BLOCK, &set, &before);
     enum status status = run_blocked(options, ret_result, err);
-    if (take_late_signals() && status == STATUS_OK)
+    /* after a signal the report is finished all the same: everything is undone by then */
+    if (engine_take_signals() && status == STATUS_OK)
         ret_result->interrupted = true;
     sigprocmask(SIG_SETMASK, &before, NULL);
     return status;

@@ -25,6 +25,7 @@ struct engine_options {
     int64_t max_wait_ms;    /* for all answers of a game day together; 0: the default */
     bool strict;            /* optional steps count */
     bool production;        /* production nodes may be used */
+    bool certifying;        /* asynchronous replication is tested, and may lose nothing */
     const json_t *replays;  /* of event run.start: the run that is replayed; NULL: none */
     bool json;              /* the report goes to stdout as one object */
     bool verbose;           /* the whole event log goes to stderr */
@@ -54,7 +55,11 @@ MUST_CHECK enum status engine_run(const struct engine_options *options,
  * The end of a run whose orchestrator died: options.topology and options.folder are those of that
  * run. STATUS_REFUSED when it has an end, or when the topology is another one.
  */
-MUST_CHECK enum status engine_resume(const struct engine_options *options, int *ret_exit_code,
-                                     struct error *err);
+MUST_CHECK enum status engine_resume(const struct engine_options *options,
+                                     struct engine_result *ret_result, struct error *err);
+/* From now on the signals that end a run wait, for the next run or for engine_take_signals(). */
+void engine_block_signals(void);
+/* Whether one was waiting. */
+bool engine_take_signals(void);
 
 #endif

@@ -93,6 +93,8 @@ static void journal_end(struct engine *engine)
     json_t *end = json_pack("{s:s, s:b, s:b}", "outcome", engine->outcome, "clean", engine->clean,
                             "changed", engine->changed);
 
+    if (engine->refusals > 0 && engine->refusals == engine->refusals_of_scenario)
+        json_object_set_new(end, "unsupported", json_true());
     if (engine->reason.message[0] != '\0')
         json_object_set_new(end, "reason", json_string(engine->reason.message));
     if (engine->reason.hint[0] != '\0')

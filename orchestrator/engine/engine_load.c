@@ -158,7 +158,7 @@ struct probe_view load_view(const struct engine *engine, const struct ha_state *
         acknowledged = acknowledged && engine->loads[i].rate > 0;
     }
     return (struct probe_view){.state = state,
-                               .durability = engine->topology->promise.durability,
+                               .durability = engine->ha.topology->promise.durability,
                                .silent_ms = last_ns == 0 ? -1 : (now_ns - last_ns) / NS_PER_MS,
                                .rate = told ? load_rate(engine) : -1,
                                .p99_us = told && acknowledged ? worst_p99_us(engine) : -1};

@@ -66,6 +66,9 @@ static void be_that_run(struct engine *engine, const struct record *record)
     engine->changed = engine->prepared = had_phase(record, PHASE_PREPARE);
     for (size_t i = 0; i < engine->load_count; i++)
         engine->loads[i].running = loaded;
+    RECORD_EACH (record, preflight, found)
+        if (strcmp(found->finding, FINDING_ASYNCHRONOUS) == 0)
+            preflight_accept_asynchronous(engine);
     user_loads_resume(engine, record);
     if (engine->changed)
         read_fingerprints(engine);
@@ -241,7 +244,7 @@ static void settle(struct engine *engine, const struct record *record)
 }
 
 static enum status resume_recorded(const struct engine_options *options,
-                                   const struct record *record, int *ret_exit_code,
+                                   const struct record *record, struct engine_result *ret_result,
                                    struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -261,17 +264,20 @@ static enum status resume_recorded(const struct engine_options *options,
     be_that_run(engine, record);
     error_set(&reason, STATUS_ABORTED, "the orchestrator died; `ordeal recover` finished the run");
     engine_outcome(engine, "aborted", &reason);
+    journal_event(engine->journal, EVENT_run_interrupted, json_pack("{s:b}", "died", true));
     journal_note(engine->journal, "`ordeal recover` continues the run from here");
     settle(engine, record);
     engine_close(engine);
     journal_close(engine->journal);
     engine->journal = NULL;
-    *ret_exit_code = engine_report(engine);
+    *ret_result = (struct engine_result){.exit_code = engine_report(engine),
+                                         .outcome = engine->outcome,
+                                         .interrupted = engine->signals > 0};
     engine_free(engine);
     return STATUS_OK;
 }
 
-enum status engine_resume(const struct engine_options *options, int *ret_exit_code,
+enum status engine_resume(const struct engine_options *options, struct engine_result *ret_result,
                           struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -287,7 +293,7 @@ enum status engine_resume(const struct engine_options *options, int *ret_exit_co
         error_hint(err, "See `ordeal report %s`.", options->folder);
     }
     if (status == STATUS_OK)
-        status = resume_recorded(options, record, ret_exit_code, err);
+        status = resume_recorded(options, record, ret_result, err);
     record_close(record);
     return status;
 }

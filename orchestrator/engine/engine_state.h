@@ -74,7 +74,8 @@ struct engine {
     const char *outcome;
     struct error reason;  /* why refused or aborted */
     struct error refusal; /* the first finding of the preflight that refuses the run */
-    size_t refusals;
+    size_t refusals, refusals_of_scenario; /* the latter would not hold for other scenarios */
+    bool asynchronous;                     /* a certifying run found the replication so */
     int signals;        /* that asked for an end: after the second nothing but undoing goes on */
     bool resumed;       /* the end of a run whose orchestrator died: its clocks are not ours */
     bool winding_up;    /* undoing has begun: nothing stops it any more */
@@ -183,5 +184,8 @@ void preflight_refuse(struct engine *engine, const char *finding, const char *no
 MUST_CHECK enum status preflight_outcome(const struct engine *engine, struct error *err);
 /* For owners_ask(); `argument` is the engine. An optional step only causes a warning. */
 void preflight_not_permitted(void *argument, const struct owner_refusal *refusal);
+/* The HA driver and the steady state ask for no synchronous standby. The checks still do. */
+void preflight_accept_asynchronous(struct engine *engine);
+#define FINDING_ASYNCHRONOUS "asynchronous"
 
 #endif

@@ -22,6 +22,8 @@ enum { LOCAL_MIB_MIN = 64 }; /* under the run directory */
 
 #define MIB INT64_C(1048576)
 
+static const char no_room[] = "run-directory";
+
 /* ---- findings ---- */
 
 static void journal_finding(struct engine *engine, const char *level, const char *finding,
@@ -52,6 +54,8 @@ void preflight_refuse(struct engine *engine, const char *finding, const char *no
     utf8_format(text, sizeof text, format, args);
     va_end(args);
     journal_finding(engine, "refuse", finding, node, text, hint);
+    engine->refusals_of_scenario +=
+        audit_rule_find(finding) == NULL && strcmp(finding, no_room) != 0;
     if (engine->refusals++ > 0)
         return;
     error_set(&engine->refusal, STATUS_REFUSED, "%s%s%s", node != NULL ? node : "",
@@ -83,7 +87,7 @@ static void apply_rules(const struct looking *looking, enum fact_source source)
     for (size_t i = 0; i < findings.count; i++) {
         const struct audit_finding *found = &findings.items[i];
 
-        if (found->checked && found->rule->severity == AUDIT_REFUSAL)
+        if (audit_refuses(found, looking->engine->asynchronous))
             preflight_refuse(looking->engine, found->rule->id, found->node, found->fix, "%s",
                              found->text);
         else
@@ -191,10 +195,12 @@ void preflight_not_permitted(void *argument, const struct owner_refusal *refusal
                            : arena_printf(engine->arena, "step %s may target this node: %s",
                                           step->name, refusal->text);
 
-    if (step != NULL && step->optional)
+    if (step != NULL && step->optional) {
         preflight_warn(engine, "not-permitted", refusal->node, text, NULL);
-    else
-        preflight_refuse(engine, "not-permitted", refusal->node, refusal->hint, "%s", text);
+        return;
+    }
+    engine->refusals_of_scenario += step != NULL;
+    preflight_refuse(engine, "not-permitted", refusal->node, refusal->hint, "%s", text);
 }
 
 /* ---- the cluster ---- */
@@ -215,6 +221,29 @@ static enum status look_at_cluster(struct looking *looking, struct error *err)
     return STATUS_OK;
 }
 
+/* Under the real promise, the built-in failover would wait forever for a synchronous commit. */
+void preflight_accept_asynchronous(struct engine *engine)
+{
+    struct topology *weaker = arena_alloc(engine->arena, sizeof *weaker);
+
+    *weaker = *engine->topology;
+    weaker->promise.durability = "local";
+    engine->ha.topology = weaker;
+    engine->asynchronous = true;
+}
+
+static void look_at_replication(struct looking *looking)
+{
+    struct engine *engine = looking->engine;
+    const char *why = facts_asynchronous(looking->facts);
+
+    if (!engine->options->certifying || why == NULL)
+        return;
+    preflight_warn(engine, FINDING_ASYNCHRONOUS, NULL,
+                   arena_printf(looking->arena, "replication is asynchronous: %s", why), NULL);
+    preflight_accept_asynchronous(engine);
+}
+
 /* ---- this host ---- */
 
 static void look_at_folder(struct looking *looking)
@@ -226,7 +255,7 @@ static void look_at_folder(struct looking *looking)
         return;
     int64_t free_mib = (int64_t) info.f_bavail * (int64_t) info.f_frsize / MIB;
     if (free_mib < LOCAL_MIB_MIN)
-        preflight_refuse(looking->engine, "run-directory", NULL,
+        preflight_refuse(looking->engine, no_room, NULL,
                          "Free some space, or choose another directory with -o.",
                          "the run directory's file system has %" PRId64 " MiB free, %d are needed",
                          free_mib, LOCAL_MIB_MIN);
@@ -315,6 +344,7 @@ enum status preflight_run(struct engine *engine, struct error *err)
     look_at_plan(&looking);
     look_at_failover(&looking);
     facts_ask_servers(looking.facts);
+    look_at_replication(&looking);
     apply_rules(&looking, FACT_SERVER);
     look_at_rebuild(&looking);
     if (engine->refusals == 0)

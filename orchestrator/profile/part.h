@@ -94,5 +94,7 @@ void part_skip(struct arena *arena, struct part *part, const char *reason, bool 
 void part_table(const struct part *parts, size_t count, struct buffer *text);
 /* A list of objects, a part each; the caller owns it. */
 json_t *part_json(const struct part *parts, size_t count);
+/* NULL if it is not known; the caller owns it. */
+json_t *lost_amount_json(const struct lost_amount *amount);
 
 #endif

@@ -106,7 +106,7 @@ static json_t *faults_json(const struct part *part)
     return list;
 }
 
-static json_t *amount_json(const struct lost_amount *amount)
+json_t *lost_amount_json(const struct lost_amount *amount)
 {
     if (!amount->known)
         return NULL;
@@ -117,7 +117,8 @@ static json_t *amount_json(const struct lost_amount *amount)
 static json_t *restore_json(const struct restore_figures *restore)
 {
     return json_pack("{s:I, s:o*, s:o*}", "took_ms", (json_int_t) restore->took_ms.value, "lost",
-                     amount_json(&restore->lost), "unarchived", amount_json(&restore->unarchived));
+                     lost_amount_json(&restore->lost), "unarchived",
+                     lost_amount_json(&restore->unarchived));
 }
 
 json_t *part_json(const struct part *parts, size_t count)

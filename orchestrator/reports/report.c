@@ -53,8 +53,8 @@ enum status report_print(const struct buffer *text, struct error *err)
     return STATUS_OK;
 }
 
-static enum status print(const struct result *result, const struct report_format *format,
-                         struct error *err)
+enum status report_show(const struct result *result, const struct report_format *format,
+                        struct error *err)
 {
     OWNED_BUFFER struct buffer text = BUFFER(REPORT_BYTES);
 
@@ -66,8 +66,9 @@ enum status report_deliver(const struct result *result, const struct report_form
                            struct error *err)
 {
     enum status written = write_all(result, err);
-    enum status shown =
-        printed == NULL ? STATUS_OK : print(result, printed, written == STATUS_OK ? err : NULL);
+    enum status shown = printed == NULL
+                            ? STATUS_OK
+                            : report_show(result, printed, written == STATUS_OK ? err : NULL);
 
     enum status status = written != STATUS_OK ? written : shown;
 

@@ -22,6 +22,9 @@ const struct report_format *const *report_formats(void);
 /* Writes every format into the run directory, and prints one (NULL: none) even if that fails. */
 MUST_CHECK enum status report_deliver(const struct result *result,
                                       const struct report_format *printed, struct error *err);
+/* Only prints it. */
+MUST_CHECK enum status report_show(const struct result *result, const struct report_format *format,
+                                   struct error *err);
 /* Writes it to standard output. */
 MUST_CHECK enum status report_print(const struct buffer *text, struct error *err);
 /* Replaces a file of that directory. */

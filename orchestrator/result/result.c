@@ -251,6 +251,7 @@ enum status result_evaluate(struct arena *arena, const char *folder, struct resu
     evaluate_checks(result);
     list_nodes(result);
     result_decide(result);
+    result_find_ending(result);
     result_find_warnings(result);
     list_omissions(result);
     result_list_events(result);

@@ -56,6 +56,15 @@ struct result_versions {
     const char *archiver, *archiver_version; /* both may be NULL */
 };
 
+/* How a run ended, for those who decide whether to do it again. */
+struct result_ending {
+    bool recorded;    /* false: its orchestrator died, and it has not been recovered */
+    bool unsupported; /* the cluster or a policy rules out the scenario or one of its steps */
+    bool interrupted; /* by a signal, an emergency stop or the death of the orchestrator */
+    /* How the cluster failed, also in a run that ended early, if that end is not the cause. */
+    const char *failure;
+};
+
 struct result {
     struct arena *arena;
     const char *folder;
@@ -78,6 +87,7 @@ struct result {
     struct texts defects;                /* of the evidence; they are among the reasons */
     struct texts warnings; /* what limits the verdict, such as a primary that was not fenced */
     struct texts limitations, skipped_steps;
+    struct result_ending ending;
     const char *advice; /* which setting of the HA manager to change, or NULL */
 
     struct {

@@ -7,6 +7,8 @@
 
 /* Sets verdict, exit code and reasons, from the checks, faults and nodes. */
 void result_decide(struct result *result);
+/* After the checks. */
+void result_find_ending(struct result *result);
 void result_find_warnings(struct result *result);
 void result_list_events(struct result *result);
 /* After the faults and the figures. */

@@ -1,0 +1,339 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/certificate/certification.h"
+
+#include <string.h>
+#include <sys/stat.h>
+
+#include "lib/base/owned.h"
+#include "lib/base/path.h"
+#include "lib/data/json.h"
+#include "orchestrator/base/exit_code.h"
+#include "orchestrator/certificate/certificate.h"
+#include "orchestrator/certificate/files.h"
+
+enum { SECONDS_PER_DAY = 86400 };
+
+struct certification {
+    struct arena *arena;
+    const struct certification_options *options;
+    struct state state;
+    struct signer signer;
+    struct sequence sequence;
+    struct entries entries; /* one for each run of the sequence */
+    bool not_recovered;     /* the last run */
+};
+
+static enum status resumable(enum status status, struct error *err)
+{
+    error_hint(err, "%sRun the same command again to resume the certification.",
+               status == STATUS_ABORTED ? "" : "See `ordeal doctor`, and repair the cluster. ");
+    return status;
+}
+
+/* ---- runs that are on disk ---- */
+
+static const char *relative_run(const struct certification *self, size_t index)
+{
+    return arena_printf(self->arena, CERTIFICATE_RUNS "/%s",
+                        path_base(sequence_run_folder(&self->sequence, index)));
+}
+
+static bool has_run(const struct certification *self, size_t index)
+{
+    return access(sequence_run_folder(&self->sequence, index), F_OK) == 0;
+}
+
+/* Without a journal, the orchestrator died before it had changed anything. */
+static bool has_journal(const struct certification *self, const char *folder)
+{
+    struct stat about;
+
+    return stat(arena_printf(self->arena, "%s/journal.ndjson", folder), &about) == 0 &&
+           about.st_size > 0;
+}
+
+static enum status read_run(struct certification *self, size_t index, const char **ret_died,
+                            struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct entry *entry = &self->entries.items[index];
+    struct part *part = &self->sequence.parts[index];
+    struct result *result = NULL;
+    enum status status = result_evaluate(arena, part->folder, &result, err);
+
+    if (status != STATUS_OK)
+        return status;
+    entry_take(self->arena, entry, result);
+    part_take(self->arena, part, result);
+    part->exit_code = result->exit_code;
+    part->seconds = in_ms(result->duration_ns) / 1000;
+    *ret_died = result->ending.recorded ? NULL : arena_strdup(self->arena, result->run->run);
+    return STATUS_OK;
+}
+
+static enum status recover_run(struct certification *self, const char *folder, const char *run,
+                               struct engine_result *ret_result, struct error *err)
+{
+    const struct certification_options *options = self->options;
+    enum status status = options->require_idle(options->runs.argument, run, err);
+
+    if (status != STATUS_OK)
+        return status;
+    fprintf(stderr, "cleaning up after the interrupted run %s\n", folder);
+    status = engine_resume(
+        &(struct engine_options){.topology = options->topology, .folder = folder, .quiet = true},
+        ret_result, err);
+    self->not_recovered = ret_result->exit_code == EXIT_NOT_RECOVERED;
+    return status;
+}
+
+static enum status check_recovered(const struct certification *self, const struct entry *entry,
+                                   bool interrupted, struct error *err)
+{
+    if (self->not_recovered)
+        return resumable(error_set(err, STATUS_FAILED, "%s: %s", entry->name, entry->reason), err);
+    return interrupted ? resumable(error_set(err, STATUS_ABORTED, "interrupted"), err) : STATUS_OK;
+}
+
+/* Finishes it first if its orchestrator died. */
+static enum status take_run(struct certification *self, size_t index, struct error *err)
+{
+    const char *folder = self->sequence.parts[index].folder, *died = NULL;
+    struct entry *entry = &self->entries.items[index];
+    struct engine_result recovery = {0};
+    enum status status = read_run(self, index, &died, err);
+
+    if (status == STATUS_OK && died != NULL)
+        status = recover_run(self, folder, died, &recovery, err);
+    if (status == STATUS_OK && died != NULL)
+        status = read_run(self, index, &died, err);
+    if (status == STATUS_OK && entry_is_final(entry))
+        status = state_keep_run(&self->state, relative_run(self, index), entry, err);
+    return status == STATUS_OK ? check_recovered(self, entry, recovery.interrupted, err) : status;
+}
+
+static enum status take_earlier_runs(struct certification *self, struct error *err)
+{
+    enum status status = STATUS_OK;
+
+    for (size_t i = 0; status == STATUS_OK && i < self->entries.count; i++) {
+        if (has_journal(self, self->sequence.parts[i].folder))
+            status = take_run(self, i, err);
+        else if (has_run(self, i))
+            self->entries.items[i].reason = "interrupted before the run began";
+    }
+    return status;
+}
+
+/* ---- new runs ---- */
+
+static enum status make_way(struct certification *self, size_t index, struct error *err)
+{
+    enum status status = certificate_withdraw(self->state.directory, err);
+
+    junit_write_unfinished(self->state.directory, "certificate",
+                           "the certification did not finish");
+    if (status != STATUS_OK || !has_run(self, index))
+        return status;
+    return state_set_aside(&self->state, relative_run(self, index), &self->entries.items[index],
+                           err);
+}
+
+/* STATUS_ABORTED or STATUS_REFUSED if no other run may follow. */
+static enum status run_scenario(struct certification *self, size_t index, struct error *err)
+{
+    struct sequence *sequence = &self->sequence;
+    const struct entry *entry = &self->entries.items[index];
+    const struct part *part = &sequence->parts[index];
+    enum status status = make_way(self, index, err);
+
+    sequence->count = index;
+    if (status == STATUS_OK)
+        status = sequence_run_next(sequence, &self->options->runs, err);
+    if (status == STATUS_OK)
+        status = take_run(self, index, err);
+    if (status != STATUS_OK)
+        return status;
+    self->not_recovered = part->exit_code == EXIT_NOT_RECOVERED;
+    if (part->interrupted || (!entry_is_final(entry) && part->exit_code == EXIT_ABORTED))
+        return resumable(error_set(err, STATUS_ABORTED, "interrupted in %s", entry->name), err);
+    if (self->not_recovered || !entry_is_final(entry))
+        return resumable(error_set(err, STATUS_REFUSED, "%s: %s", entry->name, part->reason), err);
+    return STATUS_OK;
+}
+
+static bool is_due(const struct entry *entry)
+{
+    return !entry_is_final(entry) && entry->state != ENTRY_LEFT_OUT;
+}
+
+static void leave_out(struct entries *entries)
+{
+    EACH (entry, *entries) {
+        if (entry_is_final(entry) || (entry->aims & entries->without) == 0)
+            continue;
+        entry->state = ENTRY_LEFT_OUT;
+        entry->reason = "left out with --without";
+    }
+}
+
+static enum status run_remaining(struct certification *self, struct error *err)
+{
+    enum status status = STATUS_OK;
+    size_t kept = json_object_size(self->state.runs);
+
+    if (self->state.resumed)
+        fprintf(stderr, "resuming; %zu of %zu scenarios are finished\n", kept, self->entries.count);
+    for (size_t i = 0; status == STATUS_OK && i < self->entries.count; i++) {
+        if (engine_take_signals())
+            return resumable(error_set(err, STATUS_ABORTED, "interrupted"), err);
+        if (is_due(&self->entries.items[i]))
+            status = run_scenario(self, i, err);
+    }
+    return status;
+}
+
+/* ---- the whole ---- */
+
+static enum status examine(struct certification *self, struct error *err)
+{
+    const struct certification_options *options = self->options;
+
+    fprintf(stderr, "examining the cluster\n");
+    enum status status = state_take_cluster(
+        &self->state,
+        doctor_examine(self->arena, options->topology, options->session, options->production), err);
+    self->entries.asynchronous = json_text(self->state.at_start, "asynchronous", NULL);
+    self->entries.withholds_promotion =
+        ha_may(ha_of(options->topology, false), HA_REPOINT) && !options->topology->ha.allow_loss;
+    return status;
+}
+
+static void plan(struct certification *self)
+{
+    struct sequence *sequence = &self->sequence;
+
+    *sequence = sequence_of_profile(self->arena, self->options->profile, 0,
+                                    state_path(&self->state, CERTIFICATE_RUNS));
+    self->entries = (struct entries){
+        .count = sequence->wanted,
+        .items = arena_array(self->arena, sequence->wanted, sizeof *self->entries.items),
+        .without = self->options->without};
+    for (size_t i = 0; i < sequence->wanted; i++) {
+        self->entries.items[i] = entry_of_scenario(sequence->planned[i].scenario);
+        sequence->parts[i] = (struct part){.name = sequence->planned[i].scenario->name,
+                                           .folder = sequence_run_folder(sequence, i)};
+    }
+}
+
+/* Before any run, so that a host that cannot sign wastes none. */
+static enum status prepare_signer(struct certification *self, struct error *err)
+{
+    const struct topology *topology = self->options->topology;
+    const struct tls_files files = {topology->control.ca, topology->control.certificate,
+                                    topology->control.key};
+    time_t expires = self->state.started + self->options->days * SECONDS_PER_DAY;
+
+    if (expires > time(NULL))
+        return signer_create(self->arena, &files, expires, &self->signer, err);
+    error_set(err, STATUS_REFUSED, "the certification in %s began on %s, and has expired",
+              self->state.directory, certificate_time(self->arena, self->state.started));
+    error_hint(err, "Begin a new certification in another directory.");
+    return STATUS_REFUSED;
+}
+
+static enum status begin(struct certification *self, struct error *err)
+{
+    const struct certification_options *options = self->options;
+    enum status status = state_open(self->arena, options->directory, options->topology,
+                                    options->profile, &self->state, err);
+
+    if (status != STATUS_OK)
+        return status;
+    plan(self);
+    status = prepare_signer(self, err);
+    if (status == STATUS_OK)
+        status = take_earlier_runs(self, err);
+    return status == STATUS_OK ? examine(self, err) : status;
+}
+
+/* Those of the profile, and a junit.xml with the certificate's verdict. */
+static enum status write_reports(struct certification *self, const json_t *certificate,
+                                 struct error *err)
+{
+    struct sequence *sequence = &self->sequence;
+
+    for (size_t i = 0; i < self->entries.count; i++) {
+        const struct entry *entry = &self->entries.items[i];
+
+        if (!entry_has_decided(entry) && entry->state != ENTRY_INCONCLUSIVE)
+            part_skip(self->arena, &sequence->parts[i], entry->reason, false);
+    }
+    sequence->count = sequence->wanted;
+    sequence->exit_code = sequence_worst(sequence);
+    mkdir(sequence->folder, 0755); /* for when nothing ran; a failure shows in the next step */
+    enum status status = sequence_write_reports(sequence, err);
+    const struct junit_suite verdict =
+        junit_of_exit_code(self->arena, "certificate", verdict_exit_code(certificate),
+                           json_text(certificate, "reason", ""));
+    return status == STATUS_OK ? junit_write(self->state.directory, "certificate", &verdict, 1, err)
+                               : status;
+}
+
+static enum status issue(struct certification *self, json_t **ret_certificate, struct error *err)
+{
+    const struct state *state = &self->state;
+    json_t *certificate = json_own(self->arena, certificate_json(state, self->options->profile,
+                                                                 &self->entries, &self->signer));
+    enum status status = certificate_withdraw(state->directory, err);
+
+    if (status == STATUS_OK)
+        status = write_reports(self, certificate, err);
+    if (status == STATUS_OK)
+        status = certificate_issue(state->directory, certificate, &self->signer, err);
+    if (status == STATUS_OK)
+        *ret_certificate = certificate;
+    return status;
+}
+
+static bool has_failed_run(const struct certification *self)
+{
+    EACH (entry, self->entries)
+        if (entry->state == ENTRY_FAILED)
+            return true;
+    return false;
+}
+
+/* A failure is certified even if it has left the cluster unable to go on, or changed. */
+static enum status conduct(struct certification *self, json_t **ret_certificate, struct error *err)
+{
+    enum status status = begin(self, err);
+
+    if (status != STATUS_OK)
+        return status;
+    leave_out(&self->entries);
+    status = run_remaining(self, err);
+    if (status == STATUS_OK && !has_failed_run(self))
+        status = examine(self, err);
+    if (status == STATUS_OK || (status == STATUS_REFUSED && has_failed_run(self)))
+        return issue(self, ret_certificate, err);
+    return status;
+}
+
+/* Between runs a signal waits, so that it ends the certification at a known point. */
+enum status certification_run(struct arena *arena, const struct certification_options *options,
+                              json_t **ret_certificate, int *ret_exit_code, struct error *err)
+{
+    struct certification self = {.arena = arena, .options = options};
+
+    engine_block_signals();
+    enum status status = conduct(&self, ret_certificate, err);
+    if (self.not_recovered)
+        *ret_exit_code = EXIT_NOT_RECOVERED;
+    else if (status == STATUS_OK)
+        *ret_exit_code = verdict_exit_code(*ret_certificate);
+    else
+        *ret_exit_code =
+            status == STATUS_ABORTED && has_failed_run(&self) ? EXIT_FAIL : exit_code_of(err->code);
+    return status;
+}

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: MIT */
+/* `ordeal certify`: runs what is left of a profile, and issues the certificate. */
+#ifndef ORDEAL_ORCHESTRATOR_CERTIFICATE_CERTIFICATION_H
+#define ORDEAL_ORCHESTRATOR_CERTIFICATE_CERTIFICATION_H
+
+#include "orchestrator/profile/sequence.h"
+
+struct certification_options {
+    const struct topology *topology;
+    const struct profile *profile;
+    const char *directory;
+    const char *session; /* a run ID, for examining the cluster */
+    unsigned without;    /* conditions, as in parts.h */
+    int64_t days;        /* of validity, from the first start */
+    bool production;
+    struct sequence_options runs;
+    /* STATUS_REFUSED if an orchestrator is still connected; gets `runs.argument`. */
+    enum status (*require_idle)(void *argument, const char *run, struct error *err);
+};
+
+/*
+ * The arena owns the certificate. An error means that none was issued, and that the same call
+ * resumes. `ret_exit_code` is set then, too. Leaves SIGINT, SIGTERM and SIGHUP blocked.
+ */
+MUST_CHECK enum status certification_run(struct arena *arena,
+                                         const struct certification_options *options,
+                                         json_t **ret_certificate, int *ret_exit_code,
+                                         struct error *err);
+
+#endif

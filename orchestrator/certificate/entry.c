@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/certificate/entry.h"
+
+#include "lib/data/json.h"
+#include "orchestrator/profile/part.h"
+
+struct entry entry_of_scenario(const struct scenario *scenario)
+{
+    return (struct entry){.name = scenario->name,
+                          .title = scenario->title,
+                          .optional = scenario->optional,
+                          .aims = parts_aimed_at(scenario),
+                          .reason = "an earlier scenario ended the certification"};
+}
+
+bool entry_is_final(const struct entry *entry)
+{
+    return entry->state >= ENTRY_UNSUPPORTED;
+}
+
+bool entry_has_decided(const struct entry *entry)
+{
+    return entry->state == ENTRY_PASSED || entry->state == ENTRY_FAILED;
+}
+
+/* ---- figures ---- */
+
+static json_t *rto_json(const struct result *result)
+{
+    const struct availability *writes = &result->figures.availability;
+    const struct result_check *check = result_check(result, "failover-time");
+
+    if (!writes->measured)
+        return json_null();
+    return json_pack("{s:o, s:o, s:O?, s:b, s:b, s:o}", "ms", ms_json(writes->outage_ns),
+                     "resolution_ms", ms_json(writes->resolution_ns), "limit_ms",
+                     check->counts ? check->result.bound : NULL, "outage", writes->interrupted,
+                     "resumed", !writes->open, "failover_ms",
+                     writes->failover_ns.known ? ms_json(writes->failover_ns.value) : json_null());
+}
+
+static json_t *restore_json(const struct restore_figures *restore)
+{
+    if (!restore->took_ms.known)
+        return json_null();
+    return json_pack("{s:I, s:o?}", "took_ms", (json_int_t) restore->took_ms.value, "unarchived",
+                     lost_amount_json(&restore->unarchived));
+}
+
+static json_t *faults_json(const struct result *result)
+{
+    json_t *list = json_array();
+
+    EACH (fault, result->faults)
+        json_array_append_new(list, json_pack("{s:s, s:s, s:b, s:o}", "fault", fault->fault, "node",
+                                              fault->node, "took_effect", fault->effective, "text",
+                                              json_lossy_string(fault->effect->text)));
+    return list;
+}
+
+static json_t *texts_json(struct texts texts)
+{
+    json_t *list = json_array();
+
+    EACH (text, texts)
+        json_array_append_new(list, json_lossy_string(*text));
+    return list;
+}
+
+/* Skipped steps, and what the checks that count could not evaluate. */
+static json_t *omissions_json(const struct result *result)
+{
+    json_t *list = texts_json(result->skipped_steps);
+
+    EACH (slot, result->checks) {
+        const struct texts unjudged = check_texts(result->arena, slot->result.unjudged);
+
+        for (size_t i = 0; slot->counts && i < unjudged.count; i++)
+            json_array_append_new(
+                list, json_lossy_string(arena_printf(result->arena, "%s: %s", slot->check->name,
+                                                     unjudged.items[i])));
+    }
+    return list;
+}
+
+static json_t *measured_json(const struct result *result)
+{
+    const struct figures *figures = &result->figures;
+
+    return json_pack("{s:s, s:s, s:o, s:o, s:o?, s:I, s:o, s:o, s:o}", "run", result->run->run,
+                     "started", result->run->wall, "faults", faults_json(result), "rto",
+                     rto_json(result), "rpo", lost_amount_json(&figures->commits.rpo),
+                     "acknowledged", (json_int_t) figures->commits.acked, "restore",
+                     restore_json(&figures->restore), "not_evaluated", omissions_json(result),
+                     "warnings", texts_json(result->warnings));
+}
+
+/* ---- its state ---- */
+
+static enum entry_state state_of(const struct result *result)
+{
+    if (result->ending.failure != NULL)
+        return ENTRY_FAILED;
+    if (result->ending.interrupted || result->verdict == RUN_NOT_RECOVERED)
+        return ENTRY_UNFINISHED;
+    if (result->ending.unsupported)
+        return ENTRY_UNSUPPORTED;
+    if (result->verdict == RUN_REFUSED)
+        return ENTRY_UNFINISHED;
+    return result->verdict == RUN_PASS && result->figures.commits.verified ? ENTRY_PASSED
+                                                                           : ENTRY_INCONCLUSIVE;
+}
+
+static const char *reason_of(const struct result *result, enum entry_state state)
+{
+    if (state == ENTRY_FAILED)
+        return result->ending.failure;
+    if (state == ENTRY_INCONCLUSIVE && result->verdict == RUN_PASS)
+        return "the acknowledged commits could not be compared with the database";
+    return result->reason;
+}
+
+void entry_take(struct arena *arena, struct entry *entry, const struct result *result)
+{
+    const struct result_versions *versions = &result->versions;
+
+    entry->state = state_of(result);
+    entry->reason = arena_strdup(arena, reason_of(result, entry->state));
+    if (!entry_is_final(entry) || result->verdict == RUN_REFUSED)
+        return;
+    entry->tested = entry_has_decided(entry) ? parts_tested_by(result) : 0;
+    entry->lost = result->figures.commits.verified ? result->figures.commits.lost : 0;
+    entry->measured = json_own(arena, measured_json(result));
+    entry->limitations = json_own(arena, texts_json(result->limitations));
+    if (versions->archiver != NULL)
+        entry->archiver =
+            arena_printf(arena, "%s %s", versions->archiver, versions->archiver_version);
+}
+
+json_t *entry_json(const struct entry *entry)
+{
+    static const char *const verdicts[] = {[ENTRY_NOT_RUN] = "not-run",
+                                           [ENTRY_LEFT_OUT] = "left-out",
+                                           [ENTRY_UNFINISHED] = "not-run",
+                                           [ENTRY_UNSUPPORTED] = "unsupported",
+                                           [ENTRY_INCONCLUSIVE] = "inconclusive",
+                                           [ENTRY_PASSED] = "pass",
+                                           [ENTRY_FAILED] = "fail"};
+    json_t *json =
+        json_pack("{s:o, s:o, s:s, s:o, s:s?, s:s?, s:n, s:n}", "name",
+                  json_lossy_string(entry->name), "title", json_lossy_string(entry->title),
+                  "verdict", verdicts[entry->state], "reason", json_lossy_string(entry->reason),
+                  "directory", entry->directory, "sha256", entry->sha256, "rto", "rpo");
+
+    json_object_update(json, entry->measured);
+    return json;
+}

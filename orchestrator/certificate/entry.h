@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: MIT */
+/* What a certificate says of one scenario of its profile. */
+#ifndef ORDEAL_ORCHESTRATOR_CERTIFICATE_ENTRY_H
+#define ORDEAL_ORCHESTRATOR_CERTIFICATE_ENTRY_H
+
+#include "orchestrator/certificate/parts.h"
+
+enum entry_state {
+    ENTRY_NOT_RUN,
+    ENTRY_LEFT_OUT,   /* by --without */
+    ENTRY_UNFINISHED, /* interrupted, refused or not recovered, without a failure: it is repeated */
+    /* The others are final. */
+    ENTRY_UNSUPPORTED,
+    ENTRY_INCONCLUSIVE,
+    ENTRY_PASSED,
+    ENTRY_FAILED,
+};
+
+struct entry {
+    const char *name, *title;
+    bool optional;
+    unsigned aims, tested; /* conditions, as in parts.h */
+    enum entry_state state;
+    const char *reason;
+    const char *directory, *sha256; /* of a final run, within the certificate's directory */
+    int64_t lost;                   /* commits */
+    const char *archiver;           /* with its version, or NULL */
+    json_t *measured, *limitations; /* NULL without a run */
+};
+
+struct entry entry_of_scenario(const struct scenario *scenario);
+/* Copies what it needs of the result into the arena. */
+void entry_take(struct arena *arena, struct entry *entry, const struct result *result);
+bool entry_is_final(const struct entry *entry);
+/* It passed or failed. */
+bool entry_has_decided(const struct entry *entry);
+/* An item of `scenarios` in certificate.json; the caller owns it. */
+json_t *entry_json(const struct entry *entry);
+
+#endif

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: MIT */
+/* The SHA-256 of every file below a directory: a JSON object with relative paths as its keys. */
+#ifndef ORDEAL_ORCHESTRATOR_CERTIFICATE_MANIFEST_H
+#define ORDEAL_ORCHESTRATOR_CERTIFICATE_MANIFEST_H
+
+#include <jansson.h>
+
+#include "lib/base/arena.h"
+#include "lib/base/error.h"
+
+/* In hexadecimal. */
+const char *sha256_of_bytes(struct arena *arena, const void *bytes, size_t length);
+MUST_CHECK enum status sha256_of_file(struct arena *arena, const char *path,
+                                      const char **ret_sha256, struct error *err);
+
+/* The arena owns it. Links and special files are not opened, and have null in place of a hash. */
+MUST_CHECK enum status manifest_read(struct arena *arena, const char *directory,
+                                     json_t **ret_manifest, struct error *err);
+/* The same for files that are to be signed: STATUS_REFUSED if one is no regular file. */
+MUST_CHECK enum status manifest_create(struct arena *arena, const char *directory,
+                                       json_t **ret_manifest, struct error *err);
+/* One hash for a directory: that of the output of sha256sum for its files, sorted by path. */
+MUST_CHECK enum status manifest_sha256(struct arena *arena, const char *directory,
+                                       const char **ret_sha256, struct error *err);
+/* A sentence for each file that differs; the caller owns the array. */
+json_t *manifest_differences(const json_t *signed_files, const json_t *found);
+
+#endif

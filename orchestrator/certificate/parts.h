@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: MIT */
+/* The parts of a certificate, and which of them a scenario aims at and a run has tested. */
+#ifndef ORDEAL_ORCHESTRATOR_CERTIFICATE_PARTS_H
+#define ORDEAL_ORCHESTRATOR_CERTIFICATE_PARTS_H
+
+#include "orchestrator/result/result.h"
+#include "orchestrator/scenario/scenario.h"
+
+/* A set of conditions has these bits and those of enum fault_condition. */
+enum {
+    TESTS_NODE_LOSS = 1 << 16,
+    TESTS_ARCHIVE = 1 << 17,
+    TESTS_RESTORE = 1 << 18,
+};
+
+struct certificate_part {
+    const char *name, *title; /* a NULL name ends the table */
+    unsigned conditions;      /* all of them must have been tested, in one run or several */
+    const char *needs;        /* completes "no scenario ..." */
+};
+
+const struct certificate_part *certificate_parts(void);
+/* Adds the conditions of the parts in a comma-separated list. STATUS_USAGE for an unknown name. */
+MUST_CHECK enum status parts_parse(const char *list, unsigned *conditions, struct error *err);
+/* What it would test if all its faults took effect and all its checks decided. */
+unsigned parts_aimed_at(const struct scenario *scenario);
+/* What it did test, whatever the verdict. */
+unsigned parts_tested_by(const struct result *result);
+
+#endif

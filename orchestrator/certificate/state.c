@@ -1,0 +1,300 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/certificate/state.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+
+#include "lib/base/owned.h"
+#include "lib/base/path.h"
+#include "lib/base/version.h"
+#include "lib/data/json.h"
+#include "orchestrator/base/directories.h"
+#include "orchestrator/certificate/description.h"
+#include "orchestrator/certificate/files.h"
+#include "orchestrator/certificate/manifest.h"
+
+static const char schema[] = "ordeal/certification-1";
+
+const char *state_path(const struct state *state, const char *relative)
+{
+    return arena_printf(state->arena, "%s/%s", state->directory, relative);
+}
+
+static enum status begin_anew(struct error *err)
+{
+    error_hint(err, "Restore what has changed, or begin a new certification in another directory.");
+    err->code = STATUS_REFUSED;
+    return STATUS_REFUSED;
+}
+
+/* ---- the file ---- */
+
+static enum status save(const struct state *state, struct error *err)
+{
+    OWNED_JSON json_t *json =
+        json_pack("{s:s, s:s, s:I, s:s, s:s, s:O, s:O, s:O, s:O, s:O}", "schema", schema, "ordeal",
+                  ORDEAL_VERSION, "started_s", (json_int_t) state->started, "topology",
+                  state->topology_sha256, "profile", state->profile_sha256, "cluster",
+                  state->cluster, "at_start", state->at_start, "warnings", state->warnings, "runs",
+                  state->runs, "unfinished", state->unfinished);
+
+    return json_write_file(state_path(state, CERTIFICATE_STATE), json, err);
+}
+
+static enum status check_inputs(const struct state *state, const json_t *json, struct error *err)
+{
+    const char *version = json_text(json, "ordeal", "unknown");
+
+    if (strcmp(version, ORDEAL_VERSION) != 0)
+        return error_set(err, STATUS_REFUSED, "it was begun by Ordeal %s", version);
+    if (strcmp(json_text(json, "topology", ""), state->topology_sha256) != 0)
+        return error_set(err, STATUS_REFUSED, "the topology file has changed");
+    if (strcmp(json_text(json, "profile", ""), state->profile_sha256) != 0)
+        return error_set(err, STATUS_REFUSED, "the profile or one of its scenarios has changed");
+    return STATUS_OK;
+}
+
+static enum status check_runs(const struct state *state, struct error *err)
+{
+    const char *run, *found = NULL;
+    json_t *sha256;
+
+    json_object_foreach(state->runs, run, sha256)
+    {
+        if (access(state_path(state, run), F_OK) != 0)
+            return error_set(err, STATUS_REFUSED, "the finished run %s is missing", run);
+        if (manifest_sha256(state->arena, state_path(state, run), &found, err) != STATUS_OK)
+            return STATUS_REFUSED;
+        if (strcmp(json_text(state->runs, run, ""), found) != 0)
+            return error_set(err, STATUS_REFUSED, "the files of the finished run %s have changed",
+                             run);
+    }
+    return STATUS_OK;
+}
+
+static enum status read_members(struct state *state, const json_t *json, struct error *err)
+{
+    json_int_t started = 0;
+    enum status status =
+        json_read(json, CERTIFICATE_STATE, err, "{s:I, s:o, s:o, s:o, s:o, s:o}", "started_s",
+                  &started, "cluster", &state->cluster, "at_start", &state->at_start, "warnings",
+                  &state->warnings, "runs", &state->runs, "unfinished", &state->unfinished);
+
+    state->started = (time_t) started;
+    if (status == STATUS_OK &&
+        !(json_is_object(state->cluster) && json_is_object(state->at_start) &&
+          json_is_array(state->warnings) && json_is_object(state->runs) &&
+          json_is_object(state->unfinished) && started > 0 && started < INT64_C(1) << 36))
+        return error_set(err, STATUS_INVALID, CERTIFICATE_STATE " is damaged");
+    return status;
+}
+
+static enum status load(struct state *state, struct error *err)
+{
+    json_t *json = NULL;
+    enum status status = json_read_file(state_path(state, CERTIFICATE_STATE), &json, err);
+
+    if (status == STATUS_OK)
+        status = read_members(state, json_own(state->arena, json), err);
+    if (status == STATUS_OK)
+        status = check_inputs(state, json, err);
+    if (status == STATUS_OK)
+        status = check_runs(state, err);
+    if (status == STATUS_OK)
+        return STATUS_OK;
+    error_context(err, "the certification in %s cannot be resumed", state->directory);
+    return begin_anew(err);
+}
+
+/* ---- the directory ---- */
+
+static const char *profile_sha256(struct arena *arena, const struct topology *topology,
+                                  const struct profile *profile)
+{
+    OWNED_JSON json_t *all = json_pack("[o]", json_lossy_string(profile->name));
+
+    for (size_t i = 0; i < profile->count; i++) {
+        const struct scenario *scenario = profile->scenarios[i];
+
+        json_array_append_new(all,
+                              scenario_json(scenario_resolve(arena, scenario, topology, NULL)));
+        json_array_append_new(all, json_boolean(scenario->optional));
+    }
+    OWNED_MEMORY char *text = json_document(all);
+    return sha256_of_bytes(arena, text, text != NULL ? strlen(text) : 0);
+}
+
+static void unlock(void *fd)
+{
+    close(*(int *) fd);
+}
+
+static enum status lock(const struct state *state, struct error *err)
+{
+    int *fd = arena_alloc(state->arena, sizeof *fd);
+
+    *fd = open(state->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (*fd < 0)
+        return error_system(err, "could not open %s", state->directory);
+    arena_adopt(state->arena, fd, unlock);
+    /* Where a file system cannot lock, the agents still serve only one run at a time. */
+    if (flock(*fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+        return error_set(err, STATUS_REFUSED, "a certification is in progress in %s",
+                         state->directory);
+    return STATUS_OK;
+}
+
+enum status state_open(struct arena *arena, const char *directory, const struct topology *topology,
+                       const struct profile *profile, struct state *ret_state, struct error *err)
+{
+    struct state state = {.arena = arena,
+                          .directory = directory,
+                          .started = time(NULL),
+                          .profile_sha256 = profile_sha256(arena, topology, profile),
+                          .runs = json_own(arena, json_object()),
+                          .unfinished = json_own(arena, json_object())};
+    enum status status = sha256_of_file(arena, topology->file, &state.topology_sha256, err);
+
+    state.resumed = access(state_path(&state, CERTIFICATE_STATE), F_OK) == 0;
+    if (status == STATUS_OK && !state.resumed)
+        status = files_outer_folder(arena, directory, profile->name, &state.directory, err);
+    if (status == STATUS_OK)
+        status = lock(&state, err);
+    if (status == STATUS_OK && state.resumed)
+        status = load(&state, err);
+    if (status == STATUS_OK)
+        *ret_state = state;
+    return status;
+}
+
+static bool is_state(const char *path)
+{
+    OWNED_JSON json_t *json = NULL;
+
+    return json_read_file(path, &json, NULL) == STATUS_OK &&
+           strcmp(json_text(json, "schema", ""), schema) == 0;
+}
+
+bool state_holds(const char *directory)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    return is_state(arena_printf(arena, "%s/../" CERTIFICATE_STATE, directory)) ||
+           is_state(arena_printf(arena, "%s/../../" CERTIFICATE_STATE, directory));
+}
+
+/* ---- the cluster ---- */
+
+static const char *finding_text(struct arena *arena, const struct audit_finding *finding)
+{
+    return finding->node == NULL ? finding->text
+                                 : arena_printf(arena, "%s: %s", finding->node, finding->text);
+}
+
+static enum status check_ready(const struct diagnosis *diagnosis, struct error *err)
+{
+    const struct facts *facts = diagnosis->facts;
+    bool asynchronous = facts_asynchronous(facts) != NULL;
+
+    EACH (finding, diagnosis->findings) {
+        if (!audit_refuses(finding, asynchronous))
+            continue;
+        error_set(err, STATUS_REFUSED, "%s", finding_text(facts->arena, finding));
+        error_hint(err, "%s `ordeal doctor` lists all problems.", finding->fix);
+        return STATUS_REFUSED;
+    }
+    return STATUS_OK;
+}
+
+static json_t *warnings_json(const struct diagnosis *diagnosis)
+{
+    json_t *list = json_array();
+
+    EACH (finding, diagnosis->findings)
+        if (finding->checked && !finding->rule->preflight) /* the runs report the others */
+            json_array_append_new(
+                list, json_lossy_string(finding_text(diagnosis->facts->arena, finding)));
+    return list;
+}
+
+static enum status begin(struct state *state, const struct diagnosis *diagnosis, json_t *cluster,
+                         struct error *err)
+{
+    const struct facts *facts = diagnosis->facts;
+
+    state->cluster = cluster;
+    state->warnings = json_own(state->arena, warnings_json(diagnosis));
+    state->at_start =
+        json_own(state->arena,
+                 json_pack("{s:s, s:o, s:s?}", "primary", facts->state.primary->name,
+                           "synchronous_standby_names", json_lossy_string(facts->state.sync_set),
+                           "asynchronous", facts_asynchronous(facts)));
+    return save(state, err);
+}
+
+enum status state_take_cluster(struct state *state, const struct diagnosis *diagnosis,
+                               struct error *err)
+{
+    json_t *cluster = json_own(state->arena, description_of(diagnosis->facts));
+    const struct description_changes changes = description_compare(
+        state->arena, state->cluster != NULL ? state->cluster : cluster, cluster);
+
+    if (check_ready(diagnosis, err) != STATUS_OK)
+        return STATUS_REFUSED;
+    if (json_array_size(changes.unknown) > 0)
+        return error_set(err, STATUS_REFUSED, "could not read these facts of the cluster: %s",
+                         description_text(state->arena, changes.unknown));
+    if (json_array_size(changes.changed) == 0)
+        return state->cluster == NULL ? begin(state, diagnosis, cluster, err) : STATUS_OK;
+    error_set(err, STATUS_REFUSED, "the cluster has changed since the certification in %s began",
+              state->directory);
+    error_detail(err, "%s", description_text(state->arena, changes.changed));
+    return begin_anew(err);
+}
+
+/* ---- runs ---- */
+
+enum status state_keep_run(struct state *state, const char *run, struct entry *entry,
+                           struct error *err)
+{
+    entry->directory = run;
+    entry->sha256 = json_text(state->runs, run, NULL);
+    if (entry->sha256 != NULL)
+        return STATUS_OK;
+    enum status status = manifest_sha256(state->arena, state_path(state, run), &entry->sha256, err);
+    if (status != STATUS_OK)
+        return status;
+    json_object_set_new(state->runs, run, json_string(entry->sha256));
+    return save(state, err);
+}
+
+static const char *free_place(const struct state *state, const char *run)
+{
+    for (unsigned number = 1;; number++) {
+        const char *place =
+            arena_printf(state->arena, CERTIFICATE_UNFINISHED "/%s.%u", path_base(run), number);
+
+        if (access(state_path(state, place), F_OK) != 0)
+            return place;
+    }
+}
+
+/* Recorded first: after a crash in between, the same place is chosen again. */
+enum status state_set_aside(struct state *state, const char *run, const struct entry *entry,
+                            struct error *err)
+{
+    const char *place = free_place(state, run), *parent = state_path(state, CERTIFICATE_UNFINISHED);
+
+    if (mkdir(parent, 0755) != 0 && errno != EEXIST)
+        return error_system(err, "could not create %s", parent);
+    json_object_set_new(state->unfinished, place,
+                        json_pack("{s:o, s:o}", "scenario", json_lossy_string(entry->name),
+                                  "reason", json_lossy_string(entry->reason)));
+    enum status status = save(state, err);
+    if (status == STATUS_OK && rename(state_path(state, run), state_path(state, place)) != 0)
+        return error_system(err, "could not move %s", state_path(state, run));
+    return status;
+}

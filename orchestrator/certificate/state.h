@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * state.json: what a certification began with, and the hash of each run that is final. With it, a
+ * certification resumes only on the same cluster and with all of its earlier results.
+ */
+#ifndef ORDEAL_ORCHESTRATOR_CERTIFICATE_STATE_H
+#define ORDEAL_ORCHESTRATOR_CERTIFICATE_STATE_H
+
+#include <time.h>
+
+#include "orchestrator/certificate/entry.h"
+#include "orchestrator/doctor/doctor.h"
+
+struct state {
+    struct arena *arena;
+    const char *directory;
+    bool resumed; /* the file existed */
+    time_t started;
+    const char *topology_sha256, *profile_sha256;
+    json_t *cluster;  /* description_of() */
+    json_t *at_start; /* what may differ later: primary, synchronous_standby_names, asynchronous */
+    json_t *warnings; /* of the audit */
+    json_t *runs;     /* the hash of each final run, by its directory */
+    json_t *unfinished; /* scenario and reason of each run that was repeated, by its directory */
+};
+
+/*
+ * Makes or opens the directory, and locks it for as long as the arena lives. STATUS_REFUSED if it
+ * holds anything but a certification of this topology and profile, with its runs unchanged.
+ */
+MUST_CHECK enum status state_open(struct arena *arena, const char *directory,
+                                  const struct topology *topology, const struct profile *profile,
+                                  struct state *ret_state, struct error *err);
+/*
+ * Records the cluster of a new certification, or compares it with the recorded one. STATUS_REFUSED
+ * if it has changed, or if no run could begin on it.
+ */
+MUST_CHECK enum status state_take_cluster(struct state *state, const struct diagnosis *diagnosis,
+                                          struct error *err);
+/* Makes the run in that directory, which is relative, final. Sets the entry's directory and hash.
+ */
+MUST_CHECK enum status state_keep_run(struct state *state, const char *run, struct entry *entry,
+                                      struct error *err);
+/* Moves an unfinished run out of the way of its repetition. */
+MUST_CHECK enum status state_set_aside(struct state *state, const char *run,
+                                       const struct entry *entry, struct error *err);
+const char *state_path(const struct state *state, const char *relative);
+/* Does this directory belong to a certification, which has signed its files or will? */
+bool state_holds(const char *directory);
+
+#endif

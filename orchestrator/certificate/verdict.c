@@ -1,0 +1,220 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/certificate/verdict.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "orchestrator/base/exit_code.h"
+
+/* An optional scenario that the cluster cannot do leaves its part to the others. */
+static bool leaves_doubt(const struct entry *entry)
+{
+    return !entry_has_decided(entry) && entry->state != ENTRY_LEFT_OUT &&
+           !(entry->state == ENTRY_UNSUPPORTED && entry->optional);
+}
+
+static const struct entry *first_failure(const struct entries *entries, unsigned conditions)
+{
+    EACH (entry, *entries)
+        if (entry->state == ENTRY_FAILED && (conditions == 0 || (entry->tested & conditions) != 0))
+            return entry;
+    return NULL;
+}
+
+bool verdict_is_failure(const struct entries *entries)
+{
+    return first_failure(entries, 0) != NULL || entries->asynchronous != NULL;
+}
+
+/* ---- parts ---- */
+
+static bool is_tested(const struct entries *entries, const struct certificate_part *part)
+{
+    unsigned tested = 0;
+
+    EACH (entry, *entries) {
+        if ((entry->aims & part->conditions) != 0 && leaves_doubt(entry))
+            return first_failure(entries, part->conditions) != NULL;
+        tested |= entry->tested;
+    }
+    return (tested & part->conditions) == part->conditions;
+}
+
+static const char *why_untested(struct arena *arena, const struct entries *entries,
+                                const struct certificate_part *part)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(1 << 20);
+
+    EACH (entry, *entries)
+        if ((entry->aims & part->conditions) != 0 && entry->state != ENTRY_PASSED &&
+            (entry->tested & part->conditions) == 0)
+            buffer_printf(&text, "%s%s: %s", text.length > 0 ? "; " : "", entry->name,
+                          entry->reason);
+    return text.length > 0 ? arena_strdup(arena, buffer_text(&text))
+                           : arena_printf(arena, "no scenario %s", part->needs);
+}
+
+static json_t *testers_json(const struct entries *entries, const struct certificate_part *part)
+{
+    json_t *names = json_array();
+
+    EACH (entry, *entries)
+        if ((entry->tested & part->conditions) != 0)
+            json_array_append_new(names, json_lossy_string(entry->name));
+    return names;
+}
+
+static bool is_waived(const struct entries *entries, const struct certificate_part *part)
+{
+    return (entries->without & part->conditions) != 0;
+}
+
+static json_t *part_verdict_json(const struct entries *entries, const struct certificate_part *part)
+{
+    const char *verdict = first_failure(entries, part->conditions) != NULL ? "fail" : "pass";
+
+    return json_pack("{s:s, s:s, s:s, s:o}", "name", part->name, "title", part->title, "verdict",
+                     is_tested(entries, part) ? verdict : "not-tested", "scenarios",
+                     testers_json(entries, part));
+}
+
+static json_t *parts_json(const struct entries *entries)
+{
+    json_t *list = json_array();
+
+    for (const struct certificate_part *part = certificate_parts(); part->name != NULL; part++)
+        json_array_append_new(list, part_verdict_json(entries, part));
+    return list;
+}
+
+/* ---- what was not tested ---- */
+
+static void add_gap(json_t *list, const char *kind, const char *name, const char *reason,
+                    bool accepted)
+{
+    json_array_append_new(list, json_pack("{s:s, s:o, s:o, s:b}", "kind", kind, "name",
+                                          json_lossy_string(name), "reason",
+                                          json_lossy_string(reason), "accepted", accepted));
+}
+
+/* Such a scenario is named in the reason of that part. */
+static bool aims_at_untested(const struct entries *entries, const struct entry *entry)
+{
+    for (const struct certificate_part *part = certificate_parts(); part->name != NULL; part++)
+        if ((entry->aims & part->conditions) != 0 && !is_tested(entries, part))
+            return true;
+    return false;
+}
+
+static json_t *gaps_json(struct arena *arena, const struct entries *entries)
+{
+    json_t *list = json_array();
+
+    for (const struct certificate_part *part = certificate_parts(); part->name != NULL; part++)
+        if (!is_tested(entries, part))
+            add_gap(list, "part", part->name, why_untested(arena, entries, part),
+                    is_waived(entries, part));
+    EACH (entry, *entries)
+        if (!entry_has_decided(entry) && !aims_at_untested(entries, entry))
+            add_gap(list, "scenario", entry->name, entry->reason, !leaves_doubt(entry));
+    return list;
+}
+
+/* "swap, archive"; "" if there is none. */
+static const char *gap_names(struct arena *arena, const json_t *gaps, bool accepted)
+{
+    OWNED_BUFFER struct buffer names = BUFFER(1 << 20);
+
+    for (size_t i = 0; i < json_array_size(gaps); i++) {
+        const json_t *gap = json_array_get(gaps, i);
+
+        if (json_flag(gap, "accepted", false) == accepted)
+            buffer_printf(&names, "%s%s", names.length > 0 ? ", " : "", json_text(gap, "name", ""));
+    }
+    return arena_strdup(arena, buffer_text(&names));
+}
+
+/* ---- the whole ---- */
+
+/* Lost commits come before any other failure. */
+static const char *why_failed(struct arena *arena, const struct entries *entries)
+{
+    const struct entry *failed = first_failure(entries, 0);
+
+    EACH (entry, *entries)
+        if (entry->state == ENTRY_FAILED && entry->lost > 0 && failed->lost == 0)
+            failed = entry;
+    const char *run =
+        failed == NULL ? "" : arena_printf(arena, "%s: %s", failed->name, failed->reason);
+    if (entries->asynchronous == NULL || (failed != NULL && failed->lost > 0))
+        return run;
+    return arena_printf(
+        arena, "replication is asynchronous, so a failover can lose commits (%s)%s%s%s",
+        entries->asynchronous,
+        entries->withholds_promotion ? "; `promote: allow-loss` in the topology would show how many"
+                                     : "",
+        failed == NULL ? "" : "; ", run);
+}
+
+static size_t count_passed(const struct entries *entries)
+{
+    size_t count = 0;
+
+    EACH (entry, *entries)
+        count += entry->state == ENTRY_PASSED;
+    return count;
+}
+
+static const char *why_passed(struct arena *arena, const struct entries *entries,
+                              const char *accepted)
+{
+    size_t passed = count_passed(entries);
+    int64_t lost = 0;
+
+    EACH (entry, *entries)
+        lost += entry->lost;
+    return arena_printf(
+        arena, "%zu scenario%s passed, and %s; %s%s", passed, passed == 1 ? "" : "s",
+        lost == 0
+            ? "no acknowledged commit was lost"
+            : arena_printf(arena, "%" PRId64 " commits were lost within their RPO limits", lost),
+        accepted[0] == '\0' ? "every part was tested" : "not tested: ", accepted);
+}
+
+static json_t *conclusion(const char *verdict, const char *reason)
+{
+    return json_pack("{s:s, s:o}", "verdict", verdict, "reason", json_lossy_string(reason));
+}
+
+static json_t *conclude(struct arena *arena, const struct entries *entries, const json_t *gaps)
+{
+    const char *missing = gap_names(arena, gaps, false);
+
+    if (verdict_is_failure(entries))
+        return conclusion("FAIL", why_failed(arena, entries));
+    if (missing[0] != '\0')
+        return conclusion("INCOMPLETE", arena_printf(arena, "not tested: %s", missing));
+    if (count_passed(entries) == 0)
+        return conclusion("INCOMPLETE", "no scenario was run");
+    return conclusion("PASS", why_passed(arena, entries, gap_names(arena, gaps, true)));
+}
+
+json_t *verdict_json(struct arena *arena, const struct entries *entries)
+{
+    json_t *gaps = gaps_json(arena, entries), *json = conclude(arena, entries, gaps);
+
+    json_object_set_new(json, "parts", parts_json(entries));
+    json_object_set_new(json, "not_tested", gaps);
+    return json;
+}
+
+int verdict_exit_code(const json_t *certificate)
+{
+    const char *verdict = json_text(certificate, "verdict", "");
+
+    if (strcmp(verdict, "PASS") == 0)
+        return EXIT_PASS;
+    return strcmp(verdict, "FAIL") == 0 ? EXIT_FAIL : EXIT_INCONCLUSIVE;
+}

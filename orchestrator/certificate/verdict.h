@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: MIT */
+/* The verdict of a certificate, and of each of its parts. */
+#ifndef ORDEAL_ORCHESTRATOR_CERTIFICATE_VERDICT_H
+#define ORDEAL_ORCHESTRATOR_CERTIFICATE_VERDICT_H
+
+#include "orchestrator/certificate/entry.h"
+
+struct entries {
+    size_t count;
+    struct entry *items;
+    unsigned without;         /* the conditions of the parts that --without names */
+    const char *asynchronous; /* as facts_asynchronous() */
+    bool withholds_promotion; /* Ordeal fails over itself, and only if nothing is lost */
+};
+
+/* The members verdict, reason, parts and not_tested of certificate.json; the caller owns them. */
+json_t *verdict_json(struct arena *arena, const struct entries *entries);
+bool verdict_is_failure(const struct entries *entries);
+/* Of a certificate: 0 for PASS, 1 for FAIL, else 2. */
+int verdict_exit_code(const json_t *certificate);
+
+#endif

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: MIT */
+/* `ordeal verify`: is a certificate genuine and valid, and is its evidence unchanged? */
+#ifndef ORDEAL_ORCHESTRATOR_CERTIFICATE_VERIFICATION_H
+#define ORDEAL_ORCHESTRATOR_CERTIFICATE_VERIFICATION_H
+
+#include <jansson.h>
+#include <time.h>
+
+#include "lib/base/arena.h"
+#include "lib/base/error.h"
+
+/* The arena owns the certificate. Nothing of it is read before its signature has been checked. */
+MUST_CHECK enum status verification_run(struct arena *arena, const char *directory,
+                                        const char *ca_file, time_t now, json_t **ret_certificate,
+                                        struct error *err);
+
+#endif

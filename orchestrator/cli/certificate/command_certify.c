@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: MIT */
+/* `ordeal certify` */
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "orchestrator/base/directories.h"
+#include "orchestrator/certificate/certification.h"
+#include "orchestrator/certificate/files.h"
+#include "orchestrator/certificate/parts.h"
+#include "orchestrator/certificate/render.h"
+#include "orchestrator/cli/files.h"
+#include "orchestrator/reports/report.h"
+
+enum { DAYS_DEFAULT = 90, DAYS_MAX = 3650 };
+
+struct certifying {
+    struct arena *arena;
+    const struct invocation *invocation;
+    struct certification_options options;
+};
+
+static enum status options_of_run(void *argument, const struct scenario *scenario,
+                                  struct engine_options *ret_options, struct error *err)
+{
+    const struct certifying *self = argument;
+
+    *ret_options = (struct engine_options){.topology = self->options.topology,
+                                           .scenario = scenario,
+                                           .certifying = true,
+                                           .production = self->options.production,
+                                           .verbose = invocation_flag(self->invocation, "verbose")};
+    return files_seed(self->invocation, scenario, &ret_options->seed, err);
+}
+
+static enum status require_idle(void *argument, const char *run, struct error *err)
+{
+    const struct certifying *self = argument;
+
+    return files_require_idle(self->arena, self->options.topology, run, err);
+}
+
+/* ---- the command line ---- */
+
+static enum status read_flags(const struct invocation *invocation,
+                              struct certification_options *options, struct error *err)
+{
+    enum status status = files_number(invocation, "days", 1, DAYS_MAX, &options->days, err);
+    const char *list;
+
+    for (size_t i = 0;
+         status == STATUS_OK && (list = invocation_repeated(invocation, "without", i)) != NULL; i++)
+        status = parts_parse(list, &options->without, err);
+    options->production = invocation_flag(invocation, "production");
+    options->directory = invocation_option(invocation, "output");
+    if (status == STATUS_OK && (options->directory == NULL || options->directory[0] == '\0'))
+        return error_set(err, STATUS_USAGE,
+                         "certify needs -o DIR, the directory of the certificate");
+    return status;
+}
+
+/* The default is the shipped file, even beside another of that name. */
+static enum status read_profile(struct certifying *self, struct error *err)
+{
+    const char *name = invocation_option(self->invocation, "profile");
+    struct scenario_file file = {0};
+
+    if (name == NULL && (name = shipped_file(self->arena, SHIPPED_SCENARIOS, "standard")) == NULL)
+        return error_set(err, STATUS_NOT_FOUND, "the profile standard is not installed");
+    enum status status = files_scenario(self->arena, name, self->options.topology, &file, err);
+    self->options.profile = file.profile;
+    if (status != STATUS_OK || file.profile != NULL)
+        return status;
+    error_set(err, STATUS_USAGE, "%s is a scenario, not a profile", name);
+    error_hint(err, "List it in a file with `schema: ordeal/profile-1`.");
+    return STATUS_USAGE;
+}
+
+static enum status read_options(struct certifying *self, struct error *err)
+{
+    struct topology *topology = NULL;
+    enum status status = read_flags(self->invocation, &self->options, err);
+
+    if (status == STATUS_OK)
+        status = files_topology(self->arena, self->invocation, &topology, err);
+    self->options.topology = topology;
+    if (status == STATUS_OK)
+        status = read_profile(self, err);
+    if (status == STATUS_OK)
+        status = files_run_id(self->arena, "certify", &self->options.session, err);
+    return status;
+}
+
+static void print_certificate(const struct certifying *self, const json_t *certificate)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(REPORT_BYTES);
+
+    if (invocation_flag(self->invocation, "json")) {
+        files_print_json(certificate);
+        return;
+    }
+    certificate_text(certificate, &text);
+    printf("%scertificate %s/" CERTIFICATE_HTML "\n", buffer_text(&text), self->options.directory);
+}
+
+static int run_certify(const struct invocation *invocation)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct certifying self = {.arena = arena,
+                              .invocation = invocation,
+                              .options = {.days = DAYS_DEFAULT,
+                                          .runs = {.prepare = options_of_run, .argument = &self},
+                                          .require_idle = require_idle}};
+    json_t *certificate = NULL;
+    struct error err = {0};
+    int exit_code = EXIT_INTERNAL;
+
+    if (read_options(&self, &err) != STATUS_OK)
+        return command_fail(&err);
+    if (certification_run(arena, &self.options, &certificate, &exit_code, &err) == STATUS_OK)
+        print_certificate(&self, certificate);
+    else
+        command_fail(&err);
+    return exit_code;
+}
+
+static const struct command_option options[] = {
+    OPTION_TOPOLOGY,
+    {.name = "output",
+     .letter = 'o',
+     .value = "DIR",
+     .help = "directory of the certificate: a new one, or one to resume (required)"},
+    {.name = "profile", .value = "FILE", .help = "profile to run (default: standard)"},
+    {.name = "without",
+     .value = "PART",
+     .help = "do without swap, oom, multixact, connection-storm, node-kill or archive; may be "
+             "repeated, or a list with commas"},
+    {.name = "days", .value = "N", .help = "days until the certificate expires (default: 90)"},
+    OPTION_PRODUCTION,
+    {.name = "json", .help = "print certificate.json instead of the summary"},
+    OPTION_VERBOSE,
+    {.name = NULL},
+};
+
+const struct command command_certify = {
+    .name = "certify",
+    .arguments = "",
+    .summary = "run a profile and issue a signed certificate",
+    .text = "Runs the profile and writes certificate.json, its Ed25519 signature certificate.sig "
+            "and a printable certificate.html into DIR, with the runs as evidence. `ordeal verify` "
+            "checks them.\n\n"
+            "The certificate says PASS (exit code 0), FAIL (1) or INCOMPLETE (2). It is incomplete "
+            "if a part was not tested, unless --without names that part; its scenarios are then "
+            "not run, and the certificate lists it as not tested. A cluster with asynchronous "
+            "replication fails, whatever its topology promises, and the test makes it lose "
+            "commits.\n\n"
+            "After an interruption, the same command resumes: it keeps the finished scenarios, "
+            "including those that failed, and cleans up and repeats the interrupted one. It "
+            "refuses if the cluster, the topology or the profile has changed.",
+    .options = options,
+    .run = run_certify,
+};

@@ -1,0 +1,128 @@
+/* SPDX-License-Identifier: MIT */
+/* `ordeal verify DIR` */
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "orchestrator/certificate/description.h"
+#include "orchestrator/certificate/render.h"
+#include "orchestrator/certificate/verdict.h"
+#include "orchestrator/certificate/verification.h"
+#include "orchestrator/cli/files.h"
+#include "orchestrator/doctor/doctor.h"
+#include "orchestrator/reports/report.h"
+
+static void print_certificate(const json_t *certificate)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(REPORT_BYTES);
+
+    certificate_brief(certificate, &text);
+    printf("%ssignature   valid, by %s; all %zu files are unchanged\n", buffer_text(&text),
+           json_text(json_object_get(certificate, "signer"), "name", "?"),
+           json_object_size(json_object_get(certificate, "files")));
+    fflush(stdout);
+}
+
+static void print_texts(const char *title, const json_t *texts)
+{
+    if (json_array_size(texts) > 0)
+        puts(title);
+    for (size_t i = 0; i < json_array_size(texts); i++)
+        printf("    %s\n", json_string_value(json_array_get(texts, i)));
+}
+
+static void print_obstacle(const struct diagnosis *diagnosis)
+{
+    EACH (finding, diagnosis->findings) {
+        if (!audit_refuses(finding, true))
+            continue;
+        printf("because of this (see `ordeal doctor`):\n    %s%s%s\n",
+               finding->node != NULL ? finding->node : "", finding->node != NULL ? ": " : "",
+               finding->text);
+        return;
+    }
+}
+
+static bool is_unchanged(struct arena *arena, const struct diagnosis *diagnosis,
+                         const json_t *certificate)
+{
+    const struct description_changes changes =
+        description_compare(arena, json_object_get(certificate, "cluster"),
+                            json_own(arena, description_of(diagnosis->facts)));
+
+    print_texts("the cluster has CHANGED since it was tested:", changes.changed);
+    print_texts("these facts of the cluster could NOT be read:", changes.unknown);
+    if (json_array_size(changes.unknown) > 0)
+        print_obstacle(diagnosis);
+    if (json_array_size(changes.changed) + json_array_size(changes.unknown) > 0)
+        return false;
+    puts("the cluster is unchanged since it was tested");
+    return true;
+}
+
+static enum status verify(struct arena *arena, const struct invocation *invocation,
+                          int *ret_exit_code, struct error *err)
+{
+    const char *ca = invocation_option(invocation, "ca"), *session = NULL;
+    bool compare = invocation_flag(invocation, "topology");
+    struct topology *topology = NULL;
+    json_t *certificate = NULL;
+
+    if (ca == NULL && !compare)
+        return error_set(err, STATUS_USAGE,
+                         "verify needs --ca FILE, or a topology that names the CA");
+    if (compare && (files_topology(arena, invocation, &topology, err) != STATUS_OK ||
+                    files_run_id(arena, "verify", &session, err) != STATUS_OK))
+        return err->code;
+    enum status status =
+        verification_run(arena, invocation_argument(invocation, 0),
+                         ca != NULL ? ca : topology->control.ca, time(NULL), &certificate, err);
+    if (status != STATUS_OK)
+        return status;
+    print_certificate(certificate);
+    bool production = invocation_flag(invocation, "production");
+    bool same =
+        !compare ||
+        is_unchanged(arena, doctor_examine(arena, topology, session, production), certificate);
+    *ret_exit_code = verdict_exit_code(certificate);
+    if (!same && *ret_exit_code == EXIT_PASS)
+        *ret_exit_code = EXIT_INCONCLUSIVE;
+    return STATUS_OK;
+}
+
+static int run_verify(const struct invocation *invocation)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct error err = {0};
+    int exit_code = EXIT_INTERNAL;
+
+    return verify(arena, invocation, &exit_code, &err) == STATUS_OK ? exit_code
+                                                                    : command_fail(&err);
+}
+
+static const struct command_option options[] = {
+    {.name = "ca",
+     .value = "FILE",
+     .help = "the CA that you trust: ca.crt of the topology's PKI directory (default with -t)"},
+    {.name = "topology",
+     .letter = 't',
+     .value = "FILE",
+     .help = "also say whether this cluster has changed since the certification"},
+    OPTION_PRODUCTION,
+    {.name = NULL},
+};
+
+const struct command command_verify = {
+    .name = "verify",
+    .arguments = "DIR",
+    .minimum = 1,
+    .maximum = 1,
+    .summary = "check a certificate's signature and evidence",
+    .text =
+        "Checks that an orchestrator of the CA has signed the certificate in DIR, that it has "
+        "not expired, and that no file in DIR was changed, removed or added. If any of that "
+        "fails, the exit code is 4.\n\n"
+        "For a genuine certificate the exit code is that of its verdict: 0 for PASS, 1 for FAIL "
+        "and 2 for INCOMPLETE. With -t, a PASS gives 2 if the cluster has changed or cannot be "
+        "examined. Which node is the primary does not count as a change.",
+    .options = options,
+    .run = run_verify,
+};

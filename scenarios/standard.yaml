@@ -1,0 +1,23 @@
+# SPDX-License-Identifier: MIT
+# The default profile of `ordeal certify`. It covers every part of a certificate on a cluster with
+# swap, a memory cgroup and an archive, such as topologies/lab-archive.yaml.
+schema: ordeal/profile-1
+title: Standard certification
+scenarios:
+  - standbys-cut-and-primary-kill
+  - archive-and-primary-kill
+  - power-loss-primary
+  - primary-isolated
+  - both-standbys-loss
+  - memory-to-swap
+  - primary-oom
+  - multixact-sessions
+  - connect-storm-fixed-rate
+# A cluster may lack what any of them needs. A certificate is incomplete if that leaves a part
+# untested; without a power driver, primary-isolated still loses a node.
+optional: [standbys-cut-and-primary-kill, archive-and-primary-kill, power-loss-primary,
+           primary-isolated, both-standbys-loss, memory-to-swap, primary-oom, multixact-sessions,
+           connect-storm-fixed-rate]
+checks:
+  backup: { max-age: 192h } # allows weekly base backups
+  integrity: { budget: 1h } # reads all data

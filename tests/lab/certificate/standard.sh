@@ -1,0 +1,27 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: MIT
+# tier: full
+# limit: 3000 s
+# The profile `standard` gives a complete certificate on lab-archive, in at most 20 minutes.
+#
+# usage: tests/lab/certificate/standard.sh BUILD [MANAGER]
+. tests/support/lab.sh "$1" "t-certify-$$"
+. tests/support/wal_g.sh
+. tests/support/certificate.sh
+
+for manager in ${2-manual patroni}; do
+    certificate=$work/$manager
+    lab_up -t topologies/lab-archive.yaml --manager "$manager"
+    began=$SECONDS
+    certify 0
+    echo "table: $manager: $((SECONDS - began)) s"
+    [ $((SECONDS - began)) -le 1200 ] || fail "$manager: more than 20 minutes"
+    states 'c["not_tested"] == [] and c["archiver"].startswith("wal-g ")'
+    states 'all(one["rto"]["resumed"] and one["rpo"]["transactions"] == 0 for one in s.values())'
+    verify 0 -t "$topology"
+    says 'the cluster is unchanged'
+    ! grep -rqF -e "$(on n1 sh -c 'awk 1 /var/lib/ordeal/secrets/*')" -e 'PRIVATE KEY' "$certificate" ||
+        fail "the certificate's directory has a secret"
+    expect 0 "$ordeal" lab down --name "$lab"
+    expect 0 /usr/bin/python3 tests/support/browser.py "$certificate/certificate.html"
+done

@@ -1,0 +1,279 @@
+/* SPDX-License-Identifier: MIT */
+/* tier: fast */
+/* What a run counts for in a certificate, and the verdict that follows from all runs. */
+#include <check.h>
+
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "orchestrator/certificate/description.h"
+#include "orchestrator/certificate/verdict.h"
+#include "tests/support/runs/run_result.h"
+#include "tests/support/suite.h"
+
+static struct arena *arena;
+
+static void setup(void)
+{
+    arena = arena_new();
+}
+
+static void teardown(void)
+{
+    arena_free(arena);
+}
+
+/* ---- one run ---- */
+
+static struct entry entry_of(struct run_builder *run)
+{
+    struct entry entry = {.name = "run"};
+
+    entry_take(arena, &entry, run_result(arena, run));
+    run_free(run);
+    return entry;
+}
+
+static struct run_builder *with_fault(const char *name, struct run_plan plan)
+{
+    struct run_builder *run = run_standard(&plan);
+
+    json_object_set_new(run_find(run, "fault.injected"), "fault", json_string(name));
+    return run;
+}
+
+START_TEST(coverage_follows_from_the_effect)
+{
+    struct run_builder *run = with_fault("memory.oom", (struct run_plan){0});
+
+    ck_assert_uint_eq(entry_of(run_standard(&(struct run_plan){0})).tested, 0);
+    ck_assert_uint_eq(entry_of(with_fault("node.crash", (struct run_plan){0})).tested,
+                      TESTS_NODE_LOSS);
+    ck_assert_uint_eq(entry_of(with_fault("memory.oom", (struct run_plan){0})).tested,
+                      CAUSES_OOM_KILL);
+    json_object_set_new(json_object_get(run_find(run, "fault.injected"), "effect"), "state",
+                        json_string("partial"));
+    const struct entry partial = entry_of(run);
+    ck_assert_int_eq(partial.state, ENTRY_INCONCLUSIVE);
+    ck_assert_uint_eq(partial.tested, 0);
+}
+END_TEST
+
+START_TEST(a_lost_standby_is_no_node_kill)
+{
+    struct run_builder *run = with_fault("node.crash", (struct run_plan){0});
+
+    json_object_set_new(run_find(run, "fault.injected"), "node", json_string("n3"));
+    ck_assert_uint_eq(parts_tested_by(run_result(arena, run)), 0);
+    run_free(run);
+}
+END_TEST
+
+static struct run_builder *losing_the_last_commit(void)
+{
+    struct run_builder *run =
+        run_standard(&(struct run_plan){.level = LEDGER_LOCAL, .promise = "local"});
+    uint64_t seq = run_last_before(run, 1, LEDGER_ACKED, RUN_FAULT_MS);
+
+    run_outcome(run, 1, seq)->lsn = run_lsn(RUN_FAULT_MS) + 64;
+    run_absent(run, NULL, 1, seq);
+    return run;
+}
+
+START_TEST(no_promise_allows_a_loss)
+{
+    struct run_builder *run = losing_the_last_commit();
+    const struct entry plain = entry_of(losing_the_last_commit());
+
+    ck_assert_msg(plain.state == ENTRY_PASSED, "%s", plain.reason);
+    json_object_set_new(run_find(run, "run.start"), "certifying", json_true());
+    const struct entry entry = entry_of(run);
+    ck_assert_int_eq(entry.state, ENTRY_FAILED);
+    ck_assert_int_eq(entry.lost, 1);
+}
+END_TEST
+
+/* A failover of 1.8 s against a limit of 0.5 s. */
+static struct run_builder *slow(const char *phase, bool died)
+{
+    struct run_builder *run = run_standard(&(struct run_plan){0});
+
+    run_param(run, "failover-time", "max", 500);
+    run_event_in_time(run, RUN_END_MS, "phase", json_pack("{s:s}", "phase", phase));
+    run_event_in_time(run, RUN_END_MS, "run.interrupted", json_pack("{s:b}", "died", died));
+    run_end_with(run, "aborted", "interrupted");
+    return run;
+}
+
+START_TEST(an_interruption_hides_no_failure_and_causes_none)
+{
+    struct run_builder *lossy = slow("method", true);
+
+    ck_assert_int_eq(entry_of(slow("method", false)).state, ENTRY_UNFINISHED);
+    ck_assert_int_eq(entry_of(slow("recovery", true)).state, ENTRY_UNFINISHED);
+    ck_assert_int_eq(entry_of(slow("recovery", false)).state, ENTRY_FAILED);
+    ck_assert_int_eq(entry_of(slow("checks", true)).state, ENTRY_FAILED);
+    run_absent(lossy, NULL, 1, 100);
+    ck_assert_int_eq(entry_of(lossy).state, ENTRY_FAILED);
+}
+END_TEST
+
+static enum entry_state stopped_by(const char *probe)
+{
+    struct run_builder *run = run_standard(&(struct run_plan){0});
+
+    run_event_in_time(run, RUN_END_MS, "stop-condition",
+                      json_pack("{s:s, s:i, s:s}", "probe", probe, "value", 0, "text", "stop"));
+    run_end_with(run, "aborted", "stop");
+    return entry_of(run).state;
+}
+
+START_TEST(writes_that_never_return_are_a_failure)
+{
+    ck_assert_int_eq(stopped_by("writes.available"), ENTRY_FAILED);
+    ck_assert_int_eq(stopped_by("prometheus"), ENTRY_INCONCLUSIVE);
+}
+END_TEST
+
+START_TEST(only_a_refusal_of_the_scenario_is_final)
+{
+    struct run_builder *unhealthy = run_standard(&(struct run_plan){0});
+    struct run_builder *forbidden = run_standard(&(struct run_plan){0});
+
+    run_end_with(unhealthy, "refused", "n2 is down");
+    ck_assert_int_eq(entry_of(unhealthy).state, ENTRY_UNFINISHED);
+    run_end_with(forbidden, "refused", "the policy forbids it");
+    json_object_set_new(run_find(forbidden, "run.end"), "unsupported", json_true());
+    ck_assert_int_eq(entry_of(forbidden).state, ENTRY_UNSUPPORTED);
+}
+END_TEST
+
+/* ---- all runs ---- */
+
+enum { SWAP, OOM, MULTIXACT, STORM, NODE, ARCHIVE, EXTRA };
+
+/* A scenario for each part, and all have passed. */
+static struct entries complete(void)
+{
+    struct entries entries = {.items = arena_array(arena, EXTRA + 1, sizeof *entries.items)};
+
+    for (const struct certificate_part *part = certificate_parts(); part->name != NULL; part++)
+        entries.items[entries.count++] = (struct entry){.name = part->name,
+                                                        .optional = true,
+                                                        .aims = part->conditions,
+                                                        .tested = part->conditions,
+                                                        .state = ENTRY_PASSED};
+    return entries;
+}
+
+static void undecide(struct entry *entry, enum entry_state state)
+{
+    entry->state = state;
+    entry->tested = 0;
+    entry->reason = "the cause";
+}
+
+static const json_t *expect(const struct entries *entries, int exit_code, const char *reason)
+{
+    const json_t *json = json_own(arena, verdict_json(arena, entries));
+
+    ck_assert_msg(verdict_exit_code(json) == exit_code, "%s", json_text(json, "reason", ""));
+    expect_words(json_text(json, "reason", ""), reason);
+    return json_array_get(json_object_get(json, "not_tested"), 0);
+}
+
+START_TEST(an_untested_part_needs_without)
+{
+    struct entries entries = complete();
+
+    ck_assert_ptr_null(expect(&entries, 0, "every part was tested"));
+    undecide(&entries.items[SWAP], ENTRY_UNSUPPORTED);
+    expect(&entries, 2, "not tested: swap");
+    ck_assert_int_eq(parts_parse("oom", &entries.without, NULL), STATUS_OK);
+    expect(&entries, 2, "not tested: swap");
+    ck_assert_int_eq(parts_parse("archive,swap", &entries.without, NULL), STATUS_OK);
+    const json_t *gap = expect(&entries, 0, "not tested: swap");
+    ck_assert_str_eq(json_text(gap, "reason", ""), "swap: the cause");
+    ck_assert_int_eq(parts_parse("swap,", &entries.without, NULL), STATUS_USAGE);
+}
+END_TEST
+
+START_TEST(an_archive_without_a_restore_is_untested)
+{
+    struct entries entries = complete();
+
+    entries.items[ARCHIVE].tested = TESTS_ARCHIVE;
+    expect(&entries, 2, "not tested: archive");
+}
+END_TEST
+
+START_TEST(another_scenario_replaces_only_an_unsupported_one)
+{
+    struct entries entries = complete();
+    struct entry *second = &entries.items[entries.count++];
+
+    *second = entries.items[NODE];
+    undecide(second, ENTRY_UNSUPPORTED);
+    ck_assert_str_eq(json_text(expect(&entries, 0, "6 scenarios passed"), "kind", ""), "scenario");
+    second->state = ENTRY_INCONCLUSIVE;
+    expect(&entries, 2, "not tested: node-kill");
+    second->aims = 0;
+    second->name = "extra";
+    expect(&entries, 2, "not tested: extra");
+}
+END_TEST
+
+START_TEST(a_failure_outranks_all)
+{
+    struct entries entries = complete();
+
+    undecide(&entries.items[SWAP], ENTRY_UNSUPPORTED);
+    entries.asynchronous = "the setting";
+    expect(&entries, 1, "asynchronous");
+    entries.asynchronous = NULL;
+    entries.items[OOM].state = ENTRY_FAILED;
+    entries.items[OOM].reason = "too slow";
+    entries.without = ~0U;
+    expect(&entries, 1, "oom: too slow");
+}
+END_TEST
+
+START_TEST(nothing_run_is_no_pass)
+{
+    struct entries entries = complete();
+
+    EACH (entry, entries)
+        undecide(entry, ENTRY_LEFT_OUT);
+    entries.without = ~0U;
+    expect(&entries, 2, "no scenario was run");
+}
+END_TEST
+
+/* ---- the cluster ---- */
+
+START_TEST(changes_are_told_from_what_is_unknown)
+{
+    const json_t *before = json_own(
+        arena, json_loads("{\"nodes\": {\"n1\": {\"host\": {\"kernel\": \"6.1\"}}, \"n10\": "
+                          "{\"host\": {\"kernel\": \"6.1\"}}, \"n2\": {\"a\": 1}}}",
+                          0, NULL));
+    const json_t *now = json_own(
+        arena,
+        json_loads(
+            "{\"nodes\": {\"n1\": {\"host\": null}, \"n10\": {\"host\": {\"kernel\": \"6.2\"}}}}",
+            0, NULL));
+    const struct description_changes changes = description_compare(arena, before, now);
+
+    ck_assert_str_eq(description_text(arena, changes.changed),
+                     "node n2 was removed; nodes.n10.host.kernel: 6.1 -> 6.2");
+    ck_assert_str_eq(description_text(arena, changes.unknown), "nodes.n1.host");
+    ck_assert_uint_eq(json_array_size(description_compare(arena, before, before).changed), 0);
+}
+END_TEST
+
+TEST_MAIN("certificate verdict", 120, setup, teardown, coverage_follows_from_the_effect,
+          a_lost_standby_is_no_node_kill, no_promise_allows_a_loss,
+          an_interruption_hides_no_failure_and_causes_none, writes_that_never_return_are_a_failure,
+          only_a_refusal_of_the_scenario_is_final, an_untested_part_needs_without,
+          an_archive_without_a_restore_is_untested,
+          another_scenario_replaces_only_an_unsupported_one, a_failure_outranks_all,
+          nothing_run_is_no_pass, changes_are_told_from_what_is_unknown)

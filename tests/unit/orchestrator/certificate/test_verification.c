@@ -1,0 +1,236 @@
+/* SPDX-License-Identifier: MIT */
+/* tier: fast */
+/* A certificate verifies until any of its files, its signer or the date is wrong. */
+#include <check.h>
+#include <openssl/pem.h>
+#include <sys/stat.h>
+
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/process.h"
+#include "lib/rpc/pem.h"
+#include "lib/rpc/pki_proxy.h"
+#include "orchestrator/certificate/certificate.h"
+#include "orchestrator/certificate/files.h"
+#include "orchestrator/certificate/render.h"
+#include "orchestrator/certificate/verification.h"
+#include "tests/support/pki.h"
+#include "tests/support/runs/run_result.h"
+#include "tests/support/suite.h"
+
+enum { HOUR = 3600 };
+
+static const char *const files[] = {CERTIFICATE_JSON, CERTIFICATE_SIGNATURE, CERTIFICATE_HTML,
+                                    CERTIFICATE_SIGNER, "runs/journal.ndjson"};
+enum { FILES = sizeof files / sizeof files[0] };
+
+static struct arena *arena;
+static const char *directory;
+static struct error err;
+
+static const char *inside(const char *name)
+{
+    return arena_printf(arena, "%s/%s", directory, name);
+}
+
+static void append(const char *path, const char *text)
+{
+    OWNED_FILE FILE *file = fopen(path, "a");
+
+    ck_assert_ptr_nonnull(file);
+    fputs(text, file);
+}
+
+static struct tls_files files_of(const char *name)
+{
+    return (struct tls_files){
+        arena_strdup(arena, test_pki_path("ca.crt")),
+        arena_strdup(arena, test_pki_path(arena_printf(arena, "%s.crt", name))),
+        arena_strdup(arena, test_pki_path(arena_printf(arena, "%s.key", name)))};
+}
+
+static void issue_by(const struct signer *signer)
+{
+    OWNED_JSON json_t *certificate =
+        json_pack("{s:s, s:s}", "schema", CERTIFICATE_SCHEMA, "verdict", "PASS");
+
+    ck_assert_msg(certificate_issue(directory, certificate, signer, &err) == STATUS_OK, "%s",
+                  err.message);
+}
+
+static void issue(void)
+{
+    const struct tls_files own = files_of("control");
+    struct signer signer;
+
+    ck_assert_msg(signer_create(arena, &own, time(NULL) + HOUR, &signer, &err) == STATUS_OK, "%s",
+                  err.message);
+    issue_by(&signer);
+}
+
+static void setup(void)
+{
+    arena = arena_new();
+    test_pki_new();
+    directory = arena_strdup(arena, test_pki_path("certificate"));
+    ck_assert(mkdir(directory, 0700) == 0 && mkdir(inside("runs"), 0700) == 0);
+    append(inside("runs/journal.ndjson"), "evidence\n");
+    issue();
+}
+
+static void teardown(void)
+{
+    test_pki_remove();
+    arena_free(arena);
+}
+
+static enum status verify(const char *ca, time_t now)
+{
+    json_t *certificate = NULL;
+
+    return verification_run(arena, directory, test_pki_path(ca), now, &certificate, &err);
+}
+
+static void expect_valid(void)
+{
+    ck_assert_msg(verify("ca.crt", time(NULL)) == STATUS_OK, "%s", err.message);
+}
+
+static void expect_refusal(const char *words)
+{
+    ck_assert_int_ne(verify("ca.crt", time(NULL)), STATUS_OK);
+    expect_words(err.message, words);
+}
+
+START_TEST(a_changed_file_is_refused)
+{
+    struct stat about;
+
+    for (size_t i = 0; i < FILES; i++) {
+        ck_assert_int_eq(stat(inside(files[i]), &about), 0);
+        append(inside(files[i]), "\n");
+        expect_refusal(files[i]);
+        ck_assert_int_eq(truncate(inside(files[i]), about.st_size), 0);
+        expect_valid();
+    }
+}
+END_TEST
+
+START_TEST(a_missing_file_or_a_link_is_refused)
+{
+    const char *outside = arena_strdup(arena, test_pki_path("outside"));
+
+    for (size_t i = 0; i < FILES; i++) {
+        ck_assert_int_eq(rename(inside(files[i]), outside), 0);
+        expect_refusal(files[i]);
+        ck_assert_int_eq(symlink(outside, inside(files[i])), 0);
+        expect_refusal(files[i]);
+        ck_assert(unlink(inside(files[i])) == 0 && mkfifo(inside(files[i]), 0600) == 0);
+        expect_refusal(files[i]);
+        ck_assert_int_eq(rename(outside, inside(files[i])), 0);
+        expect_valid();
+    }
+    ck_assert(rename(inside("runs"), outside) == 0 && symlink(outside, inside("runs")) == 0);
+    expect_refusal("runs/journal.ndjson is missing");
+}
+END_TEST
+
+START_TEST(an_added_file_is_refused)
+{
+    append(inside("runs/.hidden"), "");
+    expect_refusal("runs/.hidden was added");
+    append(inside("\033[2J\xff"), "");
+    expect_refusal("?[2J? was added");
+}
+END_TEST
+
+START_TEST(another_ca_and_a_later_date_are_refused)
+{
+    ck_assert_int_eq(verify("foreign/ca.crt", time(NULL)), STATUS_REFUSED);
+    expect_words(err.message, "does not belong to the CA");
+    ck_assert_int_eq(verify("ca.crt", time(NULL) + HOUR), STATUS_REFUSED);
+    expect_words(err.message, "expired");
+}
+END_TEST
+
+START_TEST(it_expires_with_the_orchestrator_at_the_latest)
+{
+    const struct tls_files late = files_of("late");
+    struct signer signer;
+
+    ck_assert_int_eq(signer_create(arena, &late, time(NULL) + HOUR, &signer, &err), STATUS_OK);
+    issue_by(&signer);
+    expect_refusal("expired");
+}
+END_TEST
+
+START_TEST(an_agent_cannot_sign)
+{
+    const struct tls_files agent = files_of("n1");
+    OWNED_X509 X509 *issuer = NULL;
+    OWNED_X509 X509 *proxy = NULL;
+    OWNED_PKEY EVP_PKEY *key = NULL;
+    OWNED_MEMORY char *pem = NULL;
+    size_t length = 0;
+    FILE *memory = open_memstream(&pem, &length);
+
+    ck_assert_int_eq(pki_issue_proxy(&agent, time(NULL) + HOUR, &issuer, &proxy, &key, &err),
+                     STATUS_OK);
+    ck_assert(PEM_write_X509(memory, proxy) == 1 && PEM_write_X509(memory, issuer) == 1);
+    fclose(memory);
+    issue_by(&(struct signer){.key = key, .pem = pem});
+    expect_refusal("n1 is not an orchestrator");
+}
+END_TEST
+
+static void in_pki_directory(const char *script)
+{
+    const char *argv[] = {"/bin/sh", "-ec", script, "sh", test_pki_folder(), NULL};
+    OWNED_RESULT struct process_result result = {0};
+
+    ck_assert_msg(process_run(&(struct process_spec){.argv = argv, .timeout_ms = 60000}, &result,
+                              &err) == STATUS_OK,
+                  "%s %s", err.message, buffer_text(&result.errors));
+}
+
+/* Earlier releases made Ed25519 keys. The CA's key is not needed to sign. */
+START_TEST(an_earlier_pki_signs_and_openssl_agrees)
+{
+    in_pki_directory(
+        "cd \"$1\"\n"
+        "openssl req -x509 -newkey ed25519 -nodes -subj /OU=ca/CN=old -keyout ca.key -out ca.crt\n"
+        "openssl req -x509 -newkey ed25519 -nodes -subj /OU=orchestrator/CN=old -CA ca.crt"
+        " -CAkey ca.key -addext basicConstraints=CA:FALSE -addext keyUsage=digitalSignature"
+        " -addext extendedKeyUsage=clientAuth -keyout control.key -out control.crt\n"
+        "rm ca.key; cat control.key >>control.crt");
+    issue();
+    expect_valid();
+    in_pki_directory("cd \"$1/certificate\"\n"
+                     "openssl verify -allow_proxy_certs -purpose sslclient -CAfile ../ca.crt"
+                     " -untrusted signer.crt signer.crt\n"
+                     "openssl pkeyutl -verify -rawin -certin -inkey signer.crt"
+                     " -in certificate.json -sigfile certificate.sig\n"
+                     "! grep -r PRIVATE .");
+}
+END_TEST
+
+START_TEST(markup_stays_text)
+{
+    const char *b = "<b>";
+    OWNED_JSON json_t *certificate = json_pack(
+        "{s:s, s:{s:s, s:{s:{s:{s:s}}}}, s:[s], s:[{s:s, s:s, s:s, s:[{s:s}]}], s:[{s:s}]}",
+        "reason", b, "cluster", "name", b, "nodes", b, "postgresql", b, b, "warnings", b,
+        "scenarios", "name", b, "title", b, "directory", b, "faults", "text", b, "not_tested",
+        "reason", b);
+    OWNED_BUFFER struct buffer page = BUFFER(1 << 20);
+
+    certificate_html(certificate, &page);
+    ck_assert_ptr_null(strstr(buffer_text(&page), b));
+    expect_words(buffer_text(&page), "Cluster &lt;b&gt;");
+}
+END_TEST
+
+TEST_MAIN("verification", 120, setup, teardown, a_changed_file_is_refused,
+          a_missing_file_or_a_link_is_refused, an_added_file_is_refused,
+          another_ca_and_a_later_date_are_refused, it_expires_with_the_orchestrator_at_the_latest,
+          an_agent_cannot_sign, an_earlier_pki_signs_and_openssl_agrees, markup_stays_text)
