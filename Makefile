@@ -3,7 +3,7 @@
 # make                build/ordeal, build/ordeald, build/ordeal-guardian and the helpers build/ordeal-*
 # make install        install missing packages, build, and install into PREFIX; make uninstall removes it
 # make deb            build the Debian packages ordeal and ordeal-agent in build/; make lintian checks them
-# make demo           install missing packages, build, start a lab, run the smoke profile, show the report
+# make demo           install missing packages, build, run four scenarios on a lab, write the HTML report
 # make check          install missing packages, build, run the fast tests, lint the changed files
 # make check-full     run every test with all of its cases, lint all files
 # make check-versions test failover, restore and MultiXacts on PostgreSQL 13 to 18, smoke on 13 and 18
@@ -236,7 +236,8 @@ deps:
 	@[ "$(MAKECMDGOALS)" != deps ] || ! command -v go >/dev/null || $(MAKE) --no-print-directory s3
 
 demo: deps
-	@$(MAKE) $(JOBS) --no-print-directory all
+	@echo "building" >&2
+	@$(MAKE) $(JOBS) --silent --no-print-directory all
 	@tests/demo $(BUILD)
 
 check: private SELECTION := $(if $(T),TIER= LINT=,TIER=fast LINT=changed)

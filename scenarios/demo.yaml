@@ -1,0 +1,9 @@
+# SPDX-License-Identifier: MIT
+# What `make demo` runs: one short scenario for each kind of failure, on `lab-archive.yaml`.
+schema: ordeal/profile-1
+title: Demo
+scenarios:
+  - memory-until-oom
+  - multixact-contention
+  - storm-and-primary-kill
+  - archive-and-primary-kill
