@@ -37,7 +37,8 @@ PACKAGES_RUN := $(sort $(PACKAGES_LIBRARIES) $(PACKAGES_AGENT) $(PACKAGES_AGENT_
 	$(PACKAGES_LAB) util-linux)
 PACKAGES_BUILD := build-essential pkg-config libpq-dev libjansson-dev libyaml-dev libssl-dev \
 	libcurl4-openssl-dev liblz4-dev libzstd-dev libbrotli-dev zlib1g-dev libxml2-dev libssh2-1-dev libjs-dygraphs check
-PACKAGES_TEST := prometheus chromium chromium-driver python3-selenium curl debootstrap iptables lz4 python3 python3-jsonschema python3-junitparser python3-yaml openssh-server sudo systemd xz-utils
+PACKAGES_TEST := chromium chromium-driver cmark-gfm curl debootstrap iptables lz4 prometheus python3 python3-jsonschema \
+	python3-junitparser python3-selenium python3-yaml openssh-server sudo systemd xz-utils
 PACKAGES_PATRONI := etcd-server haproxy python3-venv
 PACKAGES_VM := qemu-system-x86
 PACKAGES_NEWER := debootstrap patchelf

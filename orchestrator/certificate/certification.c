@@ -270,12 +270,12 @@ static enum status write_reports(struct certification *self, const json_t *certi
             part_skip(self->arena, &sequence->parts[i], entry->reason, false);
     }
     sequence->count = sequence->wanted;
-    sequence->exit_code = sequence_worst(sequence);
+    sequence->exit_code = verdict_exit_code(certificate);
+    sequence->reason = json_text(certificate, "reason", "");
     mkdir(sequence->folder, 0755); /* for when nothing ran; a failure shows in the next step */
     enum status status = sequence_write_reports(sequence, err);
     const struct junit_suite verdict =
-        junit_of_exit_code(self->arena, "certificate", verdict_exit_code(certificate),
-                           json_text(certificate, "reason", ""));
+        junit_of_exit_code(self->arena, "certificate", sequence->exit_code, sequence->reason);
     return status == STATUS_OK ? junit_write(self->state.directory, "certificate", &verdict, 1, err)
                                : status;
 }

@@ -178,6 +178,13 @@ static bool is_state(const char *path)
            strcmp(json_text(json, "schema", ""), schema) == 0;
 }
 
+const char *state_runs(struct arena *arena, const char *directory)
+{
+    return is_state(arena_printf(arena, "%s/" CERTIFICATE_STATE, directory))
+               ? arena_printf(arena, "%s/" CERTIFICATE_RUNS, directory)
+               : directory;
+}
+
 bool state_holds(const char *directory)
 {
     OWNED_ARENA struct arena *arena = arena_new();

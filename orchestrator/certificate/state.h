@@ -45,6 +45,8 @@ MUST_CHECK enum status state_keep_run(struct state *state, const char *run, stru
 MUST_CHECK enum status state_set_aside(struct state *state, const char *run,
                                        const struct entry *entry, struct error *err);
 const char *state_path(const struct state *state, const char *relative);
+/* The directory of a certification's runs; any other directory is returned as it is. */
+const char *state_runs(struct arena *arena, const char *directory);
 /* Does this directory belong to a certification, which has signed its files or will? */
 bool state_holds(const char *directory);
 

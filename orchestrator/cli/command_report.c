@@ -6,7 +6,9 @@
 #include "lib/base/owned.h"
 #include "orchestrator/certificate/state.h"
 #include "orchestrator/cli/command.h"
+#include "orchestrator/profile/baseline.h"
 #include "orchestrator/profile/sequence_reports.h"
+#include "orchestrator/reports/baseline_report.h"
 
 static enum status choose_format(const struct invocation *invocation,
                                  const struct report_format **ret_format, struct error *err)
@@ -47,55 +49,98 @@ static enum status choose_sequence_format(const struct report_format *wanted,
     return STATUS_USAGE;
 }
 
-static int report_sequence(struct arena *arena, const char *folder,
-                           const struct report_format *wanted)
+struct request {
+    struct arena *arena;
+    const char *folder;
+    const struct report_format *format;
+    const struct sequence *baseline; /* or NULL */
+    bool rewrite;                    /* not the evidence of a certificate */
+};
+
+/* JUnit XML has no place for the comparison, so it goes to stderr. */
+static const struct baseline *compare(const struct request *request, const struct sequence *runs)
+{
+    const struct baseline *baseline = baseline_compare(request->baseline, runs);
+    OWNED_BUFFER struct buffer text = BUFFER(REPORT_BYTES);
+
+    if (request->format == &report_junit) {
+        baseline_text(baseline, &text);
+        fputs(buffer_text(&text), stderr);
+    }
+    return baseline;
+}
+
+static int report_sequence(const struct request *request)
 {
     const struct sequence_format *format = NULL;
     struct sequence sequence;
     struct error err = {0};
 
-    if (choose_sequence_format(wanted, &format, &err) != STATUS_OK)
+    if (choose_sequence_format(request->format, &format, &err) != STATUS_OK)
         return command_fail(&err);
-    if (sequence_load(arena, folder, true, &sequence, &err) != STATUS_OK ||
-        sequence_write_reports(&sequence, &err) != STATUS_OK) {
-        junit_write_unfinished(folder, "ordeal", err.message);
+    if (sequence_load(request->arena, request->folder, request->rewrite, &sequence, &err) !=
+        STATUS_OK) {
+        if (request->rewrite)
+            junit_write_unfinished(request->folder, "ordeal", err.message);
         return command_fail(&err);
     }
-    return sequence_print(&sequence, format, &err) == STATUS_OK ? sequence.exit_code
-                                                                : command_fail(&err);
+    enum status written = request->rewrite ? sequence_write_reports(&sequence, &err) : STATUS_OK;
+    if (written != STATUS_OK)
+        junit_write_unfinished(request->folder, "ordeal", err.message);
+    if (request->baseline != NULL)
+        sequence.baseline = compare(request, &sequence);
+    enum status shown = sequence_print(&sequence, format, written == STATUS_OK ? &err : NULL);
+    return written == STATUS_OK && shown == STATUS_OK ? sequence.exit_code : command_fail(&err);
+}
+
+static int report_run(const struct request *request)
+{
+    const char *earlier = arena_printf(request->arena, "%s/result.json", request->folder);
+    struct result *result = NULL;
+    struct error err = {0};
+
+    if (result_evaluate(request->arena, request->folder, &result, &err) != STATUS_OK) {
+        if (request->rewrite && access(earlier, F_OK) == 0) /* it was a run */
+            junit_write_unfinished(request->folder, "ordeal", err.message);
+        return command_fail(&err);
+    }
+    enum status written = request->rewrite ? report_deliver(result, NULL, &err) : STATUS_OK;
+    if (request->baseline != NULL) {
+        const struct sequence single = baseline_single(request->arena, result);
+
+        result->baseline = compare(request, &single);
+    }
+    enum status shown = report_show(result, request->format, written == STATUS_OK ? &err : NULL);
+    return written == STATUS_OK && shown == STATUS_OK ? result->exit_code : command_fail(&err);
 }
 
 static int run_report(const struct invocation *invocation)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const struct report_format *format = &report_summary;
-    const char *folder = invocation_argument(invocation, 0);
-    struct result *result = NULL;
+    const char *folder = state_runs(arena, invocation_argument(invocation, 0)),
+               *earlier = invocation_option(invocation, "baseline");
+    struct sequence baseline;
+    struct request request = {arena, folder, &report_summary, earlier != NULL ? &baseline : NULL,
+                              !state_holds(folder)};
     struct error err = {0};
 
-    if (choose_format(invocation, &format, &err) != STATUS_OK)
+    if (choose_format(invocation, &request.format, &err) != STATUS_OK ||
+        (earlier != NULL &&
+         baseline_load(arena, state_runs(arena, earlier), &baseline, &err) != STATUS_OK))
         return command_fail(&err);
-    if (sequence_is_in(folder))
-        return report_sequence(arena, folder, format);
-    bool signed_run = state_holds(folder);
-    if (result_evaluate(arena, folder, &result, &err) != STATUS_OK) {
-        if (!signed_run &&
-            access(arena_printf(arena, "%s/result.json", folder), F_OK) == 0) /* it was a run */
-            junit_write_unfinished(folder, "ordeal", err.message);
-        return command_fail(&err);
-    }
-    if (signed_run)
+    if (!request.rewrite)
         fprintf(stderr, "%s is evidence of a certificate, so its files are not rewritten\n",
                 folder);
-    if ((signed_run ? report_show : report_deliver)(result, format, &err) != STATUS_OK)
-        return command_fail(&err);
-    return result->exit_code;
+    return sequence_is_in(folder) ? report_sequence(&request) : report_run(&request);
 }
 
 static const struct command_option options[] = {
     {.name = "format",
      .value = "NAME",
-     .help = "what to print: text (the summary), full, json, junit or html"},
+     .help = "what to print: text (the summary), full, json, junit, markdown or html"},
+    {.name = "baseline",
+     .value = "RUN",
+     .help = "also list the checks that newly fail, with the figures of both runs"},
     {.name = "verbose", .letter = 'v', .help = "same as --format full"},
     {.name = "json", .help = "same as --format json"},
     {.name = NULL},
@@ -108,10 +153,13 @@ const struct command command_report = {
     .maximum = 1,
     .summary = "evaluate a recorded run again",
     .text = "Evaluates the checks of the run's scenario from the run directory alone, writes "
-            "summary.txt, report.txt, result.json, junit.xml and report.html into it, and exits "
+            "summary.txt, report.txt, result.json, junit.xml, report.md and report.html into it, "
+            "and exits "
             "with the run's exit code.\n\n"
             "RUN may also be the directory of a profile or of repeats. Then every run in it is "
-            "evaluated again, and the whole is reported in any format but full.",
+            "evaluated again, and the whole is reported in any format but full.\n\n"
+            "The comparison with a baseline is only printed. It changes neither the exit code nor "
+            "any file.",
     .options = options,
     .run = run_report,
 };

@@ -58,7 +58,7 @@ static void take_checks(struct arena *arena, struct part *part, const struct res
                 .name = slot->check->name,
                 .text = arena_strdup(arena, found->text),
                 .unit = found->unit == NULL ? NULL : arena_strdup(arena, found->unit),
-                .verdict = found->verdict,
+                .verdict = result_check_verdict(result, slot),
                 .value = check_number(found->value),
                 .limit = check_number(found->bound)};
     }

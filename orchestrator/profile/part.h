@@ -90,6 +90,8 @@ MUST_CHECK enum status part_run(struct arena *arena, const struct engine_options
 void part_take(struct arena *arena, struct part *part, const struct result *result);
 /* Makes it a scenario that was not done. With `strict` that is inconclusive. */
 void part_skip(struct arena *arena, struct part *part, const char *reason, bool strict);
+/* "2.013 s" or "-" */
+const char *part_seconds(struct arena *arena, struct figure figure);
 /* At most 100 columns wide. */
 void part_table(const struct part *parts, size_t count, struct buffer *text);
 /* A list of objects, a part each; the caller owns it. */

@@ -1,47 +1,41 @@
 /* SPDX-License-Identifier: MIT */
 /* The runs of a profile or of repeats, as a table and as JSON. */
 #include <inttypes.h>
-#include <stdio.h>
 
+#include "lib/base/owned.h"
 #include "lib/data/wrap.h"
 #include "orchestrator/base/exit_code.h"
+#include "orchestrator/base/terminal.h"
 #include "orchestrator/profile/part.h"
 
 enum { WIDTH = 100, INDENT = 4 };
 
 /* ---- the table ---- */
 
-enum { CELL_SIZE = 32 };
-
-static const char *seconds_text(const struct figure *figure, char cell[CELL_SIZE])
+const char *part_seconds(struct arena *arena, struct figure figure)
 {
-    if (figure->known)
-        snprintf(cell, CELL_SIZE, "%.3f s", figure->ms / 1000);
-    else
-        snprintf(cell, CELL_SIZE, "-");
-    return cell;
+    return figure.known ? arena_printf(arena, "%.3f s", figure.ms / 1000) : "-";
 }
 
 static void put_row(const struct part *part, struct buffer *text)
 {
-    char outage[CELL_SIZE], resolution[CELL_SIZE] = "-", failover[CELL_SIZE], recovery[CELL_SIZE];
-    char lost[CELL_SIZE] = "-";
+    OWNED_ARENA struct arena *arena = arena_new();
 
-    if (part->resolution.known)
-        snprintf(resolution, sizeof resolution, "%.1f ms", part->resolution.ms);
-    if (part->has_lost)
-        snprintf(lost, sizeof lost, "%" PRId64, part->lost);
-    buffer_printf(text, "%-32s %-13s %8s %10s %8s %8s %5s %5.0f s\n", part->name, part->verdict,
-                  part->outage.known && part->uninterrupted ? "none"
-                                                            : seconds_text(&part->outage, outage),
-                  resolution, seconds_text(&part->failover, failover),
-                  seconds_text(&part->recovery, recovery), lost, part->seconds);
+    buffer_printf(
+        text, "%-32s %-13s %8s %10s %8s %8s %5s %5.0f s\n",
+        terminal_plain(arena_strdup(arena, part->name)), part->verdict,
+        part->outage.known && part->uninterrupted ? "none" : part_seconds(arena, part->outage),
+        part->resolution.known ? arena_printf(arena, "%.1f ms", part->resolution.ms) : "-",
+        part_seconds(arena, part->failover), part_seconds(arena, part->recovery),
+        part->has_lost ? arena_printf(arena, "%" PRId64, part->lost) : "-", part->seconds);
 }
 
 static void put_indented(struct buffer *text, const char *words)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
+
     buffer_printf(text, "%*s", INDENT, "");
-    wrap_text(text, words, INDENT, WIDTH);
+    wrap_text(text, terminal_plain(arena_strdup(arena, words)), INDENT, WIDTH);
 }
 
 static void put_amount(struct buffer *text, const struct lost_amount *amount)

@@ -24,6 +24,7 @@ struct sequence {
     int exit_code;                      /* of the whole */
     const char *reason;                 /* for it, if no run gives it; else NULL */
     bool unrecorded;                    /* it was loaded from a directory without runs.json */
+    const struct baseline *baseline;    /* only in a report that is printed with --baseline */
 };
 
 struct sequence_options {
@@ -56,6 +57,8 @@ MUST_CHECK enum status sequence_record(const struct sequence *sequence, struct e
 
 /* Whether a directory is that of a profile or of repeats. */
 bool sequence_is_in(const char *folder);
+/* The directory of the last run that began in it; NULL if there is none, or it is itself a run. */
+const char *sequence_last_run(struct arena *arena, const char *folder);
 /* Evaluates every run again. `rewrite`: and writes its reports. */
 MUST_CHECK enum status sequence_load(struct arena *arena, const char *folder, bool rewrite,
                                      struct sequence *ret_sequence, struct error *err);

@@ -15,11 +15,6 @@ EMBED_TEXT(sequence_css, "orchestrator/profile/sequence.css");
 
 enum { MOST_ROWS = 2000, MOST_DETAILS = 100, MOST_FAULTS = 20 }; /* details: of passes; of others */
 
-static const char *seconds_text(struct arena *arena, struct figure figure)
-{
-    return figure.known ? arena_printf(arena, "%.3f s", figure.ms / 1000) : "-";
-}
-
 static enum tone tone_of(const struct part *part)
 {
     return part->skipped != NULL && part->exit_code == EXIT_PASS
@@ -69,7 +64,7 @@ static void put_figures(const struct sequence *sequence, const struct totals *to
                              sequence->wanted - sequence->count));
     if (totals->longest != NULL)
         page_figure(out, TONE_NEUTRAL, "Longest write outage",
-                    seconds_text(arena, totals->longest->outage),
+                    part_seconds(arena, totals->longest->outage),
                     path_base(totals->longest->folder));
     if (totals->verified > 0)
         page_figure(
@@ -94,7 +89,7 @@ static void put_outage(struct arena *arena, const struct part *part, const struc
     page_printf(out,
                 "<td class=\"number\">%s<td class=\"wide\"><div class=\"meter\" "
                 "style=\"width:%.1f%%\"></div>",
-                seconds_text(arena, part->outage),
+                part_seconds(arena, part->outage),
                 100 * part->outage.ms / fmax(totals->longest->outage.ms, 1));
 }
 
@@ -119,7 +114,7 @@ static void put_row(const struct sequence *sequence, size_t index, const struct 
     page_printf(out,
                 "<td class=\"number wide\">%s<td class=\"number wide\">%s<td "
                 "class=\"number\">%s<td class=\"number wide\">%.0f s\n",
-                seconds_text(arena, part->failover), seconds_text(arena, part->recovery),
+                part_seconds(arena, part->failover), part_seconds(arena, part->recovery),
                 part->has_lost ? arena_printf(arena, "%" PRId64, part->lost) : "-", part->seconds);
 }
 
@@ -214,6 +209,7 @@ static void render(const struct sequence *sequence, struct buffer *out)
                     sequence->repeats ? "Repeats of" : "Profile", sequence->name,
                     totals.first->cluster, totals.first->started);
     put_figures(sequence, &totals, out);
+    html_baseline(sequence->baseline, out);
     if (sequence->repeats)
         distributions_html(sequence, out);
     put_table(sequence, &totals, out);

@@ -236,19 +236,22 @@ static enum status load_unrecorded(struct sequence *sequence, bool rewrite, stru
 
 /* ---- either ---- */
 
+const char *sequence_last_run(struct arena *arena, const char *folder)
+{
+    struct sequence found = find_runs(arena, folder);
+
+    for (size_t i = has_journal(arena, folder) ? 0 : found.wanted; i > 0; i--)
+        if (has_journal(arena, found.parts[i - 1].folder))
+            return found.parts[i - 1].folder;
+    return NULL;
+}
+
 bool sequence_is_in(const char *folder)
 {
     OWNED_ARENA struct arena *arena = arena_new();
 
-    if (has_journal(arena, folder))
-        return false;
-    if (access(path_in(arena, folder, record_file), F_OK) == 0)
-        return true;
-    struct sequence found = find_runs(arena, folder);
-    for (size_t i = 0; i < found.wanted; i++)
-        if (has_journal(arena, found.parts[i].folder))
-            return true;
-    return false;
+    return sequence_last_run(arena, folder) != NULL ||
+           (!has_journal(arena, folder) && access(path_in(arena, folder, record_file), F_OK) == 0);
 }
 
 enum status sequence_load(struct arena *arena, const char *folder, bool rewrite,

@@ -6,11 +6,12 @@
 #include "lib/data/json.h"
 #include "orchestrator/base/exit_code.h"
 #include "orchestrator/profile/spread.h"
+#include "orchestrator/reports/baseline_report.h"
 
 const struct sequence_format *const *sequence_formats(void)
 {
-    static const struct sequence_format *const formats[] = {&sequence_text, &sequence_json,
-                                                            &sequence_junit, &sequence_html, NULL};
+    static const struct sequence_format *const formats[] = {
+        &sequence_text, &sequence_json, &sequence_junit, &sequence_markdown, &sequence_html, NULL};
 
     return formats;
 }
@@ -54,6 +55,7 @@ static void render_text(const struct sequence *sequence, struct buffer *out)
     if (sequence->reason != NULL)
         buffer_printf(out, "%s\n", sequence->reason);
     buffer_printf(out, "full report: %s/%s\n", sequence->folder, report_html.file);
+    baseline_text(sequence->baseline, out);
 }
 
 const struct sequence_format sequence_text = {&report_summary, false, render_text};
@@ -70,6 +72,7 @@ static void render_json(const struct sequence *sequence, struct buffer *out)
 
     if (sequence->repeats)
         json_object_update_new(all, spread_json(sequence->arena, sequence->parts, sequence->count));
+    baseline_json(sequence->baseline, all);
     OWNED_MEMORY char *text = json_document(all);
     buffer_puts(out, text == NULL ? "null\n" : text);
 }

@@ -11,7 +11,8 @@ struct sequence_format {
     void (*render)(const struct sequence *sequence, struct buffer *out);
 };
 
-extern const struct sequence_format sequence_text, sequence_json, sequence_junit, sequence_html;
+extern const struct sequence_format sequence_text, sequence_json, sequence_junit, sequence_markdown,
+    sequence_html;
 
 /* Ends with NULL. */
 const struct sequence_format *const *sequence_formats(void);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "orchestrator/reports/baseline_report.h"
 #include "orchestrator/reports/text.h"
 
 const char *cluster_text(struct arena *arena, const struct result *result)
@@ -187,6 +188,7 @@ static void render(const struct result *result, bool color, struct buffer *out)
     buffer_printf(out, "\nrun directory: %s\n", result->folder);
     if (result->has_logs)
         buffer_printf(out, "logs of the nodes: %s/logs/\n", result->folder);
+    baseline_text(result->baseline, out);
 }
 
 const struct report_format report_full = {"full", "report.txt", render};

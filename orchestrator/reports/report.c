@@ -12,7 +12,8 @@
 const struct report_format *const *report_formats(void)
 {
     static const struct report_format *const formats[] = {
-        &report_summary, &report_full, &report_json, &report_junit, &report_html, NULL};
+        &report_summary,  &report_full, &report_json, &report_junit,
+        &report_markdown, &report_html, NULL};
 
     return formats;
 }

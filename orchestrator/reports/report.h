@@ -15,7 +15,7 @@ struct report_format {
 };
 
 extern const struct report_format report_summary, report_full, report_json, report_junit,
-    report_html;
+    report_markdown, report_html;
 
 /* Ends with NULL. */
 const struct report_format *const *report_formats(void);

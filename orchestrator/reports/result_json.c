@@ -6,6 +6,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/analysis/ledger/token_counts.h"
+#include "orchestrator/reports/baseline_report.h"
 #include "orchestrator/reports/report.h"
 
 static json_t *copy_of(const json_t *value)
@@ -399,6 +400,7 @@ json_t *result_json(const struct result *result)
 
     for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)
         json_object_set_new(json, members[i].key, members[i].value);
+    baseline_json(result->baseline, json);
     return json;
 }
 

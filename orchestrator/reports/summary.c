@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "orchestrator/reports/baseline_report.h"
 #include "orchestrator/reports/text.h"
 
 enum { SCREEN_LINES = 24 };
@@ -13,62 +14,15 @@ static const struct brevity {
     bool passes;         /* a line for each check that passed, else one for all of them */
 } brevities[] = {{4, 3, true}, {3, 2, true}, {3, 2, false}, {2, 1, false}, {1, 1, false}};
 
-/* --- faults ----------------------------------------------------------------------------------- */
-
-static const char *headline_metrics(const struct text *text, const struct injected *injected)
-{
-    const struct fault *fault = fault_find(injected->fault);
-    const char *list = "", *step = arena_printf(text->arena, "; step %s: ", injected->step);
-
-    if (fault == NULL || fault->metrics == NULL)
-        return list;
-    for (const struct fault_metric *metric = fault->metrics->totals; metric->key != NULL;
-         metric++) {
-        struct opt_real value = result_metric(metric, injected->effect->numbers);
-        bool rate = strcmp(metric->unit, "1/s") == 0;
-
-        if (metric->compared_as != NULL && value.known)
-            list = arena_printf(text->arena, "%s%s%s %.*f%s%s", list, list[0] == '\0' ? step : ", ",
-                                metric->label, metric->decimals, value.value, rate ? "" : " ",
-                                rate ? "/s" : metric->unit);
-    }
-    return list;
-}
-
-/* The nodes of one step share a line. */
-static void put_faults(const struct text *text, size_t most)
-{
-    const struct injections *faults = &text->result->faults;
-    const char **lines = arena_array(text->arena, faults->count, sizeof *lines);
-    size_t count = 0;
-
-    for (size_t i = 0; i < faults->count;) {
-        const struct injected *fault = &faults->items[i];
-        const char *nodes = fault->node;
-
-        while (++i < faults->count && strcmp(faults->items[i].step, fault->step) == 0)
-            nodes = arena_printf(text->arena, "%s, %s", nodes, faults->items[i].node);
-        lines[count++] = arena_printf(text->arena, "%s %s %s %s%s", fault->fault,
-                                      fault->switchover ? "from" : "on", nodes,
-                                      text_fault_time(text, fault), headline_metrics(text, fault));
-    }
-    text_list(text, "fault", (struct texts){count, lines}, most);
-}
-
 /* --- checks ----------------------------------------------------------------------------------- */
 
-/*
- * One is in the headline. In a run that ended early, a check is inconclusive for that reason alone,
- * and so is an expected failover missing.
- */
+/* One is in the headline. In a run that ended early, a check is inconclusive for that alone. */
 static bool is_shown(const struct result *result, const struct result_check *slot)
 {
-    enum verdict verdict = slot->result.verdict;
+    enum verdict verdict = result_check_verdict(result, slot);
 
     if (!slot->counts || slot == result->deciding)
         return false;
-    if (result->verdict == RUN_ABORTED && verdict == VERDICT_FAIL)
-        return !slot->check->judges_expectations;
     return verdict != VERDICT_INCONCLUSIVE ||
            (result->verdict != RUN_ABORTED && result->verdict != RUN_NOT_RECOVERED);
 }
@@ -108,7 +62,7 @@ static void put_body(const struct text *text, const struct brevity *brevity)
 {
     const struct result *result = text->result;
 
-    put_faults(text, brevity->items);
+    text_faults(text, brevity->items);
     text_list(text, "skipped", result->skipped_steps, brevity->items);
     text_figures(text);
     text_responses(text, brevity->items);
@@ -153,6 +107,7 @@ static void render(const struct result *result, bool color, struct buffer *out)
             break;
     }
     buffer_puts(out, buffer_text(&summary));
+    baseline_text(result->baseline, out);
 }
 
 const struct report_format report_summary = {"text", "summary.txt", render};

@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 #include <inttypes.h>
+#include <math.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -88,6 +89,16 @@ const char *text_seconds(const struct text *text, int64_t ns)
     return arena_printf(text->arena, "%.3f s", in_ms(ns) / 1000);
 }
 
+const char *figure_text(struct arena *arena, struct opt_real number, const char *unit)
+{
+    if (!number.known)
+        return "-";
+    if (unit != NULL && strcmp(unit, "ms") == 0 && fabs(number.value) >= 1000)
+        return arena_printf(arena, "%.12g s", round(number.value) / 1000);
+    return arena_printf(arena, "%.12g%s%s", round(number.value * 100) / 100,
+                        unit == NULL ? "" : " ", unit == NULL ? "" : unit);
+}
+
 /* --- the verdict ------------------------------------------------------------------------------ */
 
 const char *verdict_word(struct arena *arena, const char *name)
@@ -170,6 +181,46 @@ const char *text_fault_time(const struct text *text, const struct injected *faul
     return arena_printf(text->arena, "at %.1f s", at.value / 1000);
 }
 
+static const char *headline_metrics(const struct text *text, const struct injected *injected)
+{
+    const struct fault *fault = fault_find(injected->fault);
+    const char *list = "", *step = arena_printf(text->arena, "; step %s: ", injected->step);
+
+    if (fault == NULL || fault->metrics == NULL)
+        return list;
+    for (const struct fault_metric *metric = fault->metrics->totals; metric->key != NULL;
+         metric++) {
+        struct opt_real value = result_metric(metric, injected->effect->numbers);
+        bool rate = strcmp(metric->unit, "1/s") == 0;
+
+        if (metric->compared_as != NULL && value.known)
+            list = arena_printf(text->arena, "%s%s%s %.*f%s%s", list, list[0] == '\0' ? step : ", ",
+                                metric->label, metric->decimals, value.value, rate ? "" : " ",
+                                rate ? "/s" : metric->unit);
+    }
+    return list;
+}
+
+/* The nodes of one step share a line. */
+void text_faults(const struct text *text, size_t most)
+{
+    const struct injections *faults = &text->result->faults;
+    const char **lines = arena_array(text->arena, faults->count, sizeof *lines);
+    size_t count = 0;
+
+    for (size_t i = 0; i < faults->count;) {
+        const struct injected *fault = &faults->items[i];
+        const char *nodes = fault->node;
+
+        while (++i < faults->count && strcmp(faults->items[i].step, fault->step) == 0)
+            nodes = arena_printf(text->arena, "%s, %s", nodes, faults->items[i].node);
+        lines[count++] = arena_printf(text->arena, "%s %s %s %s%s", fault->fault,
+                                      fault->switchover ? "from" : "on", nodes,
+                                      text_fault_time(text, fault), headline_metrics(text, fault));
+    }
+    text_list(text, "fault", (struct texts){count, lines}, most);
+}
+
 static void put_outage(const struct text *text, const struct availability *writes)
 {
     const char *length = text_seconds(text, writes->outage_ns);
@@ -232,6 +283,16 @@ void text_figures(const struct text *text)
 }
 
 /* A command is never wrapped or shortened: it will be copied. */
+static void put_command(const struct text *text, const char *node, const char *command)
+{
+    char *words = arena_printf(text->arena, "on %s: %s", node, command);
+
+    if (text->entry != NULL)
+        text->entry(text->out, "", words);
+    else
+        buffer_printf(text->out, "%*s%s\n", INDENT, "", terminal_plain(words));
+}
+
 void text_leftovers(const struct text *text, size_t most)
 {
     size_t count = 0;
@@ -242,8 +303,7 @@ void text_leftovers(const struct text *text, size_t most)
                 continue;
             text_entry(text, "leftover", "%s: %s", node->node->name, leftover->text);
             if (leftover->difference->remedy != NULL)
-                buffer_printf(text->out, "%*son %s: %s\n", INDENT, "", node->node->name,
-                              leftover->difference->remedy);
+                put_command(text, node->node->name, leftover->difference->remedy);
         }
     }
     if (count > most)

@@ -41,10 +41,14 @@ void text_availability(const struct text *text);
 const char *text_prediction(const struct text *text);
 /* A fault with its effect, as its node and others observed it. */
 void text_fault(const struct text *text, const struct injected *fault);
+/* An entry for the faults of each of the first `most` steps. */
+void text_faults(const struct text *text, size_t most);
 void text_check(const struct text *text, const struct result_check *slot);
 void text_leftovers(const struct text *text, size_t most);
 /* "at 4.1 s, for 10.0 s" */
 const char *text_fault_time(const struct text *text, const struct injected *fault);
+/* A check's value or limit with its unit, which may be NULL; or "-". */
+const char *figure_text(struct arena *arena, struct opt_real number, const char *unit);
 /* "2.013 s" */
 const char *text_seconds(const struct text *text, int64_t ns);
 /* A user load's throughput and errors, in one entry; and all that is known of it. */

@@ -49,6 +49,14 @@ static bool failure_stands(const struct check *check, const struct record *recor
     return interruption != NULL && survives_interruption(check, record, interruption);
 }
 
+enum verdict result_check_verdict(const struct result *result, const struct result_check *slot)
+{
+    bool cut_short = result->verdict == RUN_ABORTED && slot->check->judges_expectations;
+
+    return cut_short && slot->result.verdict == VERDICT_FAIL ? VERDICT_INCONCLUSIVE
+                                                             : slot->result.verdict;
+}
+
 /* A stop condition on anything but the writes says nothing of the cluster. */
 static const char *find_failure(const struct result *result)
 {

@@ -14,6 +14,7 @@
 #include "orchestrator/analysis/time_series.h"
 #include "orchestrator/analysis/user_loads.h"
 #include "orchestrator/checks/check.h"
+#include "orchestrator/result/baseline.h"
 #include "orchestrator/result/gameday.h"
 #include "orchestrator/result/plots.h"
 
@@ -113,6 +114,7 @@ struct result {
     bool has_logs;
     struct logs logs;
     struct plots plots;
+    const struct baseline *baseline; /* only in a report that is printed with --baseline */
 
     struct analysis *analysis; /* not for reports */
 };
@@ -127,6 +129,8 @@ MUST_CHECK enum status result_so_far(struct arena *arena, const char *folder,
 void result_overrule(struct result *result, enum run_verdict verdict, const char *reason);
 /* NULL for an unknown name. */
 const struct result_check *result_check(const struct result *result, const char *name);
+/* The check's verdict; but a failover that an aborted run did not wait for is inconclusive. */
+enum verdict result_check_verdict(const struct result *result, const struct result_check *slot);
 /* Those of `reasons` that were kept. */
 struct texts result_reasons(const struct result *result);
 /* Milliseconds since the start of the run; unknown for 0. */

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The checks with their value, limit, method and evidence; and the commits that were lost. */
 #include <inttypes.h>
-#include <math.h>
-#include <string.h>
 
 #include "lib/pg/pg.h"
 #include "orchestrator/analysis/ledger/loss.h"
@@ -26,14 +24,9 @@ static void put_number(const struct text *text, const char *name, const json_t *
                        const char *unit)
 {
     struct opt_real number = check_number(json);
-    bool seconds = unit != NULL && strcmp(unit, "ms") == 0 && fabs(number.value) >= 1000;
-    double value = seconds ? round(number.value) / 1000 : round(number.value * 100) / 100;
 
-    page_printf(text->out, "<div><dt>%s</dt><dd>%s %s</dd></div>", name,
-                number.known ? arena_printf(text->arena, "%.12g", value) : "none",
-                !number.known ? NULL
-                : seconds     ? "s"
-                              : unit);
+    page_printf(text->out, "<div><dt>%s</dt><dd>%s</dd></div>", name,
+                number.known ? figure_text(text->arena, number, unit) : "none");
 }
 
 static void put_values(const struct text *text, const struct check_result *found)
@@ -51,14 +44,15 @@ static void put_values(const struct text *text, const struct check_result *found
     buffer_puts(text->out, "</dd></div></dl>\n");
 }
 
-static void put_check(const struct text *text, const struct result_check *slot)
+static void put_check(const struct text *text, const struct result_check *slot,
+                      enum verdict verdict)
 {
     const struct check_result *found = &slot->result;
     struct texts unjudged = check_texts(text->arena, found->unjudged);
 
     page_printf(text->out, "<article class=\"check\" id=\"check-%s\">\n<h3>%s ", slot->check->name,
                 slot->check->name);
-    page_badge(text->out, tone_of_check(found->verdict), verdict_name(found->verdict));
+    page_badge(text->out, tone_of_check(verdict), verdict_name(verdict));
     page_printf(text->out, "</h3>\n<div><p>%s</p>\n", found->text);
     for (size_t i = 0; i < unjudged.count && i < HTML_MOST_ITEMS; i++)
         page_printf(text->out, "<p>Not evaluated: %s</p>\n", unjudged.items[i]);
@@ -78,8 +72,8 @@ void html_checks(const struct text *text)
     page_heading(text->out, "checks", "Checks");
     for (size_t i = 0; i < sizeof order / sizeof order[0]; i++)
         EACH (slot, text->result->checks)
-            if (slot->counts && slot->result.verdict == order[i])
-                put_check(text, slot);
+            if (slot->counts && result_check_verdict(text->result, slot) == order[i])
+                put_check(text, slot, order[i]);
 }
 
 /* --- lost commits ----------------------------------------------------------------------------- */

@@ -59,24 +59,6 @@ static void put_verdict(const struct text *text)
                 in_ms(result->duration_ns) / 1000);
 }
 
-static void put_leftovers(const struct text *text)
-{
-    size_t count = 0;
-
-    EACH (node, text->result->nodes) {
-        EACH (leftover, *node) {
-            if (count++ >= HTML_MOST_ITEMS)
-                continue;
-            text_entry(text, "leftover", "%s: %s", node->node->name, leftover->text);
-            if (leftover->difference->remedy != NULL)
-                page_printf(text->out, "<dd>on %s: <code>%s</code></dd>\n", node->node->name,
-                            leftover->difference->remedy);
-        }
-    }
-    if (count > HTML_MOST_ITEMS)
-        text_entry(text, "", "and %zu more", count - HTML_MOST_ITEMS);
-}
-
 /* What the reader must know besides the reason. An empty list takes no room. */
 static void put_remarks(const struct text *text)
 {
@@ -84,7 +66,7 @@ static void put_remarks(const struct text *text)
 
     buffer_puts(text->out, "<dl class=\"facts remarks\">");
     text_reasons(text, HTML_MOST_ITEMS);
-    put_leftovers(text);
+    text_leftovers(text, HTML_MOST_ITEMS);
     text_list(text, "skipped", result->skipped_steps, HTML_MOST_ITEMS);
     text_list(text, "warning", result->warnings, HTML_MOST_ITEMS);
     if (result->advice != NULL)
@@ -199,6 +181,7 @@ static void render(const struct result *result, bool color, struct buffer *out)
     html_stale_warning(&text);
     put_verdict(&text);
     put_remarks(&text);
+    html_baseline(result->baseline, out);
     (ran ? put_sections : put_details)(&text);
     html_events(&text);
     put_footer(&text, ran);

@@ -22,6 +22,8 @@ void html_lost_commits(const struct text *text);
 void html_checks(const struct text *text);
 void html_measurements(const struct text *text);
 void html_events(const struct text *text);
+/* Also for the page of a profile. `baseline` may be NULL. */
+void html_baseline(const struct baseline *baseline, struct buffer *out);
 
 /* The data of the timeline's charts, for charts.js; the caller owns it. */
 json_t *html_charts(const struct text *text);

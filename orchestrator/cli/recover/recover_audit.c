@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "orchestrator/cli/recover_audit.h"
+#include "orchestrator/cli/recover/recover_audit.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -7,7 +7,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/cli/files.h"
-#include "orchestrator/cli/recover_standbys.h"
+#include "orchestrator/cli/recover/recover_standbys.h"
 #include "orchestrator/residue/residue_audit.h"
 
 /* What each node was before the run that nobody closed, by node. */

@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: MIT */
+/* report.md of a profile or of repeats. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "lib/base/owned.h"
+#include "lib/base/path.h"
+#include "orchestrator/base/exit_code.h"
+#include "orchestrator/profile/sequence_reports.h"
+#include "orchestrator/profile/spread.h"
+#include "orchestrator/reports/baseline_report.h"
+#include "orchestrator/reports/markdown.h"
+#include "orchestrator/reports/text.h"
+
+static void put_run(struct arena *arena, const struct part *part, struct buffer *out)
+{
+    bool passed = part->exit_code == EXIT_PASS;
+
+    markdown_row(
+        out,
+        CELLS(path_base(part->folder), passed ? part->verdict : verdict_word(arena, part->verdict),
+              part->outage.known && part->uninterrupted ? "none"
+                                                        : part_seconds(arena, part->outage),
+              part_seconds(arena, part->failover), part_seconds(arena, part->recovery),
+              part->has_lost ? arena_printf(arena, "%" PRId64, part->lost) : "-",
+              passed && part->skipped == NULL ? "" : part->reason));
+}
+
+static void put_spread(const struct sequence *sequence, struct buffer *out)
+{
+    OWNED_JSON json_t *spread = spread_json(sequence->arena, sequence->parts, sequence->count);
+    OWNED_BUFFER struct buffer lines = BUFFER(REPORT_BYTES);
+    char *rest = NULL;
+
+    spread_text(spread, &lines);
+    buffer_puts(out, "\n");
+    for (char *line = strtok_r(lines.data, "\n", &rest); line != NULL;
+         line = strtok_r(NULL, "\n", &rest))
+        markdown_item(out, "repeats", line);
+}
+
+static void render(const struct sequence *sequence, struct buffer *out)
+{
+    markdown_verdict(out, verdict_word(sequence->arena, sequence_verdict(sequence)),
+                     sequence->title != NULL ? sequence->title : sequence->name,
+                     sequence_reason(sequence));
+    markdown_table(out,
+                   CELLS("Run", "Verdict", "Outage", "Failover", "Recovery", "Lost", "Reason"));
+    for (size_t i = 0; i < sequence->count; i++)
+        put_run(sequence->arena, &sequence->parts[i], out);
+    for (size_t i = sequence->count; i < sequence->wanted; i++)
+        markdown_row(
+            out, CELLS(path_base(sequence->parts[i].folder), "not run", "-", "-", "-", "-", ""));
+    if (sequence->repeats)
+        put_spread(sequence, out);
+    baseline_markdown(sequence->baseline, out);
+}
+
+const struct sequence_format sequence_markdown = {&report_markdown, true, render};

@@ -1,0 +1,178 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/reports/baseline_report.h"
+
+#include <string.h>
+
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "orchestrator/base/terminal.h"
+#include "orchestrator/reports/markdown.h"
+#include "orchestrator/reports/text.h"
+
+static const struct {
+    const char *key, *words;
+} changes[] = {[CHANGE_NONE] = {"none", ""},
+               [CHANGE_NEWLY_FAILS] = {"newly-fails", "NEWLY FAILS"},
+               [CHANGE_STILL_FAILS] = {"still-fails", "still fails"},
+               [CHANGE_NOT_DECIDED] = {"not-decided", "not decided"},
+               [CHANGE_FIXED] = {"fixed", "fixed"}};
+
+static const char *outcome_text(struct arena *arena, const struct check_outcome *outcome,
+                                const char *unit)
+{
+    if (!outcome->evaluated)
+        return "not evaluated";
+    if (!outcome->value.known)
+        return verdict_name(outcome->verdict);
+    return arena_printf(arena, "%s, %s", verdict_name(outcome->verdict),
+                        figure_text(arena, outcome->value, unit));
+}
+
+/* A limit that was raised can be why a check no longer fails. */
+static const char *limit_text(struct arena *arena, const struct compared_check *check)
+{
+    const char *before = figure_text(arena, check->before.limit, check->unit),
+               *now = figure_text(arena, check->now.limit, check->unit);
+
+    if (!check->now.limit.known)
+        return before;
+    return !check->before.limit.known || strcmp(before, now) == 0
+               ? now
+               : arena_printf(arena, "%s, was %s", now, before);
+}
+
+struct baseline_row baseline_row(struct arena *arena, const struct baseline *baseline,
+                                 const struct compared_check *check)
+{
+    return (struct baseline_row){
+        .name = baseline->several ? arena_printf(arena, "%s: %s", check->scenario, check->check)
+                                  : check->check,
+        .before = outcome_text(arena, &check->before, check->unit),
+        .now = outcome_text(arena, &check->now, check->unit),
+        .limit = limit_text(arena, check),
+        .change = changes[check->change].words};
+}
+
+const char *baseline_headline(struct arena *arena, const struct baseline *baseline)
+{
+    size_t count = baseline->newly_failing;
+
+    return arena_printf(arena, "%s, compared with %s",
+                        count == 0   ? "no check newly fails"
+                        : count == 1 ? "1 check newly fails"
+                                     : arena_printf(arena, "%zu checks newly fail", count),
+                        baseline->folder);
+}
+
+static bool is_listed(const struct baseline *baseline, const struct compared_check *check)
+{
+    return !baseline->several || check->change != CHANGE_NONE;
+}
+
+/* --- text ------------------------------------------------------------------------------------- */
+
+static void put_line(struct arena *arena, const char *line, struct buffer *out)
+{
+    size_t length = strlen(line);
+
+    while (length > 0 && line[length - 1] == ' ')
+        length--;
+    buffer_printf(out, "%s\n", terminal_plain(arena_strndup(arena, line, length)));
+}
+
+static void put_row(struct arena *arena, struct baseline_row row, struct buffer *out)
+{
+    put_line(arena,
+             arena_printf(arena, "  %-16s %-24s %-24s %-18s %s", row.name, row.before, row.now,
+                          row.limit, row.change),
+             out);
+}
+
+void baseline_text(const struct baseline *baseline, struct buffer *out)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *scenario = NULL;
+
+    if (baseline == NULL)
+        return;
+    buffer_puts(out, "\n");
+    put_line(arena, baseline_headline(arena, baseline), out);
+    EACH (warning, baseline->warnings)
+        put_line(arena, arena_printf(arena, "  warning: %s", *warning), out);
+    EACH (check, *baseline) {
+        struct baseline_row row = baseline_row(arena, baseline, check);
+
+        if (!is_listed(baseline, check))
+            continue;
+        if (scenario == NULL)
+            put_row(arena, (struct baseline_row){"check", "baseline", "now", "limit", ""}, out);
+        if (baseline->several && scenario != check->scenario)
+            put_line(arena, check->scenario, out);
+        scenario = check->scenario;
+        row.name = check->check;
+        put_row(arena, row, out);
+    }
+}
+
+/* --- Markdown --------------------------------------------------------------------------------- */
+
+void baseline_markdown(const struct baseline *baseline, struct buffer *out)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    size_t count = 0;
+
+    if (baseline == NULL)
+        return;
+    markdown_paragraph(out, "Baseline", baseline_headline(arena, baseline));
+    EACH (warning, baseline->warnings)
+        markdown_paragraph(out, "Warning", *warning);
+    EACH (check, *baseline) {
+        const struct baseline_row row = baseline_row(arena, baseline, check);
+
+        if (!is_listed(baseline, check))
+            continue;
+        if (count++ == 0)
+            markdown_table(out, CELLS("Check", "Baseline", "Now", "Limit", "Change"));
+        markdown_row(out, CELLS(row.name, row.before, row.now, row.limit, row.change));
+    }
+}
+
+/* --- JSON ------------------------------------------------------------------------------------- */
+
+static json_t *number_json(struct opt_real number)
+{
+    return number.known ? json_real(number.value) : json_null();
+}
+
+static json_t *outcome_json(const struct check_outcome *outcome)
+{
+    if (!outcome->evaluated)
+        return json_null();
+    return json_pack("{s:s, s:o, s:o, s:o}", "verdict", verdict_name(outcome->verdict), "value",
+                     number_json(outcome->value), "bound", number_json(outcome->limit), "text",
+                     json_lossy_string(outcome->text));
+}
+
+static json_t *check_json(const struct compared_check *check)
+{
+    return json_pack("{s:o, s:s, s:s, s:s?, s:o, s:o}", "scenario",
+                     json_lossy_string(check->scenario), "check", check->check, "change",
+                     changes[check->change].key, "unit", check->unit, "baseline",
+                     outcome_json(&check->before), "now", outcome_json(&check->now));
+}
+
+void baseline_json(const struct baseline *baseline, json_t *report)
+{
+    if (baseline == NULL)
+        return;
+    json_t *checks = json_array(), *warnings = json_array();
+    EACH (check, *baseline)
+        json_array_append_new(checks, check_json(check));
+    EACH (warning, baseline->warnings)
+        json_array_append_new(warnings, json_lossy_string(*warning));
+    json_object_set_new(report, "baseline",
+                        json_pack("{s:o, s:I, s:o, s:o}", "folder",
+                                  json_lossy_string(baseline->folder), "newly_failing",
+                                  (json_int_t) baseline->newly_failing, "checks", checks,
+                                  "warnings", warnings));
+}

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: MIT */
+/* The checks beside those of a baseline. */
+#include "lib/base/owned.h"
+#include "orchestrator/reports/baseline_report.h"
+#include "orchestrator/reports/html/sections.h"
+
+static void put_check(struct arena *arena, const struct baseline *baseline,
+                      const struct compared_check *check, struct buffer *out)
+{
+    const struct baseline_row row = baseline_row(arena, baseline, check);
+
+    page_printf(out, "<tr><td>%s<td>%s<td>%s<td>%s<td>", row.name, row.before, row.now, row.limit);
+    if (check->change != CHANGE_NONE)
+        page_badge(out, tone_of_check(check->now.verdict), row.change);
+    buffer_puts(out, "\n");
+}
+
+void html_baseline(const struct baseline *baseline, struct buffer *out)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    if (baseline == NULL)
+        return;
+    page_heading(out, "baseline", "Baseline");
+    page_printf(out, "<p>%s</p>\n", baseline_headline(arena, baseline));
+    EACH (warning, baseline->warnings)
+        page_printf(out, "<p class=\"muted\">Warning: %s</p>\n", *warning);
+    buffer_puts(out, "<div class=\"scroll\"><table>\n<thead><tr><th>Check<th>Baseline<th>Now"
+                     "<th>Limit<th>Change</thead>\n");
+    EACH (check, *baseline)
+        if (check->change != CHANGE_NONE)
+            put_check(arena, baseline, check, out);
+    EACH (check, *baseline)
+        if (check->change == CHANGE_NONE)
+            put_check(arena, baseline, check, out);
+    buffer_puts(out, "</table></div>\n");
+}

@@ -1,0 +1,85 @@
+# SPDX-License-Identifier: MIT
+"""formats.py ORDEAL"""
+import json
+import re
+import subprocess
+import tempfile
+from pathlib import Path
+from xml.etree import ElementTree
+
+import jsonschema
+
+from recorded import record_runs, report, unpack
+
+MARKUP = ("<img src=x onerror=a()> ]]> &amp; *a* **b** _c_ ~~d~~ `e` [f](g) ![h](i) | \\| http://j.example "
+          "www.k.example l@m.example \x1b[2J\n# n\n- o\\")
+
+
+def changes(now, exit_code, baseline):
+    found = json.loads(report(now, exit_code, "--baseline", baseline, "--json"))["baseline"]
+    listed = {(one["scenario"], one["check"]): one["change"] for one in found["checks"] if one["change"] != "none"}
+    assert found["newly_failing"] == list(listed.values()).count("newly-fails"), found
+    return listed
+
+
+def check_runs(good, slow, aborted):
+    assert changes(slow, 1, good) == {("fail", "failover-time"): "newly-fails"}
+    assert changes(good, 0, slow) == {("pass", "failover-time"): "fixed"}
+    assert changes(slow, 1, slow) == {("fail", "failover-time"): "still-fails"}
+    assert changes(aborted, 3, good)["aborted", "failover-time"] == "not-decided"
+    assert re.search(r"failover-time +pass, 2.687 s +fail, 2.379 s +500 ms, was 30 s +NEWLY FAILS",
+                     report(slow, 1, "--baseline", good))
+    for name in "text", "full", "junit", "markdown", "html":
+        assert "1 check newly fails" in report(slow, 1, "--baseline", good, "--format", name), name
+    jsonschema.validate(json.loads(report(slow, 1, "--baseline", good, "--json")),
+                        json.loads(Path("docs/result.schema.json").read_text()))
+    assert not [path for path in slow.iterdir() if path.is_file() and b"newly" in path.read_bytes()]
+    assert "--baseline: " in report(good, 64, "--baseline", good / "missing")
+
+
+def check_profiles(before, now):
+    for top, runs in (before, ["pass", "pass", "pass"]), (now, ["pass", "fail"]):
+        for number, name in enumerate(runs, 1):
+            unpack(name, top / f"0{number}-{'kill' if number < 3 else 'gone'}")
+    record_runs(before, [("01-kill", {}), ("02-kill", {}), ("03-gone", {})])
+    record_runs(now, [("01-kill", {}), ("02-kill", {}), ("03-new", None)])
+    files = {path: path.stat().st_mtime_ns for path in before.rglob("*")}
+    assert changes(now, 1, before) == {("kill", "failover-time"): "newly-fails"}
+    text = report(now, 1, "--baseline", before)
+    assert "only the baseline has gone" in text and "the baseline has no run of new" in text, text
+    assert "| kill: failover-time | pass, 2.687 s |" in report(now, 1, "--baseline", before, "--format", "markdown")
+    assert files == {path: path.stat().st_mtime_ns for path in before.rglob("*")}, "the baseline was written"
+
+
+def rendered(markdown):
+    page = subprocess.run(["cmark-gfm", "--unsafe", "-e", "table", "-e", "autolink", "-e", "strikethrough"],
+                          input=markdown, capture_output=True, text=True, check=True).stdout
+    return ElementTree.fromstring(f"<body>{page.replace('<br>', ' ')}</body>")
+
+
+def check_markup(run):
+    """In the title, in the name of the node that fails, and in the name of the baseline."""
+    journal = run / "journal.ndjson"
+    start, *events = journal.read_text().replace('"n2"', json.dumps("n2<i>*|*")).splitlines()
+    start = json.loads(start)
+    start["scenario"]["title"] = MARKUP
+    journal.write_text("\n".join([json.dumps(start), *events, ""]))
+    record_runs(run.parent, [(run.name, {})], title=MARKUP, name=MARKUP)
+    baseline = unpack("pass", run.parent.parent / "<b>*a*\x1b|")
+    plain = re.sub("[\x1b\n]", " ", MARKUP)
+    for directory in run, run.parent:
+        body = rendered(report(directory, None, "--format", "markdown", "--baseline", baseline))
+        assert {one.tag for one in body.iter()} <= set("body h2 p strong ul li table thead tbody tr th td".split())
+        assert body.find("h2").text.replace("\u2060", "").endswith(plain), body.find("h2").text
+        assert "\x1b" not in report(directory, None, "--baseline", baseline)
+        assert ElementTree.fromstring(report(directory, None, "--format", "junit")).find(".//img") is None
+    assert "process.kill on n2<i>*|* at" in "".join(rendered((run / "report.md").read_text()).itertext())
+    assert json.loads(report(run, None, "--json"))["title"] == MARKUP
+    assert "\x1b" not in report(run, None, "--verbose")
+
+
+with tempfile.TemporaryDirectory() as folder:
+    work = Path(folder)
+    check_runs(*(unpack(name, work / name) for name in ("pass", "fail", "aborted")))
+    check_profiles(work / "before", work / "now")
+    check_markup(unpack("fail", work / "markup/01-markup"))
