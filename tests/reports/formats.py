@@ -34,7 +34,7 @@ def check_runs(good, slow, aborted):
     jsonschema.validate(json.loads(report(slow, 1, "--baseline", good, "--json")),
                         json.loads(Path("docs/result.schema.json").read_text()))
     assert not [path for path in slow.iterdir() if path.is_file() and b"newly" in path.read_bytes()]
-    assert "--baseline: " in report(good, 64, "--baseline", good / "missing")
+    assert "--baseline: " in report(good, 4, "--baseline", good / "missing")
 
 
 def check_profiles(before, now):

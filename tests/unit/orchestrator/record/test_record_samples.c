@@ -175,11 +175,10 @@ END_TEST
 /* --- cursors ---------------------------------------------------------------------------------- */
 
 /* The times of the samples, in ms. */
-static const char *selected(int64_t from_ms, int64_t to_ms, size_t most, int64_t step_ms)
+static const char *selected(int64_t from_ms, int64_t to_ms, size_t most)
 {
-    struct sample_cursor cursor =
-        samples_in(stream, (struct sample_range){run_client_ns(from_ms), run_client_ns(to_ms), most,
-                                                 step_ms * NS_PER_MS});
+    struct sample_cursor cursor = samples_in(
+        stream, (struct sample_range){run_client_ns(from_ms), run_client_ns(to_ms), most});
     const char *text = "";
 
     while (samples_next(&cursor)) {
@@ -198,13 +197,12 @@ START_TEST(ranges)
     put_gap(6000, 6900, "late");
     put_samples(6900, 10000);
     load();
-    ck_assert_str_eq(selected(5900, 7000, 0, 0), "5900 6000 6900 7000 ");
+    ck_assert_str_eq(selected(5900, 7000, 0), "5900 6000 6900 7000 ");
     ck_assert_uint_eq(stream->kept, 4); /* nothing else was parsed */
-    ck_assert_str_eq(selected(5900, 7000, 4, 0), "5900 6000 6900 7000 ");
+    ck_assert_str_eq(selected(5900, 7000, 4), "5900 6000 6900 7000 ");
     ck_assert_uint_eq(stream->kept, 4); /* and nothing twice */
-    ck_assert_str_eq(selected(100, 3000, 4, 0), "100 800 1600 2400 3000 ");
-    ck_assert_str_eq(selected(5000, 7999, 0, 1000), "5900 6900 7900 ");
-    ck_assert_str_eq(selected(6100, 6800, 0, 0), "");
+    ck_assert_str_eq(selected(100, 3000, 4), "100 800 1600 2400 3000 ");
+    ck_assert_str_eq(selected(6100, 6800, 0), "");
 }
 END_TEST
 
