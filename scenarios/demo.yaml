@@ -3,7 +3,7 @@
 schema: ordeal/profile-1
 title: Demo
 scenarios:
-  - memory-until-oom
-  - multixact-contention
-  - storm-and-primary-kill
+  - primary-oom
+  - multixact-sessions
+  - connect-storm-fixed-rate
   - archive-and-primary-kill

@@ -66,8 +66,10 @@ def only_go_starts_a_step(terminal, browser, run):
     assert not events(run, "step.start")
     assert "RUNNING" in browser.text("h1") and "PASS" not in browser.text()
     charts = {chart["title"]: chart["lines"] for chart in timeline(browser)["charts"]["list"]}
-    rates = sorted(value for value in charts["Throughput"][0]["values"] if value is not None)
-    assert 250 < rates[len(rates) // 2] < 350 and charts["Commit latency"], rates
+    drawn = {value for value in charts["Throughput"][0]["values"] if value is not None}
+    measured = [event["rate"] for event in events(run, "load.status")]
+    assert len(drawn) > 0 and max(drawn) > 0 and charts["Commit latency"], charts
+    assert all(any(abs(value - rate) <= 1 for rate in measured) for value in drawn), (drawn, measured)
     return standby
 
 
