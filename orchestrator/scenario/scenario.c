@@ -395,14 +395,6 @@ static void read_use(struct scenario_reading *reading, const struct yaml_node *n
                       probe->name);
 }
 
-const struct yaml_field scenario_query_fields[] = {
-    {.name = PROMETHEUS_KEY,
-     .type = YAML_NODE,
-     .required = true,
-     .fields = prometheus_query_fields},
-    {.type = YAML_END},
-};
-
 /* False for a stop condition of another kind. */
 static bool read_query(struct scenario_reading *reading, const struct yaml_node *node)
 {

@@ -34,6 +34,14 @@ json_t *scenario_schema_probe_name(void)
     return json_pack("{s:o}", "anyOf", names);
 }
 
+const struct yaml_field scenario_query_fields[] = {
+    {.name = PROMETHEUS_KEY,
+     .type = YAML_NODE,
+     .required = true,
+     .fields = prometheus_query_fields},
+    {.type = YAML_END},
+};
+
 json_t *scenario_schema_stop(void)
 {
     return json_pack("{s:[o, o]}", "anyOf", yaml_schema_of_fields(scenario_stop_fields),
