@@ -57,6 +57,14 @@ def check_hover_and_zoom(browser, run):
     assert periods(browser) == whole
 
 
+def check_print(browser, run):
+    """Every chart is a picture in the PDF, also at the second time."""
+    browser.open(run / "report.html", dark=True)
+    for _ in range(2):
+        browser.pdf(run / "report.pdf")
+        assert (run / "report.pdf").read_bytes().count(b"/Subtype /Image") >= len(periods(browser)) > 0
+
+
 def check_without_scripts(browser, run):
     report(run, 1)
     browser.open(run / "report.html", scripts=False)
@@ -122,6 +130,7 @@ def check_long_run(browser, run):
 with tempfile.TemporaryDirectory() as name, Browser() as chromium:
     work = Path(name)
     check_hover_and_zoom(chromium, unpack("pass", work / "repeats/01"))
+    check_print(chromium, work / "repeats/01")
     check_without_scripts(chromium, unpack("fail", work / "repeats/02"))
     unpack("aborted", work / "repeats/03")
     report(work / "repeats", 1)

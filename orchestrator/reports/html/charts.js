@@ -53,6 +53,18 @@ function plotExtremes({ drawingContext: context, points, plotArea: area, color: 
   context.restore();
 }
 
+/**
+ * Chromium prints a canvas by replaying its drawing commands, which leaves a chart empty. Pixels
+ * that were put there it prints as they are.
+ * @param {HTMLCanvasElement} canvas
+ */
+function rasterize(canvas) {
+  const { width, height } = canvas;
+  const copy = Object.assign(document.createElement("canvas"), { width, height }).getContext("2d");
+  copy.drawImage(canvas, 0, 0);
+  canvas.getContext("2d").putImageData(copy.getImageData(0, 0, width, height), 0, 0);
+}
+
 class Chart {
   static LEAST_LOGARITHMIC = 0.001;
 
@@ -96,7 +108,7 @@ class Chart {
 
   fixedOptions() {
     const { lines, logarithmic, floating } = this.data;
-    const y = { axisLabelWidth: GUTTER - 6, pixelsPerLabel: 24, axisLabelFormatter: shortNumber };
+    const y = { axisLabelWidth: GUTTER - 6, pixelsPerLabel: 16, axisLabelFormatter: shortNumber };
     const ticker = (from, to, width) => ticksOf({ from, to }, width).map((v) => ({ v, label: "" }));
     return {
       labels: ["x", ...lines.map((_, i) => `y${i}`)],
@@ -120,6 +132,8 @@ class Chart {
     this.graph?.resize();
     this.graph?.updateOptions(options);
     this.graph ??= new Dygraph(this.canvas, this.rows(), { ...this.fixedOptions(), ...options });
+    if (document.documentElement.classList.contains("printing"))
+      this.canvas.querySelectorAll("canvas").forEach(rasterize);
   }
 
   /** Shows the values at a time in the legend. @param {?number} time */
