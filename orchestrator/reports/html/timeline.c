@@ -59,7 +59,7 @@ static void add_outages(const struct text *text, json_t *list)
         struct outage_span span = items[i];
         bool several = false;
 
-        while (++i < count && items[i].begin_ns <= span.end_ns + near_ns) {
+        while (++i < count && items[i].begin_ns < span.end_ns + near_ns) {
             several |= items[i].begin_ns >= span.end_ns;
             span.end_ns = items[i].end_ns > span.end_ns ? items[i].end_ns : span.end_ns;
         }

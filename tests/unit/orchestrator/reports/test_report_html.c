@@ -138,6 +138,25 @@ START_TEST(long_intervals_keep_a_spike_and_an_outage)
 }
 END_TEST
 
+/* One write between them makes two outages, and the figure at the top is that of the longer. */
+START_TEST(only_outages_that_overlap_share_a_bar)
+{
+    struct result *result = run_result(arena, run);
+    struct outage_span outages[] = {
+        {.begin_ns = run_client_ns(1000), .end_ns = run_client_ns(2000)},
+        {.begin_ns = run_client_ns(1500), .end_ns = run_client_ns(3000)},
+        {.begin_ns = run_client_ns(3000), .end_ns = run_client_ns(3400)}};
+
+    result->figures.availability.outages.items = outages;
+    result->figures.availability.outages.count = 3;
+    const json_t *bar =
+        item_with(json_object_get(data_of(page_of(result)), "spans"), "lane", "outage");
+    ck_assert_double_eq_tol(json_number_value(json_object_get(bar, "to")) -
+                                json_number_value(json_object_get(bar, "from")),
+                            2, 0.001);
+}
+END_TEST
+
 START_TEST(many_series_are_merged_and_keep_their_extremes)
 {
     struct result *result = run_result(arena, run);
@@ -196,6 +215,7 @@ END_TEST
 
 TEST_MAIN("report.html", 60, setup, teardown,
           the_verdict_comes_first_and_checks_have_their_evidence,
-          a_refusal_has_no_checks_and_no_script, the_oldest_lost_commits_are_listed,
-          long_intervals_keep_a_spike_and_an_outage, many_series_are_merged_and_keep_their_extremes,
-          a_descriptor_gives_the_plots, text_stays_text)
+          a_refusal_has_no_checks_and_no_script, only_outages_that_overlap_share_a_bar,
+          the_oldest_lost_commits_are_listed, long_intervals_keep_a_spike_and_an_outage,
+          many_series_are_merged_and_keep_their_extremes, a_descriptor_gives_the_plots,
+          text_stays_text)
