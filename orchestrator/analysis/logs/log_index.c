@@ -17,7 +17,7 @@ enum {
     ESCAPE_COST = 6
 };
 
-/* Lines that differ only in numbers. Two messages may share a slot, and then seem to be rare. */
+/* Lines with the same hash_of(). Two messages may share a slot, and then seem to be rare. */
 struct message {
     uint64_t hash;
     int64_t last_ms;
@@ -26,14 +26,17 @@ struct message {
 
 /* --- one line --------------------------------------------------------------------------------- */
 
-/* FNV-1a, without the digits of decimal numbers and WAL positions. */
+/* FNV-1a, without the digits of decimal numbers and WAL positions, and a statement's literals. */
 static uint64_t hash_of(const char *text)
 {
     uint64_t hash = UINT64_C(0xCBF29CE484222325);
+    const char *statement = strstr(text, " STATEMENT: ");
 
-    for (; *text != '\0'; text++)
-        if (!isdigit((unsigned char) *text) && (*text < 'A' || *text > 'F'))
+    for (bool quoted = false; *text != '\0'; text++) {
+        quoted ^= *text == '\'' && statement != NULL && text > statement;
+        if (!quoted && !isdigit((unsigned char) *text) && (*text < 'A' || *text > 'F'))
             hash = (hash ^ (unsigned char) *text) * UINT64_C(0x100000001B3);
+    }
     return hash;
 }
 

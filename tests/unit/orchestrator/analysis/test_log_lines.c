@@ -145,6 +145,21 @@ START_TEST(a_long_log_keeps_what_is_severe_rare_or_near_a_fault)
 }
 END_TEST
 
+START_TEST(statements_that_differ_in_literals_are_repeats)
+{
+    write_log("n1-postgresql.log", "[1] STATEMENT:  SELECT 'g'\n[1] STATEMENT:  SELECT 'h'\n"
+                                   "[1] STATEMENT:  SELECT 'i'\n[1] STATEMENT:  SELECT 'j'\n"
+                                   "[1] STATEMENT:  SELECT 'k', now()\n"
+                                   "leader 'g'\nleader 'h'\nleader 'i'\nleader 'j'\n");
+    const struct log_file *log = read_logs().items;
+
+    ck_assert_uint_eq(log->count, 9);
+    for (size_t i = 0; i < log->count; i++)
+        ck_assert_int_eq(log->items[i].repeated, i == 3);
+}
+END_TEST
+
 TEST_MAIN("log lines", 60, setup, teardown, every_format_and_zone_gives_the_time_of_the_run,
           a_wall_clock_that_is_ahead_is_corrected, links_and_pipes_are_not_read,
-          a_long_log_keeps_what_is_severe_rare_or_near_a_fault)
+          a_long_log_keeps_what_is_severe_rare_or_near_a_fault,
+          statements_that_differ_in_literals_are_repeats)
