@@ -5,6 +5,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/data/wrap.h"
+#include "orchestrator/base/terminal.h"
 #include "orchestrator/certificate/render.h"
 
 enum { WIDTH = 100, LABEL = 12, INDENT = 4 };
@@ -38,10 +39,17 @@ const char *loss_text(struct arena *arena, const json_t *amount)
                         seconds_of(amount, "ms"));
 }
 
+static void put_indented(struct buffer *out, int indent, const char *label, const char *text)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    buffer_printf(out, "%-*s", indent, label);
+    wrap_text(out, terminal_plain(arena_strdup(arena, text)), (size_t) indent, WIDTH);
+}
+
 static void put_line(struct buffer *out, const char *label, const char *text)
 {
-    buffer_printf(out, "%-*s", LABEL, label);
-    wrap_text(out, text, LABEL, WIDTH);
+    put_indented(out, LABEL, label, text);
 }
 
 static void put_verdict(const json_t *certificate, struct buffer *out)
@@ -75,13 +83,12 @@ static void put_scenarios(const json_t *certificate, struct buffer *out)
     EACH_IN (scenario, certificate, "scenarios") {
         const char *verdict = json_text(scenario, "verdict", "?");
 
-        buffer_printf(out, "%-32s %-13s %14s  %s\n", json_text(scenario, "name", "?"), verdict,
-                      rto_text(arena, scenario),
+        buffer_printf(out, "%-32s %-13s %14s  %s\n",
+                      terminal_plain(arena_strdup(arena, json_text(scenario, "name", "?"))),
+                      verdict, rto_text(arena, scenario),
                       loss_text(arena, json_object_get(scenario, "rpo")));
-        if (strcmp(verdict, "fail") == 0) {
-            buffer_printf(out, "%*s", INDENT, "");
-            wrap_text(out, json_text(scenario, "reason", ""), INDENT, WIDTH);
-        }
+        if (strcmp(verdict, "fail") == 0)
+            put_indented(out, INDENT, "", json_text(scenario, "reason", ""));
     }
     buffer_puts(out, "\n");
 }

@@ -5,6 +5,7 @@
 #include "lib/base/path.h"
 #include "lib/data/json.h"
 #include "orchestrator/base/exit_code.h"
+#include "orchestrator/base/terminal.h"
 #include "orchestrator/profile/spread.h"
 #include "orchestrator/reports/baseline_report.h"
 
@@ -53,7 +54,7 @@ static void render_text(const struct sequence *sequence, struct buffer *out)
         spread_text(spread, out);
     buffer_puts(out, "\n");
     if (sequence->reason != NULL)
-        buffer_printf(out, "%s\n", sequence->reason);
+        buffer_printf(out, "%s\n", terminal_plain(arena_strdup(sequence->arena, sequence->reason)));
     buffer_printf(out, "full report: %s/%s\n", sequence->folder, report_html.file);
     baseline_text(sequence->baseline, out);
 }

@@ -64,7 +64,7 @@ def check_markup(run):
     start = json.loads(start)
     start["scenario"]["title"] = MARKUP
     journal.write_text("\n".join([json.dumps(start), *events, ""]))
-    record_runs(run.parent, [(run.name, {})], title=MARKUP, name=MARKUP)
+    record_runs(run.parent, [(run.name, {})], title=MARKUP, name=MARKUP, exit_code=1, reason=MARKUP)
     baseline = unpack("pass", run.parent.parent / "<b>*a*\x1b|")
     plain = re.sub("[\x1b\n]", " ", MARKUP)
     for directory in run, run.parent:

@@ -6,6 +6,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/certificate/description.h"
+#include "orchestrator/certificate/render.h"
 #include "orchestrator/certificate/verdict.h"
 #include "tests/support/runs/run_result.h"
 #include "tests/support/suite.h"
@@ -270,10 +271,24 @@ START_TEST(changes_are_told_from_what_is_unknown)
 }
 END_TEST
 
+START_TEST(the_summary_has_no_control_characters)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(4096);
+    OWNED_JSON json_t *certificate =
+        json_pack("{s:s, s:[{s:s, s:s, s:s}]}", "reason", "a\x1b[2J", "scenarios", "name",
+                  "b\x1b[2J", "verdict", "fail", "reason", "c\x1b[2J");
+
+    certificate_text(certificate, &text);
+    ck_assert_ptr_null(strchr(buffer_text(&text), '\x1b'));
+    ck_assert_ptr_nonnull(strstr(buffer_text(&text), "c [2J"));
+}
+END_TEST
+
 TEST_MAIN("certificate verdict", 120, setup, teardown, coverage_follows_from_the_effect,
           a_lost_standby_is_no_node_kill, no_promise_allows_a_loss,
           an_interruption_hides_no_failure_and_causes_none, writes_that_never_return_are_a_failure,
           only_a_refusal_of_the_scenario_is_final, an_untested_part_needs_without,
           an_archive_without_a_restore_is_untested,
           another_scenario_replaces_only_an_unsupported_one, a_failure_outranks_all,
-          nothing_run_is_no_pass, changes_are_told_from_what_is_unknown)
+          nothing_run_is_no_pass, changes_are_told_from_what_is_unknown,
+          the_summary_has_no_control_characters)
