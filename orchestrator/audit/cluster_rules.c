@@ -27,8 +27,8 @@ static void no_fence(const struct audit *audit)
 static void weak_promise(const struct audit *audit)
 {
     if (!promise_needs_standby(audit->topology->promise.durability))
-        audit_found(audit, "the topology promises less than a quorum, so lost commits are counted "
-                           "but do not fail the run");
+        audit_found(audit, "the topology promises less than a quorum, so the commits that a "
+                           "failover loses fail only an rpo limit or a certification");
 }
 
 static void archive_zone(const struct audit *audit)
