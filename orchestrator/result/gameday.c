@@ -72,8 +72,8 @@ static void find_detection(const struct result *result, struct window window,
     const struct gameday_note *listed = result->gameday.notes.items;
 
     RECORD_EACH (record, operator_note, note) {
-        response->detect_ns =
-            note->comment ? (struct opt_int){0} : time_in(record, &note->head, window);
+        if (!note->comment)
+            response->detect_ns = time_in(record, &note->head, window);
         if (response->detect_ns.known) {
             response->detection = listed;
             return;
