@@ -80,7 +80,7 @@ json_t *certificate_json(const struct state *state, const struct profile *profil
 
 enum status certificate_withdraw(const char *directory, struct error *err)
 {
-    static const char *const names[] = {CERTIFICATE_JSON, CERTIFICATE_JSON ".tmp",
+    static const char *const names[] = {CERTIFICATE_JSON, (CERTIFICATE_JSON ".tmp"),
                                         CERTIFICATE_SIGNATURE, CERTIFICATE_HTML,
                                         CERTIFICATE_SIGNER};
     OWNED_ARENA struct arena *arena = arena_new();

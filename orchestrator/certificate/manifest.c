@@ -59,14 +59,14 @@ enum status sha256_of_file(struct arena *arena, const char *path, const char **r
 /* ---- a directory ---- */
 
 /* A name that JSON cannot hold, or that a terminal would act on, matches no signed name. */
-static bool make_printable(char *name)
+static bool make_printable(struct arena *arena, char *name)
 {
-    OWNED_MEMORY char *before = strdup(name);
+    const char *before = arena_strdup(arena, name);
 
     for (char *at = utf8_repair(name); *at != '\0'; at++)
         if ((unsigned char) *at < ' ' || *at == 0x7F)
             *at = '?';
-    return before != NULL && strcmp(before, name) == 0;
+    return strcmp(before, name) == 0;
 }
 
 static enum status add_file(struct arena *arena, const FTSENT *file, size_t prefix,
@@ -81,7 +81,7 @@ static enum status add_file(struct arena *arena, const FTSENT *file, size_t pref
     if (file->fts_info == FTS_D || file->fts_info == FTS_DP)
         return STATUS_OK;
     char *name = arena_strdup(arena, file->fts_path + prefix);
-    if (make_printable(name) && file->fts_info == FTS_F &&
+    if (make_printable(arena, name) && file->fts_info == FTS_F &&
         sha256_of_file(arena, file->fts_path, &sha256, err) != STATUS_OK)
         return STATUS_SYSTEM;
     if (!json_is_null(json_object_get(manifest, name)))

@@ -109,7 +109,7 @@ static void put_repeats(const struct repeats *repeats)
 {
     const struct part *predicted = NULL, *fullest = repeats->items;
 
-    EACH (part, *repeats) {
+    for (const struct part *part = fullest; part < repeats->items + repeats->count; part++) {
         predicted = part->predicted ? part : predicted;
         fullest = part->measures.count > fullest->measures.count ? part : fullest;
     }

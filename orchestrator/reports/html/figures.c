@@ -60,10 +60,11 @@ static void put_commits(const struct text *text, const struct commit_figures *co
 static void put_recovery(const struct text *text)
 {
     const struct result_check *slot = result_check(text->result, "recovery");
-    struct opt_real ms = check_number(slot == NULL || !slot->counts ? NULL : slot->result.value);
+    bool passed = slot != NULL && slot->counts && slot->result.verdict == VERDICT_PASS;
+    struct opt_real ms = check_number(passed ? slot->result.value : NULL);
     struct opt_int restore_ms = text->result->figures.restore.took_ms;
 
-    if (ms.known && slot->result.verdict == VERDICT_PASS)
+    if (ms.known)
         page_figure(text->out, TONE_NEUTRAL, "Recovery",
                     arena_printf(text->arena, "%.1f s", ms.value / 1000), "of all members");
     if (restore_ms.known)
