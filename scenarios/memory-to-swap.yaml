@@ -13,7 +13,7 @@ method:
     fault: memory.pressure
     target: { role: primary }
     with: { swap-in: 10MiB/s, ramp: 8s }
-    for: 20s
+    for: 30s # the last 10 s are measured, when the control loop has settled
     expect: { failover: no }
 recovery: { timeout: recovery-limit, settle: 2s }
 stop-conditions:
