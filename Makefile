@@ -28,7 +28,8 @@
 
 # Everything that comes from outside, in one place: packages of Debian 12 (bookworm), by name.
 DEBIAN_RELEASE := bookworm
-PACKAGES_LIBRARIES := libpq5 libjansson4 libyaml-0-2 libcurl4 liblz4-1 libzstd1 libbrotli1 zlib1g libxml2 libssh2-1
+PACKAGES_LIBRARIES := libpq5 libjansson4 libyaml-0-2 libcurl4 liblz4-1 libzstd1 libbrotli1 zlib1g libxml2 libssh2-1 \
+	libnetfilter-queue1 libmnl0
 PACKAGES_AGENT := iproute2 nftables
 PACKAGES_AGENT_OPTIONAL := ca-certificates e2fsprogs xfsprogs
 PACKAGES_ORCHESTRATOR := openssh-client
@@ -36,7 +37,8 @@ PACKAGES_LAB := postgresql-15 xfsprogs kmod openssl procps pgbouncer pgbackrest
 PACKAGES_RUN := $(sort $(PACKAGES_LIBRARIES) $(PACKAGES_AGENT) $(PACKAGES_AGENT_OPTIONAL) $(PACKAGES_ORCHESTRATOR) \
 	$(PACKAGES_LAB) util-linux)
 PACKAGES_BUILD := build-essential pkg-config libpq-dev libjansson-dev libyaml-dev libssl-dev \
-	libcurl4-openssl-dev liblz4-dev libzstd-dev libbrotli-dev zlib1g-dev libxml2-dev libssh2-1-dev libjs-dygraphs check
+	libcurl4-openssl-dev liblz4-dev libzstd-dev libbrotli-dev zlib1g-dev libxml2-dev libssh2-1-dev libjs-dygraphs check \
+	libnetfilter-queue-dev libmnl-dev
 PACKAGES_TEST := chromium chromium-driver cmark-gfm curl debootstrap iptables lz4 prometheus python3 python3-jsonschema \
 	python3-junitparser python3-selenium python3-yaml openssh-server sudo systemd xz-utils
 PACKAGES_PATRONI := etcd-server haproxy python3-venv
@@ -77,7 +79,7 @@ T :=
 comma := ,
 BUILD := build$(if $(SAN),-$(subst $(comma),-,$(SAN)))
 MODULES := libpq jansson yaml-0.1 openssl liblz4 libzstd libbrotlidec zlib
-HELPER_MODULES := libcurl libxml-2.0 libssh2
+HELPER_MODULES := libcurl libxml-2.0 libssh2 libnetfilter_queue libmnl
 
 CC ?= gcc
 PKG_CONFIG ?= pkg-config
@@ -108,7 +110,7 @@ objects = $(patsubst %.c,$(BUILD)/%.o,$(call below,$(1),%.c))
 
 # Every source of the product is in the archive, except those of a single program.
 MAINS := orchestrator/ordeal.c agents/ordeald.c
-PROGRAM_FOLDERS := agents/guardian agents/http topologies/archive/s3 topologies/power topologies/ssh/client
+PROGRAM_FOLDERS := faults/network/queue agents/guardian agents/http topologies/archive/s3 topologies/power topologies/ssh/client
 GUARDIAN_SOURCES := $(call below,agents/guardian,%.c) lib/base/error.c lib/base/clock.c lib/base/crc32c.c lib/base/file.c \
 	lib/base/kill_point.c lib/base/utf8.c lib/os/own_process.c
 SOURCES := $(filter-out $(MAINS) $(PROGRAM_FOLDERS:=/%),$(call below,lib faults agents topologies orchestrator,%.c)) \
@@ -119,7 +121,7 @@ S3_OBJECTS := $(call objects,topologies/archive/s3)
 REDFISH_OBJECTS := $(call objects,topologies/power)
 HTTP_OBJECTS := $(call objects,agents/http)
 SSH_OBJECTS := $(call objects,topologies/ssh/client)
-HELPERS := ordeal-redfish ordeal-s3 ordeal-http $(if $(SSH_OBJECTS),ordeal-ssh)
+HELPERS := ordeal-redfish ordeal-s3 ordeal-http ordeal-queue $(if $(SSH_OBJECTS),ordeal-ssh)
 PROGRAMS := $(addprefix $(BUILD)/,ordeal ordeald ordeal-guardian $(HELPERS))
 UNIT_SOURCES := $(foreach source,$(call below,tests,%.c),$(if $(filter test_%,$(notdir $(source))),$(source)))
 UNIT_TESTS := $(UNIT_SOURCES:%.c=$(BUILD)/%)
@@ -167,6 +169,9 @@ $(BUILD)/ordeal-redfish: $(REDFISH_OBJECTS) $(ARCHIVE)
 
 $(BUILD)/ordeal-http: $(HTTP_OBJECTS) $(ARCHIVE)
 	$(LINK) $^ $(MODULE_LIBS) $(shell $(PKG_CONFIG) --libs libcurl) -o $@
+
+$(BUILD)/ordeal-queue: $(call objects,faults/network/queue) $(ARCHIVE)
+	$(LINK) $^ $(MODULE_LIBS) $(shell $(PKG_CONFIG) --libs libnetfilter_queue libmnl) -o $@
 
 $(BUILD)/ordeal-ssh: $(SSH_OBJECTS) $(ARCHIVE)
 	$(LINK) $^ $(MODULE_LIBS) $(shell $(PKG_CONFIG) --libs libssh2) -o $@

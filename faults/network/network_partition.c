@@ -5,10 +5,7 @@
  */
 #include "faults/network/partition.h"
 
-#include <string.h>
-
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 
 static const struct param params[] = {
     {.name = "peers",
@@ -43,36 +40,10 @@ static const struct param params[] = {
     {0},
 };
 
-static bool is_dcs_only(const json_t *values)
-{
-    return strcmp(json_text(values, "only", "all"), "dcs") == 0;
-}
-
-static enum status validate(const json_t *values, struct error *err)
-{
-    if (is_dcs_only(values) && json_object_get(values, "port") != NULL) {
-        error_set(err, STATUS_INVALID, "port cannot be combined with only: dcs");
-        error_hint(err, "The DCS port is taken from the topology.");
-        return STATUS_INVALID;
-    }
-    if (json_array_size(json_object_get(values, "peers")) == 0 &&
-        !json_flag(values, "dcs-hosts", false))
-        return error_set(err, STATUS_INVALID,
-                         "parameter peers names no node, and dcs-hosts is not set");
-    return STATUS_OK;
-}
-
 static enum status make_record(const struct fault_context *context, const json_t *values,
                                json_t **ret_record, struct error *err)
 {
-    const struct partition_order order = {
-        .names = json_object_get(values, "peers"),
-        .direction = json_text(values, "direction", "both"),
-        .action = json_text(values, "action", "drop"),
-        .port = (int) json_number(values, "port", 0),
-        .dcs_hosts = json_flag(values, "dcs-hosts", false),
-        .dcs_only = is_dcs_only(values),
-    };
+    const struct partition_order order = partition_order_of(values);
 
     return partition_record(context, &order, ret_record, err);
 }
@@ -103,7 +74,7 @@ static enum status prepare(const struct fault_context *context, const json_t *va
 
 static enum fault_failure failure(const json_t *values)
 {
-    return is_dcs_only(values) ? FAILURE_DCS_LINK : FAILURE_OTHER;
+    return partition_is_dcs_only(values) ? FAILURE_DCS_LINK : FAILURE_OTHER;
 }
 
 const struct fault fault_network_partition = {
@@ -119,7 +90,7 @@ const struct fault fault_network_partition = {
     .params = params,
     .example = {.target = "n3", .with = "peers=n1", .hold_ms = 3000},
     .tests = {.quick = "peers=n2", .representative = true},
-    .validate = validate,
+    .validate = partition_validate,
     .supported = supported,
     .prepare = prepare,
     .inject = partition_inject,

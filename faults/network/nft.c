@@ -20,6 +20,14 @@ void nft_table_name(const char *uid, char table[NFT_TABLE_SIZE])
             *c = '_';
 }
 
+enum status nft_check_name(const char *table, struct error *err)
+{
+    if (strncmp(table, "ordeal_", 7) == 0 && strlen(table) < NFT_TABLE_SIZE &&
+        table[strspn(table, "abcdefghijklmnopqrstuvwxyz0123456789_")] == '\0')
+        return STATUS_OK;
+    return error_set(err, STATUS_INVALID, "record: \"%s\" is not one of Ordeal's tables", table);
+}
+
 void nft_write_removal(const char *table, struct buffer *script)
 {
     /* declaring a table that is there changes nothing, and one that is declared can be deleted */

@@ -19,6 +19,8 @@ enum { NFT_TABLE_SIZE = 64 };
 
 /* "ordeal_" and the uid with "-" turned into "_". */
 void nft_table_name(const char *uid, char table[NFT_TABLE_SIZE]);
+/* STATUS_INVALID unless a record's table has such a name. */
+MUST_CHECK enum status nft_check_name(const char *table, struct error *err);
 /* Lines that remove the table whether it is there or not: how every script of a table begins. */
 void nft_write_removal(const char *table, struct buffer *script);
 

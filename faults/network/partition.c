@@ -49,13 +49,10 @@ struct partition {
     const json_t *dcs_link; /* only DCS clients are cut, and `port` is dcs_port; else NULL */
     size_t count, dcs_hosts;
     struct peer *peers;
+    const char *verdict; /* on a packet that is selected and not rejected */
+    const char *hook;    /* of the chain for outgoing packets */
+    int priority;
 };
-
-static bool is_table_name(const char *name)
-{
-    return strncmp(name, "ordeal_", 7) == 0 && strlen(name) < NFT_TABLE_SIZE &&
-           name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_")] == '\0';
-}
 
 static enum status read_peers(struct arena *arena, const json_t *list, struct partition *partition,
                               struct error *err)
@@ -105,10 +102,12 @@ static enum status read_record(struct arena *arena, const json_t *record,
         .dcs_port = (int) json_number(record, "dcs_port", 0),
         .any_dcs = json_flag(record, "any_dcs", false),
         .dcs_link = json_object_get(record, "dcs_link"),
+        .verdict = "drop",
+        .hook = "output",
+        .priority = PRIORITY,
     };
-    if (!is_table_name(partition->table))
-        return error_set(err, STATUS_INVALID, "record: \"%s\" is not one of Ordeal's tables",
-                         partition->table);
+    if (nft_check_name(partition->table, err) != STATUS_OK)
+        return STATUS_INVALID;
     if (tcp_address_family(partition->control_address) == 0 || partition->control_port <= 0)
         return error_set(err, STATUS_INVALID, "record: no control connection to exempt");
     enum status status = ssh_hops_check(partition->hops, err);
@@ -127,7 +126,7 @@ static void write_verdict(const struct partition *partition, const char *match, 
                           struct buffer *script)
 {
     if (!partition->reject) {
-        buffer_printf(script, "%s counter name \"%s\" drop\n", match, counter);
+        buffer_printf(script, "%s counter name \"%s\" %s\n", match, counter, partition->verdict);
         return;
     }
     buffer_printf(script, "%s meta l4proto tcp counter name \"%s\" reject with tcp reset\n", match,
@@ -165,7 +164,7 @@ static void write_chain(const struct partition *partition, bool input, struct bu
     char counter[32];
 
     buffer_printf(script, "chain %s {\ntype filter hook %s priority %d; policy accept;\n", word,
-                  input ? "input" : "output", PRIORITY);
+                  input ? "input" : partition->hook, partition->priority);
     buffer_printf(script, "%s %s %s tcp %s %d counter name \"control_%s\" accept\n",
                   family_word(partition->control_address), side, partition->control_address,
                   input ? "dport" : "sport", partition->control_port, word);
@@ -202,11 +201,8 @@ static void write_counters(const struct partition *partition, const char *word,
         buffer_printf(script, "counter %s_%zu { }\n", word, i);
 }
 
-static enum status write_ruleset(const struct partition *partition, struct buffer *script,
-                                 struct error *err)
+static void write_objects(const struct partition *partition, struct buffer *script)
 {
-    nft_write_removal(partition->table, script);
-    buffer_printf(script, "table inet %s {\n", partition->table);
     if (partition->dcs_link != NULL)
         dcs_link_write_objects(partition->dcs_link, partition->port, PRIORITY - 1, script);
     if (partition->in)
@@ -217,6 +213,14 @@ static enum status write_ruleset(const struct partition *partition, struct buffe
         write_chain(partition, true, script);
     if (partition->out)
         write_chain(partition, false, script);
+}
+
+static enum status write_ruleset(const struct partition *partition, struct buffer *script,
+                                 struct error *err)
+{
+    nft_write_removal(partition->table, script);
+    buffer_printf(script, "table inet %s {\n", partition->table);
+    write_objects(partition, script);
     buffer_puts(script, "}\n");
     if (script->overflow)
         return error_set(err, STATUS_INVALID, "too many peers: the ruleset exceeds %d bytes",
@@ -231,6 +235,21 @@ static enum status write_script(const json_t *record, struct buffer *script, str
     enum status status = read_record(arena, record, &partition, err);
 
     return status == STATUS_OK ? write_ruleset(&partition, script, err) : status;
+}
+
+enum status partition_write_selection(const json_t *record, const struct partition_chain *chain,
+                                      struct buffer *script, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct partition partition;
+    enum status status = read_record(arena, record, &partition, err);
+
+    partition.verdict = chain->verdict;
+    partition.hook = chain->hook;
+    partition.priority = chain->priority;
+    if (status == STATUS_OK)
+        write_objects(&partition, script);
+    return status;
 }
 
 /* How many rules write_ruleset() makes. */
@@ -354,6 +373,37 @@ enum status partition_record(const struct fault_context *context,
     if (status == STATUS_OK)
         *ret_record = json_incref(record);
     return status;
+}
+
+bool partition_is_dcs_only(const json_t *values)
+{
+    return strcmp(json_text(values, "only", "all"), "dcs") == 0;
+}
+
+struct partition_order partition_order_of(const json_t *values)
+{
+    return (struct partition_order){
+        .names = json_object_get(values, "peers"),
+        .direction = json_text(values, "direction", "both"),
+        .action = json_text(values, "action", "drop"),
+        .port = (int) json_number(values, "port", 0),
+        .dcs_hosts = json_flag(values, "dcs-hosts", false),
+        .dcs_only = partition_is_dcs_only(values),
+    };
+}
+
+enum status partition_validate(const json_t *values, struct error *err)
+{
+    if (partition_is_dcs_only(values) && json_object_get(values, "port") != NULL) {
+        error_set(err, STATUS_INVALID, "port cannot be combined with only: dcs");
+        error_hint(err, "The DCS port is taken from the topology.");
+        return STATUS_INVALID;
+    }
+    if (json_array_size(json_object_get(values, "peers")) == 0 &&
+        !json_flag(values, "dcs-hosts", false))
+        return error_set(err, STATUS_INVALID,
+                         "parameter peers names no node, and dcs-hosts is not set");
+    return STATUS_OK;
 }
 
 enum status partition_needs(struct error *err)
@@ -495,9 +545,8 @@ enum status partition_undo(const struct fault_context *context, const json_t *re
     OWNED_BUFFER struct buffer script = BUFFER(SCRIPT_MAX);
     const char *table = json_text(record, "table", "");
 
-    if (!is_table_name(table))
-        return error_set(err, STATUS_INVALID, "record: \"%s\" is not one of Ordeal's tables",
-                         table);
+    if (nft_check_name(table, err) != STATUS_OK)
+        return STATUS_INVALID;
     nft_write_removal(table, &script);
     enum status status = nft_apply(buffer_text(&script), context->deadline_ns, err);
     KILL_POINT("inside-undo");

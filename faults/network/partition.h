@@ -26,6 +26,10 @@ struct partition_order {
     int port;                       /* 0: everything */
 };
 
+/* From the parameters of network.partition; those that are missing have their defaults. */
+struct partition_order partition_order_of(const json_t *values);
+bool partition_is_dcs_only(const json_t *values);
+
 MUST_CHECK enum status partition_record(const struct fault_context *context,
                                         const struct partition_order *order, json_t **ret_record,
                                         struct error *err);
@@ -40,7 +44,19 @@ MUST_CHECK enum status partition_check(const struct fault_context *context, cons
 MUST_CHECK enum status partition_look_who_serves(const struct fault_context *context,
                                                  json_t *record, struct error *err);
 
+/* For faults that select outgoing packets as a partition does, but do not drop them. */
+struct partition_chain {
+    const char *hook, *verdict; /* "output", "goto NAME" */
+    int priority;
+};
+
+/* Appends the counters, sets and chains of a record whose direction is out, inside a table. */
+MUST_CHECK enum status partition_write_selection(const json_t *record,
+                                                 const struct partition_chain *chain,
+                                                 struct buffer *script, struct error *err);
+
 /* Functions of a descriptor. */
+enum status partition_validate(const json_t *values, struct error *err);
 enum status partition_inject(const struct fault_context *context, const json_t *record,
                              struct error *err);
 enum status partition_observe(const struct fault_context *context, const json_t *record,

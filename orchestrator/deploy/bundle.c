@@ -118,7 +118,9 @@ static void add_nft_wrapper(struct arena *arena, struct payloads *files)
 static enum status add_programs(struct arena *arena, const struct topology *topology,
                                 const char *directory, struct payloads *files, struct error *err)
 {
-    const char *const names[] = {"ordeald", "ordeal-guardian",
+    const char *const names[] = {"ordeald",
+                                 "ordeal-guardian",
+                                 "ordeal-queue",
                                  topology->ha.api.port != 0 ? "ordeal-http" : NULL,
                                  topology->archive.tool != NULL ? "ordeal-s3" : NULL,
                                  topology_has_power(topology) ? "ordeal-redfish" : NULL};

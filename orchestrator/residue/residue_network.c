@@ -168,8 +168,13 @@ static bool device_was_there(const struct residue_item *item, const char *device
     return false;
 }
 
-/* Devices that come and go bring theirs along; what hangs below a root is told with it; and what
- * the kernel attaches itself comes back by itself. */
+static bool tc_ours(const struct residue_item *item)
+{
+    return residue_named_ours(residue_member(item, "device"));
+}
+
+/* Others' devices that come and go bring theirs along; what hangs below a root is told with it; and
+ * what the kernel attaches itself comes back by itself. */
 static bool tc_natural(const struct residue_item *item)
 {
     const char *device = residue_member(item, "device"), *place = residue_member(item, "place");
@@ -178,7 +183,7 @@ static bool tc_natural(const struct residue_item *item)
     const json_t *after = json_object_get(item->all_after, root);
 
     if (item->change == RESIDUE_ADDED && !device_was_there(item, device))
-        return true;
+        return !tc_ours(item);
     if (json_flag(item->change == RESIDUE_REMOVED ? item->before : item->after, "default", false) &&
         (item->change != RESIDUE_CHANGED || json_flag(item->before, "default", false)))
         return true;
@@ -197,6 +202,8 @@ static const char *tc_remedy(const struct residue_item *item)
 {
     const char *device = residue_member(item, "device"), *place = residue_member(item, "place");
 
+    if (item->change == RESIDUE_ADDED && tc_ours(item))
+        return arena_printf(item->arena, "ip link delete dev %s", device);
     if (item->change == RESIDUE_ADDED || json_flag(item->before, "default", false))
         return arena_printf(item->arena, "tc qdisc del dev %s %s", device, place);
     return arena_printf(item->arena, "tc qdisc replace dev %s %s %s", device, place,
@@ -209,6 +216,6 @@ const struct residue_class residue_network_classes[] = {
     {"nft", RESIDUE_ANY, false, nft_natural, nft_ours, nft_ours, nft_what, nft_remedy},
     {"iptables", RESIDUE_ANY, false, iptables_natural, iptables_ours, NULL, iptables_what,
      iptables_remedy},
-    {"tc", RESIDUE_ANY, false, tc_natural, NULL, NULL, tc_what, tc_remedy},
+    {"tc", RESIDUE_ANY, false, tc_natural, tc_ours, tc_ours, tc_what, tc_remedy},
     {.name = NULL},
 };

@@ -209,13 +209,19 @@ static enum fault_failure partition_failure(const json_t *params, const struct t
                : FAILURE_OTHER;
 }
 
+/* Other faults with peers make a link slow or lossy, which an HA manager need not act on. */
+static bool is_partition(const struct step *step)
+{
+    return step->kind == STEP_FAULT && strcmp(step->fault->name, "network.partition") == 0;
+}
+
 enum fault_failure outlook_failure(const struct step *step, const json_t *params,
                                    const struct topology *topology,
                                    const struct topology_node *primary)
 {
     enum fault_failure failure = own_failure(step, params);
 
-    return failure == FAILURE_OTHER && json_object_get(params, "peers") != NULL
+    return failure == FAILURE_OTHER && is_partition(step)
                ? partition_failure(params, topology, primary)
                : failure;
 }

@@ -28,6 +28,7 @@
 #include "tests/support/faults/fake_power.h"
 #include "tests/support/faults/fault_drive.h"
 #include "tests/support/faults/net_lab.h"
+#include "tests/support/faults/net_traffic.h"
 #include "tests/support/postgres/throwaway_postgres.h"
 
 enum { AGENT_PORT = 7432, CACHE_MIB = 40, LIMIT_BYTES = 256 * 1024 * 1024 };
@@ -496,6 +497,7 @@ int main(int argc, char **argv)
         }
         end = first + 1;
     }
+    net_link_queue_program();
     const char *skip_reason = throwaway_isolate();
     if (skip_reason == NULL) {
         net_hub_up();

@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: MIT */
+/* network.delay: delay the packets that a node sends to its peers. How is in impairment.h. */
+#include "faults/network/impairment.h"
+#include "faults/network/partition.h"
+#include "lib/data/json.h"
+
+static const struct param params[] = {
+    {.name = "delay",
+     .type = PARAM_DURATION,
+     .required = true,
+     .minimum = 1,
+     .maximum = 60000,
+     .help = "time by which each packet is delayed"},
+    {.name = "jitter",
+     .type = PARAM_DURATION,
+     .fallback = "0s",
+     .maximum = 2000,
+     .help = "each delay is drawn evenly from delay - jitter to delay + jitter"},
+    IMPAIRMENT_SELECTION("delay"),
+    {0},
+};
+
+static const struct fault_metric totals[] = {
+    {.key = "packets", .label = "packets", .unit = "", .scale = 1},
+    {.key = "delay_ms",
+     .label = "measured delay",
+     .unit = "ms",
+     .scale = 1,
+     .decimals = 1,
+     .zero_is_unknown = true},
+    {0},
+};
+
+static const struct fault_metrics metrics = {
+    .params = (const char *const[]){"delay", "jitter", NULL}, .totals = totals};
+
+static enum status validate(const json_t *values, struct error *err)
+{
+    if (json_number(values, "jitter", 0) > json_number(values, "delay", 0))
+        return error_set(err, STATUS_INVALID, "jitter must not be greater than delay");
+    return partition_validate(values, err);
+}
+
+const struct fault fault_network_delay = {
+    .abi = FAULT_ABI,
+    .name = "network.delay",
+    .summary = "delay the packets that a node sends to its peers",
+    .executor = EXECUTE_NODE,
+    .holds = true,
+    .reversible = true,
+    .loses = "nothing directly; standbys may fall behind, and an HA manager may mistake the node "
+             "for a failed one",
+    .excludes = "network-delay",
+    .params = params,
+    .limitation =
+        "only packets that the target sends are delayed, and jitter does not reorder them",
+    .metrics = &metrics,
+    .example = {.target = "n1", .with = "peers=n3 delay=50ms jitter=5ms", .hold_ms = 3000},
+    .tests = {.quick = "peers=n2 delay=20ms", .representative = true},
+    .needs = NEEDS_WRITE_LOAD,
+    .validate = validate,
+    .supported = impairment_supported,
+    .prepare = impairment_prepare,
+    .inject = impairment_inject,
+    .observe = impairment_observe,
+    .undo = impairment_undo,
+    .settle_ms = IMPAIRMENT_SETTLE_MS,
+};

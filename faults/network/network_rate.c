@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: MIT */
+/* network.rate: limit the bandwidth from a node to its peers. How is in impairment.h. */
+#include "faults/network/impairment.h"
+#include "faults/network/partition.h"
+
+static const struct param params[] = {
+    {.name = "rate",
+     .type = PARAM_THROUGHPUT,
+     .required = true,
+     .minimum = 1000,
+     .maximum = INT64_C(1) << 37,
+     .help = "bandwidth for all peers together, such as 10Mbit/s or 1MB/s"},
+    IMPAIRMENT_SELECTION("limit"),
+    {0},
+};
+
+static const struct fault_metric totals[] = {
+    {.key = "packets", .label = "packets", .unit = "", .scale = 1},
+    {.key = "dropped", .label = "dropped", .unit = "", .scale = 1},
+    {.key = "bytes_per_second",
+     .label = "mean throughput",
+     .unit = "MiB/s",
+     .scale = METRIC_MIB,
+     .decimals = 3},
+    {0},
+};
+
+static const struct fault_metrics metrics = {.params = (const char *const[]){"rate", NULL},
+                                             .totals = totals};
+
+const struct fault fault_network_rate = {
+    .abi = FAULT_ABI,
+    .name = "network.rate",
+    .summary = "limit the bandwidth from a node to its peers",
+    .executor = EXECUTE_NODE,
+    .holds = true,
+    .reversible = true,
+    .loses = "nothing directly; standbys may fall behind, and an HA manager may mistake the node "
+             "for a failed one",
+    .excludes = "network-rate",
+    .params = params,
+    .limitation = "only packets that the target sends are limited, in one queue for all peers and "
+                  "connections",
+    .metrics = &metrics,
+    .example = {.target = "n1", .with = "peers=n3 rate=1Mbit/s", .hold_ms = 3000},
+    .tests = {.quick = "peers=n2 rate=1Mbit/s"},
+    .needs = NEEDS_WRITE_LOAD,
+    .validate = partition_validate,
+    .supported = impairment_supported,
+    .prepare = impairment_prepare,
+    .inject = impairment_inject,
+    .observe = impairment_observe,
+    .undo = impairment_undo,
+    .settle_ms = IMPAIRMENT_SETTLE_MS,
+};
