@@ -127,12 +127,12 @@ enum status impairment_select(const struct impairment *impairment, const char *h
 {
     const struct partition_chain chain = {.hook = hook,
                                           .priority = priority + (int) impairment->kind,
-                                          .verdict = "goto " QUEUE_CHAIN};
+                                          .verdict = "goto " IMPAIRMENT_CHAIN};
     OWNED_BUFFER struct buffer script = BUFFER(SCRIPT_MAX);
 
     nft_write_removal(impairment->table, &script);
-    buffer_printf(&script, "table inet %s {\nchain " QUEUE_CHAIN " {\n%s}\n", impairment->table,
-                  rules);
+    buffer_printf(&script, "table inet %s {\nchain " IMPAIRMENT_CHAIN " {\n%s}\n",
+                  impairment->table, rules);
     enum status status = partition_write_selection(impairment->record, &chain, &script, err);
     buffer_puts(&script, "}\n");
     return status == STATUS_OK ? nft_apply(buffer_text(&script), impairment->deadline_ns, err)
@@ -197,13 +197,13 @@ static void describe_delay(const struct impairment *impairment,
 {
     double delay_ms = counts->delay_ms > 0 ? counts->delay_ms : probe_delay_ms(impairment);
 
-    buffer_printf(text, "%" PRId64 " packets were delayed", counts->sent + counts->waiting);
+    buffer_printf(text, "packets delayed: %" PRId64, counts->sent + counts->waiting);
     if (delay_ms > 0) {
-        buffer_printf(text, " by %.1f ms", delay_ms);
+        buffer_printf(text, ", by %.1f ms", delay_ms);
         json_object_set_new(numbers, "delay_ms", json_real(delay_ms));
     }
     if (counts->dropped > 0)
-        buffer_printf(text, ", %" PRId64 " dropped", counts->dropped);
+        buffer_printf(text, "; dropped: %" PRId64, counts->dropped);
 }
 
 static void describe_loss(const struct impairment *impairment,
@@ -214,7 +214,7 @@ static void describe_loss(const struct impairment *impairment,
 
     (void) impairment;
     json_object_set_new(numbers, "loss_percent", json_real(percent));
-    buffer_printf(text, "%" PRId64 " of %" PRId64 " packets were dropped, %.2f %%", counts->dropped,
+    buffer_printf(text, "packets dropped: %" PRId64 " of %" PRId64 ", %.2f %%", counts->dropped,
                   packets_of(counts), percent);
 }
 
@@ -227,8 +227,8 @@ static void describe_rate(const struct impairment *impairment,
 
     json_object_set_new(numbers, "bytes_per_second", json_real(rate));
     buffer_printf(text,
-                  "%" PRId64 " packets were sent at a mean of %.1f KiB/s, %.0f %% of the limit; "
-                  "%" PRId64 " are waiting, %" PRId64 " were dropped",
+                  "packets sent: %" PRId64 ", at a mean of %.1f KiB/s, %.0f %% of the limit; "
+                  "waiting: %" PRId64 ", dropped: %" PRId64,
                   counts->sent, rate / 1024, 100 * rate / (double) impairment->rate,
                   counts->waiting, counts->dropped);
 }
@@ -251,7 +251,7 @@ static void describe(const struct impairment *impairment, const char *backend,
     if (packets_of(counts) > 0)
         describers[impairment->kind](impairment, counts, numbers, &text);
     else
-        buffer_puts(&text, "the rules are in place, but the node has sent no matching packet");
+        buffer_puts(&text, "the rules are in place, but no packet has matched yet");
     observation_set(observation, affected > 0 ? EFFECT_ACTIVE : EFFECT_PARTIAL, numbers, "%s (%s)",
                     buffer_text(&text), backend);
 }
@@ -286,11 +286,10 @@ enum status impairment_observe(const struct fault_context *context, const json_t
         describe(&impairment, backend->name, &counts, ret_observation);
     else if (selects)
         observation_set(ret_observation, EFFECT_PARTIAL, NULL,
-                        "the %s is gone, so packets are not affected",
-                        backend == &netem_backend ? "netem qdisc" : "process ordeal-queue");
+                        "%s is gone, so packets are not affected", backend->worker);
     else
         observation_set(ret_observation, counts.exists ? EFFECT_PARTIAL : EFFECT_ABSENT, NULL,
-                        "table inet %s has no rules, so packets are not affected",
-                        impairment.table);
+                        "the rules of table inet %s are not in place%s", impairment.table,
+                        counts.exists ? ", but its queue still exists" : "");
     return STATUS_OK;
 }

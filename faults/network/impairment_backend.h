@@ -5,6 +5,9 @@
 
 #include "faults/fault.h"
 
+/* The chain of the fault's table that selected packets go to. */
+#define IMPAIRMENT_CHAIN "selected"
+
 /* In the order in which a packet meets them. */
 enum impairment_kind { IMPAIR_DELAY, IMPAIR_LOSS, IMPAIR_RATE, IMPAIR_KINDS };
 
@@ -28,7 +31,8 @@ struct impairment_counts {
 };
 
 struct impairment_backend {
-    const char *name; /* of its member of the record */
+    const char *name;   /* of its member of the record */
+    const char *worker; /* for messages: what holds or drops the packets */
     /* That member, or STATUS_UNSUPPORTED with the reason. Changes nothing. */
     enum status (*plan)(const struct fault_context *context, const struct impairment *impairment,
                         json_t **ret_plan, struct error *err);
@@ -38,7 +42,7 @@ struct impairment_backend {
     enum status (*stop)(const struct impairment *impairment, struct error *err);
 };
 
-/* Creates the fault's table: the selection at that hook, and `rules` in the chain "selected". */
+/* Creates the fault's table: the selection at that hook, and `rules` in IMPAIRMENT_CHAIN. */
 MUST_CHECK enum status impairment_select(const struct impairment *impairment, const char *hook,
                                          int priority, const char *rules, struct error *err);
 /* Removes it, if it exists. */

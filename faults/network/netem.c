@@ -359,5 +359,9 @@ static enum status stop(const struct impairment *impairment, struct error *err)
     return remove_detour(arena, &netem, err);
 }
 
-const struct impairment_backend netem_backend = {
-    .name = "netem", .plan = plan, .start = start, .count = count, .stop = stop};
+const struct impairment_backend netem_backend = {.name = "netem",
+                                                 .worker = "the netem qdisc",
+                                                 .plan = plan,
+                                                 .start = start,
+                                                 .count = count,
+                                                 .stop = stop};

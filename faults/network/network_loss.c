@@ -31,6 +31,13 @@ static enum status validate(const json_t *values, struct error *err)
     return partition_validate(values, err);
 }
 
+static enum fault_failure failure(const json_t *values)
+{
+    bool total = json_number_value(json_object_get(values, "loss")) >= 100;
+
+    return total && partition_is_dcs_only(values) ? FAILURE_DCS_LINK : FAILURE_OTHER;
+}
+
 const struct fault fault_network_loss = {
     .abi = FAULT_ABI,
     .name = "network.loss",
@@ -55,4 +62,5 @@ const struct fault fault_network_loss = {
     .observe = impairment_observe,
     .undo = impairment_undo,
     .settle_ms = IMPAIRMENT_SETTLE_MS,
+    .failure = failure,
 };

@@ -72,12 +72,14 @@ static enum status plan(const struct fault_context *context, const struct impair
     int number =
         FIRST_NUMBER + (int) impairment->kind * NUMBERS_PER_KIND + (int) (hash % NUMBERS_PER_KIND);
     bool native = has_nft_queue(impairment);
+    /* beside the agent's cgroup, not PostgreSQL's, which other faults freeze or empty */
+    const struct fault_context agent = {.uid = context->uid};
     json_t *burden = NULL;
     enum status status =
         run_program(native ? "check" : "check-xt", NULL, NULL, context->deadline_ns, err);
 
     if (status == STATUS_OK)
-        status = burden_record(context, BURDEN_NODE, &burden, err);
+        status = burden_record(&agent, BURDEN_NODE, &burden, err);
     if (status == STATUS_OK)
         *ret_plan = json_pack("{s:i, s:b, s:o}", "number", number, "xt", !native, "burden", burden);
     return status;
@@ -207,5 +209,9 @@ static enum status stop(const struct impairment *impairment, struct error *err)
     return ended == STATUS_OK ? removed : ended;
 }
 
-const struct impairment_backend packet_queue_backend = {
-    .name = "queue", .plan = plan, .start = start, .count = count, .stop = stop};
+const struct impairment_backend packet_queue_backend = {.name = "queue",
+                                                        .worker = "the process " PROGRAM,
+                                                        .plan = plan,
+                                                        .start = start,
+                                                        .count = count,
+                                                        .stop = stop};

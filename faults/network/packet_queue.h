@@ -9,9 +9,6 @@
 
 #include "faults/network/impairment_backend.h"
 
-/* The chain that holds the queue rule. */
-#define QUEUE_CHAIN "selected"
-
 /* Owns the sockets by which delayed packets are sent, which must not be queued again. */
 enum { QUEUE_GROUP = 65432 };
 

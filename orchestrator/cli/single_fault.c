@@ -200,7 +200,7 @@ static void on_last_look(void *argument, enum status status, const json_t *resul
         return;
     }
     bool active = is_active(result);
-    if (!active || !on->bit)
+    if (!active || !on->bit || fault_builds_up(on->single->fault))
         print_effect(on, on->single->fault->name, result);
     if (fault_last_look_counts(result))
         on->bit = active;

@@ -98,6 +98,7 @@ static int read_attribute(const struct nlattr *attribute, void *argument)
 {
     struct packet *packet = argument;
     uint32_t *const numbers[] = {[NFQA_PACKET_HDR] = &packet->id, /* its first member */
+                                 [NFQA_IFINDEX_OUTDEV] = &packet->device,
                                  [NFQA_MARK] = &packet->origin.mark,
                                  [NFQA_UID] = &packet->origin.uid,
                                  [ATTRIBUTE_PRIORITY] = &packet->origin.priority};
@@ -202,7 +203,7 @@ enum status queue_add_xt(const struct queue *queue, const char *table, struct er
                     NLM_F_CREATE | NLM_F_APPEND | NLM_F_ACK, NFPROTO_INET);
 
     mnl_attr_put_strz(rule, NFTA_RULE_TABLE, table);
-    mnl_attr_put_strz(rule, NFTA_RULE_CHAIN, QUEUE_CHAIN);
+    mnl_attr_put_strz(rule, NFTA_RULE_CHAIN, IMPAIRMENT_CHAIN);
     put_target(rule, queue->number);
     struct nlmsghdr *end =
         put_message(mnl_nlmsg_get_payload_tail(rule), NFNL_MSG_BATCH_END, 0, AF_UNSPEC);

@@ -20,7 +20,7 @@ struct packet_origin {
 };
 
 struct packet {
-    uint32_t id;
+    uint32_t id, device; /* the index of the device that it was routed to */
     struct packet_origin origin;
     size_t length;       /* of the IP packet */
     const uint8_t *data; /* NULL unless all of it was copied */
@@ -39,7 +39,7 @@ void queue_drop(const struct queue *queue, uint32_t id);
 MUST_CHECK enum status queue_check(const struct queue *queue, struct error *err);
 /* For a kernel without nft_queue: whether nftables can use the xtables target NFQUEUE instead. */
 MUST_CHECK enum status queue_check_xt(const struct queue *queue, struct error *err);
-/* Appends "NFQUEUE --queue-num N --queue-bypass" to QUEUE_CHAIN of that table of family inet. */
+/* Appends "NFQUEUE --queue-num N --queue-bypass" to IMPAIRMENT_CHAIN of that inet table. */
 MUST_CHECK enum status queue_add_xt(const struct queue *queue, const char *table,
                                     struct error *err);
 

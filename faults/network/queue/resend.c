@@ -13,7 +13,7 @@
 #include "faults/network/packet_queue.h"
 #include "lib/base/owned.h"
 
-enum { SENDERS_MAX = 256, SOCKET_BYTES = 256 << 20 };
+enum { SENDERS_MAX = 256, SOCKET_BYTES = 256 << 20, LOOPBACK_INDEX = 1 };
 
 static struct sender {
     int family, fd;
@@ -107,27 +107,30 @@ static void put_source(struct msghdr *message, int level, int type, const void *
     message->msg_controllen = CMSG_SPACE(size);
 }
 
-static void address_v4(const uint8_t *data, struct sockaddr_in *to, struct msghdr *message)
+static void address_v4(const uint8_t *data, uint32_t device, struct sockaddr_in *to,
+                       struct msghdr *message)
 {
     struct iphdr header;
 
     memcpy(&header, data, sizeof header);
     *to = (struct sockaddr_in){.sin_family = AF_INET, .sin_addr.s_addr = header.daddr};
-    const struct in_pktinfo info = {.ipi_spec_dst.s_addr = header.saddr};
+    const struct in_pktinfo info = {.ipi_spec_dst.s_addr = header.saddr,
+                                    .ipi_ifindex = (int) device};
     put_source(message, IPPROTO_IP, IP_PKTINFO, &info, sizeof info);
 }
 
-static void address_v6(const uint8_t *data, struct sockaddr_in6 *to, struct msghdr *message)
+static void address_v6(const uint8_t *data, uint32_t device, struct sockaddr_in6 *to,
+                       struct msghdr *message)
 {
     struct ip6_hdr header;
 
     memcpy(&header, data, sizeof header);
     *to = (struct sockaddr_in6){.sin6_family = AF_INET6, .sin6_addr = header.ip6_dst};
-    const struct in6_pktinfo info = {.ipi6_addr = header.ip6_src};
+    const struct in6_pktinfo info = {.ipi6_addr = header.ip6_src, .ipi6_ifindex = device};
     put_source(message, IPPROTO_IPV6, IPV6_PKTINFO, &info, sizeof info);
 }
 
-bool resend(int socket, const uint8_t *data, size_t length)
+void resend(int socket, uint32_t device, const uint8_t *data, size_t length)
 {
     struct addresses addresses = {0};
     struct iovec content = {.iov_base = (void *) (uintptr_t) data, .iov_len = length};
@@ -137,9 +140,11 @@ bool resend(int socket, const uint8_t *data, size_t length)
                              .msg_iovlen = 1,
                              .msg_control = addresses.source};
 
+    if (device == LOOPBACK_INDEX) /* the routes to local addresses name other devices */
+        device = 0;
     if (family_of(data) == AF_INET6)
-        address_v6(data, &addresses.destination.v6, &message);
+        address_v6(data, device, &addresses.destination.v6, &message);
     else
-        address_v4(data, &addresses.destination.v4, &message);
-    return sendmsg(socket, &message, 0) >= 0;
+        address_v4(data, device, &addresses.destination.v4, &message);
+    sendmsg(socket, &message, 0);
 }

@@ -15,7 +15,7 @@ enum { BATCH = 64, COPIES_MAX = 256 << 20 };
 struct held {
     STAILQ_ENTRY(held) next;
     int64_t arrived_ns, due_ns;
-    uint32_t id;
+    uint32_t id, device;
     int socket; /* for the copy in `data`; -1: the kernel holds the packet */
     size_t length;
     uint8_t data[];
@@ -55,6 +55,7 @@ static bool hold(struct shaper *shaper, const struct packet *packet)
     *held = (struct held){.arrived_ns = now_ns,
                           .due_ns = shaper->last_due_ns,
                           .id = packet->id,
+                          .device = packet->device,
                           .socket = socket,
                           .length = packet->length};
     if (socket >= 0) {
@@ -76,8 +77,6 @@ static void take(struct shaper *shaper, const struct packet *packet)
     queue_drop(shaper->queue, packet->id);
 }
 
-/* A copy that the host's rules refuse is not counted as dropped: so would the original have been.
- */
 static void release(struct shaper *shaper, const struct held *held)
 {
     shaper->numbers[QUEUE_HELD_US] += (clock_boot_ns() - held->arrived_ns) / 1000;
@@ -88,7 +87,7 @@ static void release(struct shaper *shaper, const struct held *held)
         queue_accept(shaper->queue, held->id);
         return;
     }
-    resend(held->socket, held->data, held->length);
+    resend(held->socket, held->device, held->data, held->length);
     shaper->copied -= held->length;
 }
 

@@ -57,7 +57,7 @@ says '^app-01: SSH leads to the same host as for pg-03'
 other_agent() { # SED_SCRIPT: a copy of the programs with ordeald changed by it
     rm -rf "$home/other"
     mkdir -p "$home/other/lib"
-    cp "${ordeal%/*}"/{ordeald,ordeal-guardian,ordeal-http} "$home/other"
+    cp "${ordeal%/*}"/{ordeald,ordeal-guardian,ordeal-queue,ordeal-http} "$home/other"
     touch "$home/other/lib/libpq.so.5"
     LC_ALL=C sed -i "$1" "$home/other/ordeald"
 }

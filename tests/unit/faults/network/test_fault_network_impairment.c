@@ -176,6 +176,8 @@ START_TEST(only_the_dcs_includes_loopback)
 {
     inject("network.delay", to(&peers[1], "'delay': 50, 'only': 'dcs'"));
     EXPECT_WITHIN(delay_ms(NULL, SOCK_STREAM, "127.0.0.1", DCS_PORT), 50, 55);
+    EXPECT_WITHIN(delay_ms(NULL, SOCK_STREAM, "10.9.0.1", DCS_PORT), 50, 55);
+    EXPECT_WITHIN(delay_ms(NULL, SOCK_STREAM, "fd09::1", DCS_PORT), 50, 55);
     EXPECT_WITHIN(delay_ms(&n2, SOCK_STREAM, "10.9.0.2", DCS_PORT), 50, 55);
     EXPECT_WITHIN(delay_ms(&n2, SOCK_STREAM, "10.9.0.2", PORT), 0, 25);
 }

@@ -254,6 +254,19 @@ START_TEST(the_kernels_own_disciplines_are_natural)
 }
 END_TEST
 
+START_TEST(a_new_device_counts_only_if_it_is_ours)
+{
+    put(before, "tc", "e0 root", KERNELS);
+    put(after, "tc", "e0 root", KERNELS);
+    put(after, "tc", "veth1 root",
+        "{\"device\": \"veth1\", \"place\": \"root\", \"kind\": \"netem\"}");
+    put(after, "tc", "ordeal0badcafeb root",
+        "{\"device\": \"ordeal0badcafeb\", \"place\": \"root\", \"kind\": \"netem\"}");
+    expect_one("queueing discipline netem at root of ordeal0badcafeb: left by Ordeal",
+               "ip link delete dev ordeal0badcafeb");
+}
+END_TEST
+
 START_TEST(a_stopped_process_that_went_on_is_natural)
 {
     put(before, "processes", "1 started 2", "{\"kind\": \"stopped\", \"name\": \"vi\"}");
@@ -452,9 +465,10 @@ TEST_MAIN("residue", 20, setup, teardown, members_for_the_remedy_are_not_compare
           alone_only_what_is_surely_ours_counts, a_volume_that_hangs_or_is_dead_is_told,
           a_cleared_one_of_a_pair_comes_back_by_its_partner,
           settings_of_devices_that_come_and_go_are_natural, what_hangs_below_a_root_is_told_with_it,
-          the_kernels_own_disciplines_are_natural, a_stopped_process_that_went_on_is_natural,
-          a_traced_process_goes_on_when_its_tracer_ends, a_fault_that_is_open_is_recovered,
-          limits_of_devices, a_swap_area_that_is_gone, slots_of_members_move_with_the_primary,
+          the_kernels_own_disciplines_are_natural, a_new_device_counts_only_if_it_is_ours,
+          a_stopped_process_that_went_on_is_natural, a_traced_process_goes_on_when_its_tracer_ends,
+          a_fault_that_is_open_is_recovered, limits_of_devices, a_swap_area_that_is_gone,
+          slots_of_members_move_with_the_primary,
           a_logical_slot_that_is_gone_is_made_again_in_its_database,
           another_manager_keeps_the_sync_set, a_setting_that_needs_a_restart,
           names_and_texts_are_quoted, what_applications_end_is_natural,

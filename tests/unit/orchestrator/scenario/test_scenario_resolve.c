@@ -196,11 +196,11 @@ static struct target_nodes targets_of(const struct step *step)
     return found;
 }
 
-/* "FAILURE PEERS" of a partition of the primary. */
-static const char *cut(const char *with)
+/* "FAILURE PEERS" of a network fault on the primary. */
+static const char *classify(const char *fault, const char *with)
 {
-    const struct step *step = step_of(arena_printf(
-        arena, "fault: network.partition, for: 1s, target: primary, with: { %s }", with));
+    const struct step *step = step_of(
+        arena_printf(arena, "fault: %s, for: 1s, target: primary, with: { %s }", fault, with));
     const struct target_nodes found = targets_of(step);
     OWNED_JSON json_t *params = NULL;
     struct error err = {0};
@@ -214,8 +214,16 @@ static const char *cut(const char *with)
                         json_array_size(json_object_get(params, "peers")));
 }
 
+static const char *cut(const char *with)
+{
+    return classify("network.partition", with);
+}
+
 START_TEST(a_partition_is_classified_by_its_peers)
 {
+    ck_assert_str_eq(classify("network.delay", "peers: others, delay: 1ms"), "other 4");
+    ck_assert_str_eq(classify("network.loss", "peers: dcs, only: dcs, loss: 5%"), "other 1");
+    ck_assert_str_eq(classify("network.loss", "peers: dcs, only: dcs, loss: 100%"), "dcs-link 1");
     ck_assert_str_eq(cut("peers: others"), "node 4");
     ck_assert_str_eq(cut("peers: others, only: dcs"), "dcs-link 4");
     ck_assert_str_eq(cut("peers: others, port: 5432"), "other 4");
