@@ -11,7 +11,7 @@
 # make bench          run the benchmarks
 # make mutate         run the mutation tests: every mutant of the checks must fail a test
 # make fuzz           run each fuzz target for FUZZ_SECONDS=180, with sanitizers; accepts T=
-# make vm             test cgroups and disk removal in a virtual machine with cgroup v2
+# make vm             test in a virtual machine with cgroup v2, device-mapper and NVMe
 # make soak N=20      test healthy clusters N times, and run every calibration on a live cluster
 # make arm64          cross-compile into build-arm64/
 # make oldest         build into build-oldest/ with the oldest supported compiler and libraries
@@ -42,7 +42,7 @@ PACKAGES_BUILD := build-essential pkg-config libpq-dev libjansson-dev libyaml-de
 PACKAGES_TEST := chromium chromium-driver cmark-gfm curl debootstrap iptables lz4 prometheus python3 python3-jsonschema \
 	python3-junitparser python3-selenium python3-yaml openssh-server sudo systemd xz-utils
 PACKAGES_PATRONI := etcd-server haproxy python3-venv
-PACKAGES_VM := qemu-system-x86
+PACKAGES_VM := qemu-system-x86 dmsetup
 PACKAGES_NEWER := debootstrap patchelf
 PACKAGES_DEB := debhelper
 PACKAGES_LINTIAN := lintian
@@ -275,7 +275,7 @@ bench: deps
 
 vm: deps
 	@PACKAGES="$(PACKAGES_VM)" tests/install-packages
-	@$(MAKE) $(JOBS) --no-print-directory test-programs
+	@$(MAKE) $(JOBS) --no-print-directory all test-programs
 	@tests/vm/run $(BUILD)
 
 soak: patroni

@@ -22,6 +22,7 @@ static const struct fault_need needs[] = {
     {NEEDS_CPU_LOAD, "cpu-load", "a workload that uses the CPU"},
     {NEEDS_CHANGED_PAGES, "changed-pages", "pages modified since the last checkpoint"},
     {NEEDS_WRITE_LOAD, "write-load", "a write workload"},
+    {NEEDS_DEVICE_MAPPER, "device-mapper", "a volume with a linear device-mapper layer"},
     {0},
 };
 

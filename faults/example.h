@@ -28,6 +28,7 @@ enum fault_needs {
     NEEDS_CPU_LOAD = 1 << 8,
     NEEDS_CHANGED_PAGES = 1 << 9,
     NEEDS_WRITE_LOAD = 1 << 10, /* without it the effect stays partial */
+    NEEDS_DEVICE_MAPPER = 1 << 11,
 };
 
 struct fault_need {

@@ -21,9 +21,19 @@ static const char *backing_file(struct arena *arena, const char *device)
     return fingerprint_text(arena, arena_printf(arena, "/sys/block/%s/loop/backing_file", device));
 }
 
-/* A loop device by what lies behind it: its number may be another after a boot. */
+static const char *mapper_name(struct arena *arena, const char *source)
+{
+    const char *name = fingerprint_text(
+        arena, arena_printf(arena, "/sys/block/%s/dm/name", source + strlen("/dev/")));
+
+    return name == NULL ? source : arena_printf(arena, "/dev/mapper/%s", name);
+}
+
+/* A loop device by its file, a mapped one by its name: numbers may be others after a boot. */
 static const char *device_name(struct arena *arena, const char *source)
 {
+    if (strncmp(source, "/dev/dm-", 8) == 0)
+        return mapper_name(arena, source);
     if (strncmp(source, "/dev/loop", 9) != 0)
         return source;
     const char *backing = backing_file(arena, source + strlen("/dev/"));

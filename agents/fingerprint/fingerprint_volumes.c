@@ -1,24 +1,73 @@
 /* SPDX-License-Identifier: MIT */
-/* Volumes under test that hang or are dead: nothing else on the node shows it before it is used. */
+/*
+ * Volumes under test that hang, are dead, or have a faulty device-mapper table: nothing else on the
+ * node shows it before they are used.
+ */
 #include "agents/fingerprint/fingerprint.h"
 #include "faults/disk/disk.h"
 #include "faults/disk/disk_health.h"
+#include "faults/disk/mapper.h"
 #include "lib/base/owned.h"
+#include "lib/data/json.h"
+
+enum { TABLE_MAX = 64 * 1024 };
+
+/* ---- device-mapper ---- */
+
+/* As dmsetup reads it, with \n for the ends of lines; null when it has other targets, too. */
+static json_t *linear_text(const json_t *table)
+{
+    OWNED_JSON json_t *linear = mapper_as_linear(table);
+    OWNED_BUFFER struct buffer text = BUFFER(TABLE_MAX);
+
+    for (size_t i = 0; i < json_array_size(linear); i++) {
+        const json_t *segment = json_array_get(linear, i);
+        buffer_printf(&text, "%lld %lld linear %s\\n", (long long) json_number(segment, "start", 0),
+                      (long long) json_number(segment, "length", 0),
+                      json_text(segment, "params", ""));
+    }
+    return linear == NULL || text.overflow ? json_null() : json_string(buffer_text(&text));
+}
+
+/* The mapping itself is not compared: it changes with lvextend, and its numbers with a boot. */
+static void add_device(json_t *devices, const struct mapper_device *device)
+{
+    const char *target = mapper_uses(device->live, "delay")    ? "delay"
+                         : mapper_uses(device->live, "flakey") ? "flakey"
+                                                               : NULL;
+    bool inactive = json_array_size(device->inactive) > 0;
+    const char *state = device->suspended ? "suspended" : inactive ? "inactive table" : "running";
+
+    json_object_set_new(devices, device->name,
+                        json_pack("{s:o, s:b, s:o}", "value",
+                                  target == NULL ? json_string(state)
+                                                 : json_sprintf("%s, target %s", state, target),
+                                  "_inactive", inactive, "_linear",
+                                  target == NULL ? json_null() : linear_text(device->live)));
+}
+
+/* ---- file systems ---- */
 
 /* What is not mounted is told by the mounts. */
-static enum status add_volume(json_t *volumes, const char *name, const char *path,
+static enum status add_volume(json_t *fingerprint, const char *name, const char *path,
                               struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct disk_state state;
+    struct mapper_device device = {0};
     struct disk_mount mount;
     enum status status = disk_find_mount(arena, path, &mount, err);
 
+    if (status == STATUS_OK &&
+        mapper_read(arena, mapper_number(mount.device), &device, NULL) == STATUS_OK)
+        add_device(fingerprint_of(fingerprint, "device_mapper"), &device);
+    if (device.suspended) /* any access would block */
+        return status;
     if (status == STATUS_OK)
         status = disk_look(mount.point, &state, err);
     if (status == STATUS_OK)
         json_object_set_new(
-            volumes, mount.point,
+            fingerprint_of(fingerprint, "volumes"), mount.point,
             json_pack("{s:s, s:s}", "value", disk_health_text(state.health), "_volume", name));
     return status;
 }
@@ -26,15 +75,17 @@ static enum status add_volume(json_t *volumes, const char *name, const char *pat
 enum status fingerprint_volumes(const struct method_call *call, json_t *fingerprint,
                                 struct error *err)
 {
-    json_t *volumes = fingerprint_of(fingerprint, "volumes"), *path;
     const json_t *listed = call->session == NULL ? NULL : call->session->volumes;
     enum status status = STATUS_OK;
     const char *name;
+    json_t *path;
 
+    fingerprint_of(fingerprint, "volumes");
+    fingerprint_of(fingerprint, "device_mapper");
     json_object_foreach((json_t *) (uintptr_t) listed, name, path)
     {
         if (status == STATUS_OK && json_is_string(path))
-            status = add_volume(volumes, name, json_string_value(path), err);
+            status = add_volume(fingerprint, name, json_string_value(path), err);
     }
     return status;
 }

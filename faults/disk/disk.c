@@ -83,6 +83,15 @@ enum status disk_open(const char *point, int *ret_fd, struct error *err)
     return STATUS_OK;
 }
 
+enum status disk_shut_down(int fd, const char *point, struct error *err)
+{
+    uint32_t flags = DISK_NO_LOG_FLUSH;
+
+    if (ioctl(fd, DISK_GOING_DOWN, &flags) != 0)
+        return error_system(err, "could not shut down the file system of %s", point);
+    return STATUS_OK;
+}
+
 const char *disk_unescape(char *text)
 {
     char *to = text;

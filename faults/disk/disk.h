@@ -36,6 +36,8 @@ MUST_CHECK enum status disk_open(const char *point, int *ret_fd, struct error *e
  */
 #define DISK_GOING_DOWN _IOR('X', 125, uint32_t)
 #define DISK_NO_LOG_FLUSH UINT32_C(2)
+/* Does that to the file system of an open directory; `point` is for messages. */
+MUST_CHECK enum status disk_shut_down(int fd, const char *point, struct error *err);
 
 /* One line of proc(5)'s mountinfo. */
 struct disk_mount {

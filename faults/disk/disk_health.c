@@ -26,6 +26,7 @@ const char *disk_health_text(enum disk_health health)
     static const char *const texts[] = {[DISK_ANSWERS] = "answers",
                                         [DISK_HANGS] = "takes no writes",
                                         [DISK_FAILS] = "fails every access: Input/output error",
+                                        [DISK_READ_ONLY] = "is read-only",
                                         [DISK_NOT_MOUNTED] = "is not mounted"};
 
     return texts[health];
@@ -117,13 +118,14 @@ enum status disk_look(const char *point, struct disk_state *ret_state, struct er
         status = try_write(point, &hung_ms, &problem, err);
     if (status != STATUS_OK)
         return error_context(err, "could not stat %s", point);
-    if (problem != 0 && problem != EIO) {
+    if (problem != 0 && problem != EIO && problem != EROFS) {
         errno = problem;
         return error_system(err, "could not write to %s", point);
     }
     ret_state->hung_ms = hung_ms;
     ret_state->health = hung_ms > 0                      ? DISK_HANGS
                         : problem == EIO || fails(point) ? DISK_FAILS
+                        : problem == EROFS               ? DISK_READ_ONLY
                                                          : DISK_ANSWERS;
     return STATUS_OK;
 }

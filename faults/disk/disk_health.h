@@ -15,6 +15,7 @@ enum disk_health {
     DISK_ANSWERS,
     DISK_HANGS,      /* a write waits in the kernel */
     DISK_FAILS,      /* every access fails */
+    DISK_READ_ONLY,  /* mounted so, or ext4 has met an error */
     DISK_NOT_MOUNTED /* what lies there is the folder below */
 };
 

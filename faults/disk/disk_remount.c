@@ -33,6 +33,22 @@ static const char *sysfs_of(const json_t *record)
     return json_text(record, "sysfs", "/sys");
 }
 
+static bool was_read_only(const json_t *record)
+{
+    return strncmp(json_text(record, "options", ""), "ro", 2) == 0 ||
+           strncmp(json_text(record, "super", ""), "ro", 2) == 0;
+}
+
+static enum status look_mounted(const json_t *record, const char *point,
+                                struct disk_state *ret_state, struct error *err)
+{
+    enum status status = disk_look(point, ret_state, err);
+
+    if (status == STATUS_OK && ret_state->health == DISK_READ_ONLY && was_read_only(record))
+        ret_state->health = DISK_ANSWERS;
+    return status;
+}
+
 /*
  * A disk that was taken away does not end its file system by itself: until that has something to
  * write, which an idle one may not have for minutes, it answers from memory. So the device is asked
@@ -47,7 +63,7 @@ static enum status look(const json_t *record, const char *point, struct disk_sta
 
     if (status != STATUS_OK || strcmp(mount.point, point) != 0 ||
         disk_device_exists(sysfs_of(record), mount.device))
-        return status == STATUS_OK ? disk_look(point, ret_state, err) : status;
+        return status == STATUS_OK ? look_mounted(record, point, ret_state, err) : status;
     *ret_state = (struct disk_state){.health = DISK_FAILS};
     return STATUS_OK;
 }
@@ -58,6 +74,7 @@ enum status disk_remount_observe(const json_t *record, struct observation *ret_o
     static const enum effect effects[] = {[DISK_ANSWERS] = EFFECT_ABSENT,
                                           [DISK_HANGS] = EFFECT_PARTIAL,
                                           [DISK_FAILS] = EFFECT_ACTIVE,
+                                          [DISK_READ_ONLY] = EFFECT_PARTIAL,
                                           [DISK_NOT_MOUNTED] = EFFECT_PARTIAL};
     const char *point = NULL;
     struct disk_state state;
@@ -327,6 +344,20 @@ static enum status end_server(const char *data_directory, const char *point, int
 
 /* ---- unmount and mount ---- */
 
+enum status disk_remount_shut_down(const json_t *record, struct error *err)
+{
+    const char *point = NULL;
+    OWNED_FD int fd = -1;
+    struct error why = {0};
+    enum status status = disk_open_recorded(record, &point, &fd, &why);
+
+    if (status == STATUS_OK)
+        return disk_shut_down(fd, point, err);
+    if (status == STATUS_NOT_FOUND || why.errnum == EIO)
+        return STATUS_OK;
+    return error_set(err, status, "%s", why.message);
+}
+
 static enum status unmount(const char *point, int64_t deadline_ns, struct error *err)
 {
     OWNED_BUFFER struct buffer holders = BUFFER(TEXT_MAX);
@@ -436,7 +467,7 @@ enum status disk_release(const json_t *record, int64_t deadline_ns, struct error
     if (status != STATUS_OK || !same_boot) /* what fails since another boot is not our doing */
         return status;
     status = look(record, point, &state, err);
-    return status == STATUS_OK && state.health == DISK_FAILS
+    return status == STATUS_OK && (state.health == DISK_FAILS || state.health == DISK_READ_ONLY)
                ? release(record, point, deadline_ns, err)
                : status;
 }

@@ -29,7 +29,12 @@ MUST_CHECK enum status disk_remount_observe(const json_t *record,
                                             struct observation *ret_observation, struct error *err);
 /* Its device as it is called now; NULL: it is not there. */
 const char *disk_remount_source(struct arena *arena, const json_t *record);
-/* Unmounted, when it fails in the boot of the record; the first half of disk_remount(). */
+/* Shuts its file system down; fine when that has failed already or is not mounted. */
+MUST_CHECK enum status disk_remount_shut_down(const json_t *record, struct error *err);
+/*
+ * Unmounted, when it fails or has become read-only in the boot of the record; the first half of
+ * disk_remount().
+ */
 MUST_CHECK enum status disk_release(const json_t *record, int64_t deadline_ns, struct error *err);
 /*
  * The second half: mounted as it was, when it is not mounted; fine when it answers. In another

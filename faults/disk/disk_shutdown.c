@@ -48,13 +48,12 @@ static enum status inject(const struct fault_context *context, const json_t *rec
                           struct error *err)
 {
     const char *path = NULL;
-    uint32_t flags = DISK_NO_LOG_FLUSH;
     OWNED_FD int fd = -1;
     enum status status = disk_open_recorded(record, &path, &fd, err);
 
     (void) context;
-    if (status == STATUS_OK && ioctl(fd, DISK_GOING_DOWN, &flags) != 0)
-        status = error_system(err, "could not shut down the file system of %s", path);
+    if (status == STATUS_OK)
+        status = disk_shut_down(fd, path, err);
     KILL_POINT("inside-inject");
     return status;
 }

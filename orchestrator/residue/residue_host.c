@@ -154,6 +154,25 @@ static const char *volume_remedy(const struct residue_item *item)
                        : arena_printf(item->arena, "umount %s && mount %s", point, point);
 }
 
+static const char *mapper_what(const struct residue_item *item)
+{
+    return arena_printf(item->arena, "device-mapper device %s", item->key);
+}
+
+/* A resume makes an inactive table live, so that is replaced or dropped first. */
+static const char *mapper_remedy(const struct residue_item *item)
+{
+    const char *name = quote_shell(item->arena, item->key);
+    const char *linear = residue_member(item, "_linear"), *first = "";
+
+    if (linear[0] != '\0')
+        first = arena_printf(item->arena, "printf %s | dmsetup reload %s && ",
+                             quote_shell(item->arena, linear), name);
+    else if (json_flag(item->after, "_inactive", false))
+        first = arena_printf(item->arena, "dmsetup clear %s && ", name);
+    return arena_printf(item->arena, "%sdmsetup resume --nolockfs %s", first, name);
+}
+
 /* ---- control groups ---- */
 
 static const char *group_what(const struct residue_item *item)
@@ -304,6 +323,7 @@ const struct residue_class residue_host_classes[] = {
     {"open_records", RESIDUE_ADDED, false, NULL, always, always, record_what, record_remedy},
     {"processes", RESIDUE_ADDED, false, NULL, process_ours, process_alone, process_what,
      process_remedy},
+    {"device_mapper", RESIDUE_CHANGED, false, NULL, NULL, NULL, mapper_what, mapper_remedy},
     {"mounts", RESIDUE_ANY, false, NULL, mount_ours, NULL, mount_what, mount_remedy},
     {"volumes", RESIDUE_CHANGED, false, NULL, NULL, NULL, volume_what, volume_remedy},
     {"loops", RESIDUE_ADDED | RESIDUE_REMOVED, false, NULL, mount_ours, NULL, loop_what,

@@ -13,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "faults/disk/mapper.h"
 #include "faults/fault.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -260,6 +261,10 @@ static enum status run_fault(const struct fault *fault, size_t wanted, struct er
 {
     OWNED_JSON json_t *params = NULL;
 
+    if ((fault->needs & NEEDS_DEVICE_MAPPER) != 0 && !mapper_available()) {
+        printf("not run: %s: this kernel has no device-mapper\n", fault->name);
+        return STATUS_OK;
+    }
     for (size_t i = 0; i < sizeof unmet / sizeof unmet[0]; i++)
         if ((fault->needs & unmet[i].need) != 0) {
             printf("not run: %s: %s\n", fault->name, unmet[i].reason);

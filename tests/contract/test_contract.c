@@ -18,6 +18,7 @@
 
 #include "agents/fault/fault_record.h"
 #include "faults/database.h"
+#include "faults/disk/mapper.h"
 #include "faults/fault.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -153,6 +154,10 @@ static bool lacks_something(const struct fault *fault)
     if (is_of_memory(fault))
         return not_run(fault, "the sanitizer's memory does not fit");
 #endif
+    if ((fault->needs & NEEDS_DEVICE_MAPPER) != 0 && !mapper_available()) {
+        expect_reason(fault, "device-mapper");
+        return not_run(fault, "this kernel has no device-mapper");
+    }
     for (size_t i = 0; i < sizeof unmet / sizeof unmet[0]; i++)
         if ((fault->needs & unmet[i].need) != 0) {
             expect_reason(fault, unmet[i].word);
@@ -502,6 +507,7 @@ int main(int argc, char **argv)
     if (skip_reason == NULL) {
         net_hub_up();
         disk_volume_make("xfs", &data);
+        data.layered = true;
         fake_boot_begin();
     }
     SRunner *runner = srunner_create(suite(skip_reason, first, end));

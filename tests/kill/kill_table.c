@@ -8,8 +8,8 @@
  * carries out. Then a worker on a client node takes those that change something on whoever is the
  * primary, while nobody takes that away, and one for the power node those that need the power
  * agent. In the other order every start of a standby would replay all that the stresses wrote.
- * PATTERN picks cells whose "fault moment victim" contains it. Prints lines "summary: ..." and a
- * last line in the form of Check.
+ * PATTERN picks cells whose "fault, moment, victim" contains it; "|" separates alternatives. Prints
+ * lines "summary: ..." and a last line in the form of Check.
  */
 #include <fcntl.h>
 #include <sched.h>
@@ -21,6 +21,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "faults/disk/mapper.h"
 #include "faults/postgres/stress.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -96,6 +97,8 @@ static struct board *board;
 /* Why this lab cannot inject the fault; NULL when it can. */
 static const char *unmet_need(const struct fault *fault)
 {
+    if ((fault->needs & NEEDS_DEVICE_MAPPER) != 0 && !mapper_available())
+        return "this kernel has no device-mapper";
     for (size_t i = 0; i < sizeof unmet / sizeof unmet[0]; i++)
         if ((fault->needs & unmet[i].need) != 0)
             return unmet[i].reason;
@@ -174,13 +177,25 @@ static void cell_title(const struct cell *cell, char *text, size_t size)
              victim_name(cell->victim));
 }
 
+static bool matches(const char *title, const char *pattern)
+{
+    for (;; pattern++) {
+        size_t length = strcspn(pattern, "|");
+        if (memmem(title, strlen(title), pattern, length) != NULL)
+            return true;
+        pattern += length;
+        if (*pattern == '\0')
+            return false;
+    }
+}
+
 static bool is_wanted(const struct cell *cell, const char *pattern)
 {
     char title[128];
 
     cell_title(cell, title, sizeof title);
     return exists(cell->fault, cell->moment, cell->victim) &&
-           (pattern == NULL || strstr(title, pattern) != NULL);
+           (pattern == NULL || matches(title, pattern));
 }
 
 static bool has_wanted_cell(const struct fault *fault, const char *pattern)

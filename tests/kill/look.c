@@ -12,7 +12,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "faults/disk/mapper.h"
 #include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "lib/os/process.h"
 #include "topologies/lab/lab.h"
 
@@ -212,10 +214,25 @@ static enum status add_tool(const struct place *place, const char *const *tool, 
     return STATUS_OK;
 }
 
+/* Without the devices below it, whose numbers change with a boot. */
+static void add_mapping(const char *number, struct buffer *text)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct mapper_device device;
+
+    if (mapper_read(arena, mapper_number(number), &device, NULL) != STATUS_OK)
+        return;
+    buffer_printf(text, "mapping: %s, %zu inactive segments, live:",
+                  device.suspended ? "suspended" : "running", json_array_size(device.inactive));
+    for (size_t i = 0; i < json_array_size(device.live); i++)
+        buffer_printf(text, " %s", json_text(json_array_get(device.live, i), "target", ""));
+    buffer_puts(text, "\n");
+}
+
 /* proc(5): ID PARENT MAJOR:MINOR ROOT POINT OPTIONS ... - TYPE SOURCE ...; sources are numbered. */
 static void add_mounts(const struct place *place, struct buffer *text)
 {
-    char path[80], point[256], options[256], type[64];
+    char path[80], number[32], point[256], options[256], type[64];
     char *line = NULL;
     size_t capacity = 0;
 
@@ -223,9 +240,13 @@ static void add_mounts(const struct place *place, struct buffer *text)
     OWNED_FILE FILE *mounts = fopen(path, "re");
     while (mounts != NULL && getline(&line, &capacity, mounts) > 0) {
         const char *separator = strstr(line, " - ");
-        if (separator != NULL && sscanf(line, "%*d %*d %*s %*s %255s %255s", point, options) == 2 &&
-            sscanf(separator + 3, "%63s", type) == 1)
+        if (separator != NULL &&
+            sscanf(line, "%*d %*d %31s %*s %255s %255s", number, point, options) == 3 &&
+            sscanf(separator + 3, "%63s", type) == 1) {
             buffer_printf(text, "mount: %s %s %s\n", point, type, options);
+            if (strncmp(point, NODE_DATA, strlen(NODE_DATA)) == 0)
+                add_mapping(number, text);
+        }
     }
     free(line);
 }

@@ -17,6 +17,7 @@
 
 #include <linux/fs.h> /* before glibc 2.36, it must follow <sys/mount.h> */
 
+#include "faults/disk/mapper.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/os/process.h"
@@ -36,7 +37,7 @@ void disk_volume_make(const char *type, struct disk_volume *volume)
 {
     struct error err = {0};
 
-    *volume = (struct disk_volume){.type = type};
+    *volume = (struct disk_volume){.type = type, .layer = -1};
     /* a name that no other test's image has, in whatever namespace: the kernel tells them apart by
      * it */
     snprintf(volume->image, sizeof volume->image, "/tmp/%s-%" PRId64 ".img", type, clock_boot_ns());
@@ -76,6 +77,8 @@ void disk_volume_up(struct disk_volume *volume)
     disk_volume_down(volume); /* a test that failed left it */
     ck_assert_int_ge(image, 0);
     must(volume_attach(image, volume->type, &device, volume->device, &err), &err);
+    if (volume->layered && mapper_available())
+        must(volume_add_layer(device, &volume->layer, volume->device, &err), &err);
     if (mount(volume->device, volume->path, volume->type, MS_NOATIME, NULL) != 0)
         ck_abort_msg("mounting %s: %s", volume->device, strerror(errno));
     ck_assert_int_eq(chown(volume->path, owner->pw_uid, owner->pw_gid), 0);
@@ -90,6 +93,8 @@ void disk_volume_down(struct disk_volume *volume)
         close(fd);
     }
     umount2(volume->path, MNT_DETACH);
+    if (volume->layered && volume->layer >= 0)
+        close(take_fd(&volume->layer));
     await_detached(volume);
 }
 

@@ -14,6 +14,8 @@
 struct disk_volume {
     const char *type;
     char image[64], path[64], device[32];
+    bool layered; /* set it to get a device-mapper layer, where the kernel has that */
+    int layer;
 };
 
 /* Fills the struct; ends the program with the reason when there can be none. */

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "faults/disk/mapper.h"
 #include "lib/base/log.h"
 #include "lib/base/owned.h"
 #include "topologies/lab/node/mount_api.h"
@@ -41,6 +42,29 @@ static enum status hold_archive(const struct node_boot *boot, struct held *held,
                               : error_system(err, "could not open the archive %s", files);
 }
 
+/*
+ * With a device-mapper layer where the host has that. This process holds the layer for as long as
+ * it lives, so that a fault can unmount the volume and mount it again.
+ */
+static enum status attach_tested(int image, const char *name, int *ret_fd, char ret_device[32],
+                                 struct error *err)
+{
+    struct error why = {0};
+    char layer_device[32];
+    int layer = -1;
+    enum status status = volume_attach(image, name, ret_fd, ret_device, err);
+
+    if (status != STATUS_OK || !mapper_available())
+        return status;
+    if (volume_add_layer(*ret_fd, &layer, layer_device, &why) == STATUS_OK) {
+        memcpy(ret_device, layer_device, sizeof layer_device);
+        return STATUS_OK;
+    }
+    owned_close_fd(&layer);
+    log_error(&why); /* as in a container without the host's /dev; the volume works without */
+    return STATUS_OK;
+}
+
 /* Everything that lies in folders that are about to be covered. */
 static enum status hold(const struct node_boot *boot, struct held *held, struct error *err)
 {
@@ -51,9 +75,9 @@ static enum status hold(const struct node_boot *boot, struct held *held, struct 
         volume_attach(boot->system_image, "system", &held->system, held->system_device, err);
 
     if (status == STATUS_OK && boot->data_image >= 0)
-        status = volume_attach(boot->data_image, "data", &held->data, held->data_device, err);
+        status = attach_tested(boot->data_image, "data", &held->data, held->data_device, err);
     if (status == STATUS_OK && boot->wal_image >= 0)
-        status = volume_attach(boot->wal_image, "wal", &held->wal, held->wal_device, err);
+        status = attach_tested(boot->wal_image, "wal", &held->wal, held->wal_device, err);
     if (status != STATUS_OK)
         return status;
     held->programs = open(programs, O_PATH | O_DIRECTORY | O_CLOEXEC);

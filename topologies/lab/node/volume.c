@@ -10,17 +10,20 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include <linux/fs.h> /* before glibc 2.36, it must follow <sys/mount.h> */
 
 #include "faults/disk/disk.h"
+#include "faults/disk/mapper.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 #include "lib/os/process.h"
 #include "topologies/lab/node/mount_api.h"
 
-enum { MKFS_TIMEOUT_MS = 60000, ATTACH_TRIES = 64 };
+enum { MKFS_TIMEOUT_MS = 60000, ATTACH_TRIES = 64, SECTOR_BYTES = 512, NAME_SIZE = 128 };
 
 enum status volume_create(const char *image, int64_t bytes, struct error *err)
 {
@@ -89,6 +92,61 @@ enum status volume_attach(int image, const char *name, int *ret_fd, char ret_dev
                      "could not attach a loop device: other processes took each free one first");
 }
 
+/* The same in every boot of the node, since an undo record finds the device by it. */
+static bool name_layer(int loop, char name[NAME_SIZE])
+{
+    struct loop_info64 info;
+
+    if (ioctl(loop, LOOP_GET_STATUS64, &info) != 0)
+        return false;
+    snprintf(name, NAME_SIZE, "ordeal-lab-%llx-%llx", (unsigned long long) info.lo_device,
+             (unsigned long long) info.lo_inode);
+    return true;
+}
+
+static enum status map_whole(int loop, dev_t layer, struct error *err)
+{
+    struct stat info;
+    uint64_t bytes = 0;
+    char params[32];
+
+    if (fstat(loop, &info) != 0 || ioctl(loop, BLKGETSIZE64, &bytes) != 0)
+        return error_system(err, "could not get the size of a loop device");
+    snprintf(params, sizeof params, "%u:%u 0", major(info.st_rdev), minor(info.st_rdev));
+    OWNED_JSON json_t *table =
+        json_pack("[o]", mapper_linear(0, (json_int_t) (bytes / SECTOR_BYTES), params));
+    enum status status = mapper_load(layer, table, err);
+    return status == STATUS_OK ? mapper_resume(layer, err) : status;
+}
+
+static enum status open_layer(int loop, const char *name, int *ret_fd, char ret_device[32],
+                              struct error *err)
+{
+    dev_t layer = 0;
+    enum status status = mapper_remove(name, err); /* of a node that died right here */
+
+    if (status == STATUS_OK)
+        status = mapper_create(name, &layer, err);
+    if (status == STATUS_OK)
+        status = map_whole(loop, layer, err);
+    if (status != STATUS_OK)
+        return status;
+    snprintf(ret_device, 32, "/dev/dm-%u", minor(layer));
+    *ret_fd = open(ret_device, O_RDONLY | O_CLOEXEC);
+    return *ret_fd >= 0 ? STATUS_OK : error_system(err, "could not open %s", ret_device);
+}
+
+enum status volume_add_layer(int loop, int *ret_fd, char ret_device[32], struct error *err)
+{
+    char name[NAME_SIZE];
+
+    if (!name_layer(loop, name))
+        return error_system(err, "could not inspect a loop device");
+    enum status status = open_layer(loop, name, ret_fd, ret_device, err);
+    enum status removal = mapper_remove(name, status == STATUS_OK ? err : NULL);
+    return status == STATUS_OK ? removal : status;
+}
+
 enum status volume_mount(const char *device, const char *where, struct error *err)
 {
     if (mount(device, where, "xfs", MS_NOATIME, NULL) < 0)
@@ -155,9 +213,22 @@ static int open_hidden(const char *device)
     return mount < 0 ? -1 : openat(mount, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 }
 
+/* The device that is mounted: the layer upon a loop device, or else the loop device. */
+static const char *topmost(struct arena *arena, const char *device)
+{
+    OWNED_DIR DIR *holders =
+        opendir(arena_printf(arena, "/sys/block%s/holders", strrchr(device, '/')));
+
+    for (const struct dirent *entry; holders != NULL && (entry = readdir(holders)) != NULL;)
+        if (entry->d_name[0] != '.')
+            return arena_printf(arena, "/dev/%s", entry->d_name);
+    return device;
+}
+
 static void thaw(const char *device)
 {
-    OWNED_FD int fd = open_hidden(device);
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_FD int fd = open_hidden(topmost(arena, device));
 
     if (fd >= 0)
         ioctl(fd, FITHAW, 0); /* refused when it is not frozen */
@@ -167,7 +238,12 @@ static void thaw(const char *device)
 static void clear_when_unused(const char *device)
 {
     OWNED_FD int fd = open(device, O_RDONLY | O_CLOEXEC);
+    char layer[NAME_SIZE];
 
+    if (fd >= 0 && name_layer(fd, layer)) {
+        enum status ignored = mapper_remove(layer, NULL); /* the loop device is counted */
+        (void) ignored;
+    }
     if (fd >= 0)
         ioctl(fd, LOOP_CLR_FD, 0); /* refused when it has cleared itself meanwhile */
 }

@@ -21,6 +21,12 @@ MUST_CHECK enum status volume_create(const char *image, int64_t bytes, struct er
  */
 MUST_CHECK enum status volume_attach(int image, const char *name, int *ret_fd, char ret_device[32],
                                      struct error *err);
+/*
+ * Put a linear device-mapper device upon an open loop device, for disk.delay and disk.error. It is
+ * removed when it is neither mounted nor held by the descriptor that is returned.
+ */
+MUST_CHECK enum status volume_add_layer(int loop, int *ret_fd, char ret_device[32],
+                                        struct error *err);
 /* Mounting replays the log of a volume that was cut. */
 MUST_CHECK enum status volume_mount(const char *device, const char *where, struct error *err);
 /*

@@ -1,0 +1,217 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * disk.delay: each read, write or flush of a volume takes longer, through the device-mapper target
+ * delay. The effect is the latency of operations that the fault times itself.
+ */
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "faults/disk/disk_probe.h"
+#include "faults/disk/disk_table.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+
+enum { DELAY_MAX_MS = 2000, SAMPLES_MAX = 5, SAMPLING_MS = 100, TEXT_MAX = 200 };
+
+static const struct param params[] = {
+    DISK_PARAM_VOLUME,
+    {.name = "delay",
+     .type = PARAM_DURATION,
+     .required = true,
+     .minimum = 1,
+     .maximum = DELAY_MAX_MS,
+     .help = "time added to each operation"},
+    {.name = "operations",
+     .type = PARAM_CHOICE,
+     .choices = "all|reads|writes|flushes",
+     .fallback = "all",
+     .help = "which operations are delayed"},
+    {0},
+};
+
+static const char *const latency_keys[DISK_OPERATIONS] = {
+    [DISK_READ] = "read_latency_ms",
+    [DISK_WRITE] = "write_latency_ms",
+    [DISK_FLUSH] = "flush_latency_ms",
+};
+
+/* ---- supported and prepare ---- */
+
+static enum status check_flushes(const json_t *record, struct error *err)
+{
+    if (strcmp(json_text(record, "operations", ""), "flushes") != 0 || disk_takes_flushes(record))
+        return STATUS_OK;
+    error_set(err, STATUS_UNSUPPORTED,
+              "the disk of volume %s has no volatile write cache, so it receives no flushes",
+              json_text(record, "volume", ""));
+    error_hint(err, "Delay its writes instead.");
+    return STATUS_UNSUPPORTED;
+}
+
+static enum status prepare(const struct fault_context *context, const json_t *values,
+                           json_t **ret_record, struct error *err)
+{
+    OWNED_JSON json_t *record =
+        json_pack("{s:I, s:s}", "delay_ms", (json_int_t) json_number(values, "delay", 0),
+                  "operations", json_text(values, "operations", ""));
+    const struct fault_volume *volume = NULL;
+    enum status status = disk_choose(context, values, false, &volume, err);
+
+    if (status == STATUS_OK)
+        status = disk_table_record(volume, "delay", record, err);
+    if (status == STATUS_OK)
+        status = check_flushes(record, err);
+    if (status == STATUS_OK)
+        *ret_record = json_incref(record);
+    return status;
+}
+
+static enum status supported(const struct fault_context *context, const json_t *values,
+                             struct error *err)
+{
+    OWNED_JSON json_t *record = NULL;
+
+    return prepare(context, values, &record, err);
+}
+
+/* ---- inject and undo ---- */
+
+static int delay_of(const json_t *record, enum disk_operation operation)
+{
+    return disk_operation_chosen(record, operation) ? (int) json_number(record, "delay_ms", 0) : 0;
+}
+
+/* "DEVICE OFFSET DELAY" for reads, for writes and for flushes. */
+static const char *delay_params(struct arena *arena, const char *linear, const json_t *record)
+{
+    return arena_printf(arena, "%s %d %s %d %s %d", linear, delay_of(record, DISK_READ), linear,
+                        delay_of(record, DISK_WRITE), linear, delay_of(record, DISK_FLUSH));
+}
+
+static enum status inject(const struct fault_context *context, const json_t *record,
+                          struct error *err)
+{
+    (void) context;
+    return disk_table_replace(record, delay_params, err);
+}
+
+static enum status undo(const struct fault_context *context, const json_t *record,
+                        struct error *err)
+{
+    (void) context;
+    return disk_table_restore(record, err);
+}
+
+/* ---- observe ---- */
+
+static int compare_latencies(const void *left, const void *right)
+{
+    int64_t one = *(const int64_t *) left, other = *(const int64_t *) right;
+
+    return (one > other) - (one < other);
+}
+
+/* Of one operation where the delay is long. Returns 0, or the errno of a failure. */
+static int median_latency(const json_t *record, enum disk_operation operation, int64_t *ret_ns)
+{
+    int64_t latencies[SAMPLES_MAX] = {0}, deadline_ns = deadline_in_ms(SAMPLING_MS);
+    size_t count = 0;
+    int problem;
+
+    do
+        problem = disk_probe(record, operation, &latencies[count++]);
+    while (problem == 0 && count < SAMPLES_MAX && !deadline_passed(deadline_ns));
+    qsort(latencies, count, sizeof latencies[0], compare_latencies);
+    *ret_ns = latencies[count / 2];
+    return problem;
+}
+
+/* The kernel counts the delay in timer ticks, of which the first has already begun. */
+static int64_t least_latency_ns(const json_t *record)
+{
+    struct timespec tick = {0};
+
+    clock_getres(CLOCK_MONOTONIC_COARSE, &tick);
+    return json_number(record, "delay_ms", 0) * NS_PER_MS - tick.tv_nsec;
+}
+
+/* Is the operation as slow as it should be? */
+static bool measure(const json_t *record, enum disk_operation operation, json_t *numbers,
+                    struct buffer *text)
+{
+    int64_t latency_ns = 0;
+    int problem = median_latency(record, operation, &latency_ns);
+    double latency_ms = (double) latency_ns / (double) NS_PER_MS;
+
+    buffer_printf(text, "%s%s ", text->length > 0 ? ", " : "", disk_operation_name(operation));
+    if (problem != 0) {
+        buffer_printf(text, "fail (%s)", strerror(problem));
+        return false;
+    }
+    buffer_printf(text, "take %.1f ms", latency_ms);
+    json_object_set_new(numbers, latency_keys[operation], json_real(latency_ms));
+    return latency_ns >= least_latency_ns(record);
+}
+
+static void measure_all(const json_t *record, struct observation *observation)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(TEXT_MAX);
+    json_t *numbers = json_object();
+    bool delayed = true;
+
+    for (enum disk_operation operation = 0; operation < DISK_OPERATIONS; operation++)
+        if (disk_operation_chosen(record, operation) &&
+            (operation != DISK_FLUSH || disk_takes_flushes(record)))
+            delayed = measure(record, operation, numbers, &text) && delayed;
+    observation_set(observation, delayed && text.length > 0 ? EFFECT_ACTIVE : EFFECT_PARTIAL,
+                    numbers, "volume %s with a delay of %lld ms: %s",
+                    json_text(record, "volume", ""), (long long) json_number(record, "delay_ms", 0),
+                    buffer_text(&text));
+}
+
+static enum status observe(const struct fault_context *context, const json_t *record,
+                           struct observation *ret_observation, struct error *err)
+{
+    enum status status = disk_table_observe(record, ret_observation, err);
+
+    (void) context;
+    if (status == STATUS_OK && ret_observation->effect == EFFECT_ACTIVE)
+        measure_all(record, ret_observation);
+    return status;
+}
+
+static const struct fault_metric totals[] = {
+    {"read_latency_ms", "read latency", "ms", 1, .decimals = 1},
+    {"write_latency_ms", "write latency", "ms", 1, .decimals = 1},
+    {"flush_latency_ms", "flush latency", "ms", 1, .decimals = 1},
+    {0},
+};
+
+static const char *const shown_params[] = {"delay", "operations", NULL};
+static const struct fault_metrics metrics = {.params = shown_params, .totals = totals};
+
+const struct fault fault_disk_delay = {
+    .abi = FAULT_ABI,
+    .name = "disk.delay",
+    .summary = "add latency to a volume's reads, writes or flushes, like a drive that turns slow",
+    .executor = EXECUTE_NODE,
+    .holds = true,
+    .reversible = true,
+    .loses = "nothing directly; an HA manager may mistake a slow node for a failed one and promote "
+             "another",
+    .excludes = "disk",
+    .params = params,
+    .limitation = "the disk delay is the same for every operation and does not limit how many run "
+                  "at once; a degraded drive has a long tail of latencies and less throughput",
+    .metrics = &metrics,
+    .example = {.target = "n3", .with = "delay=20ms", .hold_ms = 3000},
+    .needs = NEEDS_DEVICE_MAPPER,
+    .supported = supported,
+    .touches = disk_touches,
+    .prepare = prepare,
+    .inject = inject,
+    .observe = observe,
+    .undo = undo,
+};

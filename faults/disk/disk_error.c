@@ -1,0 +1,182 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * disk.error: the writes or reads of a volume fail with EIO, through the device-mapper target
+ * flakey.
+ *
+ * After a failed write the page cache may hold clean pages that the disk never received, and crash
+ * recovery would trust them. So undo always shuts the file system down and mounts it again, as
+ * after disk.shutdown, whether or not the file system has noticed the errors.
+ */
+#include <errno.h>
+#include <string.h>
+#include <sys/utsname.h>
+
+#include "faults/disk/disk_probe.h"
+#include "faults/disk/disk_remount.h"
+#include "faults/disk/disk_table.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+
+enum { TEXT_MAX = 200 };
+
+static const struct param params[] = {
+    DISK_PARAM_VOLUME,
+    {.name = "operations",
+     .type = PARAM_CHOICE,
+     .choices = "writes|reads|all",
+     .fallback = "writes",
+     .help = "which operations fail; writes include flushes"},
+    {0},
+};
+
+/* ---- supported and prepare ---- */
+
+/* flakey got the feature error_reads without a new version number. */
+static enum status check_kernel(const json_t *values, struct error *err)
+{
+    struct utsname host = {0};
+
+    if (disk_operation_chosen(values, DISK_WRITE) ||
+        (uname(&host) == 0 && strverscmp(host.release, "6.4") >= 0))
+        return STATUS_OK;
+    error_set(err, STATUS_UNSUPPORTED, "failing only reads needs Linux 6.4, and this is %s",
+              host.release);
+    error_hint(err, "Set operations to all or writes.");
+    return STATUS_UNSUPPORTED;
+}
+
+static enum status prepare(const struct fault_context *context, const json_t *values,
+                           json_t **ret_record, struct error *err)
+{
+    OWNED_JSON json_t *record =
+        json_pack("{s:s}", "operations", json_text(values, "operations", ""));
+    OWNED_JSON json_t *remount = NULL;
+    const struct fault_volume *volume = NULL;
+    enum status status = disk_choose(context, values, false, &volume, err);
+
+    if (status == STATUS_OK)
+        status = disk_table_record(volume, "flakey", record, err);
+    if (status == STATUS_OK)
+        status = check_kernel(values, err);
+    if (status == STATUS_OK)
+        status = disk_remount_record(context, volume, &remount, err);
+    if (status != STATUS_OK)
+        return status;
+    json_object_update(record, remount);
+    *ret_record = json_incref(record);
+    return STATUS_OK;
+}
+
+static enum status supported(const struct fault_context *context, const json_t *values,
+                             struct error *err)
+{
+    OWNED_JSON json_t *record = NULL;
+
+    return prepare(context, values, &record, err);
+}
+
+/* ---- inject and undo ---- */
+
+/* Up for 0 s and down for 1 s in turn is always down. With no feature, every operation fails. */
+static const char *flakey_params(struct arena *arena, const char *linear, const json_t *record)
+{
+    const char *features = !disk_operation_chosen(record, DISK_READ)    ? "1 error_writes"
+                           : !disk_operation_chosen(record, DISK_WRITE) ? "1 error_reads"
+                                                                        : "0";
+
+    return arena_printf(arena, "%s 0 1 %s", linear, features);
+}
+
+static enum status inject(const struct fault_context *context, const json_t *record,
+                          struct error *err)
+{
+    (void) context;
+    return disk_table_replace(record, flakey_params, err);
+}
+
+/* The file system goes first: once the table is back, nothing shows that writes were lost. */
+static enum status undo(const struct fault_context *context, const json_t *record,
+                        struct error *err)
+{
+    bool failing = false;
+    enum status status = disk_table_is_live(record, &failing, err);
+
+    if (status == STATUS_OK && failing)
+        status = disk_remount_shut_down(record, err);
+    if (status == STATUS_OK)
+        status = disk_table_restore(record, err);
+    return status == STATUS_OK ? disk_remount(record, context->deadline_ns, err) : status;
+}
+
+/* ---- observe ---- */
+
+/* A file system that has noticed the errors may refuse writes as read-only. */
+static bool fails(const json_t *record, enum disk_operation operation, struct buffer *text)
+{
+    int64_t latency_ns = 0;
+    int problem = disk_probe(record, operation, &latency_ns);
+
+    buffer_printf(text, "%s%s %s%s", text->length > 0 ? ", " : "", disk_operation_name(operation),
+                  problem == 0 ? "succeed" : "fail: ", problem == 0 ? "" : strerror(problem));
+    return problem == EIO || problem == EROFS;
+}
+
+static void try_all(const json_t *record, struct observation *observation)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(TEXT_MAX);
+    bool failing = true;
+
+    for (enum disk_operation operation = DISK_READ; operation <= DISK_WRITE; operation++)
+        if (disk_operation_chosen(record, operation))
+            failing = fails(record, operation, &text) && failing;
+    observation_set(observation, failing ? EFFECT_ACTIVE : EFFECT_PARTIAL, NULL, "volume %s: %s",
+                    json_text(record, "volume", ""), buffer_text(&text));
+}
+
+/* Without the fault's table, a file system that still fails is what is left of the effect. */
+static enum status observe_file_system(const json_t *record, struct observation *observation,
+                                       struct error *err)
+{
+    enum status status = disk_remount_observe(record, observation, err);
+
+    if (status == STATUS_OK && observation->effect == EFFECT_ACTIVE)
+        observation->effect = EFFECT_PARTIAL;
+    return status;
+}
+
+static enum status observe(const struct fault_context *context, const json_t *record,
+                           struct observation *ret_observation, struct error *err)
+{
+    enum status status = disk_table_observe(record, ret_observation, err);
+
+    (void) context;
+    if (status == STATUS_OK && ret_observation->effect == EFFECT_ABSENT)
+        return observe_file_system(record, ret_observation, err);
+    if (status == STATUS_OK && ret_observation->effect == EFFECT_ACTIVE)
+        try_all(record, ret_observation);
+    return status;
+}
+
+const struct fault fault_disk_error = {
+    .abi = FAULT_ABI,
+    .name = "disk.error",
+    .summary = "make a volume's writes or reads fail with I/O errors, like a failing drive",
+    .executor = EXECUTE_NODE,
+    .holds = true,
+    .reversible = false,
+    .restores = "remount with log replay, then restart and rejoin through the HA manager",
+    .loses = "unsynced writes to the volume, and all sessions of a server that uses it",
+    .excludes = "disk",
+    .params = params,
+    .limitation = "the disk errors affect every block, and the volume is mounted again afterwards; "
+                  "single bad blocks and a server that runs on after a failed write are not tested",
+    .example = {.target = "n3", .hold_ms = 3000},
+    .needs = NEEDS_DEVICE_MAPPER,
+    .destroys = DESTROYS_SERVER,
+    .supported = supported,
+    .touches = disk_touches,
+    .prepare = prepare,
+    .inject = inject,
+    .observe = observe,
+    .undo = undo,
+};

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * What disk.delay and disk.error share: the linear segments of a volume's device-mapper table are
+ * replaced with segments of another target that map the same sectors, and are put back.
+ *
+ * A table is recognized as the fault's by its target and its mapping. Any other table is the work
+ * of another program, such as lvextend, and is never overwritten: the original would shrink or
+ * misplace the volume.
+ */
+#ifndef ORDEAL_FAULTS_DISK_TABLE_H
+#define ORDEAL_FAULTS_DISK_TABLE_H
+
+#include "faults/disk/disk.h"
+
+/* Returns the parameters of the fault's segment for those of a linear one, "DEVICE OFFSET". */
+typedef const char *disk_table_params(struct arena *arena, const char *linear,
+                                      const json_t *record);
+
+/*
+ * Adds to a record {"boot_id", "volume", "path", "device", "uuid", "target", "table"}; "table" is
+ * the original. STATUS_UNSUPPORTED when the volume has no linear layer or the kernel lacks the
+ * target; STATUS_REFUSED while another program is changing the device.
+ */
+MUST_CHECK enum status disk_table_record(const struct fault_volume *volume, const char *target,
+                                         json_t *record, struct error *err);
+MUST_CHECK enum status disk_table_replace(const json_t *record, disk_table_params *params,
+                                          struct error *err);
+/* Does the device's live table have the fault's target? */
+MUST_CHECK enum status disk_table_is_live(const json_t *record, bool *ret_live, struct error *err);
+/* Leaves the device resumed, with no table of the fault. Fine when it has none. */
+MUST_CHECK enum status disk_table_restore(const json_t *record, struct error *err);
+/* Active: the fault's table is live. Partial: loaded only, modified, or the device is suspended. */
+MUST_CHECK enum status disk_table_observe(const json_t *record, struct observation *ret_observation,
+                                          struct error *err);
+
+#endif
