@@ -360,7 +360,6 @@ static TCase *real_cases(void)
 
     tcase_add_checked_fixture(real, setup, teardown);
     tcase_set_timeout(real, 120);
-    tcase_set_tags(real, "alone");
     tcase_add_loop_test(real, only_packets_to_the_peer_are_delayed, 0, 2);
     tcase_add_test(real, a_port_selects);
     tcase_add_test(real, only_the_dcs_includes_loopback);
