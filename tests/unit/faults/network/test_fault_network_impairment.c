@@ -25,6 +25,7 @@ enum { AGENT_PORT = 7432, PORT = 5432, OTHER_PORT = 6000, DCS_PORT = 2379, ACTIV
 #define STATE                                                                                      \
     "{ nft -s list ruleset; tc qdisc show; tc class show dev br0; tc filter show dev br0; "        \
     "tc filter show dev br0 egress; ip -br link; }"
+#define SAME_STATE "[ \"$(" STATE ")\" = \"$(cat /tmp/before)\" ]"
 
 static const struct fault_peer peers[] = {{.name = "n1", .address = "10.9.0.1"},
                                           {.name = "n2", .address = "10.9.0.2"},
@@ -287,8 +288,8 @@ START_TEST(the_hosts_rules_keep_working_and_stay)
     expect(one, EFFECT_ACTIVE);
     must_shell("tc -s class show dev br0 classid 1:2 | grep -E 'Sent [5-8][0-9]{4} bytes'");
     undo(one);
-    must_shell(STATE " | diff /tmp/before - >&2 && nft flush ruleset && "
-                     "tc qdisc del dev br0 root && tc qdisc del dev br0 clsact");
+    must_shell(SAME_STATE " && nft flush ruleset && "
+                          "tc qdisc del dev br0 root && tc qdisc del dev br0 clsact");
 }
 END_TEST
 
@@ -335,7 +336,7 @@ static void kill_at_each_step(const struct active *one, bool injects)
             drive_inject(one->fault, &context, one->record);
         died = dies(one, injects, nth);
         undo(one);
-        must_shell(STATE " | diff /tmp/before - >&2");
+        must_shell(SAME_STATE);
     }
     ck_assert_int_gt(nth, 1);
 }
