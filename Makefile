@@ -306,4 +306,5 @@ include packaging/install.mk tests/portability/builds.mk tests/fuzz/fuzz.mk
 clean:
 	rm -rf build build-*
 
--include $(call below,$(BUILD),%.d)
+# The root file system of `make vm` has directories with such names.
+-include $(call below,$(filter-out $(BUILD)/vm,$(wildcard $(BUILD)/*)),%.d)

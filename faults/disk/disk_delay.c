@@ -128,13 +128,16 @@ static int median_latency(const json_t *record, enum disk_operation operation, i
     return problem;
 }
 
-/* The kernel counts the delay in timer ticks, of which the first has already begun. */
+/*
+ * The kernel counts the delay in timer ticks. The first has already begun, and the count can lag
+ * behind the clock in a virtual machine.
+ */
 static int64_t least_latency_ns(const json_t *record)
 {
     struct timespec tick = {0};
 
     clock_getres(CLOCK_MONOTONIC_COARSE, &tick);
-    return json_number(record, "delay_ms", 0) * NS_PER_MS - tick.tv_nsec;
+    return json_number(record, "delay_ms", 0) * NS_PER_MS / 10 * 9 - tick.tv_nsec;
 }
 
 /* Is the operation as slow as it should be? */

@@ -94,12 +94,24 @@ static enum status try_write(const char *point, int64_t *ret_hung_ms, int *ret_p
 
 /* ---- all of it ---- */
 
-/* A dead XFS refuses to open its folder, a dead ext4 to sync it. */
-static bool fails(const char *point)
+/*
+ * A dead XFS refuses to open its folder, a dead ext4 to sync it. So does an ext4 that an error has
+ * made read-only, which newer kernels do not show in its mount flags. Returns 0, or the errno.
+ */
+static int try_sync(const char *point)
 {
     OWNED_FD int fd = open(point, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-    return (fd < 0 || fsync(fd) != 0) && errno == EIO;
+    return fd < 0 || fsync(fd) != 0 ? errno : 0;
+}
+
+static enum disk_health health_after(int write_problem, const char *point)
+{
+    int sync_problem = write_problem == EIO ? EIO : try_sync(point);
+
+    if (sync_problem == EIO)
+        return DISK_FAILS;
+    return write_problem == EROFS || sync_problem == EROFS ? DISK_READ_ONLY : DISK_ANSWERS;
 }
 
 enum status disk_look(const char *point, struct disk_state *ret_state, struct error *err)
@@ -123,9 +135,6 @@ enum status disk_look(const char *point, struct disk_state *ret_state, struct er
         return error_system(err, "could not write to %s", point);
     }
     ret_state->hung_ms = hung_ms;
-    ret_state->health = hung_ms > 0                      ? DISK_HANGS
-                        : problem == EIO || fails(point) ? DISK_FAILS
-                        : problem == EROFS               ? DISK_READ_ONLY
-                                                         : DISK_ANSWERS;
+    ret_state->health = hung_ms > 0 ? DISK_HANGS : health_after(problem, point);
     return STATUS_OK;
 }

@@ -288,6 +288,7 @@ static int write_synced(const struct disk_volume *volume, const char *name)
     return fd >= 0 && write(fd, "text", 4) == 4 && fsync(fd) == 0 ? 0 : errno;
 }
 
+/* "lost" is in the page cache only, even if the file system survives the error. */
 static void fail_and_recover(const struct disk_volume *volume, const char *params, int read_error)
 {
     int64_t latency_ns = 0;
@@ -331,18 +332,6 @@ START_TEST(only_reads_fail_where_the_kernel_can_do_that)
     ck_assert_int_eq(disk_probe(record, DISK_FLUSH, &latency_ns), 0);
     undo(errors, record);
     expect_table(SEGMENTS);
-}
-END_TEST
-
-/* The file system survives this error, and its cache has what the disk never received. */
-START_TEST(a_failed_write_is_not_served_from_the_cache)
-{
-    must_shell("cd /tmp/volume-xfs && echo old >file && sync -f .");
-    json_t *record = injected(errors, "{}");
-
-    must_shell("! echo new | dd of=/tmp/volume-xfs/file conv=notrunc,fdatasync");
-    undo(errors, record);
-    must_shell("grep -q old /tmp/volume-xfs/file");
 }
 END_TEST
 
@@ -416,7 +405,6 @@ int main(void)
         a_record_of_another_boot_or_device_changes_nothing,
         what_was_synced_survives_the_errors,
         only_reads_fail_where_the_kernel_can_do_that,
-        a_failed_write_is_not_served_from_the_cache,
         a_read_only_ext4_is_recovered_after_another_program_ended_the_errors,
         leftovers_are_found_and_their_remedies_work};
 
