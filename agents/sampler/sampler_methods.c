@@ -2,6 +2,7 @@
 /* Methods sample.start, .stop and .memory of the agent (docs/protocol.md). */
 #include "agents/sampler/sampler.h"
 
+#include "agents/sampler/nvme_health.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
@@ -13,6 +14,7 @@ enum { PERIOD_MIN_MS = 10, PERIOD_MAX_MS = 60000, SURVEY_MS = 60000 };
 static struct sampler *current;
 static bool in_session;   /* the agent will tell us when it ends */
 static int64_t logins_ms; /* as the sampler was last told */
+static bool has_nvme;     /* when it was last started */
 
 static void on_end(void *argument)
 {
@@ -32,7 +34,8 @@ static void on_session_end(void *argument)
 static json_t *files_of(const struct session *session)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const struct sampler_order order = {.session = session, .logins_ms = logins_ms};
+    const struct sampler_order order = {
+        .session = session, .logins_ms = logins_ms, .nvme = has_nvme};
     json_t *files = json_array();
 
     for (int i = 0; i < SAMPLER_STREAMS; i++) {
@@ -81,8 +84,10 @@ static enum status start(const struct method_call *call, json_t **ret_result, st
     if (status == STATUS_OK && already && sampler_stopping(current))
         status = error_set(err, STATUS_CONFLICT, "the sampler on %s is shutting down",
                            call->session->node);
-    if (status == STATUS_OK && !already)
+    if (status == STATUS_OK && !already) {
+        order.nvme = has_nvme = nvme_health_has_drive(call->session);
         status = sampler_start(call->agent, &order, on_end, NULL, &current, err);
+    }
     if (status != STATUS_OK)
         return status;
     if (!already)

@@ -14,6 +14,7 @@
 #include "agents/load/descriptors.h"
 #include "agents/sampler/logins.h"
 #include "agents/sampler/memory.h"
+#include "agents/sampler/nvme_health.h"
 #include "agents/sampler/processes.h"
 #include "agents/sampler/stream.h"
 #include "agents/sampler/views.h"
@@ -46,6 +47,7 @@ struct worker {
     struct ticker memory_ticker;
     struct volumes volumes;
     struct ticker volumes_ticker;
+    struct nvme_health nvme;
     struct door {
         struct logins logins;
         struct ticker ticker;
@@ -58,7 +60,8 @@ struct worker {
 static const char *const stream_names[] = {
     [SAMPLER_KERNEL] = "kernel", [SAMPLER_POSTGRES] = "postgres",
     [SAMPLER_MEMORY] = "memory", [SAMPLER_VOLUMES] = "volumes",
-    [SAMPLER_LOGINS] = "logins", [SAMPLER_REPLICATION] = "replication"};
+    [SAMPLER_LOGINS] = "logins", [SAMPLER_REPLICATION] = "replication",
+    [SAMPLER_NVME] = "nvme"};
 
 static bool has_stream(const struct sampler_order *order, enum sampler_stream stream)
 {
@@ -72,6 +75,8 @@ static bool has_stream(const struct sampler_order *order, enum sampler_stream st
         return order->logins_ms > 0;
     case SAMPLER_REPLICATION:
         return order->logins_ms > 0 && order->session->database.replication != NULL;
+    case SAMPLER_NVME:
+        return order->nvme;
     case SAMPLER_KERNEL:
     case SAMPLER_STREAMS:
     default:
@@ -102,6 +107,8 @@ static void *write_streams(void *argument)
 
     while (!atomic_load(&worker->ending)) {
         poll(NULL, 0, WRITE_MS);
+        if (worker->order->nvme)
+            nvme_health_collect(&worker->nvme);
         for (int i = 0; i < SAMPLER_STREAMS; i++)
             if (has_stream(worker->order, (enum sampler_stream) i))
                 stream_write(&worker->streams[i]);
@@ -129,7 +136,8 @@ static enum status open_stream(struct worker *worker, enum sampler_stream which,
     static const size_t half_sizes[] = {
         [SAMPLER_KERNEL] = 512 * 1024, [SAMPLER_POSTGRES] = 256 * 1024,
         [SAMPLER_MEMORY] = 32 * 1024,  [SAMPLER_VOLUMES] = 8 * 1024,
-        [SAMPLER_LOGINS] = 8 * 1024,   [SAMPLER_REPLICATION] = 8 * 1024};
+        [SAMPLER_LOGINS] = 8 * 1024,   [SAMPLER_REPLICATION] = 8 * 1024,
+        [SAMPLER_NVME] = 16 * 1024};
     const struct session *session = worker->order->session;
     char boot_id[BOOT_ID_SIZE];
     enum status status = clock_boot_id(boot_id, err);
@@ -149,10 +157,13 @@ static enum status open_stream(struct worker *worker, enum sampler_stream which,
 
 static enum status open_streams(struct worker *worker, struct error *err)
 {
-    const int64_t periods_ms[] = {
-        [SAMPLER_KERNEL] = worker->order->period_ms, [SAMPLER_POSTGRES] = worker->order->views_ms,
-        [SAMPLER_MEMORY] = worker->order->memory_ms, [SAMPLER_VOLUMES] = VOLUMES_MS,
-        [SAMPLER_LOGINS] = LOGINS_PATIENCE_MS,       [SAMPLER_REPLICATION] = LOGINS_PATIENCE_MS};
+    const int64_t periods_ms[] = {[SAMPLER_KERNEL] = worker->order->period_ms,
+                                  [SAMPLER_POSTGRES] = worker->order->views_ms,
+                                  [SAMPLER_MEMORY] = worker->order->memory_ms,
+                                  [SAMPLER_VOLUMES] = VOLUMES_MS,
+                                  [SAMPLER_LOGINS] = LOGINS_PATIENCE_MS,
+                                  [SAMPLER_REPLICATION] = LOGINS_PATIENCE_MS,
+                                  [SAMPLER_NVME] = NVME_HEALTH_MS};
     enum status status = STATUS_OK;
 
     for (int i = 0; status == STATUS_OK && i < SAMPLER_STREAMS; i++)
@@ -217,6 +228,9 @@ static enum status open_all(struct worker *worker, struct error *err)
     worker->has_database = session->is_database;
     worker->has_processes = session->is_database && worker->order->processes;
     enum status status = open_streams(worker, err);
+    if (status == STATUS_OK && worker->order->nvme)
+        status = nvme_health_start(&worker->nvme, worker->arena, session,
+                                   &worker->streams[SAMPLER_NVME], err);
     if (status != STATUS_OK)
         return status;
     worker->line = (struct line){.data = arena_alloc(worker->arena, LINE_SIZE), .size = LINE_SIZE};
@@ -292,6 +306,8 @@ static void end(struct worker *worker)
 {
     int64_t deadline_ns = deadline_in_ms(JOIN_MS);
 
+    if (worker->order->nvme)
+        nvme_health_end(&worker->nvme, deadline_ns);
     if (worker->has_database) {
         ticker_join(&worker->views.ticker, deadline_ns);
         ticker_join(&worker->memory_ticker, deadline_ns);

@@ -25,6 +25,7 @@ enum sampler_stream {
     SAMPLER_VOLUMES,
     SAMPLER_LOGINS,
     SAMPLER_REPLICATION, /* the same of the replication user, where there is one */
+    SAMPLER_NVME,
     SAMPLER_STREAMS
 };
 
@@ -33,6 +34,7 @@ struct sampler_order {
     int64_t period_ms, views_ms, memory_ms;
     int64_t logins_ms; /* a superuser and a replication user log in from here this often; 0: none */
     bool processes;    /* of PostgreSQL, one by one; without them no memory either */
+    bool nvme;         /* the node has a drive for nvme_health.h */
     int control;       /* eventfd */
     _Atomic pid_t *backend; /* shared with the agent: process of the session; 0: none */
 };

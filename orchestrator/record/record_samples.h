@@ -67,6 +67,7 @@ struct sample_cursor {
         const struct kernel_sample *kernel;
         const struct postgres_sample *postgres;
         const struct volumes_sample *volumes;
+        const struct nvme_sample *nvme;
         const struct login_sample *login;
     };
     const char *problem; /* why the cursor ended early, or NULL */

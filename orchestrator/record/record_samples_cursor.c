@@ -18,11 +18,9 @@ static const struct schema *schema_of(const struct record_stream *stream)
     static const struct {
         const char *name;
         const struct schema *(*schema)(void);
-    } kinds[] = {{"kernel", kernel_sample_schema},
-                 {"postgres", postgres_sample_schema},
-                 {"volumes", volumes_sample_schema},
-                 {"logins", login_sample_schema},
-                 {"replication", login_sample_schema}};
+    } kinds[] = {{"kernel", kernel_sample_schema},   {"postgres", postgres_sample_schema},
+                 {"volumes", volumes_sample_schema}, {"nvme", nvme_sample_schema},
+                 {"logins", login_sample_schema},    {"replication", login_sample_schema}};
 
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
         if (strcmp(kinds[i].name, stream->name) == 0)

@@ -9,6 +9,8 @@
 
 #define MIB (1024.0 * 1024)
 
+enum { ZERO_CELSIUS_K = 273 };
+
 enum metric {
     MEMORY_AVAILABLE,
     SWAP_USED,
@@ -21,6 +23,9 @@ enum metric {
     ARCHIVE_BACKLOG,
     POSTGRES_SWAP,
     MULTIXACT_READS,
+    NVME_TEMPERATURE,
+    NVME_MEDIA_ERRORS,
+    NVME_SPARE,
     METRICS
 };
 
@@ -36,7 +41,10 @@ static const struct {
                       [MULTIXACT_AGE] = {"multixact_age", "MultiXacts"},
                       [ARCHIVE_BACKLOG] = {"archive_backlog", "segments"},
                       [POSTGRES_SWAP] = {"postgres_swap", "MiB"},
-                      [MULTIXACT_READS] = {"multixact_reads", "1/s"}};
+                      [MULTIXACT_READS] = {"multixact_reads", "1/s"},
+                      [NVME_TEMPERATURE] = {"nvme_temperature", "°C"},
+                      [NVME_MEDIA_ERRORS] = {"nvme_media_errors", "errors"},
+                      [NVME_SPARE] = {"nvme_spare", "%"}};
 
 struct charts {
     struct analysis *analysis;
@@ -200,6 +208,31 @@ static void plot_views(struct charts *charts, const struct run_node *node)
     }
 }
 
+static void keep_worse(struct opt_int *worst, struct opt_int value, bool higher_is_worse)
+{
+    if (value.known && (!worst->known || (value.value > worst->value) == higher_is_worse))
+        *worst = value;
+}
+
+static void plot_drives(struct charts *charts, const struct run_node *node)
+{
+    for (open_stream(charts, node, "nvme"); samples_next(&charts->at);) {
+        struct opt_int temperature = {0}, errors = {0}, spare = {0};
+
+        EACH (drive, charts->at.nvme->drives) {
+            keep_worse(&temperature, drive->temperature_k, true);
+            keep_worse(&spare, drive->available_spare, false);
+            errors.known = errors.known || drive->media_errors.known;
+            if (__builtin_add_overflow(errors.value, drive->media_errors.value, &errors.value))
+                errors.value = INT64_MAX;
+        }
+        temperature.value -= ZERO_CELSIUS_K;
+        plot(charts, node, NVME_TEMPERATURE, temperature, 1);
+        plot(charts, node, NVME_MEDIA_ERRORS, errors, 1);
+        plot(charts, node, NVME_SPARE, spare, 1);
+    }
+}
+
 void node_series(struct analysis *analysis, struct time_grid *grid)
 {
     const struct run_topology *topology = analysis->record->topology;
@@ -213,6 +246,7 @@ void node_series(struct analysis *analysis, struct time_grid *grid)
     EACH (node, topology->nodes) {
         plot_kernel(&charts, node);
         plot_views(&charts, node);
+        plot_drives(&charts, node);
     }
     for (size_t i = 0; i < count; i++) {
         while (*end != NULL)

@@ -19,6 +19,9 @@
  *     multixact_age                  MultiXacts
  *     multixact_reads                pages a second that missed the two MultiXact caches
  *     archive_backlog                segments
+ *     nvme_temperature               degrees Celsius, of the node's hottest drive
+ *     nvme_media_errors              of all its drives together
+ *     nvme_spare                     %, of the drive with the least
  */
 void node_series(struct analysis *analysis, struct time_grid *grid);
 

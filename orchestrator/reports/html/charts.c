@@ -34,6 +34,9 @@ static const struct chart {
     {"MultiXact age", "", {"multixact_age"}, .notable = 100},
     {"MultiXact cache misses", "1/s", {"multixact_reads"}, .notable = 10},
     {"Archive backlog", "segments", {"archive_backlog"}, .notable = 1},
+    {"NVMe temperature", "°C", {"nvme_temperature"}, .notable = 3, .floating = true},
+    {"NVMe media errors", "", {"nvme_media_errors"}, .notable = 1},
+    {"NVMe available spare", "%", {"nvme_spare"}, .notable = 1},
 };
 enum { CHARTS = sizeof charts / sizeof charts[0] };
 

@@ -398,9 +398,24 @@ START_TEST(charts_of_the_views)
 }
 END_TEST
 
+START_TEST(charts_of_the_drives)
+{
+    open_file("n2", "nvme");
+    put_line(0, "\"samples\":1,\"stream\":\"nvme\",\"node\":\"n2\",\"period_ms\":1000");
+    put_line(0, "\"drives\":[{\"name\":\"nvme0n1\",\"temperature_k\":310,\"available_spare\":90,"
+                "\"media_errors\":2},{\"name\":\"nvme1n1\",\"errno\":5},{\"name\":\"nvme2n1\","
+                "\"temperature_k\":343,\"available_spare\":100,\"media_errors\":5}]");
+    put_line(1500, "\"drives\":[{\"name\":\"nvme0n1\",\"available_spare\":89,\"media_errors\":8}]");
+    ck_assert_str_eq(charts(), "n2 nvme_temperature °C: 70 70 70 70 70 70 - -\n"
+                               "n2 nvme_media_errors errors: 7 7 7 7 7 7 8 8\n"
+                               "n2 nvme_spare %: 90 90 90 90 90 90 89 89\n");
+}
+END_TEST
+
 TEST_MAIN("samples of a run", 20, setup, teardown, no_gap, a_marked_gap, an_unmarked_gap, a_restart,
           what_sampling_cost, ranges, more_samples_than_are_kept,
           other_members_are_skipped_and_absent_ones_are_unknown, a_damaged_line_is_named,
           samples_without_a_head_are_no_evidence, an_empty_file_is_no_evidence,
           no_file_is_no_evidence, an_empty_setting_does_not_last_beyond_a_damaged_line,
-          only_a_named_check_reads_every_sample, charts_of_the_kernel, charts_of_the_views)
+          only_a_named_check_reads_every_sample, charts_of_the_kernel, charts_of_the_views,
+          charts_of_the_drives)
