@@ -25,7 +25,7 @@ struct shaper {
     const struct queue *queue;
     const struct shaper_settings *settings;
     _Atomic int64_t *numbers;
-    STAILQ_HEAD(, held) waiting;
+    STAILQ_HEAD(held_list, held) waiting;
     int64_t last_due_ns;
     size_t copied; /* bytes */
 };

@@ -98,7 +98,7 @@ void net_flow_times(const struct net_flow *flow, int count, double *ret_ms)
 
 double net_flow_median_ms(const struct net_flow *flow, int count)
 {
-    double times_ms[NET_SAMPLES_MAX];
+    double times_ms[NET_SAMPLES_MAX] = {0};
 
     ck_assert_int_le(count, NET_SAMPLES_MAX);
     net_flow_times(flow, count, times_ms);
