@@ -69,6 +69,24 @@ static size_t demanded(const struct memory *memory, const struct ha_state *state
     return quorum_parse(state->arena, setting, &set, NULL) == STATUS_OK ? set.k : 1;
 }
 
+bool decide_unheard(const struct memory *memory, const struct ha_state *before,
+                    const struct ha_state *now)
+{
+    const struct ha_member *primary = ha_member_of(now, memory->primary);
+    size_t waiting = 0;
+
+    for (size_t i = 0; i < now->count; i++) {
+        const struct ha_member *member = &now->members[i];
+
+        if (member == primary || !member->running)
+            continue;
+        if (member->lsn >= primary->lsn || member->lsn > before->members[i].lsn)
+            return false;
+        waiting++;
+    }
+    return waiting > 0 && demanded(memory, now) == 0;
+}
+
 /* Fail over if that is safe or allowed to lose; nothing has been changed yet. */
 static void rule_failover(const struct memory *memory, const struct ha_state *state,
                           const struct facts *facts, const struct ha_member *primary,
@@ -130,6 +148,9 @@ static void rule_replacement(const struct memory *memory, const struct ha_state 
             ruling, DECIDE_FAIL_OVER, primary,
             "the primary is running but its data disk hangs: %lld sessions are waiting for a write",
             (long long) json_number(primary->state, "hung_writes", 0));
+    else if (facts->probe == PROBE_UNHEARD)
+        rule(ruling, DECIDE_FAIL_OVER, primary,
+             "the primary is running but cut off: no standby has received its last commit");
     else if (waits_for_itself(facts))
         rule(ruling, DECIDE_FAIL_OVER, primary,
              "the primary is running but cannot write: a commit is waiting for %s", facts->event);

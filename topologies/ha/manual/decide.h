@@ -19,6 +19,7 @@ enum decision {
 enum probe {
     PROBE_NONE,
     PROBE_ACKNOWLEDGED, /* a commit was acknowledged by the quorum */
+    PROBE_UNHEARD,      /* it needed none, and no standby received it in time */
     PROBE_STUCK         /* it was not, in time */
 };
 
@@ -43,6 +44,9 @@ void decide_failover(const struct memory *memory, const struct ha_state *state,
                      const struct facts *facts, struct ruling *ret_ruling);
 /* A primary on an older timeline than the remembered one: it was replaced, and came back. */
 const struct ha_member *decide_deposed(const struct memory *memory, const struct ha_state *state);
+/* Commits wait for no standby, and those that run are behind and have received nothing since. */
+bool decide_unheard(const struct memory *memory, const struct ha_state *before,
+                    const struct ha_state *now);
 /* Members of the sets in force that could acknowledge: they accept, and follow. */
 size_t decide_able(const struct memory *memory, const struct ha_state *state);
 

@@ -509,7 +509,31 @@ enum status runbook_fail_over_further(struct runbook *runbook, const struct ha_s
 
 /* ---- act on a decision ---- */
 
-static enum status probe_primary(struct runbook *runbook, struct facts *facts, struct error *err)
+/* Without synchronous standbys, a primary that is cut off from everybody commits all the same. */
+static enum status await_any_standby(struct runbook *runbook, const struct ha_state *before,
+                                     struct facts *facts, struct error *err)
+{
+    int64_t deadline_ns = deadline_in_ms(PROBE_TIMEOUT_MS);
+    enum status status = STATUS_OK;
+
+    while (status == STATUS_OK) {
+        OWNED_ARENA struct arena *arena = arena_new();
+        struct ha_state now;
+
+        status = runbook_look(runbook, arena, &now, err);
+        if (status != STATUS_OK || !decide_unheard(&runbook->memory, before, &now))
+            break;
+        if (deadline_passed(deadline_ns)) {
+            facts->probe = PROBE_UNHEARD;
+            break;
+        }
+        status = cluster_pause(runbook->ha->cluster, SETTLE_LOOK_MS, err);
+    }
+    return status;
+}
+
+static enum status probe_primary(struct runbook *runbook, const struct ha_state *state,
+                                 struct facts *facts, struct error *err)
 {
     OWNED_JSON json_t *result = NULL;
     struct error problem = {0};
@@ -527,8 +551,11 @@ static enum status probe_primary(struct runbook *runbook, struct facts *facts, s
         status = runbook_judge_commit(runbook, result, &problem);
     snprintf(facts->event, sizeof facts->event, "%s", json_text(result, "event", ""));
     facts->probe = status == STATUS_OK ? PROBE_ACKNOWLEDGED : PROBE_STUCK;
+    status = status == STATUS_OK && facts->allow_loss
+                 ? await_any_standby(runbook, state, facts, err)
+                 : STATUS_OK;
     facts->writes_again = runbook_sees_writes(runbook);
-    return STATUS_OK;
+    return status;
 }
 
 /* The endpoint was closed for a failover that is not called for any more. */
@@ -574,7 +601,7 @@ enum status runbook_act(struct runbook *runbook, const struct ha_state *state, b
         facts.starting_ms = (clock_boot_ns() - runbook->starting_ns) / NS_PER_MS;
     decide_failover(&runbook->memory, state, &facts, &ruling);
     if (ruling.decision == DECIDE_PROBE) {
-        status = probe_primary(runbook, &facts, err);
+        status = probe_primary(runbook, state, &facts, err);
         if (status != STATUS_OK)
             return status;
         decide_failover(&runbook->memory, state, &facts, &ruling);

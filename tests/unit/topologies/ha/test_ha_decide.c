@@ -375,6 +375,27 @@ START_TEST(a_primary_with_standbys_is_asked_for_a_commit)
 }
 END_TEST
 
+START_TEST(an_asynchronous_primary_that_no_standby_hears_is_cut_off)
+{
+    const struct ha_state synchronous = state;
+
+    model[0].lsn += 0x1000;
+    look();
+    ck_assert(!decide_unheard(&memory, &synchronous, &state));
+    model[0].sync_set = "";
+    remember(3);
+    const struct ha_state before = state;
+    look();
+    ck_assert(decide_unheard(&memory, &before, &state));
+    ck_assert_int_eq(decided((struct facts){.probe = PROBE_UNHEARD}), DECIDE_WAIT);
+    ck_assert_int_eq(decided((struct facts){.probe = PROBE_UNHEARD, .allow_loss = true}),
+                     DECIDE_FAIL_OVER);
+    model[2].lsn += 8; /* it lags, but it receives */
+    look();
+    ck_assert(!decide_unheard(&memory, &before, &state));
+}
+END_TEST
+
 /* Clients that come back all at once keep the primary too busy for the commit that it is asked for.
  */
 START_TEST(a_primary_whose_clients_write_again_stays)
@@ -611,7 +632,8 @@ TEST_MAIN("ha decide", 20, setup, teardown, a_vote_takes_three_looks,
           a_silent_node_is_replaced, a_frozen_primary_is_replaced_at_once,
           a_crash_restart_is_given_time, a_server_that_does_not_say_why_is_given_less,
           a_primary_without_standbys_is_not_dead, a_primary_with_standbys_is_asked_for_a_commit,
-          what_holds_a_commit_up_is_told, a_primary_without_room_is_replaced_by_one_that_has,
+          an_asynchronous_primary_that_no_standby_hears_is_cut_off, what_holds_a_commit_up_is_told,
+          a_primary_without_room_is_replaced_by_one_that_has,
           a_primary_whose_clients_write_again_stays, a_primary_whose_data_hangs_is_replaced,
           a_living_primary_is_not_fenced_for_nothing, one_standby_and_the_primary_lost_is_refused,
           all_lost_is_refused_even_if_loss_is_allowed, a_replaced_primary_that_is_back_is_fenced,
