@@ -82,16 +82,13 @@ static enum status add_pair(const struct fault *fault, char *pair, const char *p
     return status;
 }
 
-enum status fault_example_params(const struct fault *fault, enum example_variant variant,
-                                 struct example_nodes nodes, json_t **ret_params, struct error *err)
+enum status fault_parse_params(const struct fault *fault, const char *pairs,
+                               struct example_nodes nodes, json_t **ret_params, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *params = json_object();
-    const char *pairs = pairs_of(fault, variant);
     enum status status = STATUS_OK;
 
-    if (fault->example.target == NULL)
-        return error_set(err, STATUS_INVALID, "fault %s has no example", fault->name);
     if (fault->executor == EXECUTE_POWER)
         json_object_set_new(
             params, "node",
@@ -100,9 +97,18 @@ enum status fault_example_params(const struct fault *fault, enum example_variant
         status = add_pair(fault, pair, nodes.peer, params, err);
     if (status == STATUS_OK)
         status = fault_validate(fault, params, err);
-    if (status != STATUS_OK)
+    if (status == STATUS_OK)
+        *ret_params = json_incref(params);
+    return status;
+}
+
+enum status fault_example_params(const struct fault *fault, enum example_variant variant,
+                                 struct example_nodes nodes, json_t **ret_params, struct error *err)
+{
+    if (fault->example.target == NULL)
+        return error_set(err, STATUS_INVALID, "fault %s has no example", fault->name);
+    if (fault_parse_params(fault, pairs_of(fault, variant), nodes, ret_params, err) != STATUS_OK)
         return error_context(err, "example of %s", fault->name);
-    *ret_params = json_incref(params);
     return STATUS_OK;
 }
 

@@ -81,7 +81,11 @@ struct example_nodes {
     const char *peer;    /* the value of every parameter that lists nodes */
 };
 
-/* The variant's parameters, validated and completed. The caller owns them. */
+/* Parameters that are written as in `with`, validated and completed. The caller owns them. */
+MUST_CHECK enum status fault_parse_params(const struct fault *fault, const char *pairs,
+                                          struct example_nodes nodes, json_t **ret_params,
+                                          struct error *err);
+/* The same for a variant of the example. */
 MUST_CHECK enum status fault_example_params(const struct fault *fault, enum example_variant variant,
                                             struct example_nodes nodes, json_t **ret_params,
                                             struct error *err);

@@ -25,6 +25,7 @@
 
 #include "faults/context.h"
 #include "faults/example.h"
+#include "faults/impact.h"
 #include "faults/metric.h"
 #include "lib/base/error.h"
 #include "lib/data/param.h"
@@ -85,6 +86,7 @@ struct fault {
     unsigned needs; /* enum fault_needs */
     enum fault_destroys destroys;
     struct fault_tests tests;
+    const struct fault_variant *variants; /* NULL: `ordeal explore` does not use it */
 
     /* Pure: what param tables cannot say. Optional. */
     enum status (*validate)(const json_t *params, struct error *err);
@@ -122,6 +124,8 @@ struct fault {
     int64_t (*settles_ms)(const json_t *params);
     /* Optional and pure: what it is to an HA manager when it hits the primary's node. */
     enum fault_failure (*failure)(const json_t *params);
+    /* Optional and pure: enum fault_impact, or-ed. See fault_impact(). */
+    unsigned (*impact)(const json_t *params);
     /*
      * Optional and pure: the conditions (enum fault_condition, or-ed) that an active effect with
      * these numbers shows. With `numbers` NULL: those that it may cause.

@@ -30,6 +30,15 @@ const struct topology_node *topology_member(const struct topology *topology, con
     return NULL;
 }
 
+size_t topology_dcs_hosts(const struct topology *topology)
+{
+    size_t count = 0;
+
+    while (topology->ha.dcs != NULL && topology->ha.dcs[count] != NULL)
+        count++;
+    return count;
+}
+
 bool topology_has_power(const struct topology *topology)
 {
     return topology_first(topology, ROLE_POWER) != NULL && topology->power.on != NULL;

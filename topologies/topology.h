@@ -151,6 +151,8 @@ unsigned topology_read_role(struct yaml_errors *errors, const struct yaml_node *
 bool topology_name_is_valid(const char *name, size_t longest);
 /* A host name that `address` accepts; false for an IP address. */
 bool topology_is_host_name(const char *name);
+/* How many DCS hosts have no agent. */
+size_t topology_dcs_hosts(const struct topology *topology);
 /* Can it take nodes away and bring them back? */
 bool topology_has_power(const struct topology *topology);
 /* Parameters of session.open for a node. */

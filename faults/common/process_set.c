@@ -33,6 +33,23 @@ bool process_word_is_daemon(const char *word)
            strcmp(word, "haproxy") == 0 || strcmp(word, "pgbouncer") == 0;
 }
 
+unsigned process_word_impact(const char *word, bool killed)
+{
+    if (process_word_is_manager(word))
+        return IMPACT_MANAGER;
+    if (process_word_is_daemon(word))
+        return strcmp(word, "etcd") == 0 ? IMPACT_DCS : IMPACT_PROXY;
+    if (process_word_has_postmaster(word))
+        return IMPACT_SERVER;
+    if (strncmp(word, "archive", strlen("archive")) == 0)
+        return 0;
+    if (killed) /* the postmaster runs crash recovery */
+        return IMPACT_SERVER | IMPACT_BRIEF;
+    if (strcmp(word, "walsender") == 0 || strcmp(word, "walreceiver") == 0)
+        return IMPACT_REPLICATION;
+    return strcmp(word, "backend") == 0 || strcmp(word, "children") == 0 ? IMPACT_SERVER : 0;
+}
+
 static const char *daemon_name(const struct fault_context *context, const char *word)
 {
     return strcmp(word, PROCESS_MANAGER) == 0 ? context->ha.process : word;

@@ -38,6 +38,8 @@ MUST_CHECK enum status process_choose(struct arena *arena, const char *data_dire
 /* One of PROCESS_DAEMONS: no process of PostgreSQL. */
 bool process_word_is_daemon(const char *word);
 bool process_word_is_manager(const char *word);
+/* What a node lacks when these processes are killed, or else frozen: enum fault_impact. */
+unsigned process_word_impact(const char *word, bool killed);
 /* STATUS_UNSUPPORTED when this node cannot have such a process. */
 MUST_CHECK enum status process_word_needs(const struct fault_context *context, const char *word,
                                           struct error *err);

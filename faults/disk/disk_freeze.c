@@ -147,4 +147,5 @@ const struct fault fault_disk_freeze = {
     .observe = observe,
     .undo = undo,
     .failure = failure,
+    .variants = FAULT_VARIANTS({"database", ""}),
 };

@@ -239,4 +239,5 @@ const struct fault fault_disk_limit = {
     .observe = observe,
     .undo = undo,
     .settle_ms = SETTLE_MS,
+    .variants = FAULT_VARIANTS({"database", "write-iops=20"}),
 };

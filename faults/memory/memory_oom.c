@@ -513,6 +513,15 @@ static unsigned causes(const json_t *values, const json_t *numbers)
     return strcmp(json_text(values, "process", ""), "named") != 0 ? CAUSES_OOM_KILL : 0;
 }
 
+static unsigned impact(const json_t *values)
+{
+    const char *name = json_text(values, "name", NULL);
+
+    if (name == NULL)
+        return process_word_impact(json_text(values, "process", ""), true);
+    return process_word_is_daemon(name) ? process_word_impact(name, true) : 0;
+}
+
 const struct fault fault_memory_oom = {
     .abi = FAULT_ABI,
     .name = "memory.oom",
@@ -540,4 +549,5 @@ const struct fault fault_memory_oom = {
     .witness = witness,
     .failure = failure,
     .causes = causes,
+    .impact = impact,
 };

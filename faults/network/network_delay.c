@@ -65,4 +65,5 @@ const struct fault fault_network_delay = {
     .observe = impairment_observe,
     .undo = impairment_undo,
     .settle_ms = IMPAIRMENT_SETTLE_MS,
+    .variants = FAULT_VARIANTS({"database", "delay=20ms jitter=5ms"}, {"database", "delay=200ms"}),
 };

@@ -31,11 +31,16 @@ static enum status validate(const json_t *values, struct error *err)
     return partition_validate(values, err);
 }
 
+static unsigned impact(const json_t *values)
+{
+    if (json_number_value(json_object_get(values, "loss")) < 100)
+        return 0;
+    return partition_is_dcs_only(values) ? IMPACT_DCS_LINK : IMPACT_LINKS;
+}
+
 static enum fault_failure failure(const json_t *values)
 {
-    bool total = json_number_value(json_object_get(values, "loss")) >= 100;
-
-    return total && partition_is_dcs_only(values) ? FAILURE_DCS_LINK : FAILURE_OTHER;
+    return impact(values) == IMPACT_DCS_LINK ? FAILURE_DCS_LINK : FAILURE_OTHER;
 }
 
 const struct fault fault_network_loss = {
@@ -63,4 +68,6 @@ const struct fault fault_network_loss = {
     .undo = impairment_undo,
     .settle_ms = IMPAIRMENT_SETTLE_MS,
     .failure = failure,
+    .impact = impact,
+    .variants = FAULT_VARIANTS({"database", "loss=10%"}),
 };

@@ -77,6 +77,11 @@ static enum fault_failure failure(const json_t *values)
     return partition_is_dcs_only(values) ? FAILURE_DCS_LINK : FAILURE_OTHER;
 }
 
+static unsigned impact(const json_t *values)
+{
+    return partition_is_dcs_only(values) ? IMPACT_DCS_LINK : IMPACT_LINKS;
+}
+
 const struct fault fault_network_partition = {
     .abi = FAULT_ABI,
     .name = "network.partition",
@@ -98,4 +103,7 @@ const struct fault fault_network_partition = {
     .undo = partition_undo,
     .witness = partition_witness,
     .failure = failure,
+    .impact = impact,
+    .variants = FAULT_VARIANTS({"database", ""}, {"database", "action=reject"},
+                               {"database", "direction=in"}, {"database", "direction=out"}),
 };

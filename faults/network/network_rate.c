@@ -52,4 +52,5 @@ const struct fault fault_network_rate = {
     .observe = impairment_observe,
     .undo = impairment_undo,
     .settle_ms = IMPAIRMENT_SETTLE_MS,
+    .variants = FAULT_VARIANTS({"database", "rate=1Mbit/s"}),
 };

@@ -40,6 +40,12 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     return make_record(context, ret_record, err);
 }
 
+static unsigned impact(const json_t *values)
+{
+    (void) values;
+    return IMPACT_LINKS;
+}
+
 const struct fault fault_node_isolate = {
     .abi = FAULT_ABI,
     .name = "node.isolate",
@@ -59,4 +65,6 @@ const struct fault fault_node_isolate = {
     .undo = partition_undo,
     .witness = partition_witness,
     .failure = failure_of_node,
+    .impact = impact,
+    .variants = FAULT_VARIANTS({"database", ""}, {"dcs", ""}),
 };

@@ -39,4 +39,5 @@ const struct fault fault_node_power_loss = {
     .undo = power_off_undo,
     .witness = power_off_witness,
     .failure = failure_of_node,
+    .variants = FAULT_VARIANTS({"database", ""}),
 };

@@ -177,4 +177,5 @@ const struct fault fault_node_reboot = {
     .observe = observe,
     .undo = undo,
     .failure = failure_of_node,
+    .variants = FAULT_VARIANTS({"database", ""}),
 };

@@ -284,6 +284,11 @@ static enum fault_failure failure(const json_t *values)
     return process_word_has_postmaster(process) ? FAILURE_HANG : FAILURE_OTHER;
 }
 
+static unsigned impact(const json_t *values)
+{
+    return process_word_impact(json_text(values, "process", ""), false);
+}
+
 const struct fault fault_process_freeze = {
     .abi = FAULT_ABI,
     .name = "process.freeze",
@@ -307,4 +312,8 @@ const struct fault fault_process_freeze = {
     .undo = undo,
     .witness = witness,
     .failure = failure,
+    .impact = impact,
+    .variants = FAULT_VARIANTS({"database", "process=everything"}, {"database", "process=manager"},
+                               {"standby", "process=walreceiver"}, {"primary", "process=walsender"},
+                               {"dcs", "process=etcd"}),
 };

@@ -347,6 +347,18 @@ static enum fault_failure failure(const json_t *values)
                                                                                   : FAILURE_OTHER;
 }
 
+static unsigned impact(const json_t *values)
+{
+    const char *process = json_text(values, "process", "");
+    const char *signal = json_text(values, "signal", "kill");
+    bool crash = strcmp(signal, "term") != 0 && strcmp(signal, "int") != 0;
+
+    /* A child that is asked to end is replaced, and the others go on. */
+    return crash || process_word_has_postmaster(process) || process_word_is_daemon(process)
+               ? process_word_impact(process, true)
+               : 0;
+}
+
 const struct fault fault_process_kill = {
     .abi = FAULT_ABI,
     .name = "process.kill",
@@ -372,4 +384,9 @@ const struct fault fault_process_kill = {
     .undo = undo,
     .witness = witness,
     .failure = failure,
+    .impact = impact,
+    .variants =
+        FAULT_VARIANTS({"database", "process=everything"}, {"database", "process=postmaster"},
+                       {"database", "process=checkpointer"}, {"database", "process=manager"},
+                       {"dcs", "process=etcd"}),
 };

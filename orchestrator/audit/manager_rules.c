@@ -112,10 +112,8 @@ static void no_watchdog(const struct audit *audit)
 
 static size_t count_dcs_members(const struct topology *topology)
 {
-    size_t count = 0;
+    size_t count = topology_dcs_hosts(topology);
 
-    while (topology->ha.dcs != NULL && topology->ha.dcs[count] != NULL)
-        count++;
     for (size_t i = 0; i < topology->node_count; i++)
         count += (topology->nodes[i].roles & ROLE_DCS) != 0;
     return count;

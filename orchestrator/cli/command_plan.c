@@ -97,9 +97,11 @@ const struct command command_plan = {
     .minimum = 1,
     .maximum = 1,
     .summary = "show what a scenario would do, without changing anything",
-    .text = "Connects to the cluster, resolves every target against the current roles, and prints "
-            "the timeline of the steps, how each fault is undone and what it puts at risk. Nothing "
-            "is changed.",
+    .text =
+        "Connects to the cluster, resolves every target against the current roles, and prints "
+        "the timeline of the steps, how each fault is undone and what it puts at risk. For each "
+        "fault it gives the blast radius: whether the cluster is still meant to accept writes and "
+        "keep its data, with the other faults that are active by then. Nothing is changed.",
     .options = options,
     .run = run_plan,
 };

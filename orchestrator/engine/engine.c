@@ -161,6 +161,7 @@ static void on_ha_event(void *argument, const char *event, const char *node, jso
         json_decref(details);
     }
     journal_event(engine->journal, event_kind_of(event), members);
+    steps_ha_event(engine, event_kind_of(event));
 }
 
 static int64_t on_last_ack(void *argument)

@@ -61,5 +61,7 @@ MUST_CHECK enum status engine_resume(const struct engine_options *options,
 void engine_block_signals(void);
 /* Whether one was waiting. */
 bool engine_take_signals(void);
+/* Outside of the loop: waits so long for one. */
+bool engine_take_signal(int64_t timeout_ms);
 
 #endif

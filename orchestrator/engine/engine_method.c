@@ -54,6 +54,26 @@ void steps_advance(struct engine *engine)
     }
 }
 
+void steps_ha_event(struct engine *engine, enum event_kind event)
+{
+    const char *moment = event == EVENT_ha_elect                                ? "promotion"
+                         : event == EVENT_ha_detect || event == EVENT_ha_expire ? "election"
+                                                                                : NULL;
+
+    for (size_t i = 0; moment != NULL && engine->steps != NULL && i < engine->scenario->step_count;
+         i++) {
+        struct step_run *run = &engine->steps[i];
+        struct loop *loop = cluster_loop(engine->cluster);
+
+        if (run->state != STEP_SCHEDULED || run->step->or_at == NULL ||
+            strcmp(run->step->or_at, moment) != 0)
+            continue;
+        loop_remove(loop, run->timer);
+        run->due_ns = clock_boot_ns();
+        run->timer = loop_at(loop, run->due_ns, step_begin, run);
+    }
+}
+
 static void make_steps(struct engine *engine)
 {
     size_t count = engine->scenario->step_count;
@@ -296,14 +316,14 @@ static enum status await_operator(struct engine *engine, struct error *err)
 
 static enum status start_steps(struct engine *engine, struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-    struct ha_state state;
+    struct ha_state *state = arena_alloc(engine->arena, sizeof *state);
     enum status status = hold_back(engine, err);
 
     if (status == STATUS_OK)
-        status = engine_members(engine, arena, &state, err);
+        status = engine_members(engine, engine->arena, state, err);
     if (status != STATUS_OK)
         return status;
+    engine->at_start = state;
     engine_phase(engine, "method");
     if (engine->exercise != NULL) {
         exercise_start(engine->exercise);

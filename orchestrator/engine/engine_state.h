@@ -54,7 +54,8 @@ struct engine {
 
     struct step_run *steps;
     struct injection *injections;
-    int64_t method_ns; /* start of the method, 0 before */
+    int64_t method_ns;               /* start of the method, 0 before */
+    const struct ha_state *at_start; /* the roles then; NULL before */
     bool surveying;
     loop_handle survey_timer, stop_timer;
     struct open_stop *stops;
@@ -99,8 +100,6 @@ void engine_outcome(struct engine *engine, const char *outcome, const struct err
 /* From a callback: ends the run as aborted. The first reason counts. */
 void engine_abort(struct engine *engine, const struct error *reason);
 bool engine_aborted(const struct engine *engine);
-/* Outside of the loop: waits so long for a signal that asks for an end. */
-bool engine_take_signal(int64_t timeout_ms);
 /* It ended so only because this cluster cannot do what the scenario asks for: no power driver, or
  * no step that a node supports. */
 bool engine_unsupported(const struct engine *engine, int exit_code);
@@ -139,6 +138,7 @@ MUST_CHECK enum status fit_settings(struct engine *engine, struct error *err);
 int64_t method_planned_ms(const struct engine *engine);
 MUST_CHECK enum status method_run(struct engine *engine, struct error *err);
 void steps_advance(struct engine *engine); /* schedule what has become due */
+void steps_ha_event(struct engine *engine, enum event_kind event); /* starts those with `or-at` */
 
 /* ---- engine_recovery.c ---- */
 MUST_CHECK enum status recovery_run(struct engine *engine, struct error *err);

@@ -8,6 +8,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/engine/engine_state.h"
+#include "orchestrator/scenario/blast_radius.h"
 #include "orchestrator/scenario/step_outlook.h"
 
 enum { SURVEY_MS = 1500, SURVEY_AGAIN_MS = 4000, SURVEYS_MAX = 4 };
@@ -99,6 +100,30 @@ static const char *expected_writes(const struct step_run *run, const struct targ
     return !certain && strcmp(writes, "stall") == 0 ? "any" : writes;
 }
 
+/* What earlier one-shot faults have left shows in `state`. */
+static json_t *blast_radius_json(const struct step_run *run, const struct target_nodes *nodes,
+                                 const json_t *params, const struct ha_state *state)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct engine *engine = run->engine;
+    struct active_fault *faults = arena_array(arena, nodes->count, sizeof *faults);
+    size_t count = 0;
+
+    for (; count < nodes->count; count++)
+        faults[count] =
+            (struct active_fault){nodes->nodes[count], outlook_impact(run->step), params};
+    for (const struct injection *other = engine->injections; other != NULL; other = other->next) {
+        if (other->over)
+            continue;
+        faults = arena_grow(arena, faults, count, count + 1, sizeof *faults);
+        faults[count++] =
+            (struct active_fault){other->node, outlook_impact(other->run->step), other->params};
+    }
+    struct blast_radius radius = blast_radius_of(arena, &engine->ha, state, faults, count);
+    return json_pack("{s:s, s:b, s:s}", "writes", blast_writes_name(radius.writes), "data_at_risk",
+                     radius.data_at_risk, "reason", radius.reason);
+}
+
 /* `nodes`, `params` and `state` are NULL for a step that acts on no node. */
 static void journal_begin(struct step_run *run, const struct target_nodes *nodes,
                           const json_t *params, const struct ha_state *state)
@@ -111,6 +136,8 @@ static void journal_begin(struct step_run *run, const struct target_nodes *nodes
         json_pack("{s:s, s:s, s:I, s:o, s:o}", "step", run->step->name, "fault",
                   outlook_action(run->step), "offset_ms", (json_int_t) offset_ms(run), "targets",
                   targets, "params", params != NULL ? json_deep_copy(params) : json_object());
+    if (run->step->kind == STEP_FAULT && nodes != NULL)
+        json_object_set_new(event, "blast_radius", blast_radius_json(run, nodes, params, state));
     if (is_relative(run))
         json_object_set_new(event, "relative", json_true());
     if (strcmp(run->step->expect_writes, "auto") == 0)
@@ -318,6 +345,7 @@ static void on_survey(void *argument, const struct ha_state *state)
     uint64_t random = run->random;
     struct target_scope scope = {.topology = engine->topology,
                                  .state = state,
+                                 .at_start = engine->at_start,
                                  .random = run->has_random ? &random : &engine->random};
     OWNED_JSON json_t *params = NULL;
     struct target_nodes nodes = {0};

@@ -6,7 +6,13 @@
 
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
+#include "lib/data/json.h"
+#include "lib/data/wrap.h"
+#include "orchestrator/scenario/blast_radius.h"
 #include "orchestrator/scenario/step_outlook.h"
+
+enum { VALUE_COLUMN = 11, LINE_WIDTH = 100 };
+enum { RESTART_MS = 5000 }; /* assumed for what PostgreSQL or an HA manager starts again */
 
 enum mark { MARK_NEW, MARK_OPEN, MARK_DONE };
 
@@ -132,6 +138,7 @@ struct writing {
     const struct ha_state *state;
     uint64_t random;
     struct target_nodes *targets; /* a step each */
+    const json_t **params;        /* likewise, with the names of its peers */
     struct plan_span *spans;
     struct buffer *text;
 };
@@ -152,6 +159,12 @@ static enum status resolve_step(struct writing *writing, size_t index, struct er
 
     if (status != STATUS_OK)
         return error_context(err, "step %s", step->name);
+    uint64_t random = writing->random;
+    json_t *params = NULL;
+    scope.random = &random;
+    if (outlook_params(writing->arena, step, &scope, &writing->targets[index], &params, NULL) ==
+        STATUS_OK)
+        writing->params[index] = json_own(writing->arena, params);
     return STATUS_OK;
 }
 
@@ -281,13 +294,52 @@ static void write_action(struct writing *writing, const struct step *step,
     }
 }
 
+/* Without an HA manager's daemon, nothing starts PostgreSQL again before the recovery phase. */
+static bool lasts_until(const struct writing *writing, const struct ha *ha, size_t index,
+                        int64_t at_ms)
+{
+    const struct step *step = &writing->scenario->steps[index];
+    const struct plan_span *span = &writing->spans[index];
+
+    if (step->kind != STEP_FAULT || writing->params[index] == NULL || span->start_ms > at_ms)
+        return false;
+    if (step->fault->reversible)
+        return at_ms < span->end_ms || at_ms == span->start_ms;
+    return at_ms < span->end_ms + RESTART_MS ||
+           (ha->driver->process == NULL && (outlook_impact(step) & IMPACT_BRIEF) == 0);
+}
+
+static void write_blast_radius(struct writing *writing, int64_t at_ms)
+{
+    const struct scenario *scenario = writing->scenario;
+    const struct ha ha = {.driver = ha_of(writing->topology, false), .topology = writing->topology};
+    struct active_fault *faults = arena_array(
+        writing->arena, scenario->step_count * writing->topology->node_count, sizeof *faults);
+    size_t count = 0;
+
+    for (size_t i = 0; i < scenario->step_count; i++)
+        for (size_t j = 0; j < writing->targets[i].count && lasts_until(writing, &ha, i, at_ms);
+             j++)
+            faults[count++] =
+                (struct active_fault){writing->targets[i].nodes[j],
+                                      outlook_impact(&scenario->steps[i]), writing->params[i]};
+    const struct blast_radius radius =
+        blast_radius_of(writing->arena, &ha, writing->state, faults, count);
+    buffer_puts(writing->text, "  cluster  ");
+    wrap_text(writing->text, blast_radius_text(writing->arena, &radius), VALUE_COLUMN, LINE_WIDTH);
+}
+
 static void write_step(struct writing *writing, size_t index)
 {
     const struct step *step = &writing->scenario->steps[index];
 
     buffer_printf(writing->text, "%8.3f s  %s\n", (double) writing->spans[index].start_ms / 1000,
                   step->name);
+    if (step->or_at != NULL)
+        buffer_printf(writing->text, "  or at    the %s, if that comes first\n", step->or_at);
     write_action(writing, step, &writing->targets[index]);
+    if (step->kind == STEP_FAULT && writing->params[index] != NULL)
+        write_blast_radius(writing, writing->spans[index].start_ms);
     if (step->kind == STEP_FAULT || step->kind == STEP_SWITCHOVER)
         buffer_printf(writing->text, "  expect   failover %s, writes %s\n", step->expect_failover,
                       step->expect_writes);
@@ -363,6 +415,7 @@ enum status plan_text(struct arena *arena, const struct scenario *scenario,
     char baseline[32], recovery[32];
 
     writing.targets = arena_array(arena, scenario->step_count + 1, sizeof *writing.targets);
+    writing.params = arena_array(arena, scenario->step_count + 1, sizeof(json_t *));
     enum status status = plan_spans(arena, scenario, &writing.spans, err);
     for (size_t i = 0; status == STATUS_OK && state != NULL && i < scenario->step_count; i++)
         if (scenario->steps[i].kind != STEP_PAUSE && lack_of(&writing, &scenario->steps[i]) == NULL)

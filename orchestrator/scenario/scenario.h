@@ -52,6 +52,7 @@ struct step {
     enum step_timing timing;
     size_t reference; /* index of the other step */
     int64_t offset_ms;
+    const char *or_at; /* it starts earlier if the "election" or "promotion" does; or NULL */
     const char *expect_failover; /* "yes", "no", "any" */
     const char *expect_writes;   /* "continue", "stall", "may-stall", "return", "auto", "any" */
     bool optional;

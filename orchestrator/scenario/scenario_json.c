@@ -40,6 +40,8 @@ static void add_timing(json_t *json, const struct scenario *scenario, const stru
         json_object_set_new(json, "at", json_string(other));
     if (step->timing == STEP_AFTER)
         json_object_set_new(json, "after", json_string(other));
+    if (step->or_at != NULL)
+        json_object_set_new(json, "or-at", json_string(step->or_at));
 }
 
 static void add_fault(json_t *json, const struct step *step)

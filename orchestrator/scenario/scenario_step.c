@@ -23,7 +23,7 @@ enum { STEPS_MAX = 200, NODES_PARAMS_MAX = 4, WORDS_MAX = 200 };
 #define OFFSET_MAX_DAYS 365 /* above the longest method, whose replay has offsets for all steps */
 
 struct step_fields {
-    const char *name, *fault, *power, *at, *after, *with_step, *only_if;
+    const char *name, *fault, *power, *at, *after, *with_step, *or_at, *only_if;
     const struct yaml_node *pause, *hold, *switchover, *target, *with, *expect;
     bool optional;
 };
@@ -45,6 +45,7 @@ const struct yaml_field scenario_step_fields[] = {
     FIELD("at", YAML_TEXT, at),
     FIELD("after", YAML_TEXT, after),
     FIELD("with-step", YAML_TEXT, with_step),
+    FIELD("or-at", YAML_CHOICE, or_at, .choices = "election|promotion"),
     FIELD("expect", YAML_NODE, expect, .fields = scenario_expect_fields),
     FIELD("optional", YAML_BOOLEAN, optional),
     FIELD("only-if", YAML_CHOICE, only_if, .choices = "manager"),
@@ -397,6 +398,10 @@ static void read_timing(struct scenario_reading *reading, struct step *step,
         step->timing = STEP_AT_STEP;
         refer(reading, step, "with-step", fields->with_step);
     }
+    step->or_at = fields->or_at;
+    if (step->or_at != NULL && step->offset_ms == 0)
+        yaml_complain(reading->errors, step->at,
+                      "or-at needs the latest time for the step, such as at: STEP + 30s");
 }
 
 /* ---- all steps ---- */

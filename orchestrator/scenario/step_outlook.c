@@ -8,15 +8,6 @@
 #include "orchestrator/scenario/plan.h"
 #include "topologies/ha/quorum.h"
 
-static size_t count_dcs_hosts(const struct topology *topology)
-{
-    size_t count = 0;
-
-    while (topology->ha.dcs != NULL && topology->ha.dcs[count] != NULL)
-        count++;
-    return count;
-}
-
 /* ---- what the topology lacks ---- */
 
 static const char *role_lack(const struct target *target, const struct topology *topology,
@@ -31,7 +22,7 @@ static const char *role_lack(const struct target *target, const struct topology 
         return NULL;
     if (!peers)
         return "the topology has no node with the role dcs";
-    return count_dcs_hosts(topology) > 0
+    return topology_dcs_hosts(topology) > 0
                ? NULL
                : "the topology has no node with the role dcs and no hosts under ha.dcs";
 }
@@ -142,6 +133,16 @@ static enum fault_failure own_failure(const struct step *step, const json_t *par
                                                                     : FAILURE_OTHER;
 }
 
+unsigned outlook_impact(const struct step *step)
+{
+    return step->kind == STEP_FAULT ? fault_impact(step->fault, step->params) : 0;
+}
+
+static bool cuts_links(const struct step *step)
+{
+    return (outlook_impact(step) & (IMPACT_LINKS | IMPACT_DCS_LINK)) != 0;
+}
+
 bool outlook_resets(const struct step *step, const struct ha_settings *settings)
 {
     enum fault_failure failure = own_failure(step, step->params);
@@ -149,9 +150,9 @@ bool outlook_resets(const struct step *step, const struct ha_settings *settings)
     return settings->watchdog_ms > 0 &&
            (failure == FAILURE_HANG || failure == FAILURE_MANAGER ||
             failure == FAILURE_MANAGER_EXIT) &&
-           !target_has_role(&step->target, "standby") &&
-           !target_has_role(&step->target, "sync-standby") &&
-           !target_has_role(&step->target, "spare-standby");
+           (step->target.as_of_start || !(target_has_role(&step->target, "standby") ||
+                                          target_has_role(&step->target, "sync-standby") ||
+                                          target_has_role(&step->target, "spare-standby")));
 }
 
 enum status outlook_params(struct arena *arena, const struct step *step,
@@ -187,7 +188,7 @@ static enum fault_failure partition_failure(const json_t *params, const struct t
     const unsigned serving = ROLE_DATABASE | ROLE_CLIENT | ROLE_DCS | ROLE_PROXY;
     const json_t *peers = json_object_get(params, "peers");
     int64_t port = json_number(params, "port", 0);
-    size_t dcs = count_dcs_hosts(topology);
+    size_t dcs = topology_dcs_hosts(topology);
     bool all_dcs = dcs == 0 || json_flag(params, "dcs-hosts", false);
     bool all = all_dcs, only_dcs = true;
 
@@ -209,19 +210,13 @@ static enum fault_failure partition_failure(const json_t *params, const struct t
                : FAILURE_OTHER;
 }
 
-/* Other faults with peers make a link slow or lossy, which an HA manager need not act on. */
-static bool is_partition(const struct step *step)
-{
-    return step->kind == STEP_FAULT && strcmp(step->fault->name, "network.partition") == 0;
-}
-
 enum fault_failure outlook_failure(const struct step *step, const json_t *params,
                                    const struct topology *topology,
                                    const struct topology_node *primary)
 {
     enum fault_failure failure = own_failure(step, params);
 
-    return failure == FAILURE_OTHER && is_partition(step)
+    return failure == FAILURE_OTHER && cuts_links(step)
                ? partition_failure(params, topology, primary)
                : failure;
 }
@@ -243,10 +238,10 @@ const char *outlook_failure_name(enum fault_failure failure)
 static bool takes_dcs_quorum(const struct step *step, const struct ha *ha,
                              const struct target_nodes *taken)
 {
-    size_t members = count_dcs_hosts(ha->topology), lost = 0;
+    size_t members = topology_dcs_hosts(ha->topology), lost = 0;
 
     if (!ha->driver->uses_dcs ||
-        (step->node_count == 0 && own_failure(step, step->params) != FAILURE_NODE))
+        (!cuts_links(step) && own_failure(step, step->params) != FAILURE_NODE))
         return false;
     for (size_t i = 0; i < ha->topology->node_count; i++) {
         const struct topology_node *node = &ha->topology->nodes[i];
@@ -262,7 +257,7 @@ bool outlook_stops_replication(const struct step *step)
     enum fault_failure failure = own_failure(step, step->params);
 
     return failure == FAILURE_NODE || failure == FAILURE_POSTGRES || failure == FAILURE_HANG ||
-           step->node_count > 0;
+           cuts_links(step);
 }
 
 const char *outlook_writes(const struct step *step, const struct ha *ha,

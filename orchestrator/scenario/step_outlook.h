@@ -18,6 +18,8 @@ bool outlook_erases(const struct step *step);
 /* Why the cluster could not recover from the scenario, or NULL. */
 const char *outlook_unrecoverable(struct arena *arena, const struct scenario *scenario,
                                   const struct topology *topology, const struct ha_driver *driver);
+/* What the step takes away from its nodes: enum fault_impact, or-ed. */
+unsigned outlook_impact(const struct step *step);
 /* May the step make the watchdog reset the primary's host? */
 bool outlook_resets(const struct step *step, const struct ha_settings *settings);
 

@@ -240,7 +240,7 @@ static void read_mode(const struct reading *reading, const char *mode)
 }
 
 struct target_fields {
-    const char *role, *zone, *mode, *process, *link;
+    const char *role, *zone, *mode, *process, *link, *nth, *as_of;
     const char *const *nodes;
 };
 
@@ -256,6 +256,8 @@ const struct yaml_field scenario_target_fields[] = {
     FIELD("mode", YAML_TEXT, mode),
     FIELD("process", YAML_TEXT, process),
     FIELD("link", YAML_TEXT, link),
+    FIELD("nth", YAML_TEXT, nth),
+    FIELD("as-of", YAML_TEXT, as_of),
     {.type = YAML_END},
 };
 
@@ -286,6 +288,29 @@ static const char *role_spelling(const char *text)
     return text;
 }
 
+static void read_choice(const struct reading *reading, const struct target_fields *given)
+{
+    struct target *target = reading->target;
+    struct error ignored;
+
+    if (given->nth != NULL &&
+        (units_integer(given->nth, &target->nth, &ignored) != STATUS_OK || target->nth < 1))
+        yaml_complain(reading->errors, reading->at, "nth must be a number from 1, not %s",
+                      given->nth);
+    if (given->nth != NULL && (given->mode != NULL || target->nodes != NULL))
+        yaml_complain(
+            reading->errors, reading->at,
+            "nth chooses one node of a role or zone, so it cannot be combined with mode or node");
+    if (given->nth != NULL)
+        target->mode = TARGET_ONE;
+    target->as_of_start = given->as_of != NULL && strcasecmp(given->as_of, "start") == 0;
+    if (given->as_of != NULL && !target->as_of_start && strcasecmp(given->as_of, "now") != 0)
+        yaml_complain(reading->errors, reading->at, "as-of must be start or now, not %s",
+                      given->as_of);
+    if (target->link != NULL && (given->nth != NULL || given->as_of != NULL))
+        yaml_complain(reading->errors, reading->at, "link cannot be combined with nth or as-of");
+}
+
 static void take_fields(const struct reading *reading, const struct target_fields *given)
 {
     struct target *target = reading->target;
@@ -297,6 +322,7 @@ static void take_fields(const struct reading *reading, const struct target_field
     target->link = given->link;
     if (given->mode != NULL)
         read_mode(reading, given->mode);
+    read_choice(reading, given);
     if (target->nodes != NULL && (target->role != NULL || target->zone != NULL))
         yaml_complain(reading->errors, reading->at,
                       "a target is either a node or a role and zone, not both");
@@ -423,7 +449,7 @@ static enum status take_pairs(const struct reading *reading, char *text, struct 
         if (!set_pair(reading->arena, &given, pair))
             return error_set(err, STATUS_USAGE,
                              "target: %s is not KEY=VALUE with one of the keys node, role, zone, "
-                             "mode, process and link; only node may be repeated",
+                             "mode, nth, process and link; only node may be repeated",
                              pair);
     }
     take_fields(reading, &given);
@@ -618,9 +644,42 @@ static enum status await_late(const struct target *target, const struct target_s
     return STATUS_OK;
 }
 
-enum status target_resolve(struct arena *arena, const struct target *target,
-                           const struct target_scope *scope, struct target_nodes *ret_nodes,
-                           struct error *err)
+static bool is_sync(const struct ha_state *state, const struct topology_node *node)
+{
+    const struct ha_member *member = state != NULL ? ha_member_of(state, node) : NULL;
+
+    return member != NULL && member->sync;
+}
+
+/* It counts the step's own nodes, too, so that a number means one node as target and as peer. */
+static enum status resolve_nth(struct arena *arena, const struct target *target,
+                               const struct target_scope *scope, struct target_nodes *ret_nodes,
+                               struct error *err)
+{
+    const struct topology *topology = scope->topology;
+    const struct target_scope whole = {.topology = topology, .state = scope->state};
+    size_t found = 0;
+
+    for (size_t i = 0; i < 2 * topology->node_count; i++) {
+        const struct topology_node *node = &topology->nodes[i % topology->node_count];
+
+        if (is_sync(scope->state, node) != (i < topology->node_count) ||
+            !fits(target, &whole, node) || ++found != (size_t) target->nth)
+            continue;
+        if (excluded(scope, node))
+            return error_set(err, STATUS_NOT_FOUND, "%s is the target itself, %s",
+                             target_text(arena, target), node->name);
+        *ret_nodes =
+            (struct target_nodes){1, arena_array(arena, 1, sizeof(struct topology_node *))};
+        ret_nodes->nodes[0] = node;
+        return STATUS_OK;
+    }
+    return say_empty(arena, target, scope, found, (size_t) target->nth, err);
+}
+
+static enum status resolve_by_mode(struct arena *arena, const struct target *target,
+                                   const struct target_scope *scope, struct target_nodes *ret_nodes,
+                                   struct error *err)
 {
     const struct topology *topology = scope->topology;
     struct target_nodes nodes = {
@@ -639,6 +698,17 @@ enum status target_resolve(struct arena *arena, const struct target *target,
     draw(&nodes, count, scope->random);
     *ret_nodes = nodes;
     return STATUS_OK;
+}
+
+enum status target_resolve(struct arena *arena, const struct target *target,
+                           const struct target_scope *scope, struct target_nodes *ret_nodes,
+                           struct error *err)
+{
+    struct target_scope own = *scope;
+
+    if (target->as_of_start && scope->at_start != NULL)
+        own.state = scope->at_start;
+    return (target->nth > 0 ? resolve_nth : resolve_by_mode)(arena, target, &own, ret_nodes, err);
 }
 
 bool target_has_role(const struct target *target, const char *role)
@@ -732,6 +802,10 @@ const char *target_text(struct arena *arena, const struct target *target)
         buffer_printf(&text, "%szone %s", text.length > 0 ? " in " : "", target->zone);
     if (target->nodes == NULL && target->mode != TARGET_ONE)
         buffer_printf(&text, ", %s", mode_text(arena, target));
+    if (target->nth > 0)
+        buffer_printf(&text, ", number %" PRId64, target->nth);
+    if (target->as_of_start)
+        buffer_puts(&text, ", as of the start");
     if (target->process != NULL)
         buffer_printf(&text, ", process %s", target->process);
     return arena_strdup(arena, buffer_text(&text));
@@ -759,6 +833,10 @@ json_t *target_json(const struct target *target)
         json_object_set_new(json, "process", json_string(target->process));
     if (target->link != NULL)
         json_object_set_new(json, "link", json_string(target->link));
+    if (target->nth > 0)
+        json_object_set_new(json, "nth", json_integer(target->nth));
+    if (target->as_of_start)
+        json_object_set_new(json, "as-of", json_string("start"));
     json_object_set_new(json, "mode", json_string(modes[target->mode]));
     if (target->mode == TARGET_COUNT)
         json_object_set_new(json, "count", json_integer(target->count));

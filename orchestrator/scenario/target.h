@@ -32,6 +32,8 @@ struct target {
     enum target_mode mode;
     int64_t count;
     double percent;
+    int64_t nth;      /* not 0: that one of the nodes that fit, synchronous standbys first */
+    bool as_of_start; /* by the roles that the nodes had when the method began */
 };
 
 /*
@@ -50,6 +52,7 @@ struct target target_link_side(struct arena *arena, const struct target *target,
 struct target_scope {
     const struct topology *topology;
     const struct ha_state *state;               /* who is primary, in sync, running */
+    const struct ha_state *at_start;            /* of the method; NULL: that is now */
     const struct topology_node *const *exclude; /* not these */
     size_t exclude_count;
     uint64_t *random; /* state of the generator; moved on by each choice */

@@ -107,8 +107,10 @@ static bool has_target(const struct engine *engine, const struct step *step)
 static struct target_nodes resolve(struct arena *arena, const struct step_run *run,
                                    const struct ha_state *state, uint64_t *random)
 {
-    const struct target_scope scope = {
-        .topology = run->engine->topology, .state = state, .random = random};
+    const struct target_scope scope = {.topology = run->engine->topology,
+                                       .state = state,
+                                       .at_start = run->engine->at_start,
+                                       .random = random};
     struct target_nodes nodes = {0};
     struct error ignored;
 

@@ -12,15 +12,20 @@
 #include "tests/support/suite.h"
 
 static struct topology_node nodes[] = {
-    {.name = "n1", .zone = "a", .roles = ROLE_DATABASE},
-    {.name = "n2", .zone = "b", .roles = ROLE_DATABASE},
+    {.name = "n1", .application_name = "n1", .zone = "a", .roles = ROLE_DATABASE},
+    {.name = "n2", .application_name = "n2", .zone = "b", .roles = ROLE_DATABASE},
 };
-static struct topology topology = {.name = "test", .node_count = 2, .nodes = nodes};
+static struct topology topology = {.name = "test",
+                                   .promise.durability = "quorum",
+                                   .ha.manager = "manual",
+                                   .node_count = 2,
+                                   .nodes = nodes};
 static struct ha_member members[] = {
     {.node = &nodes[0], .running = true, .primary = true},
     {.node = &nodes[1], .running = true, .streaming = true, .sync = true},
 };
-static struct ha_state state = {.primary = &nodes[0], .count = 2, .members = members};
+static struct ha_state state = {
+    .primary = &nodes[0], .sync_set = "n2", .count = 2, .members = members};
 static struct arena *arena;
 static char folder[64];
 
@@ -96,6 +101,8 @@ START_TEST(text_says_what_happens)
     ck_assert_ptr_nonnull(strstr(plan, "role primary, process postmaster, now: n1"));
     ck_assert_ptr_nonnull(strstr(plan, "when the lease expires if the run dies"));
     ck_assert_ptr_nonnull(strstr(plan, "failover yes"));
+    ck_assert_ptr_nonnull(
+        strstr(plan, "  cluster  writes stop, data is kept (no standby could serve"));
 }
 END_TEST
 

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: MIT */
+/* The parts of a fault's descriptor from which the blast radius and `ordeal explore` work. */
+#ifndef ORDEAL_FAULTS_IMPACT_H
+#define ORDEAL_FAULTS_IMPACT_H
+
+#include <jansson.h>
+
+struct fault;
+
+/* What a fault takes away from its node. With none of these, it only slows the node down. */
+enum fault_impact {
+    IMPACT_SERVER = 1 << 0,      /* PostgreSQL */
+    IMPACT_REPLICATION = 1 << 1, /* its walsenders or its walreceiver */
+    IMPACT_MANAGER = 1 << 2,     /* the HA manager's daemon */
+    IMPACT_DCS = 1 << 3,         /* the DCS member */
+    IMPACT_PROXY = 1 << 4,
+    IMPACT_LINKS = 1 << 5,    /* to `peers`, on `port`; without these parameters, all of them */
+    IMPACT_DCS_LINK = 1 << 6, /* only its connections to the DCS */
+    IMPACT_DATA = 1 << 7,
+    IMPACT_BRIEF = 1 << 8, /* with another: PostgreSQL itself restarts what has ended */
+    IMPACT_NODE = IMPACT_SERVER | IMPACT_MANAGER | IMPACT_DCS | IMPACT_PROXY
+};
+
+/* One way in which `ordeal explore` may use a fault. A list ends with a zeroed item. */
+struct fault_variant {
+    const char *role; /* primary, standby, database (either) or dcs */
+    const char *with; /* as in the example, without `peers`, which are drawn */
+};
+
+#define FAULT_VARIANTS(...) ((const struct fault_variant[]){__VA_ARGS__, {0}})
+
+/* The descriptor's `impact`; without one, what follows from its `failure` and `destroys`. */
+unsigned fault_impact(const struct fault *fault, const json_t *params);
+
+#endif
