@@ -217,4 +217,5 @@ const struct fault fault_disk_delay = {
     .inject = inject,
     .observe = observe,
     .undo = undo,
+    .variants = FAULT_VARIANTS({"database", "delay=50ms"}),
 };

@@ -17,6 +17,20 @@ int part_rank(int exit_code)
     return 100;
 }
 
+const char *exit_code_verdict(int exit_code)
+{
+    static const enum run_verdict verdicts[] = {[EXIT_PASS] = RUN_PASS,
+                                                [EXIT_FAIL] = RUN_FAIL,
+                                                [EXIT_INCONCLUSIVE] = RUN_INCONCLUSIVE,
+                                                [EXIT_ABORTED] = RUN_ABORTED,
+                                                [EXIT_REFUSED] = RUN_REFUSED,
+                                                [EXIT_NOT_RECOVERED] = RUN_NOT_RECOVERED};
+
+    if (exit_code < EXIT_PASS || exit_code > EXIT_NOT_RECOVERED)
+        return "error";
+    return run_verdict_name(verdicts[exit_code]);
+}
+
 bool part_ends_all(const struct part *part)
 {
     return part->interrupted || part->exit_code == EXIT_ABORTED ||
@@ -40,9 +54,13 @@ static void take_faults(struct arena *arena, struct part *part, const struct res
     part->faults = faults;
     part->fault_count = result->faults.count;
     EACH (fault, result->faults)
-        *faults++ = (struct part_fault){
-            arena_strdup(arena, fault->fault), arena_strdup(arena, fault->node),
-            effect_state_words[fault->effect->state], arena_strdup(arena, fault->effect->text)};
+        *faults++ = (struct part_fault){arena_strdup(arena, fault->fault),
+                                        arena_strdup(arena, fault->node),
+                                        effect_state_words[fault->effect->state],
+                                        arena_strdup(arena, fault->effect->text),
+                                        fault->effective && fault->placed,
+                                        fault->f0_ns,
+                                        fault->undone_ns};
 }
 
 /* Nothing is evaluated in a run that was refused. */

@@ -28,6 +28,8 @@ struct figure {
 /* What one fault did to one node, by its own measure. */
 struct part_fault {
     const char *fault, *target, *state, *text;
+    bool effective;            /* and at a known time: */
+    int64_t from_ns, until_ns; /* until_ns is 0 for a one-shot fault */
 };
 
 /* A check that counts. */
@@ -77,6 +79,8 @@ const struct planned_part *part_plan(struct arena *arena, const struct profile *
  * found is not hidden by another that never began, or was ended.
  */
 int part_rank(int exit_code);
+/* The verdict that has this exit code, or "error". */
+const char *exit_code_verdict(int exit_code);
 /* The operator's end, a guard's, or an unclean node: nothing begins after it. */
 bool part_ends_all(const struct part *part);
 /*

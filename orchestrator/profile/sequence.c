@@ -116,20 +116,6 @@ int sequence_exit_code_with(int exit_code, const struct error *err)
                                                                : exit_code_of(err->code);
 }
 
-const char *sequence_verdict(const struct sequence *sequence)
-{
-    static const enum run_verdict verdicts[] = {[EXIT_PASS] = RUN_PASS,
-                                                [EXIT_FAIL] = RUN_FAIL,
-                                                [EXIT_INCONCLUSIVE] = RUN_INCONCLUSIVE,
-                                                [EXIT_ABORTED] = RUN_ABORTED,
-                                                [EXIT_REFUSED] = RUN_REFUSED,
-                                                [EXIT_NOT_RECOVERED] = RUN_NOT_RECOVERED};
-
-    if (sequence->exit_code < EXIT_PASS || sequence->exit_code > EXIT_NOT_RECOVERED)
-        return "error";
-    return run_verdict_name(verdicts[sequence->exit_code]);
-}
-
 const char *sequence_reason(const struct sequence *sequence)
 {
     size_t skipped = 0;

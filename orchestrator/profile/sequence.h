@@ -65,8 +65,7 @@ MUST_CHECK enum status sequence_load(struct arena *arena, const char *folder, bo
 
 /* The exit code that follows from the runs that are done. */
 int sequence_worst(const struct sequence *sequence);
-/* For the exit code of the whole: a verdict as that of a run, or "error"; and the main reason. */
-const char *sequence_verdict(const struct sequence *sequence);
+/* The main reason for the exit code of the whole. */
 const char *sequence_reason(const struct sequence *sequence);
 /* The exit code for an error, unless a run had found something worse. */
 int sequence_exit_code_with(int exit_code, const struct error *err);

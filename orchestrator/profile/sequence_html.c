@@ -195,7 +195,7 @@ static void put_details(const struct sequence *sequence, struct buffer *out)
 static void render(const struct sequence *sequence, struct buffer *out)
 {
     struct arena *arena = sequence->arena;
-    const char *verdict = verdict_word(arena, sequence_verdict(sequence));
+    const char *verdict = verdict_word(arena, exit_code_verdict(sequence->exit_code));
     const char *title = sequence->title != NULL ? sequence->title : sequence->name;
     const struct page page = {.title = arena_printf(arena, "%s: %s", verdict, title),
                               .style = sequence_css};

@@ -41,7 +41,7 @@ static void put_spread(const struct sequence *sequence, struct buffer *out)
 
 static void render(const struct sequence *sequence, struct buffer *out)
 {
-    markdown_verdict(out, verdict_word(sequence->arena, sequence_verdict(sequence)),
+    markdown_verdict(out, verdict_word(sequence->arena, exit_code_verdict(sequence->exit_code)),
                      sequence->title != NULL ? sequence->title : sequence->name,
                      sequence_reason(sequence));
     markdown_table(out,

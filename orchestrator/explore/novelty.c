@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/explore/novelty.h"
+
+#include <string.h>
+
+#include "lib/data/json.h"
+
+/* A new state outweighs everything else. Where the quorum may be broken, those states go first. */
+static const double state_weight = 8, beyond_weight = 12, pairs_weight = 1, moments_weight = 1;
+
+/* ---- the state of the cluster ---- */
+
+static bool lasts_until(const struct placement *placement, const struct schedule *schedule,
+                        size_t index, int64_t end_ms)
+{
+    const struct scheduled *fault = &schedule->items[index];
+
+    if (fault->moment == MOMENT_REJOIN)
+        return false;
+    if (!fault->choice->fault->holds)
+        return placement->catalog->ha->driver->process == NULL &&
+               (fault->choice->impact & IMPACT_BRIEF) == 0;
+    return schedule_earliest_ms(schedule, index) + fault->hold_ms >= end_ms;
+}
+
+/* Those that last until the HA manager has reacted to the last fault. */
+static unsigned lasting_faults(const struct placement *placement, const struct schedule *schedule)
+{
+    const struct catalog *catalog = placement->catalog;
+    bool lost = placement_radius(placement, (1U << schedule->count) - 1).primary_lost;
+    int64_t last_ms = 0;
+    unsigned which = 0;
+
+    for (size_t i = 0; i < schedule->count; i++)
+        if (schedule->items[i].moment == MOMENT_ANY)
+            last_ms = schedule_earliest_ms(schedule, i);
+    for (size_t i = 0; i < schedule->count; i++) {
+        int64_t wait_ms = lost && schedule->items[i].moment == MOMENT_ANY ? catalog->failover_ms
+                                                                          : catalog->reaction_ms;
+
+        which |= lasts_until(placement, schedule, i, last_ms + wait_ms) ? 1U << i : 0;
+    }
+    return which;
+}
+
+/* "behind down lost": what happened to standbys and to the primary, in order. */
+static const char *state_of(const struct placement *placement, const struct schedule *schedule,
+                            unsigned lasting)
+{
+    static const char *const words[] = {[STANDBY_BEHIND] = "behind", [STANDBY_DOWN] = "down"};
+    const struct blast_radius last = placement_radius(placement, lasting);
+    struct blast_radius before = placement_radius(placement, 0);
+    const char *text = "state";
+
+    for (size_t i = 0; i < schedule->count; i++) {
+        const struct blast_radius now = placement_radius(placement, lasting & ((2U << i) - 1));
+        bool loses = now.primary_lost && !before.primary_lost;
+
+        for (size_t j = 0; j < placement->state->count; j++) {
+            bool changed =
+                before.members[j] == STANDBY_STREAMING && now.members[j] != STANDBY_STREAMING;
+
+            if (changed && !loses && !placement->state->members[j].primary)
+                text = arena_printf(placement->arena, "%s %s", text, words[last.members[j]]);
+        }
+        text = loses ? arena_printf(placement->arena, "%s lost", text) : text;
+        before = now;
+    }
+    return text;
+}
+
+/* ---- all traits ---- */
+
+static void add_pairs(struct arena *arena, const struct schedule *schedule, json_t *traits)
+{
+    double pairs = (double) (schedule->count * (schedule->count - 1)) / 2;
+
+    for (size_t i = 0; i < schedule->count; i++) {
+        for (size_t j = 0; j < i; j++) {
+            const char *one = schedule->items[i].choice->fault->name,
+                       *other = schedule->items[j].choice->fault->name;
+            bool sorted = strcmp(one, other) < 0;
+
+            json_object_set_new(
+                traits,
+                arena_printf(arena, "pair %s %s", sorted ? one : other, sorted ? other : one),
+                json_real(pairs_weight / pairs));
+        }
+    }
+}
+
+static void add_moments(struct arena *arena, const struct schedule *schedule, json_t *traits)
+{
+    EACH (fault, *schedule)
+        json_object_set_new(traits,
+                            arena_printf(arena, "moment %s %s %u", moment_name(fault->moment),
+                                         fault->choice->role, fault->choice->impact),
+                            json_real(moments_weight / (double) schedule->count));
+}
+
+json_t *novelty_traits(const struct placement *placement, const struct schedule *schedule)
+{
+    unsigned lasting = lasting_faults(placement, schedule);
+    json_t *traits =
+        json_pack("{s:f}", state_of(placement, schedule, lasting),
+                  placement_radius(placement, lasting).survivable ? state_weight : beyond_weight);
+
+    add_pairs(placement->arena, schedule, traits);
+    add_moments(placement->arena, schedule, traits);
+    return traits;
+}
+
+double novelty_score(const json_t *tried, json_t *traits)
+{
+    const char *trait;
+    json_t *weight;
+    double score = 0;
+
+    json_object_foreach(traits, trait, weight) score +=
+        json_real_value(weight) / (double) (1 + json_integer_value(json_object_get(tried, trait)));
+    return score;
+}
+
+void novelty_count(json_t *tried, json_t *traits)
+{
+    const char *trait;
+    json_t *weight;
+
+    json_object_foreach(traits, trait, weight) json_object_set_new(
+        tried, trait, json_integer(1 + json_integer_value(json_object_get(tried, trait))));
+}

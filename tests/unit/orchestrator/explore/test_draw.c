@@ -1,0 +1,222 @@
+/* SPDX-License-Identifier: MIT */
+/* tier: fast */
+/* Schedules without a cluster: what is drawn, how it is written, shrunk and counted. */
+#include <string.h>
+#include <sys/mman.h>
+
+#include "lib/base/file.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "orchestrator/explore/coverage.h"
+#include "orchestrator/explore/draw.h"
+#include "orchestrator/explore/placement.h"
+#include "orchestrator/scenario/plan.h"
+#include "tests/support/runs/model_cluster.h"
+#include "tests/support/suite.h"
+
+static struct arena *arena;
+static struct model_cluster *model;
+
+static void setup(void)
+{
+    arena = arena_new();
+}
+
+static void teardown(void)
+{
+    arena_free(arena);
+}
+
+/* Every fault works on every node, but `lacking` on n3. */
+static struct catalog *catalog_for(const char *manager, const char *const *only,
+                                   const char *lacking)
+{
+    model = model_cluster_new(arena, manager, "ANY 1 (n2, n3)");
+    struct diagnosis *diagnosis = diagnosis_new(facts_new(arena, &model->ha));
+
+    for (size_t node = 0; node < model->topology.node_count; node++)
+        for (size_t i = 0; i < diagnosis->fault_count; i++)
+            *diagnosis_support(diagnosis, node, i) =
+                node == 2 && strcmp(fault_list()[i]->name, lacking) == 0
+                    ? (struct support){SUPPORT_UNAVAILABLE, "not by its policy", ""}
+                    : (struct support){SUPPORT_WORKS, "", ""};
+    return catalog_of(arena, diagnosis, only);
+}
+
+static struct drawing drawing_for(const struct catalog *catalog, bool beyond_quorum, uint64_t seed)
+{
+    return (struct drawing){catalog, beyond_quorum, seed, json_own(arena, json_object())};
+}
+
+static struct schedule next(struct drawing *drawing)
+{
+    struct schedule schedule;
+
+    ck_assert(draw_schedule(drawing, &model->state, &schedule));
+    return schedule;
+}
+
+static const char *yaml_of(const struct schedule *schedule)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(65536);
+
+    schedule_yaml(schedule, schedule_checks(&model->topology, false), "a \"title\": #", NULL,
+                  &text);
+    return arena_strdup(arena, buffer_text(&text));
+}
+
+/* By way of the scenario file, so that what is written is what was drawn. */
+static const char *plan_of(const struct schedule *schedule)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(65536);
+    OWNED_FD int fd = memfd_create("scenario", 0);
+    const char *yaml = yaml_of(schedule);
+    struct yaml_errors errors = {.arena = arena};
+    struct scenario_file file = {0};
+    struct error err = {0};
+
+    ck_assert(file_write_all(fd, yaml, strlen(yaml)));
+    ck_assert_msg(scenario_load(arena, arena_printf(arena, "/proc/self/fd/%d", fd),
+                                &model->topology, &file, &errors, &err) == STATUS_OK,
+                  "%s\n%s", errors.count > 0 ? errors.texts[0] : err.message, yaml);
+    ck_assert_uint_eq(file.scenario->step_count, schedule->count);
+    ck_assert_msg(plan_text(arena, file.scenario, &model->topology, &model->state, 1, &text,
+                            &err) == STATUS_OK,
+                  "%s\n%s", err.message, yaml);
+    return arena_strdup(arena, buffer_text(&text));
+}
+
+START_TEST(every_variant_is_valid_and_unusable_ones_are_left_out)
+{
+    const struct catalog *catalog = catalog_for("patroni", NULL, "node.crash");
+    size_t wanted = 0;
+
+    for (const struct fault *const *fault = fault_list(); *fault != NULL; fault++)
+        for (const struct fault_variant *one = (*fault)->variants; one != NULL && one->role != NULL;
+             one++)
+            wanted += strcmp(one->role, "database") == 0 ? 2 : 1;
+    ck_assert_uint_eq(catalog->count, wanted - 2);
+    catalog =
+        catalog_for("manual", (const char *const[]){"node.*", "process.kill", NULL}, "node.crash");
+    ck_assert(catalog_has(catalog, fault_find("node.isolate")));
+    ck_assert(!catalog_has(catalog, fault_find("node.crash")) &&
+              !catalog_has(catalog, fault_find("process.freeze")));
+    EACH (choice, *catalog)
+        ck_assert(choice->impact != IMPACT_MANAGER && strcmp(choice->role, "dcs") != 0);
+}
+END_TEST
+
+static void check_within(const char *manager)
+{
+    struct drawing drawing = drawing_for(catalog_for(manager, NULL, ""), false, 7);
+    unsigned moments = 0;
+
+    for (size_t i = 0; i < 10; i++) {
+        const struct schedule schedule = next(&drawing);
+        const char *plan = plan_of(&schedule);
+
+        ck_assert_msg(strstr(plan, "writes stop") == NULL &&
+                          strstr(plan, "commits can be lost") == NULL,
+                      "%s", plan);
+        for (size_t j = 0; j < schedule.count; j++) {
+            const struct schedule smaller = schedule_without(&schedule, j);
+
+            ck_assert_ptr_null(strstr(plan_of(&smaller), "writes stop"));
+            moments |= 1U << schedule.items[j].moment;
+        }
+    }
+    ck_assert_uint_eq(moments, 15);
+}
+
+START_TEST(schedules_stay_within_the_promise)
+{
+    check_within("manual");
+    check_within("patroni");
+}
+END_TEST
+
+START_TEST(beyond_the_quorum_they_do_not_and_a_seed_repeats_them)
+{
+    const struct catalog *catalog = catalog_for("manual", NULL, "");
+    struct drawing one = drawing_for(catalog, true, 1), same = drawing_for(catalog, true, 1),
+                   other = drawing_for(catalog, true, 2);
+    size_t stops = 0;
+
+    for (size_t i = 0; i < 4; i++) {
+        const struct schedule schedules[] = {next(&one), next(&same), next(&other)};
+
+        ck_assert_str_eq(yaml_of(&schedules[0]), yaml_of(&schedules[1]));
+        ck_assert_str_ne(yaml_of(&schedules[0]), yaml_of(&schedules[2]));
+        stops += strstr(plan_of(&schedules[0]), "writes stop") != NULL;
+    }
+    ck_assert_uint_gt(stops, 0);
+}
+END_TEST
+
+START_TEST(no_fault_is_longer_than_a_policy_allows)
+{
+    struct catalog *catalog = catalog_for("manual", NULL, "");
+    struct drawing drawing = drawing_for(catalog, false, 3);
+
+    EACH (choice, *catalog)
+        choice->longest_ms = 5000;
+    for (size_t i = 0; i < 3; i++) {
+        const struct schedule schedule = next(&drawing);
+
+        EACH (fault, schedule)
+            ck_assert(fault->hold_ms <= 5000 && !fault->until_failover);
+    }
+}
+END_TEST
+
+START_TEST(removing_a_fault_keeps_the_times_of_the_others)
+{
+    const struct schedule schedule = {4,
+                                      {{.other = -1, .hold_ms = 4000},
+                                       {.other = 0, .offset_ms = 1000, .hold_ms = 2000},
+                                       {.other = 1, .moment = MOMENT_REJOIN, .offset_ms = 500},
+                                       {.other = 1, .moment = MOMENT_ELECTION, .offset_ms = 5000}}};
+
+    for (size_t gone = 0; gone < 4; gone++) {
+        const struct schedule rest = schedule_without(&schedule, gone);
+
+        ck_assert_uint_eq(rest.count, 3);
+        for (size_t i = 0; i < 3; i++)
+            ck_assert_int_eq(schedule_earliest_ms(&rest, i),
+                             schedule_earliest_ms(&schedule, i + (i >= gone)));
+    }
+}
+END_TEST
+
+START_TEST(a_pair_counts_when_both_were_in_effect_together)
+{
+    static const int64_t s = 1000000000;
+    const struct part_fault faults[] = {
+        {.fault = "process.kill", .effective = true, .from_ns = 1 * s},
+        {.fault = "node.isolate", .effective = true, .from_ns = 2 * s, .until_ns = 30 * s},
+        {.fault = "node.crash", .from_ns = 3 * s, .until_ns = 30 * s},
+        {.fault = "process.freeze", .effective = true, .from_ns = 20 * s, .until_ns = 25 * s}};
+    struct coverage coverage = coverage_of(arena, catalog_for("manual", NULL, ""));
+    const char *covered = "";
+    const json_t *pair;
+    size_t i;
+
+    coverage_add(&coverage, &(struct part){.fault_count = 4, .faults = faults});
+    const json_t *pairs = json_own(arena, coverage_json(&coverage));
+    json_array_foreach(pairs, i, pair)
+    {
+        const json_t *names = json_object_get(pair, "faults");
+
+        if (json_number(pair, "runs", 0) > 0)
+            covered = arena_printf(arena, "%s%s+%s ", covered,
+                                   json_string_value(json_array_get(names, 0)),
+                                   json_string_value(json_array_get(names, 1)));
+    }
+    ck_assert_str_eq(covered, "process.kill+node.isolate process.freeze+node.isolate ");
+}
+END_TEST
+
+TEST_MAIN("draw", 120, setup, teardown, every_variant_is_valid_and_unusable_ones_are_left_out,
+          schedules_stay_within_the_promise, beyond_the_quorum_they_do_not_and_a_seed_repeats_them,
+          no_fault_is_longer_than_a_policy_allows, removing_a_fault_keeps_the_times_of_the_others,
+          a_pair_counts_when_both_were_in_effect_together)
