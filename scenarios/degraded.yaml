@@ -8,6 +8,7 @@ scenarios:
   - slow-disk-standby
   - slow-disk-standbys
   - slow-disk-primary
+  - disk-latency
   - disk-write-errors
   - slow-dcs
-optional: [disk-write-errors, slow-dcs]
+optional: [disk-latency, disk-write-errors, slow-dcs]
