@@ -5,8 +5,8 @@
 
 #include "lib/data/json.h"
 
-/* A new state outweighs everything else. Where the quorum may be broken, those states go first. */
-static const double state_weight = 8, beyond_weight = 12, pairs_weight = 1, moments_weight = 1;
+/* A new state outweighs everything else. */
+static const double state_weight = 8, pairs_weight = 1, moments_weight = 1;
 
 /* ---- the state of the cluster ---- */
 
@@ -43,30 +43,34 @@ static unsigned lasting_faults(const struct placement *placement, const struct s
     return which;
 }
 
-/* "behind down lost": what happened to standbys and to the primary, in order. */
-static const char *state_of(const struct placement *placement, const struct schedule *schedule,
-                            unsigned lasting)
+/*
+ * "state behind down lost": what happened to standbys and to the primary, in order. It weighs more
+ * for each standby that failed under a working primary, because commits then go on without it.
+ */
+static void add_state(const struct placement *placement, const struct schedule *schedule,
+                      json_t *traits)
 {
     static const char *const words[] = {[STANDBY_BEHIND] = "behind", [STANDBY_DOWN] = "down"};
+    unsigned lasting = lasting_faults(placement, schedule);
     const struct blast_radius last = placement_radius(placement, lasting);
     struct blast_radius before = placement_radius(placement, 0);
     const char *text = "state";
+    double weight = state_weight;
 
     for (size_t i = 0; i < schedule->count; i++) {
         const struct blast_radius now = placement_radius(placement, lasting & ((2U << i) - 1));
         bool loses = now.primary_lost && !before.primary_lost;
 
-        for (size_t j = 0; j < placement->state->count; j++) {
-            bool changed =
-                before.members[j] == STANDBY_STREAMING && now.members[j] != STANDBY_STREAMING;
-
-            if (changed && !loses && !placement->state->members[j].primary)
-                text = arena_printf(placement->arena, "%s %s", text, words[last.members[j]]);
+        for (size_t j = 0; !loses && j < placement->state->count; j++) {
+            if (before.members[j] != STANDBY_STREAMING || now.members[j] == STANDBY_STREAMING)
+                continue;
+            text = arena_printf(placement->arena, "%s %s", text, words[last.members[j]]);
+            weight += now.primary_lost ? 0 : state_weight;
         }
         text = loses ? arena_printf(placement->arena, "%s lost", text) : text;
         before = now;
     }
-    return text;
+    json_object_set_new(traits, text, json_real(weight));
 }
 
 /* ---- all traits ---- */
@@ -100,11 +104,9 @@ static void add_moments(struct arena *arena, const struct schedule *schedule, js
 
 json_t *novelty_traits(const struct placement *placement, const struct schedule *schedule)
 {
-    unsigned lasting = lasting_faults(placement, schedule);
-    json_t *traits =
-        json_pack("{s:f}", state_of(placement, schedule, lasting),
-                  placement_radius(placement, lasting).survivable ? state_weight : beyond_weight);
+    json_t *traits = json_object();
 
+    add_state(placement, schedule, traits);
     add_pairs(placement->arena, schedule, traits);
     add_moments(placement->arena, schedule, traits);
     return traits;
