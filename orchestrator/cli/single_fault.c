@@ -9,7 +9,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/cli/command.h"
 #include "orchestrator/scenario/owners.h"
-#include "orchestrator/scenario/together.h"
+#include "topologies/cluster/together.h"
 
 enum {
     SUPPORTED_MS = 5000,

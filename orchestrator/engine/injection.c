@@ -15,7 +15,7 @@
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/scenario/owners.h"
 #include "orchestrator/scenario/step_outlook.h"
-#include "orchestrator/scenario/together.h"
+#include "topologies/cluster/together.h"
 
 enum { SUPPORTED_MS = 5000, INJECT_MS = 60000, WITNESS_MS = 5000, IN_FLIGHT_MS = 15000 };
 enum { OBSERVE_MS = 15000, BOOT_MS = 300000 };

@@ -8,8 +8,8 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/engine/engine_state.h"
-#include "orchestrator/scenario/blast_radius.h"
 #include "orchestrator/scenario/step_outlook.h"
+#include "topologies/ha/blast_radius.h"
 
 enum { SURVEY_MS = 1500, SURVEY_AGAIN_MS = 4000, SURVEYS_MAX = 4 };
 enum { TARGET_MS = 30000, TARGET_PAUSE_MS = 100 }; /* for a target that is still to come */

@@ -4,7 +4,7 @@
 #define ORDEAL_ORCHESTRATOR_EXPLORE_PLACEMENT_H
 
 #include "orchestrator/explore/schedule.h"
-#include "orchestrator/scenario/blast_radius.h"
+#include "topologies/ha/blast_radius.h"
 
 struct placement {
     struct arena *arena;

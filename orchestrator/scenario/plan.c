@@ -8,8 +8,8 @@
 #include "lib/base/units.h"
 #include "lib/data/json.h"
 #include "lib/data/wrap.h"
-#include "orchestrator/scenario/blast_radius.h"
 #include "orchestrator/scenario/step_outlook.h"
+#include "topologies/ha/blast_radius.h"
 
 enum { VALUE_COLUMN = 11, LINE_WIDTH = 100 };
 enum { RESTART_MS = 5000 }; /* assumed for what PostgreSQL or an HA manager starts again */

@@ -36,6 +36,12 @@ struct target {
     bool as_of_start; /* by the roles that the nodes had when the method began */
 };
 
+/* Wherever the primary is when the step begins. A scenario for any cluster can name no other. */
+#define TARGET_ZONE_OF_PRIMARY "of-primary"
+
+/* The names of the roles; NULL after the last. */
+const char *target_role(size_t index);
+bool target_is_role(const char *name);
 /*
  * Read from a scenario; `topology` may be NULL, then names of nodes and zones are not checked.
  * `fallback` is the mode that counts when none is given.

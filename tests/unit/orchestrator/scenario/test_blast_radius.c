@@ -4,10 +4,10 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "orchestrator/scenario/blast_radius.h"
 #include "orchestrator/scenario/target.h"
 #include "tests/support/runs/model_cluster.h"
 #include "tests/support/suite.h"
+#include "topologies/ha/blast_radius.h"
 
 #define ANY_1 "ANY 1 (n2, n3)"
 

@@ -3,8 +3,8 @@
  * Whether a cluster is still meant to accept writes and keep its data under a set of faults. It
  * follows from the synchronous standbys, the DCS members and the faults' descriptors. Pure.
  */
-#ifndef ORDEAL_ORCHESTRATOR_BLAST_RADIUS_H
-#define ORDEAL_ORCHESTRATOR_BLAST_RADIUS_H
+#ifndef ORDEAL_TOPOLOGIES_HA_BLAST_RADIUS_H
+#define ORDEAL_TOPOLOGIES_HA_BLAST_RADIUS_H
 
 #include "topologies/ha/ha.h"
 

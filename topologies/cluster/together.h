@@ -3,8 +3,8 @@
  * Several nodes get a fault at one instant, each by its own clock, however long each of them takes
  * to prepare and record it: two commands need that, `run` and `inject`.
  */
-#ifndef ORDEAL_ORCHESTRATOR_TOGETHER_H
-#define ORDEAL_ORCHESTRATOR_TOGETHER_H
+#ifndef ORDEAL_TOPOLOGIES_CLUSTER_TOGETHER_H
+#define ORDEAL_TOPOLOGIES_CLUSTER_TOGETHER_H
 
 #include <jansson.h>
 #include <stddef.h>

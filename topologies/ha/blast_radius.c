@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "orchestrator/scenario/blast_radius.h"
+#include "topologies/ha/blast_radius.h"
 
 #include <string.h>
 

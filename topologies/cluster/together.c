@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "orchestrator/scenario/together.h"
+#include "topologies/cluster/together.h"
 
 #include "lib/base/clock.h"
 
