@@ -45,7 +45,7 @@ static unsigned lasting_faults(const struct placement *placement, const struct s
 
 /*
  * "state behind down lost": what happened to standbys and to the primary, in order. It weighs more
- * for each standby that failed under a working primary, because commits then go on without it.
+ * for each time that standbys fail under a working primary, because the nodes then diverge.
  */
 static void add_state(const struct placement *placement, const struct schedule *schedule,
                       json_t *traits)
@@ -59,13 +59,15 @@ static void add_state(const struct placement *placement, const struct schedule *
 
     for (size_t i = 0; i < schedule->count; i++) {
         const struct blast_radius now = placement_radius(placement, lasting & ((2U << i) - 1));
-        bool loses = now.primary_lost && !before.primary_lost;
+        bool loses = now.primary_lost && !before.primary_lost, first = true;
 
         for (size_t j = 0; !loses && j < placement->state->count; j++) {
             if (before.members[j] != STANDBY_STREAMING || now.members[j] == STANDBY_STREAMING)
                 continue;
-            text = arena_printf(placement->arena, "%s %s", text, words[last.members[j]]);
-            weight += now.primary_lost ? 0 : state_weight;
+            text = arena_printf(placement->arena, "%s%s%s", text, first ? " " : "+",
+                                words[last.members[j]]);
+            weight += first && !now.primary_lost ? state_weight : 0;
+            first = false;
         }
         text = loses ? arena_printf(placement->arena, "%s lost", text) : text;
         before = now;
