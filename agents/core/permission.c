@@ -29,6 +29,7 @@ static const char *const repairs[] = {
     "postgres.fence",
     "postgres.receiver",
     "postgres.promote",
+    "postgres.promoted",
     "postgres.rewind",
     "postgres.rebuild",
     "postgres.restore",

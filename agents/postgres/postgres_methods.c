@@ -54,6 +54,7 @@ const struct method postgres_methods[] = {
     JOB("postgres.fence", 20 * SECOND, timed, postgres_fence),
     JOB("postgres.receiver", 10 * SECOND, receiver_params, postgres_receiver),
     JOB("postgres.promote", MINUTE, timed, postgres_promote),
+    JOB("postgres.promoted", MINUTE, timed, postgres_promoted),
     JOB("postgres.slots", 20 * SECOND, slots_params, postgres_slots),
     JOB("postgres.rewind", 10 * MINUTE, source_params, postgres_rewind),
     JOB("postgres.rebuild", HOUR, rebuild_params, postgres_rebuild),

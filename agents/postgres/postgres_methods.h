@@ -21,6 +21,7 @@ POSTGRES_METHOD(postgres_stop);
 POSTGRES_METHOD(postgres_fence);
 POSTGRES_METHOD(postgres_receiver);
 POSTGRES_METHOD(postgres_promote);
+POSTGRES_METHOD(postgres_promoted);
 POSTGRES_METHOD(postgres_rewind);
 POSTGRES_METHOD(postgres_rebuild);
 POSTGRES_METHOD(postgres_restore);

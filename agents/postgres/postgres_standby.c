@@ -324,6 +324,37 @@ static void restore_conninfo(const struct method_call *call, PGconn *connection)
         postgres_upstream_forget(call->session);
 }
 
+/* Returns the history of its timeline. */
+static json_t *follow_up(const struct method_call *call, PGconn *connection, uint32_t timeline)
+{
+    json_t *history = postgres_history(call->session, timeline);
+    struct error unmarked = {0}; /* it leads all the same */
+
+    if (json_array_size(history) > 0 && pg_lsn_parse(fork_lsn(history)) % WAL_SEGMENT_LEAST == 0 &&
+        mark_last_segment(call, connection, history, &unmarked) != STATUS_OK)
+        log_error(&unmarked);
+    restore_conninfo(call, connection);
+    checkpoint_behind(connection);
+    return history;
+}
+
+enum status postgres_promoted(const struct method_call *call, json_t **ret_result,
+                              struct error *err)
+{
+    OWNED_PG PGconn *connection = NULL;
+    uint32_t timeline = 0;
+    enum status status =
+        postgres_connect(call->session, NULL, NULL, call->deadline_ns, &connection, err);
+
+    if (status == STATUS_OK)
+        status = current_timeline(connection, call->deadline_ns, &timeline, err);
+    if (status != STATUS_OK)
+        return status;
+    json_decref(follow_up(call, connection, timeline));
+    *ret_result = json_object();
+    return STATUS_OK;
+}
+
 enum status postgres_promote(const struct method_call *call, json_t **ret_result, struct error *err)
 {
     const struct session *session = call->session;
@@ -343,13 +374,7 @@ enum status postgres_promote(const struct method_call *call, json_t **ret_result
         status = current_timeline(connection, call->deadline_ns, &timeline, err);
     if (status != STATUS_OK)
         return error_context(err, "could not promote %s", session->node);
-    history = postgres_history(session, timeline);
-    struct error unmarked = {0}; /* it leads all the same */
-    if (pg_lsn_parse(fork_lsn(history)) % WAL_SEGMENT_LEAST == 0 &&
-        mark_last_segment(call, connection, history, &unmarked) != STATUS_OK)
-        log_error(&unmarked);
-    restore_conninfo(call, connection);
-    checkpoint_behind(connection);
+    history = follow_up(call, connection, timeline);
     if (fork_lsn(history)[0] == '\0')
         return error_set(err, STATUS_FAILED, "%s was promoted, but timeline %u has no history file",
                          session->node, timeline);

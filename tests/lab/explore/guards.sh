@@ -38,7 +38,7 @@ assert kill["blast_radius"]["writes"] == "resume", kill
 PYTHON
 
 on n3 cp $policy /tmp
-on n3 sh -c "printf 'faults: [network.*, process.freeze]\nmax-duration: 5s\n' >>$policy"
+on n3 sh -c "printf 'faults: [network.*, process.freeze]\nlongest: 5s\n' >>$policy"
 explore 4 forbidden --faults 'node.*'
 says 'none of the faults can be used'
 set -m # or the job would ignore SIGINT

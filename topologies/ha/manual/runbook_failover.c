@@ -262,10 +262,17 @@ static enum status promote(struct runbook *runbook, struct arena *arena, struct 
     return remember_promoted(runbook, arena, err);
 }
 
-/* The promotion that was asked for has happened, although its answer was lost. */
+/* The promotion that was asked for has happened, but its answer was lost or the server crashed. */
 static enum status note_promoted(struct runbook *runbook, const struct ha_state *state,
-                                 const struct ha_member *chosen)
+                                 const struct ha_member *chosen, struct error *err)
 {
+    struct error problem = {0};
+
+    if (cluster_call(runbook->ha->cluster, chosen->node->name, "postgres.promoted",
+                     runbook_timed_params(runbook, COMMIT_TIMEOUT_MS),
+                     COMMIT_TIMEOUT_MS + ANSWER_MARGIN_MS, NULL, &problem) != STATUS_OK)
+        return runbook_hold(runbook, chosen->node->name, "could not complete the promotion",
+                            &problem, err);
     tell_promoted(runbook, chosen->timeline, ha_fork_lsn(chosen));
     runbook_remember(runbook, state, chosen);
     runbook->stage = STAGE_OPENING;
@@ -493,7 +500,7 @@ enum status runbook_fail_over_further(struct runbook *runbook, const struct ha_s
 
     if (runbook->stage == STAGE_PROMOTING) {
         if (chosen->primary)
-            status = note_promoted(runbook, state, chosen);
+            status = note_promoted(runbook, state, chosen, err);
         else if (chosen->running)
             status = promote(runbook, state->arena, err);
         else

@@ -236,6 +236,13 @@ START_TEST(test_promote_and_follow)
     /* its position lies on the new timeline also when nothing is received any more */
     OWNED_JSON json_t *still = call(2, "postgres.receiver", NULL);
     ck_assert_int_eq(json_number(still, "timeline", 0), 2);
+
+    /* a promotion that the agent did not see through */
+    postgres_fixture_wait(fixture, 2, "SELECT pg_promote()", "t");
+    postgres_fixture_wait(fixture, 2, "SHOW primary_conninfo", "");
+    json_decref(call(2, "postgres.promoted", NULL));
+    postgres_fixture_wait(fixture, 2, "SELECT current_setting('primary_conninfo') <> ''", "t");
+    postgres_fixture_wait(fixture, 2, "SELECT timeline_id FROM pg_control_checkpoint()", "3");
 }
 END_TEST
 

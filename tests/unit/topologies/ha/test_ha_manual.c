@@ -423,6 +423,7 @@ START_TEST(a_promotion_whose_answer_was_lost_is_noticed)
     model[1].standby = model[1].receiving = false;
     model[1].timeline = 2;
     attend_for(2000);
+    assert_order("n2 postgres.promoted", "n2 postgres.slots");
     ck_assert_str_eq(told("ha.promote")->node, "n2");
     ck_assert_str_eq(json_text(told("ha.promote")->details, "fork_lsn", ""), "0/5000000");
     ck_assert_str_eq(fake_route, "n2");
