@@ -14,6 +14,7 @@
 #include "faults/disk/disk_probe.h"
 #include "faults/disk/disk_remount.h"
 #include "faults/disk/disk_table.h"
+#include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 
@@ -94,6 +95,18 @@ static enum status inject(const struct fault_context *context, const json_t *rec
     return disk_table_replace(record, flakey_params, err);
 }
 
+/* An ext4 whose journal has aborted may keep its mount flags, and show it only in a real write. */
+static bool has_turned_read_only(const json_t *record)
+{
+    int64_t latency_ns = 0;
+    bool same_boot = false;
+
+    return strcmp(json_text(record, "type", ""), "ext4") == 0 &&
+           strncmp(json_text(record, "options", ""), "rw", 2) == 0 &&
+           clock_is_this_boot(json_text(record, "boot_id", ""), &same_boot, NULL) == STATUS_OK &&
+           same_boot && disk_probe(record, DISK_WRITE, &latency_ns) == EROFS;
+}
+
 /* The file system goes first: once the table is back, nothing shows that writes were lost. */
 static enum status undo(const struct fault_context *context, const json_t *record,
                         struct error *err)
@@ -105,6 +118,8 @@ static enum status undo(const struct fault_context *context, const json_t *recor
         status = disk_remount_shut_down(record, err);
     if (status == STATUS_OK)
         status = disk_table_restore(record, err);
+    if (status == STATUS_OK && !failing && has_turned_read_only(record))
+        status = disk_remount_shut_down(record, err);
     return status == STATUS_OK ? disk_remount(record, context->deadline_ns, err) : status;
 }
 
@@ -141,6 +156,10 @@ static enum status observe_file_system(const json_t *record, struct observation 
 
     if (status == STATUS_OK && observation->effect == EFFECT_ACTIVE)
         observation->effect = EFFECT_PARTIAL;
+    else if (status == STATUS_OK && observation->effect == EFFECT_ABSENT &&
+             has_turned_read_only(record))
+        observation_set(observation, EFFECT_PARTIAL, NULL, "volume %s has become read-only",
+                        json_text(record, "volume", ""));
     return status;
 }
 

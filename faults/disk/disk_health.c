@@ -95,8 +95,8 @@ static enum status try_write(const char *point, int64_t *ret_hung_ms, int *ret_p
 /* ---- all of it ---- */
 
 /*
- * A dead XFS refuses to open its folder, a dead ext4 to sync it. So does an ext4 that an error has
- * made read-only, which newer kernels do not show in its mount flags. Returns 0, or the errno.
+ * A dead XFS refuses to open its folder, a dead ext4 to sync it. Some kernels show only
+ * in that way that an error has made an ext4 read-only. Returns 0, or the errno.
  */
 static int try_sync(const char *point)
 {

@@ -10,14 +10,14 @@
 layers() { cat /sys/block/dm-*/dm/name 2>/dev/null | grep -c '^ordeal-lab-' || true; }
 
 without_layer() {
-    "$ordeal" doctor -t "$topology" >"$work/out" 2>"$work/err" || true
-    says 'disk.delay.*has no device-mapper layer'
+    "$ordeal" doctor -t "$topology" 2>"$work/err" | tr -s '\n ' ' ' >"$work/out" || true
+    says 'disk.delay, disk.error on n1, n2, n3: volume data [^ ]* has no device-mapper layer'
     says 'Use disk.limit, or add a layer'
     expect 4 "$ordeal" inject disk.error -t "$topology" --target n3 --for 1s
     says 'dmsetup create'
     printf 'schema: ordeal/profile-1\ntitle: Errors\nscenarios: [disk-write-errors]\noptional: [disk-write-errors]\n' >"$work/profile.yaml"
     expect 2 "$ordeal" run "$work/profile.yaml" -t "$topology" -o "$work/run"
-    says 'every scenario was skipped'
+    says 'disk-write-errors +skipped'
 }
 
 with_layer() {
