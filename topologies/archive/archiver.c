@@ -53,7 +53,8 @@ static const char *fill(struct arena *arena, const char *text, const struct arch
             i++;
         if (i < PLACES) {
             length = strlen(places[i].name);
-            bool is_word = for_shell && (places[i].value != includes || includes[0] != '\0');
+            bool omitted = strcmp(places[i].name, "{includes}") == 0 && includes[0] == '\0';
+            bool is_word = for_shell && !omitted;
             buffer_puts(&filled,
                         is_word ? quote_command_word(arena, places[i].value) : places[i].value);
         } else {
