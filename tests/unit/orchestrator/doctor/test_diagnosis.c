@@ -84,7 +84,7 @@ START_TEST(long_lists_and_expected_reasons_need_verbose)
 {
     lacks(0, "postgres.", "no way");
     lacks(2, "cpu.", "node c1 is not a database node");
-    lacks(2, "network.", "the program nft is not on PATH");
+    lacks(2, "network.partition", "the program nft is not on PATH");
     ck_assert_uint_eq(occurrences(false, " faults on n1: no way"), 1);
     ck_assert_uint_eq(occurrences(false, "postgres.vacuum"), 0);
     ck_assert_uint_eq(occurrences(true, "postgres.vacuum"), 3);

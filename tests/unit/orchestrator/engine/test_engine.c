@@ -174,6 +174,7 @@ static void setup(void)
     engine = (struct engine){
         .options = &options,
         .topology = &topology,
+        .ha.topology = &topology,
         .scenario = &scenario,
         .arena = arena_new(),
         .run = "r-1",
