@@ -42,20 +42,20 @@ struct exploration {
     bool unrestored;     /* the cluster needs attention */
 };
 
-/* An error means that nothing was done. All else is in `exploration`. */
+/* An error means that nothing was done. All else is in `self`. */
 MUST_CHECK enum status exploration_run(const struct exploration_options *options,
-                                       struct exploration *ret_exploration, struct error *err);
+                                       struct exploration *self, struct error *err);
 /* Writes a schedule as a scenario in the exploration's directory. */
-MUST_CHECK enum status exploration_write(const struct exploration *exploration,
+MUST_CHECK enum status exploration_write(const struct exploration *self,
                                          const struct schedule *schedule, const char *file,
                                          const char *title, const char *description,
                                          struct error *err);
-const char *exploration_path(const struct exploration *exploration, const char *file);
+const char *exploration_path(const struct exploration *self, const char *file);
 
-int exploration_exit_code(const struct exploration *exploration);
-void exploration_text(const struct exploration *exploration, struct buffer *out);
+int exploration_exit_code(const struct exploration *self);
+void exploration_text(const struct exploration *self, struct buffer *out);
 /* The caller owns it. */
-json_t *exploration_json(const struct exploration *exploration);
+json_t *exploration_json(const struct exploration *self);
 
 #define EXPLORATION_FOUND "found.yaml"
 #define EXPLORATION_MINIMAL "minimal.yaml"

@@ -302,10 +302,12 @@ static enum status resolve_nth(struct arena *arena, const struct target *target,
     size_t found = 0;
 
     for (size_t i = 0; i < 2 * topology->node_count; i++) {
-        const struct topology_node *node = &topology->nodes[i % topology->node_count];
+        bool first_pass = i < topology->node_count;
+        const struct topology_node *node =
+            &topology->nodes[first_pass ? i : i - topology->node_count];
 
-        if (is_sync(scope->state, node) != (i < topology->node_count) ||
-            !fits(target, &whole, node) || ++found != (size_t) target->nth)
+        if (is_sync(scope->state, node) != first_pass || !fits(target, &whole, node) ||
+            ++found != (size_t) target->nth)
             continue;
         if (excluded(scope, node))
             return error_set(err, STATUS_NOT_FOUND, "%s is the target itself, %s",
