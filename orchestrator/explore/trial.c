@@ -153,8 +153,9 @@ static bool run_when_ready(struct exploration *self, const struct schedule *sche
 {
     int64_t deadline_ns = patience_ns(self);
     bool first = self->runs == 0;
+    struct error error = {0};
 
-    while (run_once(self, schedule, purpose, ret_run, &self->ending) == STATUS_OK) {
+    while (run_once(self, schedule, purpose, ret_run, &error) == STATUS_OK) {
         if (ret_run->exit_code != EXIT_REFUSED)
             return true;
         if (first) {
@@ -166,6 +167,7 @@ static bool run_when_ready(struct exploration *self, const struct schedule *sche
         if (ret_run->interrupted || engine_take_signal(self->catalog->limits.cycle_ms + POLL_MS))
             return interrupted(self);
     }
+    self->ending = error;
     return false;
 }
 
