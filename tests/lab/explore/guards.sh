@@ -11,7 +11,7 @@ lab_up
 explore 64 bad --faults 'disk.fil*'
 says 'matches no fault that can be explored'
 explore 64 bad --for 10
-says '--for: '
+says 'for: .* is not a duration'
 
 cat >"$work/election.yaml" <<'YAML'
 schema: ordeal/scenario-1
