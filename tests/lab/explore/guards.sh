@@ -56,7 +56,7 @@ says 'the cluster is healthy'
 on n3 cp /tmp/policy.yaml $policy
 
 # Nobody starts a server again.
-sed 's/^ha: .*/ha: { manager: observe }/' "$topology" >"$work/observe.yaml"
+sed 's/^ha: .*/ha: { manager: observe }/; s/routing: manager/routing: hosts/' "$topology" >"$work/observe.yaml"
 topology=$work/observe.yaml
 explore 5 unrestored --faults process.kill,node.crash
 says 'the cluster could not be restored'
