@@ -11,26 +11,40 @@ import subprocess
 import sys
 import tarfile
 import tempfile
+from fnmatch import fnmatch
 
 from junitparser import Error, Failure, JUnitXml
 
 WORDING = {"text", "reasons", "weaknesses", "unjudged", "warnings"}
-# Figures that were corrected since; docs/run-directory.md gives the reasons.
-CORRECTED = {"ledger.aborted"}
+ANY = object()
+# What is evaluated differently today: a pattern for RUN.KEY.KEY, and today's value or ANY. A check
+# goes by its name, as in "oom.checks.failover-time.value". Each entry must match a difference.
+CHANGED = {
+    "*.ledger.aborted": ANY,  # docs/run-directory.md gives the reason
+}
 
 
 def differences(then, now, path):
     if isinstance(then, dict) and isinstance(now, dict):
         for key in then:
             if key not in now:
-                yield f"{path}.{key} is gone"
-            elif key not in WORDING and not f"{path}.{key}".endswith(tuple(CORRECTED)):
+                raise AssertionError(f"{path}.{key} is gone")
+            if key not in WORDING:
                 yield from differences(then[key], now[key], f"{path}.{key}")
     elif isinstance(then, list) and isinstance(now, list) and len(then) == len(now):
-        for index, pair in enumerate(zip(then, now)):
-            yield from differences(*pair, f"{path}[{index}]")
+        for index, (old, new) in enumerate(zip(then, now)):
+            yield from differences(old, new, f"{path}.{old['name'] if path.endswith('.checks') else index}")
     elif then != now:
-        yield f"{path} was {then!r}, is {now!r}"
+        yield path, then, now
+
+
+def unexpected(found):
+    for path, then, now in found:
+        if not any(fnmatch(path, pattern) and value in (ANY, now) for pattern, value in CHANGED.items()):
+            yield f"{path} was {then!r}, is {now!r}"
+    for pattern in CHANGED:
+        if not any(fnmatch(path, pattern) for path, _, _ in found):
+            yield f"{pattern} has not changed"
 
 
 def report(run):
@@ -106,7 +120,8 @@ with tempfile.TemporaryDirectory() as work:
         assert result["defects"] == [], result["defects"]
         check_junit(os.path.join(work, name), result)
         verdicts.add(result["verdict"])
-    assert not found, "\n".join(found)
+    problems = list(unexpected(found))
+    assert not problems, "\n".join(problems)
     assert verdicts == {"pass", "fail", "inconclusive", "aborted"}, verdicts
     check_hostile_text(os.path.join(work, "aborted"))
     check_cut_samples(os.path.join(work, "pass"))

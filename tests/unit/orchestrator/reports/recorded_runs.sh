@@ -2,5 +2,5 @@
 # SPDX-License-Identifier: MIT
 # tier: fast
 # May run beside others.
-# Runs that the first release recorded: their verdicts and figures, and their JUnit files.
+# Runs that earlier releases recorded: their verdicts and figures, and their JUnit files.
 exec /usr/bin/python3 tests/support/recorded_runs.py "$1/ordeal"
