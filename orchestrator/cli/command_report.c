@@ -8,6 +8,7 @@
 #include "orchestrator/cli/command.h"
 #include "orchestrator/profile/baseline.h"
 #include "orchestrator/profile/sequence_reports.h"
+#include "orchestrator/record/recorded_verdict.h"
 #include "orchestrator/reports/baseline_report.h"
 
 static enum status choose_format(const struct invocation *invocation,
@@ -104,6 +105,8 @@ static int report_run(const struct request *request)
             junit_write_unfinished(request->folder, "ordeal", err.message);
         return command_fail(&err);
     }
+    result->recorded_verdict =
+        recorded_verdict_unless(request->arena, request->folder, run_verdict_name(result->verdict));
     enum status written = request->rewrite ? report_deliver(result, NULL, &err) : STATUS_OK;
     if (request->baseline != NULL) {
         const struct sequence single = baseline_single(request->arena, result);
@@ -155,7 +158,8 @@ const struct command command_report = {
     .text = "Evaluates the checks of the run's scenario from the run directory alone, writes "
             "summary.txt, report.txt, result.json, junit.xml, report.md and report.html into it, "
             "and exits "
-            "with the run's exit code.\n\n"
+            "with the run's exit code. If the run was recorded with another verdict, the report "
+            "says so.\n\n"
             "RUN may also be the directory of a profile or of repeats. Then every run in it is "
             "evaluated again, and the whole is reported in any format but full.\n\n"
             "The comparison with a baseline is only printed. It changes neither the exit code nor "

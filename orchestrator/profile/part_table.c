@@ -73,6 +73,9 @@ void part_table(const struct part *parts, size_t count, struct buffer *text)
                   "resolution", "failover", "recovery", "lost", "took");
     for (size_t i = 0; i < count; i++) {
         put_row(&parts[i], text);
+        if (parts[i].recorded_verdict != NULL)
+            buffer_printf(text, "%*sthe verdict was %s when the run was recorded\n", INDENT, "",
+                          parts[i].recorded_verdict);
         if (parts[i].skipped != NULL || parts[i].exit_code != EXIT_PASS)
             put_indented(text, parts[i].reason);
         if (parts[i].skipped == NULL && parts[i].exit_code != EXIT_PASS)
@@ -130,6 +133,8 @@ json_t *part_json(const struct part *parts, size_t count)
                       "recovery_ms", figure_json(&part->recovery), "lost",
                       part->has_lost ? json_integer(part->lost) : json_null());
 
+        if (part->recorded_verdict != NULL)
+            json_object_set_new(object, "recorded_verdict", json_string(part->recorded_verdict));
         if (part->restore.took_ms.known)
             json_object_set_new(object, "restore", restore_json(&part->restore));
         if (part->skipped != NULL)

@@ -23,6 +23,7 @@ struct sequence {
     struct part *parts;                 /* those that are not done have only a name and a folder */
     int exit_code;                      /* of the whole */
     const char *reason;                 /* for it, if no run gives it; else NULL */
+    const char *recorded_verdict;       /* of the whole, if runs.json has another; else NULL */
     bool unrecorded;                    /* it was loaded from a directory without runs.json */
     const struct baseline *baseline;    /* only in a report that is printed with --baseline */
 };

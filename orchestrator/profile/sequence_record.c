@@ -9,6 +9,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/base/exit_code.h"
 #include "orchestrator/profile/sequence.h"
+#include "orchestrator/record/recorded_verdict.h"
 
 enum { MOST_RUNS = 100000 };
 
@@ -68,9 +69,12 @@ static enum status evaluate_part(struct arena *arena, struct part *part, bool re
         part->verdict = "unknown";
         part->exit_code = EXIT_INCONCLUSIVE;
         part->reason = arena_printf(arena, "the run could not be evaluated: %s", problem.message);
+        part->recorded_verdict = recorded_verdict_unless(arena, part->folder, part->verdict);
         return STATUS_OK;
     }
     part_take(arena, part, result);
+    part->recorded_verdict = recorded_verdict_unless(arena, part->folder, part->verdict);
+    result->recorded_verdict = part->recorded_verdict;
     part->name = part->name != NULL ? part->name : arena_strdup(arena, result->run->scenario.name);
     part->exit_code = result->exit_code;
     part->seconds = part->seconds > 0 ? part->seconds : in_ms(result->duration_ns) / 1000;
@@ -153,6 +157,8 @@ static enum status load_recorded(struct sequence *sequence, bool rewrite, struct
         status = load_run(sequence, json_array_get(runs, i), i, rewrite, err);
     int worst = sequence_worst(sequence);
     if (sequence->reason == NULL || part_rank(worst) > part_rank(sequence->exit_code)) {
+        if (worst != sequence->exit_code)
+            sequence->recorded_verdict = exit_code_verdict(sequence->exit_code);
         sequence->exit_code = worst;
         sequence->reason = NULL;
     }

@@ -55,6 +55,9 @@ static void render_text(const struct sequence *sequence, struct buffer *out)
     buffer_puts(out, "\n");
     if (sequence->reason != NULL)
         buffer_printf(out, "%s\n", terminal_plain(arena_strdup(sequence->arena, sequence->reason)));
+    if (sequence->recorded_verdict != NULL)
+        buffer_printf(out, "the overall verdict is %s; it was %s when the runs were recorded\n",
+                      exit_code_verdict(sequence->exit_code), sequence->recorded_verdict);
     buffer_printf(out, "full report: %s/%s\n", sequence->folder, report_html.file);
     baseline_text(sequence->baseline, out);
 }
@@ -66,10 +69,11 @@ const struct sequence_format sequence_text = {&report_summary, false, render_tex
 static void render_json(const struct sequence *sequence, struct buffer *out)
 {
     OWNED_JSON json_t *all = json_pack(
-        "{s:s*, s:o, s:o, s:i, s:o}", "profile", sequence->repeats ? NULL : sequence->name,
+        "{s:s*, s:o, s:o, s:i, s:o, s:s*}", "profile", sequence->repeats ? NULL : sequence->name,
         "folder", json_lossy_string(sequence->folder), "runs",
         part_json(sequence->parts, sequence->count), "exit_code", sequence->exit_code, "reason",
-        json_lossy_string(sequence_reason(sequence)));
+        json_lossy_string(sequence_reason(sequence)), "recorded_verdict",
+        sequence->recorded_verdict);
 
     if (sequence->repeats)
         json_object_update_new(all, spread_json(sequence->arena, sequence->parts, sequence->count));

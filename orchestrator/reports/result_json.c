@@ -374,6 +374,7 @@ json_t *result_json(const struct result *result)
         {"settings", text_json(run->settings)},
         {"replays", values_member_json(run->head.source, "replays")},
         {"verdict", json_string(run_verdict_name(result->verdict))},
+        {"recorded_verdict", text_json(result->recorded_verdict)},
         {"exit_code", json_integer(result->exit_code)},
         {"reason", text_json(result->reason)},
         {"reasons", texts_json(result_reasons(result))},

@@ -142,6 +142,9 @@ void text_identity(const struct text *text)
     text_entry(text, "scenario", "%s", run->scenario.title);
     text_entry(text, "run", "%s, seed %" PRId64 ", exit code %d", run->run, run->seed,
                text->result->exit_code);
+    if (text->result->recorded_verdict != NULL)
+        text_entry(text, "recorded", "the verdict was %s when the run was recorded",
+                   text->result->recorded_verdict);
     if (run->settings != NULL)
         text_entry(text, "settings", "%s on every database node", run->settings);
     if (run->replays != NULL) {

@@ -115,6 +115,7 @@ struct result {
     struct logs logs;
     struct plots plots;
     const struct baseline *baseline; /* only in a report that is printed with --baseline */
+    const char *recorded_verdict;    /* if `ordeal report` gives another one; else NULL */
 
     struct analysis *analysis; /* not for reports */
 };

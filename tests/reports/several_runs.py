@@ -58,6 +58,31 @@ def check_repeats_without_a_record(top):
     assert "not known whether more were planned" in report(top, 0)
 
 
+def check_recorded_verdict(top):
+    """A failure that was recorded as a pass. Each report reads what the one before has written."""
+    run = unpack("fail", top / "01-slow")
+    file, words = run / "result.json", "the verdict was pass when the run was recorded"
+    record_runs(top, [("01-slow", {})], exit_code=1)
+    assert "recorded" not in report(run, 1) + report(top, 1) + report(top, 1, "--json")
+    file.write_text(json.dumps(json.loads(file.read_text()) | {"verdict": "pass"}))
+    record_runs(top, [("01-slow", {})], exit_code=0)
+    for form in "text", "full", "markdown", "html":
+        assert words in report(run, 1, "--format", form), form
+    text = report(top, 1)
+    assert words in text and "the overall verdict is fail; it was pass" in text, text
+    result = json.loads(report(top, 1, "--json"))
+    assert result["recorded_verdict"] == result["runs"][0]["recorded_verdict"] == "pass", result
+    result = json.loads(report(run, 1, "--json"))
+    assert (result["verdict"], result["recorded_verdict"]) == ("fail", "pass")
+    for content in '{"verdict": "pass", "recorded_verdict": "fail"}', '{"verdict": "\\u001b[2J"}', "{":
+        file.write_text(content)
+        assert json.loads(report(run, 1, "--json"))["recorded_verdict"] is None, content
+    (run / "journal.ndjson").write_text("")
+    assert "the verdict was fail" in report(top, 2)
+
+
+with tempfile.TemporaryDirectory() as work:
+    check_recorded_verdict(Path(work))
 with tempfile.TemporaryDirectory() as work:
     unpack("pass", Path(work, "01-good"))
     unpack("fail", Path(work, "02-slow"))

@@ -107,6 +107,16 @@ def check_unreadable(run):
     assert JUnitXml.fromfile(os.path.join(run, "junit.xml")).errors == 1
 
 
+def check_certificate(work):
+    """Its run opens, and no file that the signature covers is rewritten."""
+    with tarfile.open("tests/fixtures/certificate.tar.xz") as tar:
+        tar.extractall(work)
+        assert report(os.path.join(work, "certificate", "runs", "01-primary-kill"))["defects"] == []
+        assert report(os.path.join(work, "certificate"))["runs"][0]["verdict"] == "pass"
+        for member in filter(tarfile.TarInfo.isfile, tar):
+            assert os.path.getmtime(os.path.join(work, member.name)) == member.mtime, member.name
+
+
 with tempfile.TemporaryDirectory() as work:
     verdicts, found = set(), []
     for archive in sorted(glob.glob("tests/fixtures/runs/*.tar.xz")):
@@ -117,12 +127,15 @@ with tempfile.TemporaryDirectory() as work:
             recorded = json.load(file)
         result = report(os.path.join(work, name))
         found += differences(recorded, result, name)
+        differs = result["verdict"] != recorded["verdict"]
+        assert result["recorded_verdict"] == (recorded["verdict"] if differs else None), name
         assert result["defects"] == [], result["defects"]
         check_junit(os.path.join(work, name), result)
         verdicts.add(result["verdict"])
     problems = list(unexpected(found))
     assert not problems, "\n".join(problems)
     assert verdicts == {"pass", "fail", "inconclusive", "aborted"}, verdicts
+    check_certificate(work)
     check_hostile_text(os.path.join(work, "aborted"))
     check_cut_samples(os.path.join(work, "pass"))
     check_foreign_samples(os.path.join(work, "fail"), os.path.join(work, "archive"))
