@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* How two descriptions of a cluster differ. */
+#include <fnmatch.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -59,16 +60,34 @@ const char *description_text(struct arena *arena, const json_t *value)
     return text;
 }
 
+static bool is_below(const char *path, const char *prefix)
+{
+    size_t length = strlen(prefix);
+
+    return strncmp(path, prefix, length) == 0 && (path[length] == '.' || path[length] == '\0');
+}
+
 static bool is_within(const char *path, const json_t *prefixes)
 {
-    for (size_t i = 0; i < json_array_size(prefixes); i++) {
-        const json_t *prefix = json_array_get(prefixes, i);
-        size_t length = json_string_length(prefix);
-
-        if (strncmp(path, json_string_value(prefix), length) == 0 &&
-            (path[length] == '.' || path[length] == '\0'))
+    for (size_t i = 0; i < json_array_size(prefixes); i++)
+        if (is_below(path, json_string_value(json_array_get(prefixes, i))))
             return true;
-    }
+    return false;
+}
+
+/* Whether a flat description says anything about `path`, be it by leaving it out. */
+static bool is_recorded(json_t *flat, const char *path)
+{
+    /* Every release leaves these out only if the cluster has no such thing. Do not add to them. */
+    static const char *const optional[] = {"endpoint.address", "endpoint.port",
+                                           "nodes.*.host.wal.mount", "nodes.*.host.wal.drives"};
+    const char *key;
+    json_t *value;
+
+    for (size_t i = 0; i < sizeof optional / sizeof optional[0]; i++)
+        if (fnmatch(optional[i], path, 0) == 0)
+            return true;
+    json_object_foreach(flat, key, value) if (is_below(key, path)) return true;
     return false;
 }
 
@@ -99,7 +118,7 @@ static void compare_values(struct arena *arena, json_t *before, json_t *now, con
     {
         const json_t *old = json_object_get(before, path), *new = json_object_get(now, path);
 
-        if (!json_equal(old, new) && !is_within(path, skipped))
+        if (!json_equal(old, new) && !is_within(path, skipped) && is_recorded(before, path))
             json_array_append_new(changed,
                                   json_sprintf("%s: %s -> %s", path, description_text(arena, old),
                                                description_text(arena, new)));
@@ -111,15 +130,15 @@ struct description_changes description_compare(struct arena *arena, const json_t
 {
     const struct description_changes changes = {json_own(arena, json_array()),
                                                 json_own(arena, json_array())};
+    json_t *recorded = json_own(arena, description_flatten(before));
     json_t *flat = json_own(arena, description_flatten(now)), *value;
     const char *path;
 
-    json_object_foreach(flat, path, value) if (json_is_null(value))
+    json_object_foreach(flat, path, value) if (json_is_null(value) && is_recorded(recorded, path))
         json_array_append_new(changes.unknown, json_string(path));
     json_t *skipped = json_own(arena, json_copy(changes.unknown));
     compare_nodes(arena, now, before, "added", changes.changed, skipped);
     compare_nodes(arena, before, now, "removed", changes.changed, skipped);
-    compare_values(arena, json_own(arena, description_flatten(before)), flat, skipped,
-                   changes.changed);
+    compare_values(arena, recorded, flat, skipped, changes.changed);
     return changes;
 }

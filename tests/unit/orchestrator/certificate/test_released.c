@@ -5,6 +5,8 @@
 #include <stdlib.h>
 
 #include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "orchestrator/certificate/description.h"
 #include "orchestrator/certificate/render.h"
 #include "orchestrator/certificate/verification.h"
 #include "tests/support/commands.h"
@@ -57,4 +59,59 @@ START_TEST(it_is_valid_until_it_expires)
 }
 END_TEST
 
-TEST_MAIN("released certificate", 120, setup, teardown, it_is_valid_until_it_expires)
+/* Merges `update`, JSON with single quotes, into the recorded cluster, and compares the two. */
+static void expect_changes(const char *update, const char *changed, const char *unknown)
+{
+    const json_t *recorded = json_object_get(certificate, "cluster");
+    json_t *now = json_own(arena, json_deep_copy(recorded));
+    char *text = arena_strdup(arena, update);
+
+    for (char *at = text; (at = strchr(at, '\'')) != NULL;)
+        *at = '"';
+    ck_assert_int_eq(json_object_update_recursive(now, json_own(arena, json_loads(text, 0, NULL))),
+                     0);
+    const struct description_changes changes = description_compare(arena, recorded, now);
+    ck_assert_str_eq(description_text(arena, changes.changed), changed);
+    ck_assert_str_eq(description_text(arena, changes.unknown), unknown);
+}
+
+START_TEST(what_a_later_release_adds_is_no_change)
+{
+    expect_changes("{'pooler': {'mode': 'session'}, 'promise': {'read_ms': 1}}", "none", "none");
+    expect_changes("{'nodes': {'n1': {'postgresql': {'io_method': 'sync'}}}}", "none", "none");
+    expect_changes("{'arch': null, 'nodes': {'c1': {'host': null}}}", "none", "none");
+}
+END_TEST
+
+START_TEST(a_change_of_the_cluster_still_counts)
+{
+    expect_changes("{'nodes': {'n1': {'postgresql': {'fsync': 'off', 'io_method': 'sync'}}}}",
+                   "nodes.n1.postgresql.fsync: on -> off", "none");
+    expect_changes("{'nodes': {'n4': {'zone': 'a'}}}", "node n4 was added", "none");
+    expect_changes("{'nodes': {'n2': {'host': {'wal': {'mount': '/wal'}}}}}",
+                   "nodes.n2.host.wal.mount: (none) -> /wal", "none");
+    expect_changes("{'endpoint': {'address': 'db'}}", "endpoint.address: (none) -> db", "none");
+    expect_changes("{'nodes': {'n1': {'host': null}}}", "none", "nodes.n1.host");
+}
+END_TEST
+
+/* Without a cluster, only what comes from the topology is known. */
+START_TEST(its_topology_is_described_as_before)
+{
+    struct topology *topology = NULL;
+    struct yaml_errors errors = {0};
+
+    ck_assert_msg(topology_load(arena, inside("topology.yaml"), &topology, &errors, &err) ==
+                      STATUS_OK,
+                  "%s", err.message);
+    struct ha ha = {.topology = topology, .driver = ha_find(topology->ha.manager)};
+    const struct description_changes changes =
+        description_compare(arena, json_object_get(certificate, "cluster"),
+                            json_own(arena, description_of(facts_new(arena, &ha))));
+    ck_assert_str_eq(description_text(arena, changes.changed), "none");
+}
+END_TEST
+
+TEST_MAIN("released certificate", 120, setup, teardown, it_is_valid_until_it_expires,
+          what_a_later_release_adds_is_no_change, a_change_of_the_cluster_still_counts,
+          its_topology_is_described_as_before)
