@@ -62,6 +62,12 @@ struct fault_context {
      * Or NULL.
      */
     int64_t *ret_silenced_ns;
+    /*
+     * Where an inject() that prepares for long tells the last boot time at which the fault had not
+     * taken effect (context_preparing()), and one that goes on for long after the effect tells when
+     * it saw that. Or NULL.
+     */
+    int64_t *ret_onset_ns, *ret_effect_ns;
     bool undone; /* undo() is over, and observe() is asked what is left of the effect */
     /*
      * Stops the PostgreSQL of this node in good order and starts it again; leaves one that is down
@@ -71,5 +77,12 @@ struct fault_context {
     enum status (*restart)(void *argument, int64_t deadline_ns, struct error *err);
     void *restart_argument;
 };
+
+/* The fault had not taken effect at `at_ns`. A failover is timed from the last such instant. */
+static inline void context_preparing(const struct fault_context *context, int64_t at_ns)
+{
+    if (context->ret_onset_ns != NULL)
+        *context->ret_onset_ns = at_ns;
+}
 
 #endif

@@ -185,6 +185,22 @@ static json_t *instant(int64_t ns)
     return ns == 0 ? json_null() : json_integer(ns);
 }
 
+/* What a fault tells about its own timing; 0: nothing. */
+struct told {
+    int64_t onset_ns, effect_ns, silenced_ns;
+};
+
+static enum status inject_told(const struct fault *fault, const struct fault_record *record,
+                               struct told *told, struct error *err)
+{
+    struct fault_context context = record->context;
+
+    context.ret_onset_ns = &told->onset_ns;
+    context.ret_effect_ns = &told->effect_ns;
+    context.ret_silenced_ns = &told->silenced_ns;
+    return fault->inject(&context, record->record, err);
+}
+
 static enum status inject_and_look(const struct fault_order *order, struct fault_record *record,
                                    struct guardian_connection *guardian, json_t **ret_result,
                                    struct error *err)
@@ -192,12 +208,11 @@ static enum status inject_and_look(const struct fault_order *order, struct fault
     struct observation observation = {0};
     enum status status = STATUS_OK;
 
-    int64_t f0_ns = begin(order, record), f1_ns = 0, silenced_ns = 0;
-    record->context.ret_silenced_ns = &silenced_ns;
+    int64_t f0_ns = begin(order, record), f1_ns = 0;
+    struct told told = {0};
     KILL_POINT("before-inject");
     if (!SKIP_POINT("inject"))
-        status = order->fault->inject(&record->context, record->record, err);
-    record->context.ret_silenced_ns = NULL;
+        status = inject_told(order->fault, record, &told, err);
     KILL_POINT("after-inject");
     if (status == STATUS_OK)
         status = ask(order, guardian, "injected", "", err);
@@ -213,11 +228,15 @@ static enum status inject_and_look(const struct fault_order *order, struct fault
         return status;
     }
     if (observation.effect != EFFECT_ACTIVE)
-        silenced_ns = 0;
+        told.silenced_ns = 0;
+    else if (told.effect_ns != 0)
+        f1_ns = told.effect_ns;
     *ret_result = json_pack("{s:s, s:o, s:I, s:o, s:o, s:o}", "uid", order->uid, "record",
                             fault_public_record(record->fault, record->record), "f0_ns",
                             (json_int_t) f0_ns, "f1_ns", instant(f1_ns), "silenced_ns",
-                            instant(silenced_ns), "effect", observation_json(&observation));
+                            instant(told.silenced_ns), "effect", observation_json(&observation));
+    if (told.onset_ns != 0)
+        json_object_set_new(*ret_result, "onset_ns", json_integer(told.onset_ns));
     return STATUS_OK;
 }
 

@@ -25,6 +25,7 @@ MUST_CHECK enum status fault_check_supported(const struct fault *fault,
 /*
  * {uid, record, f0_ns, f1_ns, silenced_ns, effect{state, text, numbers}}; f1_ns is null when no
  * effect was seen, silenced_ns when the fault does not know since when the server answers nobody.
+ * A fault that prepared before it acted adds onset_ns.
  * A uid that was injected before gets the same answer again.
  */
 MUST_CHECK enum status fault_inject(const struct fault_order *order, const json_t *params,

@@ -241,8 +241,8 @@ static int64_t piece(const struct fill *fill, const struct room *room)
     return bytes < BLOCK ? BLOCK : bytes;
 }
 
-static enum status take_blocks(const struct fill *fill, int folder, int64_t deadline_ns,
-                               struct error *err)
+static enum status take_blocks(const struct fault_context *context, const struct fill *fill,
+                               int folder, int64_t deadline_ns, struct error *err)
 {
     OWNED_FD int fd = openat(folder, file_name, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     bool fits = true;
@@ -253,6 +253,7 @@ static enum status take_blocks(const struct fill *fill, int folder, int64_t dead
     enum status status = look(fill, &room, err);
     if (status == STATUS_OK)
         status = take_piece(fd, piece(fill, &room) / 2, &fits, err);
+    context_preparing(context, clock_boot_ns()); /* half of the room is still free */
     KILL_POINT("inside-inject");
     while (status == STATUS_OK && fits && !deadline_passed(deadline_ns)) {
         status = look(fill, &room, err);
@@ -299,8 +300,8 @@ static enum status check_pace(const struct fill *fill, const struct room *room, 
     return STATUS_REFUSED;
 }
 
-static enum status take_inodes(const struct fill *fill, int folder, int64_t deadline_ns,
-                               struct error *err)
+static enum status take_inodes(const struct fault_context *context, const struct fill *fill,
+                               int folder, int64_t deadline_ns, struct error *err)
 {
     int64_t begun_ns = clock_boot_ns(), pace_ns = deadline_in_ms(PACE_MS);
     enum status status = STATUS_OK;
@@ -320,6 +321,8 @@ static enum status take_inodes(const struct fill *fill, int folder, int64_t dead
         if (status != STATUS_OK)
             break;
         int64_t count = room.free - fill->leave;
+        if (count > INODES_STEP)
+            context_preparing(context, clock_boot_ns());
         status = make_files(folder, &number, count < INODES_STEP ? count : INODES_STEP, &fits, err);
         if (number <= INODES_STEP)
             KILL_POINT("inside-inject");
@@ -345,8 +348,8 @@ static enum status inject(const struct fault_context *context, const json_t *rec
     int64_t deadline_ns = deadline_in_ms(fill.inodes ? INODES_MS : FILL_MS);
     if (context->deadline_ns < deadline_ns)
         deadline_ns = context->deadline_ns;
-    return fill.inodes ? take_inodes(&fill, folder, deadline_ns, err)
-                       : take_blocks(&fill, folder, deadline_ns, err);
+    return fill.inodes ? take_inodes(context, &fill, folder, deadline_ns, err)
+                       : take_blocks(context, &fill, folder, deadline_ns, err);
 }
 
 static enum status empty_folder(const struct fill *fill, int fd, struct error *err)

@@ -327,20 +327,26 @@ static enum status undo(const struct fault_context *context, const json_t *recor
 }
 
 /* A group that is gone has no more of them. */
-static bool was_somebody_killed(const json_t *record)
+static bool was_somebody_killed(const struct fault_context *context, const json_t *record)
 {
     struct cgroup_memory now = {0};
+    int64_t poll_ns = clock_boot_ns();
 
-    return cgroup_memory(group_of(record), &now, NULL) == STATUS_OK &&
-           now.oom_kills > json_number(record, "oom_kills", 0);
+    if (cgroup_memory(group_of(record), &now, NULL) != STATUS_OK)
+        return false;
+    if (now.oom_kills > json_number(record, "oom_kills", 0))
+        return true;
+    context_preparing(context, poll_ns);
+    return false;
 }
 
 /* Until then, or until the hog has ended by itself. */
-static enum status await_kill(const json_t *record, int64_t deadline_ns, struct error *err)
+static enum status await_kill(const struct fault_context *context, const json_t *record,
+                              struct error *err)
 {
     const json_t *burden = json_object_get(record, "burden");
 
-    while (!was_somebody_killed(record)) {
+    while (!was_somebody_killed(context, record)) {
         OWNED_ARENA struct arena *arena = arena_new();
         int64_t board[BURDEN_NUMBERS] = {0};
         pid_t *pids = NULL;
@@ -349,7 +355,7 @@ static enum status await_kill(const json_t *record, int64_t deadline_ns, struct 
 
         if (status != STATUS_OK || count == 0)
             return status;
-        if (deadline_passed(deadline_ns)) {
+        if (deadline_passed(context->deadline_ns)) {
             if (burden_look(burden, board, NULL) != STATUS_OK)
                 board[OOM_HOG_HELD_BYTES] = 0;
             return error_set(err, STATUS_TIMEOUT,
@@ -417,7 +423,10 @@ static enum status inject(const struct fault_context *context, const json_t *rec
     if (status == STATUS_OK)
         status = burden_start(burden, OOM_HOG_TITLE, oom_hog_run, &hog, context->deadline_ns, err);
     if (status == STATUS_OK)
-        status = await_kill(record, context->deadline_ns, err);
+        status = await_kill(context, record, err);
+    /* the kill of another program is the whole effect, and the server may never react to it */
+    if (context->ret_effect_ns != NULL && is_named(record))
+        *context->ret_effect_ns = clock_boot_ns();
     if (status == STATUS_OK)
         status = undo(context, record, err);
     return status == STATUS_OK ? await_reaction(record, err) : status;

@@ -289,6 +289,7 @@ static enum status inject(const struct fault_context *context, const json_t *rec
 
     if (status == STATUS_OK)
         status = local_server_connect(chosen.server, context->deadline_ns, &connection, err);
+    context_preparing(context, clock_boot_ns());
     if (status == STATUS_OK)
         status =
             ask(&chosen, connection, end_them[chosen.cancel], context->deadline_ns, &told, err);

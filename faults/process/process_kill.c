@@ -232,6 +232,7 @@ static enum status inject(const struct fault_context *context, const json_t *rec
         status = open_victims(arena, &set, &victims, err);
     if (status != STATUS_OK)
         return status;
+    context_preparing(context, clock_boot_ns());
     status = signal_all(&victims, signals[signal].number, err);
     int64_t silenced_ns = clock_boot_ns();
     if (status != STATUS_OK)

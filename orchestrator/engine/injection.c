@@ -191,6 +191,7 @@ static void journal_injected(struct injection *injection)
     json_object_set(event, "params", injection->params);
     json_object_set(event, "record", json_object_get(result, "record"));
     json_object_set(event, "f0_ns", json_object_get(result, "f0_ns"));
+    json_object_set(event, "onset_ns", json_object_get(result, "onset_ns"));
     json_object_set(event, "f1_ns", json_object_get(result, "f1_ns"));
     json_object_set(event, "silenced_ns", json_object_get(result, "silenced_ns"));
     json_object_set(event, "effect", json_object_get(result, "effect"));

@@ -216,11 +216,12 @@ START_TEST(everything_at_once)
     size_t before = count_all();
     OWNED_JSON json_t *record = drive_prepare(fault, &context, "{'process': 'everything'}");
     ck_assert_uint_eq(json_array_size(json_object_get(record, "processes")), before);
-    int64_t begun_ns = clock_boot_ns(), silenced_ns = 0;
+    int64_t begun_ns = clock_boot_ns(), silenced_ns = 0, onset_ns = 0;
     struct fault_context telling = context;
     telling.ret_silenced_ns = &silenced_ns;
+    telling.ret_onset_ns = &onset_ns;
     drive_inject(fault, &telling, record);
-    ck_assert(begun_ns < silenced_ns && silenced_ns < clock_boot_ns());
+    ck_assert(begun_ns < onset_ns && onset_ns < silenced_ns && silenced_ns < clock_boot_ns());
     drive_expect(fault, &context, record, EFFECT_ACTIVE);
     ck_assert_int_eq(drive_number("gone"), (int64_t) before);
     ck_assert_uint_eq(count_all(), 0);
