@@ -2,6 +2,9 @@
 #include "orchestrator/analysis/injections.h"
 
 #include <string.h>
+#include <sys/param.h>
+
+#include "faults/fault.h"
 
 /* --- times ------------------------------------------------------------------------------------ */
 
@@ -18,6 +21,21 @@ static void place(const struct record *record, struct injected *fault, const cha
 
     fault->placed = convert(record, clock, f0_ns, &fault->f0_ns, &fault->error_ns) &&
                     convert(record, clock, f1_ns, &fault->f1_ns, &error_ns);
+    fault->onset_ns = fault->f0_ns;
+}
+
+/* The first sign of a fault that builds up is not yet the effect that it will have. */
+static void place_effect(const struct event_fault_injected *event, struct injected *fault)
+{
+    const struct fault *kind = fault_find(event->fault);
+    bool seen = event->f1_ns.known;
+
+    fault->builds_up = kind != NULL && fault_builds_up(kind);
+    if (event->onset_ns.known && (!seen || event->onset_ns.value <= event->f1_ns.value))
+        fault->onset_ns += MAX(event->onset_ns.value - event->f0_ns, 0);
+    fault->effect_ns = seen && !fault->builds_up ? fault->f1_ns : 0;
+    if (fault->silenced_ns != 0 && (fault->effect_ns == 0 || fault->silenced_ns < fault->effect_ns))
+        fault->effect_ns = fault->silenced_ns;
 }
 
 /* On a busy host a fault is gone some time before its undo is confirmed. */
@@ -89,6 +107,7 @@ static void read_fault(const struct record *record, const struct event_fault_inj
     if (event->silenced_ns.known &&
         convert(record, event->clock, event->silenced_ns.value, &fault->silenced_ns, &error_ns))
         fault->silenced_ns += error_ns;
+    place_effect(event, fault);
     find_undo(record, fault);
     RECORD_EACH (record, fault_heartbeats, heartbeats)
         if (strcmp(heartbeats->uid, fault->uid) == 0)

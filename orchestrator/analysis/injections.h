@@ -10,6 +10,8 @@ struct injected {
     struct values params;
 
     int64_t f0_ns, f1_ns, error_ns;
+    int64_t onset_ns;    /* it had not taken effect until then */
+    int64_t effect_ns;   /* it had by then; 0: unknown */
     int64_t silenced_ns; /* by then its node's PostgreSQL had stopped answering; 0: unknown */
     int64_t undone_ns;   /* 0: not undone, or at an unknown time */
     int64_t held_ns;     /* the undo had not begun until then; 0 as for undone_ns */
@@ -25,6 +27,7 @@ struct injected {
     const struct event_fault_undone *undo;           /* likewise */
 
     bool switchover;
+    bool builds_up; /* its effect grows after the injection */
     bool placed;    /* f0_ns and f1_ns are known */
     bool holds;     /* it stays active until its undo */
     bool reset;     /* the watchdog reset its node while it was active, which ended it */

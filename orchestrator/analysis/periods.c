@@ -7,8 +7,6 @@
 #include "lib/base/clock.h"
 #include "orchestrator/analysis/series.h"
 
-enum { STALL_MS = 100 }; /* a heartbeat is due every 50 ms */
-
 /* Index of the first period that ends at or after an instant. */
 static size_t first_reaching(const struct periods *periods, int64_t at_ns)
 {
@@ -70,6 +68,14 @@ int64_t periods_within_ns(const struct periods *periods, int64_t from_ns, int64_
     return total_ns;
 }
 
+int64_t periods_skip(const struct periods *periods, int64_t at_ns)
+{
+    size_t i = first_reaching(periods, at_ns);
+
+    return i < periods->count && periods->items[i].from_ns <= at_ns ? periods->items[i].until_ns
+                                                                    : at_ns;
+}
+
 static void add_stalls(struct periods *stalls, const struct record_ledger *file)
 {
     int64_t last_ns = INT64_MIN;
@@ -90,6 +96,20 @@ struct periods periods_of_stalls(const struct record *record, unsigned roles, st
         if ((record->ledgers[i].roles & roles) != 0)
             add_stalls(&stalls, &record->ledgers[i]);
     return stalls;
+}
+
+/* After a stall, a worker may take as long to read what has arrived as a heartbeat may be late. */
+int64_t periods_earliest_ns(const struct periods *stalls, int64_t at_ns)
+{
+    for (size_t i = first_reaching(stalls, at_ns) + 1; i-- > 0;) {
+        if (i == stalls->count || stalls->items[i].from_ns >= at_ns)
+            continue;
+        if (stalls->items[i].from_ns == INT64_MIN ||
+            at_ns - stalls->items[i].until_ns > STALL_MS * NS_PER_MS)
+            break;
+        at_ns = stalls->items[i].from_ns;
+    }
+    return at_ns;
 }
 
 bool period_of_load(const struct record *record, struct period *ret_period)

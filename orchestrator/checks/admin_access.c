@@ -4,12 +4,15 @@
  * everybody comes at once, that is who puts it right. So does the replication user, where there is
  * one: standbys and base backups come as he does. Each is judged apart.
  */
+#include <sys/param.h>
+
 #include "lib/base/clock.h"
 #include "orchestrator/analysis/outage/outage.h"
 #include "orchestrator/analysis/samples/samples.h"
 #include "orchestrator/checks/check.h"
 
-enum { PAUSE_MS = 2000 /* without a login: nobody knows */ };
+/* Logins begin on this schedule; one that takes longer skips a turn. */
+#define LOGIN_INTERVAL_NS (500 * NS_PER_MS)
 
 struct login {
     int64_t begun_ns, done_ns; /* client's clock */
@@ -19,6 +22,8 @@ struct login {
 /* From when somebody wanted to get in until somebody was. */
 struct wait {
     int64_t from_ns, to_ns, ns; /* ns: without the time in which there was no primary */
+    int64_t due_ns;             /* when its first login should have begun */
+    int64_t paused_ns;          /* for how long its other logins were overdue */
     const char *sqlstate;       /* of the last refusal in it, "", NULL: it was only slow */
     bool open;                  /* nobody got in until the end */
 };
@@ -31,8 +36,9 @@ struct door {
     struct login *logins;
     struct series spacings, waits;
     struct wait longest;
-    bool shut_out;    /* the last login did not get in */
-    int64_t pause_ns; /* the longest time in which nobody tried */
+    bool shut_out;         /* the last login did not get in */
+    struct interval range; /* of the longest wait, had every login begun on time */
+    int64_t pause_ns;      /* the longest time for which a login was overdue */
 };
 
 struct access {
@@ -131,52 +137,79 @@ static int64_t without_primary(const struct access *access, int64_t from_ns, int
     return sum_ns;
 }
 
+static int64_t with_primary(const struct access *access, int64_t from_ns, int64_t to_ns)
+{
+    return to_ns - from_ns - without_primary(access, from_ns, to_ns);
+}
+
+/* A login that was not made when it was due might have worked, or not. */
+static void widen(const struct access *access, struct door *door, const struct wait *wait,
+                  int64_t to_ns)
+{
+    door->range =
+        interval_max(door->range, interval_of_time(wait->ns - wait->paused_ns,
+                                                   with_primary(access, wait->due_ns, to_ns)));
+}
+
 static void end_wait(const struct access *access, struct door *door, struct wait *wait,
                      int64_t to_ns)
 {
     wait->to_ns = to_ns;
-    wait->ns = to_ns - wait->from_ns - without_primary(access, wait->from_ns, to_ns);
+    wait->ns = with_primary(access, wait->from_ns, to_ns);
     series_add(&door->waits, wait->ns);
     if (wait->ns >= door->longest.ns)
         door->longest = *wait;
+    widen(access, door, wait, to_ns);
+}
+
+static void add_login(const struct access *access, struct door *door, struct wait *wait,
+                      const struct login *login, int64_t due_ns)
+{
+    due_ns = MIN(due_ns, login->begun_ns);
+    door->pause_ns = MAX(door->pause_ns, login->begun_ns - due_ns);
+    if (wait->from_ns == 0)
+        *wait = (struct wait){.from_ns = login->begun_ns, .due_ns = due_ns};
+    else
+        wait->paused_ns += with_primary(access, due_ns, login->begun_ns);
+    if (login->sqlstate != NULL) {
+        wait->sqlstate = login->sqlstate;
+        return;
+    }
+    end_wait(access, door, wait, login->done_ns);
     *wait = (struct wait){0};
 }
 
-static void note_pause(struct door *door, int64_t from_ns, int64_t to_ns)
+/* The last wait, or one that would have begun with the next login, may last to the end. */
+static void end_logins(const struct access *access, struct door *door, struct wait *wait,
+                       int64_t last_ns, int64_t due_ns)
 {
-    if (to_ns - from_ns > door->pause_ns)
-        door->pause_ns = to_ns - from_ns;
+    door->pause_ns = MAX(door->pause_ns, access->to_ns.value - due_ns);
+    wait->open = door->shut_out = wait->from_ns != 0;
+    if (wait->open)
+        end_wait(access, door, wait, last_ns);
+    else
+        wait->due_ns = due_ns;
+    widen(access, door, wait, access->to_ns.value);
 }
 
 static void find_waits(const struct access *access, struct door *door)
 {
     struct wait wait = {0};
-    int64_t last_ns = access->from_ns;
+    int64_t last_ns = access->from_ns, due_ns = last_ns + LOGIN_INTERVAL_NS;
 
     for (size_t i = 0; i < door->count; i++) {
         const struct login *login = &door->logins[i];
         if (login->done_ns < access->from_ns ||
             (access->to_ns.known && login->begun_ns > access->to_ns.value))
             continue;
-        if (wait.from_ns != 0 && login->begun_ns - last_ns > PAUSE_MS * NS_PER_MS)
-            end_wait(access, door, &wait, last_ns); /* a login in the pause might have worked */
-        note_pause(door, last_ns, login->begun_ns);
-        last_ns = login->done_ns;
         if (i > 0)
             series_add(&door->spacings, login->begun_ns - door->logins[i - 1].begun_ns);
-        if (wait.from_ns == 0)
-            wait.from_ns = login->begun_ns;
-        if (login->sqlstate != NULL)
-            wait.sqlstate = login->sqlstate;
-        else
-            end_wait(access, door, &wait, login->done_ns);
+        add_login(access, door, &wait, login, due_ns);
+        last_ns = login->done_ns;
+        due_ns = last_ns + LOGIN_INTERVAL_NS - (last_ns - login->begun_ns) % LOGIN_INTERVAL_NS;
     }
-    if (!access->to_ns.known) /* a failover may have been under way */
-        return;
-    note_pause(door, last_ns, access->to_ns.value);
-    wait.open = door->shut_out = wait.from_ns != 0;
-    if (wait.open)
-        end_wait(access, door, &wait, last_ns);
+    if (access->to_ns.known) /* otherwise a failover may have been under way */
+        end_logins(access, door, &wait, last_ns, due_ns);
 }
 
 /* --- judging ---------------------------------------------------------------------------------- */
@@ -216,10 +249,11 @@ static void judge_waits(struct access *access, struct door *door)
     const struct wait *longest = &door->longest;
 
     find_waits(access, door);
+    enum limit_outcome outcome = interval_at_most(door->range, (double) access->max_ns);
     if (door->waits.count == 0)
         reasons_add(&access->doubtful, "no %s login between the baseline and the end of the load",
                     door->who);
-    else if (longest->ns > access->max_ns)
+    else if (outcome == LIMIT_EXCEEDED)
         reasons_add(access->outages_known ? &access->bad : &access->doubtful,
                     "the %s could not log in for %s%.3f s%s%s", door->who,
                     longest->open ? "the last " : "", in_ms(longest->ns) / 1000, why(access, door),
@@ -229,9 +263,12 @@ static void judge_waits(struct access *access, struct door *door)
     else if (door->shut_out)
         reasons_add(&access->doubtful, "the last %s login before the end of the load failed%s",
                     door->who, longest->open ? why(access, door) : "");
-    if (door->pause_ns > PAUSE_MS * NS_PER_MS)
-        reasons_add(&access->doubtful, "no %s login was attempted for %.1f s", door->who,
-                    in_ms(door->pause_ns) / 1000);
+    else if (outcome == LIMIT_UNDECIDED)
+        reasons_add(&access->doubtful,
+                    "a %s login was overdue for %.1f s, so the longest wait is %s (if the client "
+                    "host was busy, repeat the run with more CPU for the client node)",
+                    door->who, in_ms(door->pause_ns) / 1000,
+                    reasons_between(access->arena, door->range));
     series_sort(&door->waits);
     series_sort(&door->spacings);
 }
@@ -281,7 +318,9 @@ static void put_numbers(const struct access *access, struct check_result *result
     if (admin->waits.count == 0)
         return;
     result->value = ms_json(admin->longest.ns);
-    result->resolution = ms_json(series_quantile(&admin->spacings, 50));
+    int64_t error_ns = (int64_t) interval_error(admin->range, (double) admin->longest.ns);
+    int64_t spacing_ns = series_quantile(&admin->spacings, 50);
+    result->resolution = ms_json(MAX(error_ns, spacing_ns));
     check_detail(result, "logins", json_integer((json_int_t) admin->count));
     check_detail(result, "refused", json_integer((json_int_t) admin->refused));
     check_detail(result, "p50_ms", ms_json(series_quantile(&admin->waits, 50)));

@@ -27,7 +27,7 @@ struct comparing {
 
 static bool is_measured(const struct comparing *all, const struct service *service)
 {
-    return service->to_ns - service->from_ns >= SHORTEST_MS * NS_PER_MS &&
+    return service->to_ns - service->from_ns - service->stalled_ns >= SHORTEST_MS * NS_PER_MS &&
            service->count >= all->measure->least_writes;
 }
 
@@ -63,22 +63,25 @@ static bool is_worse(const struct comparing *all, double left, double right)
 
 static double error_of(const struct estimate *percent)
 {
-    double below = percent->value - percent->low, above = percent->high - percent->value;
-
-    return below > above ? below : above;
+    return interval_error((struct interval){percent->low, percent->high}, percent->value);
 }
 
-static void hold_against(struct comparing *all, const struct estimate *percent, double bound,
+static void hold_against(struct comparing *all, const struct service *service, double bound,
                          const char *when)
 {
-    bool worst_is_high = all->measure->more_is_worse;
+    struct estimate percent = percent_of(all, service);
+    struct interval range = {percent.low, percent.high};
+    enum limit_outcome outcome = all->measure->more_is_worse ? interval_at_most(range, bound)
+                                                             : interval_at_least(range, bound);
 
-    if (!is_worse(all, worst_is_high ? percent->high : percent->low, bound))
-        return;
-    bool certain = is_worse(all, worst_is_high ? percent->low : percent->high, bound);
-    reasons_add(certain ? &all->bad : &all->doubtful,
-                "%.0f %% ± %.0f %% of the baseline %s, limit %.0f %%", percent->value,
-                error_of(percent), when, bound);
+    if (outcome == LIMIT_EXCEEDED)
+        reasons_add(&all->bad, "%.0f %% ± %.0f %% of the baseline %s, limit %.0f %%", percent.value,
+                    error_of(&percent), when, bound);
+    else if (outcome == LIMIT_UNDECIDED)
+        reasons_add(&all->doubtful,
+                    "between %.0f %% and %.0f %% of the baseline %s, limit %.0f %%%s", range.low,
+                    range.high, when, bound,
+                    reasons_busy_host(all->arena, service->stalled_ns + all->baseline.stalled_ns));
 }
 
 /* --- the end ---------------------------------------------------------------------------------- */
@@ -115,7 +118,7 @@ static void judge_end(struct comparing *all)
     }
     all->after = percent_of(all, &service);
     all->after_text = value_text(all, &service);
-    hold_against(all, &all->after, all->after_bound, "at the end");
+    hold_against(all, &service, all->after_bound, "at the end");
 }
 
 /* --- while faults hold ------------------------------------------------------------------------ */
@@ -145,7 +148,7 @@ static void judge_fault(struct comparing *all, const struct injected *fault)
                                     fault->fault, "node", fault->node, "percent", percent.value,
                                     "error_percent", error_of(&percent), "text", text));
     if (all->during_bound > 0)
-        hold_against(all, &percent, all->during_bound,
+        hold_against(all, &service, all->during_bound,
                      arena_printf(all->arena, "in step %s", fault->step));
     if (all->during_fault != NULL && !is_worse(all, percent.value, all->during.value))
         return;

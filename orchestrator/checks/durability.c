@@ -197,9 +197,19 @@ static int64_t lost_ns(const struct durability *d)
     return loss_rpo_ns(&d->loss, d->tokens, &d->faults);
 }
 
+static struct interval lost_interval(const struct durability *d)
+{
+    return loss_rpo_interval(&d->loss, d->tokens, &d->faults);
+}
+
+static enum limit_outcome against_rpo(const struct durability *d)
+{
+    return d->rpo_ns == 0 ? LIMIT_MET : interval_at_most(lost_interval(d), (double) d->rpo_ns);
+}
+
 static bool exceeds_rpo(const struct durability *d)
 {
-    return d->rpo_ns > 0 && lost_ns(d) > d->rpo_ns;
+    return against_rpo(d) == LIMIT_EXCEEDED;
 }
 
 /* A cluster that came back from its archive lacks what that did not have yet, and nothing else. */
@@ -207,7 +217,7 @@ static bool is_within_rpo(const struct durability *d)
 {
     const struct loss *loss = &d->loss;
 
-    return d->rpo_ns > 0 && lost_ns(d) <= d->rpo_ns &&
+    return d->rpo_ns > 0 && !exceeds_rpo(d) &&
            loss->misplaced + loss->restarted + loss->branch + loss->unplaced +
                    loss->present_after ==
                0;
@@ -354,6 +364,9 @@ static void name_losses(struct durability *d)
                     d->counts.lost, d->counts.acked, loss_cause(d));
     if (exceeds_rpo(d))
         reasons_add(&d->wrong, "%s", rpo_text(d));
+    if (against_rpo(d) == LIMIT_UNDECIDED)
+        reasons_add(&d->doubtful, "%s: too close to decide, %s", rpo_text(d),
+                    reasons_between(d->arena, lost_interval(d)));
     if (tokens_promises_standby(d->promise))
         name_unreplicated(d);
     name_advice(d);

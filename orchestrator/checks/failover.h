@@ -41,9 +41,16 @@ struct failover {
 };
 
 int64_t failover_length_ns(const struct incident *incident);
+/* The error of a failover's time. */
 int64_t failover_error_ns(const struct incident *incident);
+/* The length without the stalls of the load, which explain that much of it. */
+int64_t failover_unexplained_ns(const struct incident *incident);
 /* What is held against the bound: without the time in which writes may stall. */
 int64_t failover_judged_ns(const struct failover *f, const struct incident *incident);
+struct interval failover_judged(const struct failover *f, const struct incident *incident);
+/* The longest part of a measured gap in which writes may not stall. `fault` may be NULL. */
+struct interval failover_outside_stalls(const struct failover *f, const struct gap *gap,
+                                        const struct injected *fault);
 /* False for the jitter that a healthy cluster has, too. It decides the wording, never a verdict. */
 bool failover_is_outage(const struct failover *f, const struct incident *incident);
 /* The longest outage, of established sessions or of new connections. */
@@ -54,8 +61,9 @@ bool failover_timed(const struct failover *f);
 bool failover_requires(const struct failover *f, const struct connection_gap *item);
 /* What the endpoint address contributed to an incident, or NULL. */
 const char *failover_endpoint_cause(const struct failover *f, const struct incident *incident);
-/* Is it proven that the endpoint led to no primary for longer than the limit? */
-bool failover_endpoint_failed(const struct failover *f, int64_t for_ns);
+/* Is it proven that the endpoint led to no primary for longer than the limit, within a period? */
+bool failover_endpoint_failed(const struct failover *f, int64_t for_ns, struct period within);
+bool failover_has_fault_of_unknown_effect(const struct failover *f);
 size_t failover_unplaced_faults(const struct failover *f);
 
 void failover_judge_expected(struct failover *f);

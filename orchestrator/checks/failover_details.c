@@ -16,7 +16,7 @@ static void set_outages(const struct failover *f, struct availability *figures)
             spans[count++] =
                 (struct outage_span){item->gap.begin_ns, item->gap.end_ns, item->gap.open};
     EACH (item, f->connections)
-        if (failover_requires(f, item))
+        if (item->own && failover_requires(f, item))
             spans[count++] =
                 (struct outage_span){item->gap.begin_ns, item->gap.end_ns, item->gap.open};
     series_sort_items(spans, count, sizeof *spans);
@@ -30,8 +30,7 @@ static struct opt_int reported_connections_ns(const struct failover *f)
     const struct connection_gap *item = &f->connections.longest;
     int64_t length_ns = item->gap.end_ns - item->gap.begin_ns;
 
-    if (!item->own || failover_requires(f, item) || length_ns < f->floor_ns ||
-        length_ns <= failover_length_ns(f->longest))
+    if (!item->own || failover_requires(f, item) || length_ns <= failover_length_ns(f->longest))
         return (struct opt_int){0};
     return (struct opt_int){length_ns, true};
 }
@@ -68,6 +67,12 @@ void failover_set_figures(struct failover *f)
 
 /* --- details ---------------------------------------------------------------------------------- */
 
+/* [low, high] in ms. */
+static json_t *interval_json(struct interval ns)
+{
+    return json_pack("[o, o]", ms_json((int64_t) ns.low), ms_json((int64_t) ns.high));
+}
+
 static json_t *phases_json(const struct availability *figures)
 {
     json_t *object = json_object();
@@ -97,8 +102,8 @@ static json_t *predicted_json(const struct availability *figures)
 
 static json_t *clients_json(const struct failover *f, const struct incident *incident)
 {
-    struct outage_clients clients = outage_clients(
-        f->outage, incident->failover ? incident->gap.to : 0, incident->fault->f0_ns);
+    struct outage_clients clients =
+        outage_clients(f->outage, incident->failover ? incident->gap.to : 0, incident->onset_ns);
 
     return json_pack("{s:o, s:o, s:o, s:I, s:I}", "p50_ms", ms_json(clients.p50_ns), "p95_ms",
                      ms_json(clients.p95_ns), "max_ms", ms_json(clients.max_ns), "count",
@@ -113,6 +118,8 @@ static json_t *incident_json(const struct failover *f, const struct incident *in
                   "open", incident->gap.open, "resolution_ms", ms_json(incident->gap.resolution_ns),
                   "judged_ms", ms_json(failover_judged_ns(f, incident)));
 
+    json_object_set_new(item, "judged_interval_ms", interval_json(failover_judged(f, incident)));
+    json_object_set_new(item, "stalled_ms", ms_json(incident->gap.stalled_ns));
     if (incident->fault != NULL) {
         json_object_set_new(item, "uid", json_string(incident->fault->uid));
         json_object_set_new(item, "step", json_string(incident->fault->step));
@@ -169,6 +176,7 @@ static void describe_outage(struct failover *f)
     if (cause != NULL)
         check_detail(result, "endpoint_cause", json_string(cause));
     check_detail(result, "outage_ms", json_incref(result->value));
+    check_detail(result, "outage_interval_ms", interval_json(outage_interval(outage, headline)));
     check_detail(result, "outage_union_ms", ms_json(outage->union_ns));
     check_detail(result, "outage_open", json_boolean(headline->open));
     check_detail(result, "below_resolution",
@@ -204,6 +212,7 @@ void failover_describe(struct failover *f)
     if (failover_timed(f)) {
         check_detail(result, "time_ms", ms_json(f->failover->time_ns));
         check_detail(result, "time_error_ms", ms_json(failover_error_ns(f->failover)));
+        check_detail(result, "time_interval_ms", interval_json(f->failover->time));
         check_detail(result, "phases", phases_json(figures));
     }
 }

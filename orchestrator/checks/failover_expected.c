@@ -80,7 +80,7 @@ static bool clocks_may_explain(const struct failover *f, const struct incident *
 }
 
 /* It was sent and never recorded as injected: it may have taken effect all the same. */
-static bool fault_of_unknown_effect(const struct failover *f)
+bool failover_has_fault_of_unknown_effect(const struct failover *f)
 {
     RECORD_EACH (f->record, fault_inject, sent) {
         bool known = false;
@@ -99,7 +99,7 @@ static void judge_spontaneous(struct failover *f, const struct incident *inciden
                     "the clocks are too imprecise to tell whether a fault preceded the "
                     "failover (timeline %u to %u)",
                     incident->gap.from, incident->gap.to);
-    else if (fault_of_unknown_effect(f))
+    else if (failover_has_fault_of_unknown_effect(f))
         reasons_add(&f->doubtful,
                     "a fault with an unknown outcome may have caused the failover "
                     "(timeline %u to %u)",
@@ -112,13 +112,14 @@ static void judge_spontaneous(struct failover *f, const struct incident *inciden
 /* The old primary answered until the load ended, so that clients of the endpoint saw no gap. */
 static void judge_unused_primary(struct failover *f, const struct incident *incident)
 {
-    struct endpoint_cause cause = endpoint_cause_find(f->record, &f->incidents.primaries,
-                                                      incident->fault->f0_ns, incident->gap.end_ns);
+    struct period since = {incident->fault->f0_ns, incident->gap.end_ns};
+    struct endpoint_cause cause =
+        endpoint_cause_find(f->record, &f->incidents.primaries, since.from_ns, since.until_ns);
 
     if (cause.text == NULL)
         reasons_add(&f->doubtful, "no write was acknowledged on timeline %u", incident->gap.to);
     else
-        reasons_add(failover_endpoint_failed(f, cause.ns) ? &f->wrong : &f->doubtful, "%s",
+        reasons_add(failover_endpoint_failed(f, cause.ns, since) ? &f->wrong : &f->doubtful, "%s",
                     cause.text);
 }
 

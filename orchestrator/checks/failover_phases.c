@@ -44,7 +44,7 @@ void failover_set_phases(const struct failover *f, struct availability *figures)
 {
     struct phase_figure *items = arena_array(f->arena, PHASES + 1, sizeof *items);
     size_t count = 0;
-    int64_t from_ns = f->failover->fault->f0_ns, back_ns = from_ns + f->failover->time_ns;
+    int64_t from_ns = f->failover->onset_ns, back_ns = from_ns + f->failover->time_ns;
     int64_t ends_ns[PHASES], last_ns = from_ns, next_ns = back_ns;
 
     for (size_t i = 0; i < PHASES; i++) {
@@ -81,14 +81,14 @@ static const struct event_ha_prediction *find_prediction(const struct record *re
     return NULL;
 }
 
-/* From the start of the fault until writes were back; -1 if they were not, or never stopped. */
+/* From the onset of the fault until writes were back; -1 if they were not, or never stopped. */
 static int64_t return_ns(const struct failover *f, const struct incident *incident)
 {
     if (incident->time_ns >= 0)
         return incident->time_ns;
-    if (!incident->gap.ended || failover_length_ns(incident) <= f->blind_ns)
+    if (!incident->gap.ended || failover_unexplained_ns(incident) <= f->blind_ns)
         return -1;
-    return incident->gap.end_ns - incident->fault->f0_ns;
+    return incident->gap.end_ns - incident->onset_ns;
 }
 
 void failover_set_prediction(const struct failover *f, const struct incident *incident,
@@ -104,7 +104,7 @@ void failover_set_prediction(const struct failover *f, const struct incident *in
     int64_t min_ns = prediction->min_ms * NS_PER_MS, max_ns = prediction->max_ms * NS_PER_MS;
     if (ns < 0) {
         figures->prediction_missed =
-            incident->gap.open && incident->gap.end_ns - incident->fault->f0_ns > max_ns;
+            incident->gap.open && incident->gap.end_ns - incident->onset_ns > max_ns;
         return;
     }
     figures->predicted_measure_ns = (struct opt_int){ns, true};

@@ -2,8 +2,7 @@
 /*
  * How long writes were unavailable, and how long a failover took, with the error of both.
  *
- * All instants are on the client node's clock. A verdict against a bound takes the error into
- * account: a value whose error reaches across the bound decides nothing.
+ * All instants are on the client node's clock. Each time is an interval (interval.h).
  */
 #include <string.h>
 
@@ -40,9 +39,12 @@ int64_t failover_length_ns(const struct incident *incident)
 
 int64_t failover_error_ns(const struct incident *incident)
 {
-    int64_t clock_ns = incident->fault == NULL ? 0 : incident->fault->error_ns;
+    return (int64_t) interval_error(incident->time, (double) incident->time_ns);
+}
 
-    return incident->gap.resolution_ns + clock_ns;
+int64_t failover_unexplained_ns(const struct incident *incident)
+{
+    return failover_length_ns(incident) - incident->gap.stalled_ns;
 }
 
 /* A fault that is held until the failover covers all of it, and so cannot excuse any of it. */
@@ -53,13 +55,42 @@ static bool ended_its_fault(const struct failover *f, const struct incident *inc
             step_named(f->record, incident->fault->step)->until_failover);
 }
 
+static bool may_stall(const struct failover *f, const struct incident *incident)
+{
+    return stalls_touch(&f->stalls, &incident->gap) && !ended_its_fault(f, incident);
+}
+
 int64_t failover_judged_ns(const struct failover *f, const struct incident *incident)
 {
     int64_t length_ns = failover_length_ns(incident);
+    struct period part =
+        stalls_outside(&f->stalls, (struct period){incident->gap.begin_ns, incident->gap.end_ns});
 
-    if (stalls_touch(&f->stalls, &incident->gap) && !ended_its_fault(f, incident))
-        return stalls_outside_ns(&f->stalls, &incident->gap);
+    if (may_stall(f, incident))
+        return part.until_ns - part.from_ns;
     return incident->time_ns > length_ns ? incident->time_ns : length_ns;
+}
+
+/* The periods in which writes may stall begin and end on the clock of the fault's node. */
+struct interval failover_outside_stalls(const struct failover *f, const struct gap *gap,
+                                        const struct injected *fault)
+{
+    struct period least = stalls_outside(&f->stalls, (struct period){gap->begin_ns, gap->end_ns});
+    struct period most =
+        stalls_outside(&f->stalls, (struct period){gap->begin_ns - gap->extra_ns, gap->end_ns});
+    int64_t clocks_ns = f->outage->clocks_ns;
+
+    if (fault != NULL && stalls_touch(&f->stalls, gap))
+        clocks_ns += fault->error_ns;
+    return interval_of_time(outage_observed_ns(gap, least) - clocks_ns,
+                            most.until_ns - most.from_ns + clocks_ns);
+}
+
+struct interval failover_judged(const struct failover *f, const struct incident *incident)
+{
+    if (may_stall(f, incident))
+        return failover_outside_stalls(f, &incident->gap, incident->fault);
+    return interval_max(outage_interval(f->outage, &incident->gap), incident->time);
 }
 
 /* New connections may be rejected while established sessions are served as usual. */
@@ -82,9 +113,9 @@ bool failover_is_outage(const struct failover *f, const struct incident *inciden
 {
     const struct gap *gap = &incident->gap;
 
-    if (is_below_resolution(f, incident))
+    if (!gap->open && failover_unexplained_ns(incident) <= 3 * f->outage->spacing_ns)
         return false;
-    return failover_length_ns(incident) >= f->floor_ns || gap->open || gap->to > gap->from ||
+    return failover_unexplained_ns(incident) >= f->floor_ns || gap->open || gap->to > gap->from ||
            attempts_failed(f->outage, gap);
 }
 
@@ -104,18 +135,32 @@ static void measure_connections(struct failover *f)
         check_unjudged(f->result, "new connections: no probe opened any");
     for (size_t i = 0; i < f->connections.count; i++) {
         const struct connection_gap *item = &f->connections.items[i];
-        if (item->gap.end_ns - item->gap.begin_ns <= longest_ns || !failover_requires(f, item))
+        if (!item->own || item->gap.end_ns - item->gap.begin_ns <= longest_ns ||
+            !failover_requires(f, item))
             continue;
         longest_ns = item->gap.end_ns - item->gap.begin_ns;
         f->longest_connections = item;
     }
 }
 
+/* A stall of the load may have left a longer gap than any outage. */
+static const struct incident *find_longest(const struct failover *f)
+{
+    const struct injected *first = injections_first(f->faults);
+    const struct incident *longest = NULL;
+
+    EACH (item, f->incidents)
+        if (failover_is_outage(f, item) && (first == NULL || item->gap.end_ns > first->f0_ns) &&
+            (longest == NULL || failover_length_ns(item) > failover_length_ns(longest)))
+            longest = item;
+    return longest != NULL ? longest : f->incidents.longest;
+}
+
 static void measure(struct failover *f, struct analysis *analysis)
 {
     f->stalls = stalls_find(analysis);
     incidents_find(&f->incidents, analysis, f->floor_ns);
-    f->longest = f->incidents.longest;
+    f->longest = find_longest(f);
     if (f->longest == NULL)
         return;
     measure_connections(f);
@@ -149,6 +194,15 @@ static bool workload_stopped(const struct failover *f)
     return false;
 }
 
+/* Could what is missing from the record make an outage seem longer, or less excused, than it was?
+ */
+static bool lacks_evidence(const struct failover *f)
+{
+    return f->outage->unreadable != NULL || f->outage->unplaced > 0 ||
+           f->outage->branches_unknown || f->incidents.old_timeline == 0 ||
+           failover_unplaced_faults(f) > 0 || failover_has_fault_of_unknown_effect(f);
+}
+
 static void judge_all(struct failover *f)
 {
     if (f->record->faults_unknown) {
@@ -172,7 +226,7 @@ static void judge_all(struct failover *f)
         return;
     }
     failover_judge_evidence(f);
-    if (f->doubtful.count > 0) /* what was not seen cannot be held against the cluster */
+    if (f->doubtful.count > 0 && lacks_evidence(f))
         return;
     failover_judge_limits(f);
 }
@@ -212,7 +266,8 @@ static const char *outage_text(const struct failover *f)
     double gap_ms = in_ms(gap->end_ns - gap->begin_ns);
 
     if (!f->interrupted && f->wrong.count == 0 && f->doubtful.count == 0)
-        return arena_printf(f->arena, "no outage (longest gap between commits %.1f ms)", gap_ms);
+        return arena_printf(f->arena, "no outage (longest gap between commits %.1f ms%s)", gap_ms,
+                            gap->stalled_ns > 0 ? ", while the load stalled" : "");
     if (!f->interrupted)
         return arena_printf(f->arena, "longest gap between commits %.1f ms", gap_ms);
     const char *text =
@@ -329,7 +384,7 @@ static const struct param params[] = {
      .fallback = "300ms",
      .minimum = 1,
      .maximum = 60000,
-     .help = "longest pause of the probes that is tolerated; a gap this long is an outage"},
+     .help = "length from which a gap between commits is called an outage"},
     {.name = NULL},
 };
 

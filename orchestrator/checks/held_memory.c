@@ -46,9 +46,11 @@ static void judge_growth(struct memory_check *all, const char *node,
         all->growth_bytes = growth;
         all->growth_error_bytes = error;
     }
-    if (growth + error <= all->excess_bytes)
+    enum limit_outcome outcome = interval_at_most(interval_around((double) growth, (double) error),
+                                                  (double) all->excess_bytes);
+    if (outcome == LIMIT_MET)
         return;
-    reasons_add(growth - error > all->excess_bytes ? &all->bad : &all->doubtful,
+    reasons_add(outcome == LIMIT_EXCEEDED ? &all->bad : &all->doubtful,
                 "%s uses %.1f ± %.1f MiB more than in the baseline (%.0f connections, %.0f in the "
                 "baseline)",
                 node, (double) growth / MIB, (double) error / MIB, after->connections,
@@ -73,9 +75,11 @@ static void judge_connections(struct memory_check *all, const char *node,
         all->costly_before = *before;
         all->costly_peak = *peak;
     }
-    if (all->connection_bytes == 0 || cost + error <= (double) all->connection_bytes)
+    enum limit_outcome outcome =
+        interval_at_most(interval_around(cost, error), (double) all->connection_bytes);
+    if (all->connection_bytes == 0 || outcome == LIMIT_MET)
         return;
-    reasons_add(cost - error > (double) all->connection_bytes ? &all->bad : &all->doubtful,
+    reasons_add(outcome == LIMIT_EXCEEDED ? &all->bad : &all->doubtful,
                 "a connection uses %.2f ± %.2f MiB on %s", cost / MIB, error / MIB, node);
 }
 

@@ -28,6 +28,7 @@ struct judging {
     struct check_result *result;
     int64_t max_ms;
     int64_t ms;       /* until every member was back */
+    bool late;        /* the members, or the memory of one, certainly took longer than max_ms */
     const char *slow; /* the node whose memory took longer than that, or NULL */
     const char *left; /* what is left in swap, "" when it is nothing */
     struct reasons wrong, doubtful;
@@ -40,6 +41,8 @@ static void take_memory(struct judging *judging, const struct memory *memory)
     int64_t back_ms = memory->back_ns / NS_PER_MS;
     int64_t earliest_ms = back_ms - memory->unseen_ns / NS_PER_MS;
     bool over = memory->watched_ns / NS_PER_MS > judging->max_ms;
+    enum limit_outcome outcome =
+        interval_at_most(interval_of_time(earliest_ms, back_ms), (double) judging->max_ms);
 
     if (memory->unknown != NULL) {
         check_unjudged(judging->result, "memory of %s: %s", memory->node, memory->unknown);
@@ -51,7 +54,7 @@ static void take_memory(struct judging *judging, const struct memory *memory)
         reasons_add(over ? &judging->wrong : &judging->doubtful,
                     "%s was still short of memory %.1f s after recovery began: %s", memory->node,
                     in_ms(memory->watched_ns) / 1000, memory_text(memory, judging->arena));
-    else if (back_ms > judging->max_ms && earliest_ms <= judging->max_ms)
+    else if (outcome == LIMIT_UNDECIDED)
         reasons_add(&judging->doubtful,
                     "memory of %s was normal %.1f s after recovery began, but the preceding "
                     "%.1f s have no samples",
@@ -60,6 +63,7 @@ static void take_memory(struct judging *judging, const struct memory *memory)
         judging->ms = back_ms;
         judging->slow = memory->node;
     }
+    judging->late |= memory->back && outcome == LIMIT_EXCEEDED;
     if (memory->left_bytes >= TOLD_BYTES)
         judging->left =
             arena_printf(judging->arena, "%s; %s still has %.1f MiB in swap", judging->left,
@@ -104,7 +108,7 @@ static void conclude(struct judging *judging, int64_t members_ms)
 {
     struct check_result *result = judging->result;
     const char *text = time_text(judging, members_ms);
-    bool late = judging->ms > judging->max_ms;
+    bool late = judging->late;
     char bound[32];
 
     if (judging->wrong.count > 0)
@@ -116,6 +120,19 @@ static void conclude(struct judging *judging, int64_t members_ms)
         check_conclude(result, late ? VERDICT_FAIL : VERDICT_PASS, "%s, %s %s%s", text,
                        late ? "over the limit of" : "limit",
                        units_duration_text(judging->max_ms, bound, sizeof bound), judging->left);
+}
+
+/* They recovered at some time since the poll before the last. */
+static void judge_members(struct judging *judging, const struct event_recovered *recovered)
+{
+    struct interval ns = interval_of_time((recovered->ms - recovered->resolution_ms) * NS_PER_MS,
+                                          recovered->ms * NS_PER_MS);
+    enum limit_outcome outcome = interval_at_most(ns, (double) (judging->max_ms * NS_PER_MS));
+
+    judging->late |= outcome == LIMIT_EXCEEDED;
+    if (outcome == LIMIT_UNDECIDED)
+        reasons_add(&judging->doubtful, "too close to the limit of %.3f s to decide: %s",
+                    (double) judging->max_ms / 1000, reasons_between(judging->arena, ns));
 }
 
 static void judge_time(struct analysis *analysis, const struct event_recovered *recovered,
@@ -144,6 +161,7 @@ static void judge_time(struct analysis *analysis, const struct event_recovered *
         result->value = json_integer(judging.ms);
     result->resolution =
         json_integer(judging.slow != NULL ? MEMORY_WINDOW_MS : recovered->resolution_ms);
+    judge_members(&judging, recovered);
     conclude(&judging, members_ms);
 }
 

@@ -264,8 +264,9 @@ static const char *server_failure(const struct restoring *all, const char *damag
 static const char *time_failure(const struct restoring *all)
 {
     const struct event_restore *event = all->event;
+    struct interval took = interval_around((double) took_ms(event), 0); /* on one node's clock */
 
-    if (all->most_ms > 0 && took_ms(event) > all->most_ms)
+    if (all->most_ms > 0 && interval_at_most(took, (double) all->most_ms) == LIMIT_EXCEEDED)
         return arena_printf(all->arena, "the restore took %.1f s, limit %.1f s",
                             (double) took_ms(event) / 1000, (double) all->most_ms / 1000);
     return NULL;

@@ -6,8 +6,8 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/utf8.h"
-#include "orchestrator/analysis/blind.h"
 #include "orchestrator/analysis/outage/traffic.h"
+#include "orchestrator/analysis/periods.h"
 #include "orchestrator/analysis/samples/node_series.h"
 #include "orchestrator/residue/residue.h"
 #include "orchestrator/result/result_parts.h"
@@ -180,12 +180,12 @@ static void list_omissions(struct result *result)
 
 static void chart(struct result *result)
 {
-    int64_t from_ns, to_ns;
+    struct period load;
 
-    if (!blind_span(result->analysis->record, &from_ns, &to_ns))
+    if (!period_of_load(result->analysis->record, &load))
         return;
     result->primaries = primary_terms(result->analysis);
-    result->series = time_grid_over(result->arena, from_ns, to_ns);
+    result->series = time_grid_over(result->arena, load.from_ns, load.until_ns);
     traffic_series(result->analysis, &result->series);
     user_load_series(&result->loads, &result->series);
     node_series(result->analysis, &result->series);

@@ -234,9 +234,15 @@ static void stall_that_did_not_bite(struct run_builder *run)
 
 /* --- blindness -------------------------------------------------------------------------------- */
 
+static void within_1700_ms(struct run_builder *run)
+{
+    run_param(run, "failover-time", "max", 1700);
+}
+
 /* Beats go on, and nobody tried for 400 ms before writes were back. */
 static void endpoint_probes_blind(struct run_builder *run)
 {
+    within_1700_ms(run);
     for (size_t i = 0; i < run->ledgers[0].count; i++) {
         struct ledger_record *record = &run->ledgers[0].records[i];
         if (record->kind == LEDGER_OUTCOME && record->scheduled_ns > run_client_ns(6400) &&
@@ -251,6 +257,7 @@ static void endpoint_probes_blind(struct run_builder *run)
 /* The client node had no CPU: nothing ran for 600 ms, and what was due then began late. */
 static void client_starved(struct run_builder *run)
 {
+    within_1700_ms(run);
     for (size_t ledger = 0; ledger < 2; ledger++)
         for (size_t i = 0; i < run->ledgers[ledger].count; i++) {
             struct ledger_record *record = &run->ledgers[ledger].records[i];
@@ -572,16 +579,17 @@ static const struct calibration rows[] = {
 
     {.planted = "no sample across the end of the outage",
      .plan = {.blind_from = 6600, .blind_until = 7000},
-     TIME_UNCLEAR("during the outage")},
+     .plant = within_1700_ms,
+     TIME_UNCLEAR("the client host was busy")},
     {.planted = "no sample for 300 ms, elsewhere",
      .plan = {.blind_from = 9000, .blind_until = 9250},
      IN_TIME("failover 1.804 s")},
     {.planted = "endpoint probes blind while beats go on",
      .plant = endpoint_probes_blind,
-     TIME_UNCLEAR("no probe data for")},
+     TIME_UNCLEAR("too close to the limit")},
     {.planted = "client node starved of CPU (failover)",
      .plant = client_starved,
-     TIME_UNCLEAR("during the outage")},
+     TIME_UNCLEAR("the client host was busy")},
     {.planted = "client node starved of CPU (writers)",
      .plant = client_starved,
      WRITERS_UNCLEAR("stalled")},

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/analysis/ledger/loss.h"
 
+#include "orchestrator/analysis/periods.h"
+
 #include "orchestrator/analysis/series.h"
 
 /* The last outcome of a client, until its upper bound is known. */
@@ -194,6 +196,28 @@ int64_t loss_rpo_ns(const struct loss *loss, const struct tokens *tokens,
             longest_ns = length_ns;
     }
     return longest_ns;
+}
+
+/* Its ends are acknowledgements, which a stall may have delayed, or a time on another clock. */
+struct interval loss_rpo_interval(const struct loss *loss, const struct tokens *tokens,
+                                  const struct injections *faults)
+{
+    struct periods stalls = periods_of_stalls(tokens->walk.record, ~0U, tokens->walk.arena);
+    struct interval longest = {0};
+    int64_t clocks_ns = 0;
+
+    EACH (fault, *faults)
+        clocks_ns = fault->error_ns > clocks_ns ? fault->error_ns : clocks_ns;
+    clocks_ns += tokens->walk.record->ledgers_error_ns;
+    for (size_t i = 0; i < loss->span_count; i++) {
+        const struct loss_span *span = &loss->spans[i];
+        int64_t first_ns = span->commits.first_ns, end_ns = end_of_service(span, tokens, faults);
+        int64_t least_ns = periods_earliest_ns(&stalls, end_ns) - first_ns;
+        int64_t most_ns = end_ns - periods_earliest_ns(&stalls, first_ns);
+        longest =
+            interval_max(longest, interval_of_time(least_ns - clocks_ns, most_ns + clocks_ns));
+    }
+    return longest;
 }
 
 void loss_examine(struct tokens *tokens, const struct history *history, struct loss *ret_loss)

@@ -56,5 +56,8 @@ void loss_examine(struct tokens *tokens, const struct history *history, struct l
  */
 int64_t loss_rpo_ns(const struct loss *loss, const struct tokens *tokens,
                     const struct injections *faults);
+/* In which that lies. */
+struct interval loss_rpo_interval(const struct loss *loss, const struct tokens *tokens,
+                                  const struct injections *faults);
 
 #endif

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/analysis/ledger/unreplicated.h"
 
-#include "orchestrator/analysis/blind.h"
 #include "orchestrator/analysis/ledger/count_text.h"
+#include "orchestrator/analysis/periods.h"
 #include "orchestrator/analysis/samples/samples.h"
 
 struct findings {
@@ -36,13 +36,13 @@ static void set_zero(struct findings *all, const struct record *record,
                      const struct injections *faults)
 {
     const struct injected *first = injections_first(faults);
-    int64_t end_ns;
+    struct period load = {0};
 
     all->zero_name = first != NULL ? "the first fault" : "the start of the load";
     if (first != NULL)
         all->zero_ns = first->f0_ns;
-    else if (!blind_span(record, &all->zero_ns, &end_ns))
-        all->zero_ns = 0;
+    else
+        all->zero_ns = period_of_load(record, &load) ? load.from_ns : 0;
 }
 
 static double seconds(int64_t ns)

@@ -3,6 +3,7 @@
 
 #include "lib/base/clock.h"
 #include "orchestrator/analysis/outage/service.h"
+#include "orchestrator/analysis/outage/workload.h"
 
 enum {
     STEP_MS = 50, /* a window of 10 s is looked at in each step */
@@ -20,8 +21,9 @@ struct step {
 struct windows {
     int64_t from_ns; /* begin of the baseline */
     size_t count;
-    struct step *steps; /* and one more, for what lies before the end */
-    double least;       /* acknowledged in a window that is normal */
+    struct step *steps;            /* and one more, for what lies before the end */
+    double least;                  /* acknowledged in a window that is normal */
+    const struct periods *excused; /* stalls that are not held against the cluster, or NULL */
 };
 
 /* --- the service since ------------------------------------------------------------------------ */
@@ -44,7 +46,8 @@ static void read_steps(const struct outage *outage, int64_t fault_ns, int64_t li
             (!ack->serves && ack->done_ns >= fault_ns))
             continue;
         windows->steps[at + 1].acked++;
-        windows->steps[at + 1].late += ack->done_ns - ack->scheduled_ns > limit_ns;
+        windows->steps[at + 1].late += !(ack->delayed && windows->excused != NULL) &&
+                                       ack->done_ns - ack->scheduled_ns > limit_ns;
     }
     for (size_t i = 0; i < windows->count; i++) {
         windows->steps[i + 1].acked += windows->steps[i].acked;
@@ -69,6 +72,16 @@ static bool is_whole(const struct windows *windows, size_t at)
     return at + WINDOW_STEPS <= windows->count;
 }
 
+static double least_acked(const struct windows *windows, size_t at)
+{
+    int64_t from_ns = windows->from_ns + (int64_t) at * STEP_NS, length_ns = WINDOW_STEPS * STEP_NS;
+
+    if (windows->excused == NULL)
+        return windows->least;
+    int64_t stalled_ns = periods_within_ns(windows->excused, from_ns, from_ns + length_ns);
+    return windows->least * (double) (length_ns - stalled_ns) / (double) length_ns;
+}
+
 /*
  * The p99 is below the limit when at most one in a hundred is above it. A tenth of the goodput may
  * be missing, and that must not be the end of an outage.
@@ -80,7 +93,7 @@ static bool is_normal(const struct windows *windows, size_t at)
     const struct step *begin = &windows->steps[at];
     const struct step *end = begin + WINDOW_STEPS;
     uint64_t acked = end->acked - begin->acked;
-    return (double) acked >= windows->least && (end->late - begin->late) * 100 <= acked;
+    return (double) acked >= least_acked(windows, at) && (end->late - begin->late) * 100 <= acked;
 }
 
 /* --- the brownout ----------------------------------------------------------------------------- */
@@ -147,7 +160,7 @@ static bool has_impossible_length(const struct record *record, const struct outa
 static const char *find_unknown(const struct record *record, const struct outage *outage,
                                 const struct injections *faults)
 {
-    if (record->scenario->workload.rate <= 0)
+    if (workload_rate(record) <= 0)
         return "the workload has no fixed rate";
     if (outage->unreadable != NULL)
         return outage->unreadable;
@@ -161,34 +174,80 @@ static const char *find_unknown(const struct record *record, const struct outage
     return NULL;
 }
 
+/* What a normal window is compared with, and the times of the faults. */
+struct terms {
+    int64_t from_ns, first_ns, last_ns, undone_ns;
+    double rate;
+    int64_t p99_ns;
+    const struct periods *excused;
+};
+
+static struct terms terms_of(const struct injections *faults, const struct service *baseline)
+{
+    struct terms terms = {.from_ns = baseline->from_ns,
+                          .first_ns = injections_first(faults)->f0_ns,
+                          .rate = baseline->rate.value,
+                          .p99_ns = (int64_t) baseline->p99_ns.value};
+
+    EACH (fault, *faults) {
+        int64_t end_ns = fault->holds && fault->undone_ns == 0 ? INT64_MAX : fault->undone_ns;
+        terms.last_ns = fault->f0_ns > terms.last_ns ? fault->f0_ns : terms.last_ns;
+        terms.undone_ns = fault->holds && end_ns > terms.undone_ns ? end_ns : terms.undone_ns;
+    }
+    return terms;
+}
+
+static struct brownout measure_by(const struct outage *outage, const struct terms *terms)
+{
+    struct brownout brownout = {.rate = terms->rate, .p99_ns = terms->p99_ns};
+    struct windows windows = {.from_ns = terms->from_ns,
+                              .excused = terms->excused,
+                              .least = terms->rate * WINDOW_STEPS * STEP_MS / 1000 *
+                                       SERVICE_GOODPUT_PERCENT / 100};
+
+    read_steps(outage, terms->first_ns, SLOWER * terms->p99_ns, &windows);
+    mark_gaps(outage, &windows);
+    measure_steps(&windows, step_at(&windows, terms->first_ns), step_at(&windows, terms->last_ns),
+                  step_at(&windows, terms->undone_ns), &brownout);
+    brownout.range =
+        interval_of_time(brownout.ns - brownout.error_ns, brownout.ns + brownout.error_ns);
+    return brownout;
+}
+
+/* At worst the cluster would have been slow in each stall, and fast in those of the baseline. */
+static void widen_by_stalls(const struct outage *outage, struct terms terms,
+                            const struct service *baseline, double asked, struct brownout *brownout)
+{
+    brownout->stalled_ns =
+        periods_within_ns(&outage->workload_stalls, terms.from_ns, outage->workload_until_ns);
+    if (brownout->stalled_ns == 0)
+        return;
+    terms.excused = NULL;
+    terms.p99_ns = baseline->least_p99_ns;
+    terms.rate = baseline->stalled_ns > 0 ? asked : terms.rate;
+    struct brownout worst = measure_by(outage, &terms);
+    worst.range.high += (double) (brownout->stalled_ns - baseline->stalled_ns);
+    brownout->ended = brownout->ended && worst.ended;
+    brownout->range.high = interval_max(brownout->range, worst.range).high;
+    brownout->error_ns = (int64_t) interval_error(brownout->range, (double) brownout->ns);
+}
+
 struct brownout brownout_measure(const struct record *record, const struct outage *outage,
                                  const struct injections *faults)
 {
-    struct brownout brownout = {.unknown = find_unknown(record, outage, faults)};
-    const struct injected *first = injections_first(faults);
+    const char *unknown = find_unknown(record, outage, faults);
     struct service baseline = {0};
-    int64_t last_ns = 0, undone_ns = 0;
 
-    if (brownout.unknown == NULL)
-        brownout.unknown =
-            service_baseline(outage, first->f0_ns, record->scenario->workload.rate, &baseline);
-    if (brownout.unknown != NULL)
-        return brownout;
-    brownout.rate = baseline.rate.value;
-    brownout.p99_ns = (int64_t) baseline.p99_ns.value;
-    for (size_t i = 0; i < faults->count; i++) {
-        const struct injected *fault = &faults->items[i];
-        int64_t end_ns = fault->holds && fault->undone_ns == 0 ? INT64_MAX : fault->undone_ns;
-        last_ns = fault->f0_ns > last_ns ? fault->f0_ns : last_ns;
-        undone_ns = fault->holds && end_ns > undone_ns ? end_ns : undone_ns;
-    }
-    struct windows windows = {.from_ns = baseline.from_ns,
-                              .least = brownout.rate * WINDOW_STEPS * STEP_MS / 1000 *
-                                       SERVICE_GOODPUT_PERCENT / 100};
-    read_steps(outage, first->f0_ns, SLOWER * brownout.p99_ns, &windows);
-    mark_gaps(outage, &windows);
-    measure_steps(&windows, step_at(&windows, first->f0_ns), step_at(&windows, last_ns),
-                  step_at(&windows, undone_ns), &brownout);
+    if (unknown == NULL)
+        unknown = service_baseline(outage, injections_first(faults)->f0_ns, workload_rate(record),
+                                   &baseline);
+    if (unknown != NULL)
+        return (struct brownout){.unknown = unknown};
+    struct terms terms = terms_of(faults, &baseline);
+    terms.excused = &outage->workload_stalls;
+    struct brownout brownout = measure_by(outage, &terms);
+    widen_by_stalls(outage, terms, &baseline, workload_rate(record), &brownout);
+    int64_t last_ns = terms.last_ns;
     if (outage->longest.end_ns > last_ns)
         last_ns = outage->longest.end_ns;
     if (outage->workload_until_ns > last_ns)
@@ -200,7 +259,7 @@ struct brownout brownout_measure(const struct record *record, const struct outag
 
 static int64_t least_ns(const struct brownout *brownout)
 {
-    return brownout->ns > brownout->error_ns ? brownout->ns - brownout->error_ns : 0;
+    return (int64_t) brownout->range.low;
 }
 
 const char *brownout_text(const struct brownout *brownout, struct arena *arena)
@@ -237,11 +296,14 @@ void brownout_judge(const struct brownout *brownout, int64_t max_ns, struct reas
                     struct reasons *doubtful)
 {
     const char *text = brownout_text(brownout, wrong->arena);
+    const char *busy = reasons_busy_host(wrong->arena, brownout->stalled_ns);
+    enum limit_outcome outcome = interval_at_most(brownout->range, (double) max_ns);
 
-    if (brownout->unknown == NULL && brownout->ns - brownout->error_ns > max_ns)
+    if (outcome == LIMIT_EXCEEDED)
         reasons_add(wrong, "the brownout exceeds its limit (%s)", text);
     else if (!brownout->ended)
-        reasons_add(doubtful, "brownout %s", text);
-    else if (brownout->ns + brownout->error_ns > max_ns)
-        reasons_add(doubtful, "the brownout (%s) is too close to its limit to decide", text);
+        reasons_add(doubtful, "brownout %s%s", text, busy);
+    else if (outcome == LIMIT_UNDECIDED)
+        reasons_add(doubtful, "the brownout (%s) is too close to its limit to decide%s",
+                    reasons_between(wrong->arena, brownout->range), busy);
 }

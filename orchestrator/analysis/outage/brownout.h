@@ -16,12 +16,14 @@
 #include "orchestrator/analysis/outage/outage.h"
 
 struct brownout {
-    const char *unknown;  /* why there is nothing to compare with, or NULL */
-    double rate;          /* of the baseline: acknowledged transactions of the workload a second */
-    int64_t p99_ns;       /* of the baseline, from the scheduled start */
-    bool ended;           /* it was seen to end */
-    int64_t ns, error_ns; /* its length; until it is seen to end what has passed for certain */
-    int64_t load_ns;      /* how long the load went on after the last fault and the outage */
+    const char *unknown;   /* why there is nothing to compare with, or NULL */
+    double rate;           /* of the baseline: acknowledged transactions of the workload a second */
+    int64_t p99_ns;        /* of the baseline, from the scheduled start */
+    bool ended;            /* it was seen to end */
+    int64_t ns, error_ns;  /* its length; until it is seen to end what has passed for certain */
+    struct interval range; /* in which that lies */
+    int64_t stalled_ns;    /* of the workload's workers */
+    int64_t load_ns;       /* how long the load went on after the last fault and the outage */
 };
 
 /* Of a run with a fault. */

@@ -2,6 +2,7 @@
 #include "orchestrator/analysis/outage/incidents.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/clock.h"
 
@@ -94,6 +95,53 @@ static int64_t left_over_since(const struct incident *before)
                                                                     : since_ns;
 }
 
+/* Until the last commit before a gap that is in the final history, the primary still worked. */
+static int64_t last_served_ns(const struct outage *outage, const struct gap *gap, int64_t from_ns)
+{
+    for (size_t i = outage_ack_index(outage, gap->begin_ns + 1);
+         i > 0 && outage->acks[i - 1].done_ns > from_ns; i--)
+        if (outage->acks[i - 1].serves)
+            return MAX(from_ns, outage->acks[i - 1].done_ns - gap->extra_ns);
+    return from_ns;
+}
+
+/* A gap that ended before the onset is the work of the fault's preparation. */
+static int64_t onset_ns(const struct outage *outage, const struct incident *incident)
+{
+    const struct injected *fault = incident->fault;
+
+    if (fault->builds_up)
+        return last_served_ns(outage, &incident->gap, fault->f0_ns);
+    return fault->onset_ns < end_of(&incident->gap) ? fault->onset_ns : fault->f0_ns;
+}
+
+/* By when the fault had taken effect: it was seen to, or writes were seen to have stopped. */
+static int64_t effect_ns(const struct incident *incident, int64_t stopped_ns)
+{
+    int64_t seen_ns = incident->fault->effect_ns;
+
+    return MAX(incident->onset_ns, seen_ns == 0 ? stopped_ns : MIN(seen_ns, stopped_ns));
+}
+
+static void time_failover(const struct outage *outage, struct incident *incident)
+{
+    const struct gap *gap = &incident->gap;
+    const struct ack *ack = outage_first(outage, gap->to, incident->fault->f0_ns);
+    int64_t stopped_ns = periods_skip(gap->unobserved, gap->begin_ns);
+    int64_t latest_ns = effect_ns(incident, stopped_ns);
+    int64_t clocks_ns = incident->fault->error_ns + outage->clocks_ns;
+
+    if (ack == NULL)
+        return;
+    /* if nothing in the gap was observed, the new primary may have served from its start */
+    int64_t from_ns = stopped_ns < gap->end_ns ? MAX(latest_ns, stopped_ns) : latest_ns;
+    int64_t least_ns =
+        ack->done_ns - latest_ns - periods_within_ns(gap->unobserved, from_ns, ack->done_ns);
+    incident->time_ns = ack->done_ns - incident->onset_ns;
+    least_ns = MIN(least_ns, incident->time_ns - outage->spacing_ns);
+    incident->time = interval_of_time(least_ns - clocks_ns, incident->time_ns + clocks_ns);
+}
+
 static struct incident incident_of(const struct incidents *incidents, const struct record *record,
                                    const struct injections *faults, const struct gap *gap,
                                    const struct incident *before)
@@ -110,10 +158,10 @@ static struct incident incident_of(const struct incidents *incidents, const stru
         incident.again = incident.failover;
         incident.fault = choose_fault(record, faults, &incident, INT64_MIN);
     }
-    if (incident.failover && incident.fault != NULL) {
-        const struct ack *ack = outage_first(incidents->outage, gap->to, incident.fault->f0_ns);
-        incident.time_ns = ack == NULL ? -1 : ack->done_ns - incident.fault->f0_ns;
-    }
+    if (incident.fault != NULL)
+        incident.onset_ns = onset_ns(incidents->outage, &incident);
+    if (incident.failover && incident.fault != NULL)
+        time_failover(incidents->outage, &incident);
     return incident;
 }
 
@@ -132,7 +180,8 @@ static void find_items(struct incidents *incidents, const struct record *record,
     for (size_t i = 0; i < outage->gap_count; i++) {
         const struct gap *gap = &outage->gaps[i];
         bool longest = is_same(gap, &outage->longest);
-        if (gap->to <= gap->from && gap->end_ns - gap->begin_ns < floor_ns && !longest)
+        int64_t most_ns = gap->end_ns - gap->begin_ns + gap->extra_ns + outage->clocks_ns;
+        if (gap->to <= gap->from && most_ns < floor_ns && !longest)
             continue;
         struct incident *item = &incidents->items[incidents->count++];
         *item = incident_of(incidents, record, faults, gap, before);

@@ -18,7 +18,9 @@ struct incident {
     bool restart;                      /* the same node did, on a new timeline */
     const char *old_primary, *primary; /* around a change of the timeline; NULL: not known */
     bool again;                        /* and the fault had its failover before */
-    int64_t time_ns; /* of the failover: first acknowledgement minus f0; -1 without one */
+    int64_t onset_ns; /* the earliest moment at which the fault may have taken effect */
+    int64_t time_ns;  /* of the failover: first acknowledgement minus onset_ns; -1 without one */
+    struct interval time; /* in which that lies */
 };
 
 struct incidents {
@@ -26,7 +28,7 @@ struct incidents {
     struct primaries primaries;
     size_t count;
     struct incident
-        *items; /* in time: all new timelines, gaps of at least `floor_ns`, the longest one */
+        *items; /* in time: all new timelines, gaps that may last `floor_ns`, the longest one */
     const struct incident *longest;  /* NULL when nothing was acknowledged */
     uint32_t old_timeline, timeline; /* before the first fault; of the final primary */
 };

@@ -1,9 +1,19 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/analysis/outage/new_connections.h"
 
+#include <sys/param.h>
+
+#include "lib/base/clock.h"
+
+enum {
+    PACE_MS = 250,     /* between attempts, unless the server is slow */
+    BACK_OFF_MS = 1000 /* the longest pause after a slow login */
+};
+
 struct probe {
     const struct outage *outage;
     int64_t spacing_ns;
+    int64_t pace_ns;    /* the same, but not what a slow server has made of it */
     int64_t longest_ns; /* of its attempts */
 };
 
@@ -14,31 +24,57 @@ static struct probe probe_of(const struct outage *outage)
                                                               outage->connections.count,
                                                               sizeof *outage->connections.items)};
 
+    probe.pace_ns = MIN(probe.spacing_ns, PACE_MS * NS_PER_MS);
     EACH (attempt, outage->connections)
         if (attempt->until_ns - attempt->from_ns > probe.longest_ns)
             probe.longest_ns = attempt->until_ns - attempt->from_ns;
     return probe;
 }
 
-/* An attempt in flight observes; pauses of up to three spacings are the probe's normal pace. */
-static void add_observation(const struct probe *probe, struct connection_gap *item)
+/* An attempt in flight observes, and so do attempts that fail at the probe's normal pace. */
+static void add_attempt(const struct probe *probe, const struct connection_attempt *attempt,
+                        int64_t covered_ns, struct connection_gap *item, struct periods *unobserved)
+{
+    bool last = item->gap.ended && attempt->until_ns >= item->gap.end_ns;
+
+    if (covered_ns == item->gap.begin_ns)
+        item->gap.begin_edge_ns = MAX(attempt->from_ns - covered_ns, 0);
+    if (covered_ns == item->gap.begin_ns || last ||
+        attempt->from_ns - covered_ns > 3 * probe->pace_ns)
+        periods_add(unobserved, covered_ns, attempt->from_ns);
+    item->failed = item->failed || !last;
+    item->refused = item->refused || attempt->refused;
+}
+
+static struct periods read_attempts(const struct probe *probe, struct connection_gap *item)
 {
     const struct connection_attempt *attempts = probe->outage->connections.items;
     size_t count = probe->outage->connections.count;
+    struct periods unobserved = {.arena = probe->outage->arena};
     int64_t covered_ns = item->gap.begin_ns;
 
     for (size_t i = series_lower_bound(attempts, count, sizeof *attempts,
                                        item->gap.begin_ns - probe->longest_ns);
          i < count && attempts[i].from_ns <= item->gap.end_ns; i++) {
-        const struct connection_attempt *attempt = &attempts[i];
-        if (attempt->until_ns <= item->gap.begin_ns)
+        if (attempts[i].until_ns <= item->gap.begin_ns)
             continue;
-        if (attempt->from_ns - covered_ns > 3 * probe->spacing_ns)
-            item->unobserved_ns += attempt->from_ns - covered_ns;
-        if (attempt->until_ns > covered_ns)
-            covered_ns = attempt->until_ns;
-        item->refused = item->refused || attempt->refused;
+        add_attempt(probe, &attempts[i], covered_ns, item, &unobserved);
+        covered_ns = MAX(covered_ns, attempts[i].until_ns);
     }
+    return unobserved;
+}
+
+/* Between two logins that succeeded, the time for which the probe meant to wait is no gap. */
+static void omit_planned_pause(const struct probe *probe, struct gap *gap)
+{
+    int64_t pause_ns =
+        gap->begin_edge_ns - periods_within_ns(&probe->outage->connection_stalls, gap->begin_ns,
+                                               gap->begin_ns + gap->begin_edge_ns);
+
+    if (pause_ns > probe->spacing_ns + BACK_OFF_MS * NS_PER_MS)
+        return;
+    gap->begin_ns += pause_ns;
+    gap->begin_edge_ns -= pause_ns;
 }
 
 static int64_t established_within(const struct outage *outage, const struct gap *gap)
@@ -57,32 +93,56 @@ static int64_t established_within(const struct outage *outage, const struct gap 
     return longest_ns;
 }
 
-/* Each edge is known to one spacing of the probe. */
-static struct connection_gap measure(const struct probe *probe, struct gap gap)
+/* Each edge is known to one spacing of the probe at best. */
+static struct connection_gap measure(const struct probe *probe, struct gap gap, int64_t floor_ns)
 {
-    struct connection_gap item = {.gap = gap,
-                                  .established_ns = established_within(probe->outage, &gap)};
-    int64_t edges_ns = 2 * probe->spacing_ns + probe->outage->clocks_ns;
+    const struct outage *outage = probe->outage;
+    struct connection_gap item = {.gap = gap, .established_ns = established_within(outage, &gap)};
+    struct periods unobserved = read_attempts(probe, &item);
 
-    add_observation(probe, &item);
-    item.gap.resolution_ns = edges_ns + item.unobserved_ns;
-    item.own = gap.end_ns - gap.begin_ns > item.established_ns + edges_ns;
+    periods_add(&unobserved, gap.begin_ns, gap.begin_ns + probe->pace_ns);
+    periods_add(&unobserved, gap.end_ns - probe->pace_ns, gap.end_ns);
+    if (!item.failed)
+        omit_planned_pause(probe, &item.gap);
+    outage_set_error(outage, &item.gap, unobserved, &outage->connection_stalls);
+    int64_t least_ns = (int64_t) outage_interval(outage, &item.gap).low;
+    item.own = item.failed && least_ns > item.established_ns + probe->pace_ns &&
+               gap.end_ns - gap.begin_ns - item.gap.stalled_ns >= floor_ns;
     return item;
+}
+
+static int64_t length_ns(const struct gap *gap)
+{
+    return gap->end_ns - gap->begin_ns;
+}
+
+static bool may_last(const struct probe *probe, const struct gap *gap, int64_t ns)
+{
+    return length_ns(gap) + gap->extra_ns + probe->outage->clocks_ns >= ns;
 }
 
 static void add_gap(struct new_connections *found, const struct probe *probe, struct gap gap,
                     int64_t floor_ns)
 {
-    int64_t length_ns = gap.end_ns - gap.begin_ns;
-    bool longest = length_ns > found->longest.gap.end_ns - found->longest.gap.begin_ns;
-
-    if (!longest && length_ns < floor_ns)
+    if (length_ns(&gap) <= length_ns(&found->longest.gap) && !may_last(probe, &gap, floor_ns))
         return;
-    struct connection_gap item = measure(probe, gap);
-    if (longest)
+    struct connection_gap item = measure(probe, gap, floor_ns);
+    if (length_ns(&item.gap) > length_ns(&found->longest.gap))
         found->longest = item;
-    if (item.own && length_ns >= floor_ns)
+    if (may_last(probe, &item.gap, floor_ns))
         ROOM_APPEND(*found, probe->outage->arena, item);
+}
+
+/* Of the attempts after the last write. One that still waits has a record for each part of that. */
+static void add_rest(struct new_connections *found, const struct probe *probe, struct gap gap,
+                     int64_t from_ns, int64_t floor_ns)
+{
+    EACH (attempt, probe->outage->connections)
+        if (attempt->from_ns >= gap.begin_ns)
+            gap.end_ns = MAX(gap.end_ns, attempt->until_ns);
+    gap.open = true;
+    if (gap.end_ns > from_ns && length_ns(&gap) > 3 * probe->pace_ns)
+        add_gap(found, probe, gap, floor_ns);
 }
 
 struct new_connections new_connections_find(const struct outage *outage, int64_t from_ns,
@@ -93,20 +153,19 @@ struct new_connections new_connections_find(const struct outage *outage, int64_t
 
     if (!found.probed)
         return found;
-    int64_t begin_ns = outage->connections.items[0].from_ns;
-    int64_t end_ns = outage->connections.items[outage->connections.count - 1].from_ns;
+    struct gap next = {.begin_ns = outage->connections.items[0].from_ns};
     for (size_t i = 0; i < outage->count; i++) {
         const struct ack *ack = &outage->acks[i];
         if (!ack->new_connection || !ack->counts)
             continue;
+        next.end_ns = ack->done_ns;
+        next.ended = true;
         if (ack->done_ns > from_ns)
-            add_gap(&found, &probe,
-                    (struct gap){.begin_ns = begin_ns, .end_ns = ack->done_ns, .ended = true},
-                    floor_ns);
-        begin_ns = ack->done_ns;
+            add_gap(&found, &probe, next, floor_ns);
+        next = (struct gap){.begin_ns = ack->done_ns,
+                            .extra_ns =
+                                ack->done_ns - outage_earliest_ns(&outage->connection_stalls, ack)};
     }
-    if (end_ns > from_ns && end_ns - begin_ns > 3 * probe.spacing_ns)
-        add_gap(&found, &probe, (struct gap){.begin_ns = begin_ns, .end_ns = end_ns, .open = true},
-                floor_ns);
+    add_rest(&found, &probe, next, from_ns, floor_ns);
     return found;
 }

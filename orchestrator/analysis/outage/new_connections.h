@@ -11,9 +11,9 @@
 struct connection_gap {
     struct gap gap;         /* between two writes on new connections, with its resolution */
     int64_t established_ns; /* the longest gap of all clients together within it */
-    int64_t unobserved_ns;  /* time in it without an attempt in flight */
+    bool failed;            /* an attempt failed in it, or waited longer than the login timeout */
     bool refused;           /* the other side rejected an attempt; otherwise they all hung */
-    bool own;               /* longer than established_ns by more than sampling explains */
+    bool own;               /* an outage: seen to be longer than that of established sessions */
 };
 
 struct new_connections {
@@ -21,7 +21,7 @@ struct new_connections {
     struct connection_gap longest; /* however short */
     struct room room;
     size_t count;
-    struct connection_gap *items; /* those that are `own`, and at least `floor_ns` long */
+    struct connection_gap *items; /* those that may last `floor_ns` */
 };
 
 /* The gaps that end after `from_ns`. */

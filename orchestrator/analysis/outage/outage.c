@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/analysis/outage/outage.h"
 
+#include <sys/param.h>
+
 #include "lib/base/owned.h"
 
 struct outage_cache {
@@ -26,6 +28,17 @@ static void keep_gap(struct outage *outage, struct gap gap)
     outage->gaps[outage->gap_count++] = gap;
 }
 
+/* After acknowledgements that were read late, a short gap may be the rest of the one before. */
+static void extend_last_gap(struct outage *outage, const struct gap *rest)
+{
+    int64_t from_ns = rest->begin_ns - rest->extra_ns;
+    struct gap *last = outage->gap_count == 0 ? NULL : &outage->gaps[outage->gap_count - 1];
+
+    if (last != NULL && last->end_ns > from_ns)
+        last->extra_ns =
+            MAX(last->extra_ns, rest->end_ns - from_ns - (last->end_ns - last->begin_ns));
+}
+
 static void add_gap(struct outage *outage, struct gap gap)
 {
     int64_t length_ns = gap.end_ns - gap.begin_ns;
@@ -34,11 +47,13 @@ static void add_gap(struct outage *outage, struct gap gap)
     if (length_ns > outage->longest.end_ns - outage->longest.begin_ns ||
         outage->longest.begin_ns == 0)
         outage->longest = gap;
-    if (counts)
+    if (counts && length_ns - periods_within_ns(&outage->stalls, gap.begin_ns, gap.end_ns) >
+                      3 * outage->spacing_ns)
         outage->union_ns += length_ns;
     if (!counts && gap.to <= gap.from)
-        return;
-    keep_gap(outage, gap);
+        extend_last_gap(outage, &gap);
+    else
+        keep_gap(outage, gap);
 }
 
 static struct series fault_times(const struct injections *faults, struct arena *arena)
@@ -74,6 +89,7 @@ static void find_gaps(struct outage *outage, const struct history *history)
 {
     struct series faults = fault_times(outage->faults, outage->arena);
     int64_t from_ns = faults.count == 0 ? INT64_MIN : faults.values[0];
+    int64_t served_ns = INT64_MIN; /* writes were certainly available then or later */
     struct gap next = {0};
 
     for (size_t i = 0; i < outage->count; i++) {
@@ -90,7 +106,10 @@ static void find_gaps(struct outage *outage, const struct history *history)
             add_gap(outage, next);
         else if (i > 0 && next.to > next.from)
             keep_gap(outage, next); /* no outage of the fault, and to be explained all the same */
+        int64_t earliest_ns = outage_earliest_ns(&outage->stalls, ack);
+        served_ns = MAX(served_ns, earliest_ns);
         next = (struct gap){.begin_ns = ack->done_ns,
+                            .extra_ns = ack->done_ns - served_ns,
                             .from = next.to,
                             .from_node = ack->node,
                             .latency_ns = ack->done_ns - ack->begun_ns};

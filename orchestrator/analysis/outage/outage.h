@@ -9,7 +9,9 @@
 #define ORDEAL_ORCHESTRATOR_ANALYSIS_OUTAGE_H
 
 #include "orchestrator/analysis/analysis.h"
+#include "orchestrator/analysis/interval.h"
 #include "orchestrator/analysis/outage/observations.h"
+#include "orchestrator/analysis/periods.h"
 
 /* There is one for each commit, so its size decides how much memory an evaluation needs. */
 struct ack {
@@ -21,6 +23,7 @@ struct ack {
     bool serves : 1;         /* of the final primary's history, so that it can end an outage */
     bool counts : 1;         /* it counts as service, and so lies in no gap */
     bool new_connection : 1; /* of the probe that connects for each write */
+    bool delayed : 1;        /* of the workload: by a stall of its worker, or the backlog of one */
 };
 
 /* An attempt through the endpoint that was not acknowledged. */
@@ -41,6 +44,7 @@ struct connection_attempt {
 
 struct workload_client {
     int64_t first_ns, last_ns; /* acknowledged; last: in the final history, 0: never */
+    int64_t delayed_ns;        /* its last acknowledgement that was delayed */
 };
 
 enum { WRITE_PAUSE_MS = 1000 }; /* direct probes write every 20 ms */
@@ -61,9 +65,11 @@ struct gap {
     int64_t latency_ns;       /* how long the acknowledgement before it had taken */
     bool ended;               /* by an acknowledgement; else the load's end is its end */
     bool open;                /* not ended, and longer than a gap between two attempts */
+    int64_t extra_ns;         /* it may be this much longer: a stall delayed an acknowledgement */
     /* what follows: outage_measure */
-    int64_t resolution_ns; /* error: both edges, or the median spacing when that is more; and that
-                              of the clients' clocks */
+    const struct periods *unobserved; /* in it: both edges, at least one spacing, and stalls */
+    int64_t stalled_ns;               /* in it */
+    int64_t resolution_ns;            /* an error that covers outage_interval() */
     int64_t begin_edge_ns; /* from the last acknowledgement until it was seen that service ended */
     int64_t end_edge_ns;   /* since service was last seen missing before the first one */
     int64_t edge_ns;       /* both */
@@ -92,6 +98,10 @@ struct outage {
     struct observations waits;   /* ends of failed attempts: the host took no write until then */
     struct observations reached; /* COMMITs sent: the host had answered the first round trip */
 
+    /* Of the workers with any client of the endpoint, of the workload, or on new connections. */
+    struct periods stalls, workload_stalls, connection_stalls;
+
+    int64_t login_timeout_ns;            /* a login that waits longer is a failed attempt */
     int64_t work_from_ns, work_until_ns; /* the first and the last scheduled start; 0: none */
     int64_t workload_until_ns;           /* until then workload clients had work, or still tried */
     uint64_t missed;                     /* starts that could not begin in time */
@@ -114,7 +124,7 @@ struct outage {
     struct room gap_room;
     struct gap *gaps;   /* in order; longer than three median spacings, or with a new timeline */
     struct gap longest; /* after the first fault, however short */
-    int64_t union_ns;   /* all of those longer than three times the median spacing */
+    int64_t union_ns;   /* those longer than three median spacings without their stalls */
 };
 
 /* Reads the ledgers on first use; all callers share the result. */
@@ -123,6 +133,15 @@ const struct outage *outage_of(struct analysis *analysis);
 void outage_read(struct outage *outage, const struct analysis *analysis);
 /* Fill in the error of a gap. */
 void outage_measure(const struct outage *outage, struct gap *gap);
+/* The end of outage_measure(), for any kind of gap: adds the stalls to what was not observed. */
+void outage_set_error(const struct outage *outage, struct gap *gap, struct periods unobserved,
+                      const struct periods *stalls);
+/* The length of the outage in a measured gap, in ns. */
+struct interval outage_interval(const struct outage *outage, const struct gap *gap);
+/* The time in a part of a measured gap in which writes were seen to be unavailable. */
+int64_t outage_observed_ns(const struct gap *gap, struct period part);
+/* The earliest time at which the server may have sent an acknowledgement. */
+int64_t outage_earliest_ns(const struct periods *stalls, const struct ack *ack);
 
 /* Index of the first acknowledgement, or failed attempt, that ended at or after `at_ns`. */
 size_t outage_ack_index(const struct outage *outage, int64_t at_ns);

@@ -4,6 +4,7 @@
  * for how long nobody could have noticed that it was back. docs/verdicts.md has the reasons.
  */
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -187,17 +188,59 @@ static int64_t longest_spacing(const struct outage *outage, const struct gap *ga
     return longest_ns;
 }
 
+int64_t outage_earliest_ns(const struct periods *stalls, const struct ack *ack)
+{
+    int64_t earliest_ns = periods_earliest_ns(stalls, ack->done_ns);
+
+    return MIN(MAX(earliest_ns, ack->begun_ns), ack->done_ns);
+}
+
+int64_t outage_observed_ns(const struct gap *gap, struct period part)
+{
+    return part.until_ns - part.from_ns -
+           periods_within_ns(gap->unobserved, part.from_ns, part.until_ns);
+}
+
+struct interval outage_interval(const struct outage *outage, const struct gap *gap)
+{
+    int64_t observed_ns = outage_observed_ns(gap, (struct period){gap->begin_ns, gap->end_ns});
+
+    return interval_of_time(observed_ns - outage->clocks_ns,
+                            gap->end_ns - gap->begin_ns + gap->extra_ns + outage->clocks_ns);
+}
+
+void outage_set_error(const struct outage *outage, struct gap *gap, struct periods unobserved,
+                      const struct periods *stalls)
+{
+    struct periods whole = {.arena = outage->arena};
+    struct periods *all = arena_alloc(outage->arena, sizeof *all);
+
+    periods_add(&whole, gap->begin_ns, gap->end_ns);
+    struct periods stalled = periods_common(&whole, stalls);
+    *all = unobserved;
+    EACH (stall, stalled)
+        periods_add(all, stall->from_ns, stall->until_ns);
+    gap->unobserved = all;
+    gap->stalled_ns = periods_within_ns(stalls, gap->begin_ns, gap->end_ns);
+    int64_t unobserved_ns = periods_within_ns(all, gap->begin_ns, gap->end_ns);
+    gap->resolution_ns = MAX(unobserved_ns, gap->extra_ns) + outage->clocks_ns;
+}
+
 /* Both edges, and never finer than the probes are spaced. */
 void outage_measure(const struct outage *outage, struct gap *gap)
 {
     int64_t length_ns = gap->end_ns - gap->begin_ns;
+    struct periods edges = {.arena = outage->arena};
 
     gap->begin_edge_ns = begin_edge(outage, gap);
     gap->end_edge_ns = end_edge(outage, gap);
     gap->edge_ns = gap->begin_edge_ns + gap->end_edge_ns;
     if (gap->edge_ns > length_ns)
         gap->edge_ns = length_ns;
-    gap->resolution_ns = gap->edge_ns > outage->spacing_ns ? gap->edge_ns : outage->spacing_ns;
-    gap->resolution_ns += outage->clocks_ns;
+    int64_t end_ns = MAX(gap->end_edge_ns, outage->spacing_ns - gap->begin_edge_ns);
+    periods_add(&edges, gap->begin_ns, gap->begin_ns + gap->begin_edge_ns);
+    periods_add(&edges, gap->end_ns - end_ns, gap->end_ns);
+    outage_set_error(outage, gap, edges, &outage->stalls);
+    gap->resolution_ns = MAX(gap->resolution_ns, outage->spacing_ns + outage->clocks_ns);
     gap->longest_ns = longest_spacing(outage, gap);
 }

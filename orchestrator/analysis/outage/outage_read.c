@@ -9,8 +9,9 @@
 enum {
     /* The minimum of commit_timeout: an attempt that failed sooner was ended by the other side. */
     DEADLINE_MIN_MS = 100,
-    /* The probe waits a second for a connection: an earlier failure came from the other side. */
-    REFUSED_WITHIN_MS = 900
+    LOGIN_TIMEOUT_MS = 1000, /* of runs that do not record it */
+    /* Of the login timeout: an earlier failure came from the other side. */
+    REFUSED_WITHIN_PERCENT = 90
 };
 
 struct client_state {
@@ -148,8 +149,9 @@ static void add_connection(struct outage *outage, const struct ledger_record *at
         .until_ns = at->done_ns};
 
     if (at->class != LEDGER_ACKED && !has_sqlstate(at, LEDGER_BACKLOG))
-        attempt.refused = at->sqlstate[0] != '\0' ||
-                          attempt.until_ns - attempt.from_ns < REFUSED_WITHIN_MS * NS_PER_MS;
+        attempt.refused =
+            at->sqlstate[0] != '\0' || attempt.until_ns - attempt.from_ns <
+                                           outage->login_timeout_ns / 100 * REFUSED_WITHIN_PERCENT;
     ROOM_APPEND(outage->connections, outage->arena, attempt);
 }
 
@@ -313,8 +315,14 @@ static void sort_all(struct outage *outage)
     observations_sort(&outage->reached);
 }
 
-static void note_workload_ack(struct workload_client *client, const struct ack *ack)
+static void note_workload_ack(struct outage *outage, struct ack *ack)
 {
+    struct workload_client *client = &outage->clients.items[ack->client];
+
+    ack->delayed = ack->scheduled_ns < client->delayed_ns ||
+                   periods_within_ns(&outage->workload_stalls, ack->scheduled_ns, ack->done_ns) > 0;
+    if (ack->delayed)
+        client->delayed_ns = ack->done_ns;
     if (client->first_ns == 0)
         client->first_ns = ack->done_ns;
     if (ack->serves)
@@ -327,14 +335,14 @@ static void summarize_acks(struct outage *outage, const struct history *history)
     struct series latencies = {.arena = scratch};
 
     for (size_t i = 0; i < outage->count; i++) {
-        const struct ack *ack = &outage->acks[i];
+        struct ack *ack = &outage->acks[i];
         series_add(&latencies, ack->done_ns - ack->begun_ns);
         if (ack->done_ns - ack->scheduled_ns > outage->slowest_ns)
             outage->slowest_ns = ack->done_ns - ack->scheduled_ns;
         if (!history->known && ack->timeline != outage->acks[0].timeline)
             outage->branches_unknown = true;
         if (ack->workload)
-            note_workload_ack(&outage->clients.items[ack->client], ack);
+            note_workload_ack(outage, ack);
     }
     outage->latency_ns = series_select_quantile(&latencies, 50);
 }
@@ -347,6 +355,35 @@ static const char *find_unreadable(const struct record *record)
     return record->ledgers_damaged ? problems->items[problems->count - 1] : NULL;
 }
 
+/* Workers that ran until the load ended have not stalled after their last heartbeat. */
+static struct periods stalls_of(const struct outage *outage, const struct record *record,
+                                unsigned roles)
+{
+    struct periods stalls = periods_of_stalls(record, roles, outage->arena);
+
+    if (stalls.count > 0 &&
+        stalls.items[stalls.count - 1].from_ns >= outage->work_until_ns - STALL_MS * NS_PER_MS)
+        stalls.count--;
+    return stalls;
+}
+
+static void find_stalls(struct outage *outage, const struct record *record)
+{
+    const unsigned workload = 1U << LEDGER_WORKLOAD, connections = 1U << LEDGER_ENDPOINT_NEW;
+
+    outage->stalls = stalls_of(outage, record, workload | connections | 1U << LEDGER_ENDPOINT_OLD);
+    outage->workload_stalls = stalls_of(outage, record, workload);
+    outage->connection_stalls = stalls_of(outage, record, connections);
+}
+
+static int64_t login_timeout_ns(const struct record *record)
+{
+    const struct event_load_start *start = RECORD_LAST(record, load_start);
+    bool known = start != NULL && start->login_timeout_ms.known;
+
+    return (known ? start->login_timeout_ms.value : LOGIN_TIMEOUT_MS) * NS_PER_MS;
+}
+
 void outage_read(struct outage *outage, const struct analysis *analysis)
 {
     const struct record *record = analysis->record;
@@ -356,9 +393,11 @@ void outage_read(struct outage *outage, const struct analysis *analysis)
                               .unreadable = find_unreadable(record),
                               .acks = allocate_acks(record, analysis->arena),
                               .starts.arena = analysis->arena,
+                              .login_timeout_ns = login_timeout_ns(record),
                               .clocks_ns = record->ledgers_error_ns,
                               .by_address = record->topology->endpoint.address != NULL};
     read_ledgers(outage, analysis);
+    find_stalls(outage, record);
     sort_all(outage);
     summarize_acks(outage, &analysis->history);
     outage->spacing_ns = series_median_spacing(outage->starts.values, outage->starts.count,

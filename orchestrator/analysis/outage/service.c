@@ -2,6 +2,7 @@
 #include "orchestrator/analysis/outage/service.h"
 
 #include <math.h>
+#include <sys/param.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -72,6 +73,19 @@ static struct estimate p99_of(struct series *latencies)
     return p99;
 }
 
+/* The cluster might have served a stalled worker at once, and as well as in the remaining time. */
+static void allow_for_stalls(struct service *service, struct series *undelayed)
+{
+    int64_t length_ns = service->to_ns - service->from_ns;
+
+    service->rate.high *= (double) length_ns / (double) MAX(length_ns - service->stalled_ns, 1);
+    if (service->count < SERVICE_LEAST)
+        return;
+    struct estimate least = p99_of(undelayed);
+    service->p99_ns.low = least.low;
+    service->least_p99_ns = (int64_t) least.value;
+}
+
 /* --- some time -------------------------------------------------------------------------------- */
 
 /*
@@ -85,6 +99,7 @@ static struct service measure(const struct outage *outage, int64_t from_ns, int6
     struct service service = {.from_ns = from_ns, .to_ns = to_ns};
     OWNED_ARENA struct arena *scratch = arena_new();
     struct series instants = {.arena = scratch}, latencies = {.arena = scratch};
+    struct series undelayed = {.arena = scratch};
     size_t end = outage_ack_index(outage, to_ns + outage->slowest_ns);
 
     if (to_ns <= from_ns)
@@ -97,12 +112,15 @@ static struct service measure(const struct outage *outage, int64_t from_ns, int6
         if (ack->done_ns < to_ns)
             series_add(&instants, ack->done_ns);
         series_add(&latencies, ack->done_ns - ack->scheduled_ns);
+        series_add(&undelayed, ack->delayed ? 0 : ack->done_ns - ack->scheduled_ns);
     }
     service.count = latencies.count;
     service.rate = rate_of(&instants, from_ns, to_ns);
     service.p50_ns = series_select_quantile(&latencies, 50);
     if (service.count >= SERVICE_LEAST)
         service.p99_ns = p99_of(&latencies);
+    service.stalled_ns = periods_within_ns(&outage->workload_stalls, from_ns, to_ns);
+    allow_for_stalls(&service, &undelayed);
     return service;
 }
 

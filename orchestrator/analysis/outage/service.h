@@ -4,7 +4,7 @@
  * how late, from their scheduled start. Whatever a run did to it is held against its own baseline,
  * the time before the first fault.
  *
- *     why = service_baseline(outage, first->f0_ns, record->scenario->workload.rate, &before);
+ *     why = service_baseline(outage, first->f0_ns, workload_rate(record), &before);
  *     now = service_measure(outage, from_ns, to_ns);
  */
 #ifndef ORDEAL_ORCHESTRATOR_CHECKS_SERVICE_H
@@ -18,17 +18,19 @@ enum {
     SERVICE_BASELINE_LEAST_MS = 2000
 };
 
-/* A value and where it lies as likely as not by chance: one standard error to each side. */
+/* A value and where it lies: one standard error to each side, and what stalls may have done. */
 struct estimate {
     double value, low, high;
 };
 
 struct service {
     int64_t from_ns, to_ns;
+    int64_t stalled_ns;   /* of the workload's workers */
     size_t count;         /* of acknowledged writes */
     struct estimate rate; /* a second */
     int64_t p50_ns;
     struct estimate p99_ns; /* says nothing with less than SERVICE_LEAST of them */
+    int64_t least_p99_ns;   /* its value if the writes that a stall delayed took no time */
 };
 
 /* An answer on a branch that was abandoned is no service. */

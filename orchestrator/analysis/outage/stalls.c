@@ -157,17 +157,22 @@ bool stalls_touch(const struct stalls *stalls, const struct gap *gap)
     return first_within(stalls, gap->begin_ns, gap->end_ns) != NULL;
 }
 
-int64_t stalls_outside_ns(const struct stalls *stalls, const struct gap *gap)
+static struct period longer(struct period one, struct period other)
 {
-    int64_t at_ns = gap->begin_ns, before_ns = 0;
+    return other.until_ns - other.from_ns > one.until_ns - one.from_ns ? other : one;
+}
 
-    for (const struct stall *stall; (stall = first_within(stalls, at_ns, gap->end_ns)) != NULL;) {
-        if (stall->from_ns - at_ns > before_ns)
-            before_ns = stall->from_ns - at_ns;
+struct period stalls_outside(const struct stalls *stalls, struct period whole)
+{
+    struct period before = {0};
+    int64_t at_ns = whole.from_ns;
+
+    for (const struct stall *stall;
+         (stall = first_within(stalls, at_ns, whole.until_ns)) != NULL;) {
+        before = longer(before, (struct period){at_ns, stall->from_ns});
         at_ns = stall->until_ns;
     }
-    int64_t behind_ns = gap->end_ns - at_ns;
-    return behind_ns > before_ns ? behind_ns : before_ns;
+    return longer(before, (struct period){at_ns, whole.until_ns});
 }
 
 /* --- judging ---------------------------------------------------------------------------------- */

@@ -25,8 +25,8 @@ struct stalls {
 struct stalls stalls_find(struct analysis *analysis);
 /* Does one of the periods overlap the gap? */
 bool stalls_touch(const struct stalls *stalls, const struct gap *gap);
-/* The longest part of the gap that lies outside all periods. */
-int64_t stalls_outside_ns(const struct stalls *stalls, const struct gap *gap);
+/* The longest part of `whole` that lies outside all periods; it may be empty. */
+struct period stalls_outside(const struct stalls *stalls, struct period whole);
 /* Of one that is required. `unproven`: writes went on, but the fault may have had no effect. */
 void stall_judge(const struct stall *stall, const struct outage *outage, struct reasons *wrong,
                  struct reasons *doubtful, struct reasons *unproven);

@@ -9,12 +9,12 @@
 
 #define FINEST_NS (TIME_GRID_FINEST_MS * NS_PER_MS)
 
-struct interval {
+struct bucket {
     int64_t from_ns, to_ns;
 };
 
 /* Per second of load; unknown when the load ran for less than half of the finest interval. */
-static double rate_in(struct interval interval, struct interval load, size_t count)
+static double rate_in(struct bucket interval, struct bucket load, size_t count)
 {
     int64_t from_ns = load.from_ns > interval.from_ns ? load.from_ns : interval.from_ns;
     int64_t to_ns = load.to_ns < interval.to_ns ? load.to_ns : interval.to_ns;
@@ -24,7 +24,7 @@ static double rate_in(struct interval interval, struct interval load, size_t cou
     return (double) count * (double) NS_PER_SECOND / (double) (to_ns - from_ns);
 }
 
-static void collect_latencies(const struct outage *outage, struct interval interval,
+static void collect_latencies(const struct outage *outage, struct bucket interval,
                               struct series *latencies)
 {
     size_t end = outage_ack_index(outage, interval.to_ns);
@@ -35,32 +35,32 @@ static void collect_latencies(const struct outage *outage, struct interval inter
             series_add(latencies, outage->acks[i].done_ns - outage->acks[i].scheduled_ns);
 }
 
-static double commit_rate(const struct outage *outage, struct interval interval)
+static double commit_rate(const struct outage *outage, struct bucket interval)
 {
     size_t end = outage_ack_index(outage, interval.to_ns), count = 0;
 
     for (size_t i = outage_ack_index(outage, interval.from_ns); i < end; i++)
         count += outage->acks[i].workload;
-    return rate_in(interval, (struct interval){outage->work_from_ns, outage->workload_until_ns},
+    return rate_in(interval, (struct bucket){outage->work_from_ns, outage->workload_until_ns},
                    count);
 }
 
-static double failure_rate(const struct outage *outage, struct interval interval)
+static double failure_rate(const struct outage *outage, struct bucket interval)
 {
-    return rate_in(interval, (struct interval){outage->work_from_ns, outage->work_until_ns},
+    return rate_in(interval, (struct bucket){outage->work_from_ns, outage->work_until_ns},
                    outage_failure_index(outage, interval.to_ns) -
                        outage_failure_index(outage, interval.from_ns));
 }
 
 static void set_rate(struct time_series *series, size_t index, const struct outage *outage,
-                     struct interval interval,
-                     double (*rate)(const struct outage *outage, struct interval interval))
+                     struct bucket interval,
+                     double (*rate)(const struct outage *outage, struct bucket interval))
 {
     int64_t slice_ns = time_slice_ns(interval.to_ns - interval.from_ns);
 
     series->values[index] = rate(outage, interval);
     for (int64_t at_ns = interval.from_ns; at_ns < interval.to_ns; at_ns += slice_ns)
-        time_series_widen(series, index, rate(outage, (struct interval){at_ns, at_ns + slice_ns}));
+        time_series_widen(series, index, rate(outage, (struct bucket){at_ns, at_ns + slice_ns}));
 }
 
 void traffic_series(struct analysis *analysis, struct time_grid *grid)
@@ -76,7 +76,7 @@ void traffic_series(struct analysis *analysis, struct time_grid *grid)
 
     for (size_t i = 0; outage->unreadable == NULL && i < grid->count; i++) {
         int64_t from_ns = grid->from_ns + (int64_t) i * grid->step_ns;
-        struct interval interval = {from_ns, from_ns + grid->step_ns};
+        struct bucket interval = {from_ns, from_ns + grid->step_ns};
 
         set_rate(commits, i, outage, interval, commit_rate);
         set_rate(failed, i, outage, interval, failure_rate);

@@ -11,9 +11,17 @@
  */
 #define SETTLE_NS (2 * NS_PER_SECOND)
 
+/* It is lower than the scenario's on a slow server. */
+double workload_rate(const struct record *record)
+{
+    const struct event_load_start *start = RECORD_LAST(record, load_start);
+
+    return start != NULL ? start->workload.rate : record->scenario->workload.rate;
+}
+
 int64_t workload_window_ns(const struct record *record)
 {
-    double rate = record->scenario->workload.rate; /* 0: all that it can */
+    double rate = workload_rate(record);
 
     if (record->scenario->workload.clients == 0)
         return 0;

@@ -13,6 +13,8 @@ struct workload_return {
     bool looked;         /* the load went on so long that whoever can come back has */
 };
 
+/* Transactions a second that the workload was started with; 0: as many as possible. */
+double workload_rate(const struct record *record);
 /*
  * The time before an instant in which a workload that is well is acknowledged ten times and more: a
  * second at least. 0: the run has no workload.

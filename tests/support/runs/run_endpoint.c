@@ -106,3 +106,18 @@ void run_standbys_away(struct run_builder *run, int64_t from_ms, int64_t until_m
                     : "[{\"state\":\"streaming\"},{\"state\":\"streaming\"}]");
     ck_assert_int_eq(ferror(file), 0);
 }
+
+void run_delay(struct run_builder *run, int64_t from_ms, int64_t until_ms)
+{
+    for (size_t i = 0; i < run->ledgers[0].count; i++) {
+        struct ledger_record *record = &run->ledgers[0].records[i];
+        if (record->done_ns >= run_client_ns(from_ms) && record->done_ns < run_client_ns(until_ms))
+            record->done_ns = run_client_ns(until_ms);
+    }
+}
+
+void run_stall(struct run_builder *run, int64_t from_ms, int64_t until_ms)
+{
+    run_skip(run, 0, from_ms, until_ms);
+    run_delay(run, from_ms, until_ms);
+}

@@ -26,7 +26,11 @@ struct run_failure {
 void run_fail(struct run_builder *run, const struct run_failure *failure);
 /* Removes the attempts of one client of the endpoint (0: of all) scheduled in [from, until). */
 void run_skip(struct run_builder *run, uint32_t client, int64_t from_ms, int64_t until_ms);
-/* The probe on new connections starts an attempt every 50 ms, as the real one does. */
+/* The endpoint's worker does not run in [from, until), and completes then what was due in it. */
+void run_delay(struct run_builder *run, int64_t from_ms, int64_t until_ms);
+/* The same, but it never starts what was due. */
+void run_stall(struct run_builder *run, int64_t from_ms, int64_t until_ms);
+/* The probe on new connections starts an attempt every 50 ms. */
 void run_pace_new_probe(struct run_builder *run);
 /* In a run with one failover: n1 begins timeline 2 itself, and n2 stays a standby. */
 void run_restart_in_place(struct run_builder *run);

@@ -33,6 +33,10 @@ void run_serve(struct run_builder *run, const struct run_service *service)
 
     for (int64_t at_ms = from_ms; at_ms < service->until_ms; at_ms++) {
         uint32_t client = (uint32_t) (at_ms % 10);
+        if (at_ms % 50 == 0 && at_ms > RUN_END_MS)
+            run_record(
+                run, 0,
+                (struct ledger_record){.kind = LEDGER_BEAT, .done_ns = run_client_ns(at_ms)});
         if (client < 1 || client > RUN_WORKLOAD)
             continue;
         share += kept_percent;

@@ -239,8 +239,9 @@ static void journal_start(struct shape *shape)
                             (json_int_t) (run_nodes[i].offset_s * NS_PER_SECOND), "error_ns",
                             (json_int_t) 200000));
     run_event(run, 0, "load.start",
-              json_pack("{s:s, s:{s:i, s:i}}", "node", "c1", "probes", "interval_ms", 5,
-                        "direct_interval_ms", 20));
+              json_pack("{s:s, s:{s:i, s:i}, s:{s:i, s:f}}", "node", "c1", "probes", "interval_ms",
+                        5, "direct_interval_ms", 20, "workload", "clients", RUN_WORKLOAD, "rate",
+                        400.0));
     run_event(run, 500, "steady-state",
               json_pack("{s:s, s:s, s:b}", "when", "before", "probe", "writes.available", "ok", 1));
 }

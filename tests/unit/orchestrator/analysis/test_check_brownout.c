@@ -9,6 +9,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
+#include "tests/support/runs/run_endpoint.h"
 #include "tests/support/runs/run_judge.h"
 #include "tests/support/runs/run_more.h"
 #include "tests/support/suite.h"
@@ -185,7 +186,8 @@ START_TEST(no_rate)
 {
     struct run_builder *run = served(&(struct run_service){.until_ms = 18000});
 
-    json_object_set_new(json_object_get(run_scenario(run), "workload"), "rate", json_real(0));
+    json_object_set_new(json_object_get(run_find(run, "load.start"), "workload"), "rate",
+                        json_real(0));
     expect_least(run, -1, "not measured: the workload has no fixed rate");
 }
 END_TEST
@@ -194,7 +196,8 @@ START_TEST(a_starved_baseline)
 {
     struct run_builder *run = served(&(struct run_service){.until_ms = 18000});
 
-    json_object_set_new(json_object_get(run_scenario(run), "workload"), "rate", json_real(500));
+    json_object_set_new(json_object_get(run_find(run, "load.start"), "workload"), "rate",
+                        json_real(500));
     expect_least(run, -1, "not measured: the baseline reached only 400 of the 500");
 }
 END_TEST
@@ -267,7 +270,8 @@ START_TEST(a_write_with_a_timestamp_years_too_early)
 
     first->done_ns -= TEN_YEARS_S * NS_PER_SECOND;
     first->scheduled_ns = first->sent_ns = first->done_ns;
-    json_object_set_new(json_object_get(run_scenario(run), "workload"), "rate", json_real(1e-9));
+    json_object_set_new(json_object_get(run_find(run, "load.start"), "workload"), "rate",
+                        json_real(1e-9));
     expect_least(run, -1, "span more time than the load ran");
 }
 END_TEST
@@ -283,9 +287,21 @@ START_TEST(a_fault_with_a_timestamp_years_too_late)
 }
 END_TEST
 
+/* The writes that were due in the stall are late, through no fault of the cluster. */
+START_TEST(a_stall_of_the_load_is_no_brownout)
+{
+    struct run_builder *run = served(&(struct run_service){.until_ms = 30000});
+
+    run_delay(run, 12000, 12700);
+    expect_verdict(run, "failover-time", json_pack("{s:i}", "brownout-max", 2000),
+                   VERDICT_INCONCLUSIVE, "the client host was busy");
+}
+END_TEST
+
 TEST_MAIN("check brownout", 60, NULL, NULL, as_before_at_once, slow_after_the_failover,
           twice_the_p99_is_allowed, one_in_a_hundred_may_be_late,
           a_tenth_of_the_goodput_may_be_missing, the_load_ends_too_soon, two_failovers,
           a_fault_just_before_the_end, a_fault_that_holds, no_rate, a_starved_baseline,
           a_short_baseline, writes_do_not_come_back, no_fault, bound, bound_of_one_without_end,
-          a_write_with_a_timestamp_years_too_early, a_fault_with_a_timestamp_years_too_late)
+          a_write_with_a_timestamp_years_too_early, a_fault_with_a_timestamp_years_too_late,
+          a_stall_of_the_load_is_no_brownout)

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
-#include "orchestrator/analysis/blind.h"
+#include "orchestrator/analysis/periods.h"
 #include "orchestrator/analysis/walk.h"
 #include "tests/support/runs/run_builder.h"
 #include "tests/support/suite.h"
@@ -105,7 +105,8 @@ START_TEST(a_long_ledger_is_shifted_in_little_memory)
     OWNED_ARENA struct arena *arena = arena_new();
     struct run_builder *run = empty_run();
     struct walk walk;
-    int64_t count = 0, from_ns = 0, to_ns = 0;
+    struct period ran;
+    int64_t count = 0;
 
     strcpy(run->ledgers[1].header.client_node, "n3");
     for (int64_t i = 0; i < COUNT; i++)
@@ -123,9 +124,9 @@ START_TEST(a_long_ledger_is_shifted_in_little_memory)
             ck_assert_int_lt(resident_kib(ledger), MOST_KIB);
     ck_assert_int_eq(count, COUNT);
     ck_assert(!walk_next(&walk));
-    ck_assert(blind_span(record, &from_ns, &to_ns));
-    ck_assert_int_eq(from_ns, run_client_ns(0));
-    ck_assert_int_eq(to_ns, run_client_ns(0) + COUNT - 1);
+    ck_assert(period_of_load(record, &ran));
+    ck_assert_int_eq(ran.from_ns, run_client_ns(0));
+    ck_assert_int_eq(ran.until_ns, run_client_ns(0) + COUNT - 1);
     record_close(record);
 }
 END_TEST

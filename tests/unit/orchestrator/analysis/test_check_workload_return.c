@@ -51,7 +51,7 @@ START_TEST(the_load_ends_soon_after_the_outage)
 END_TEST
 
 /* The client node stands still for half a second, and then hears that the load shall end. */
-static struct run_builder *hitch_at_the_end(void)
+static struct run_builder *stall_at_the_end(void)
 {
     struct run_builder *run = run_standard(
         &(struct run_plan){.outage_ms = 900, .blind_from = 9500, .blind_until = RUN_END_MS + 1});
@@ -59,6 +59,26 @@ static struct run_builder *hitch_at_the_end(void)
     run_attempt(run, RUN_NEW_PROBE, LEDGER_ACKED, 1, 2, 9990);
     return run;
 }
+
+/* The same gap, but the worker runs. */
+static struct run_builder *hitch_at_the_end(void)
+{
+    struct run_builder *run = stall_at_the_end();
+
+    for (int64_t at_ms = 9500; at_ms <= RUN_END_MS; at_ms += 50)
+        run_record(run, 0,
+                   (struct ledger_record){.kind = LEDGER_BEAT, .done_ns = run_client_ns(at_ms)});
+    return run;
+}
+
+START_TEST(a_stall_takes_no_client_away)
+{
+    struct run_builder *run = stall_at_the_end();
+
+    run_attempt(run, 1, LEDGER_ABORTED, 1, 2, 9980);
+    expect_verdict(run, "failover-time", NULL, VERDICT_PASS, NULL);
+}
+END_TEST
 
 START_TEST(who_has_no_work_need_not_come_back)
 {
@@ -174,6 +194,7 @@ END_TEST
 
 TEST_MAIN("check failover-time, return of the workload", 60, NULL, NULL, no_client_comes_back,
           some_clients_never_come_back, all_clients_come_back, the_load_ends_soon_after_the_outage,
-          who_has_no_work_need_not_come_back, each_outage_is_looked_at,
-          no_client_comes_back_in_place, clients_that_hang, answered_on_a_branch,
-          a_client_that_was_not_there_before, the_window_grows_with_a_lower_rate_up_to_a_limit)
+          who_has_no_work_need_not_come_back, a_stall_takes_no_client_away,
+          each_outage_is_looked_at, no_client_comes_back_in_place, clients_that_hang,
+          answered_on_a_branch, a_client_that_was_not_there_before,
+          the_window_grows_with_a_lower_rate_up_to_a_limit)

@@ -159,7 +159,7 @@ START_TEST(nobody_tried)
     begin(&(struct run_plan){.no_failover = true});
     log_in(0, 5000, 0, NULL);
     log_in(7500, 10500, 0, NULL);
-    expect(VERDICT_INCONCLUSIVE, "no superuser login was attempted for 3.0 s");
+    expect(VERDICT_INCONCLUSIVE, "login was overdue for 2.5 s");
 }
 END_TEST
 
@@ -167,7 +167,7 @@ START_TEST(nobody_tried_at_the_end)
 {
     begin(&(struct run_plan){.no_failover = true});
     log_in(0, 7000, 0, NULL);
-    expect(VERDICT_INCONCLUSIVE, "no superuser login was attempted for 3.5 s");
+    expect(VERDICT_INCONCLUSIVE, "login was overdue for 3.0 s");
 }
 END_TEST
 
@@ -238,7 +238,7 @@ START_TEST(a_pause_after_a_rejection_is_no_wait)
     log_in(0, 5000, 0, NULL);
     log_in(5000, 5500, 3, "53300");
     log_in(8000, 10500, 0, NULL);
-    expect(VERDICT_INCONCLUSIVE, "no superuser login was attempted for 3.0 s");
+    expect(VERDICT_INCONCLUSIVE, "login was overdue for 2.5 s");
 }
 END_TEST
 
@@ -268,6 +268,15 @@ START_TEST(a_missing_ledger_may_hide_a_failover)
 }
 END_TEST
 
+START_TEST(a_pause_within_the_limit_passes)
+{
+    begin(&(struct run_plan){.no_failover = true});
+    log_in(0, 5000, 0, NULL);
+    log_in(7500, 10500, 0, NULL);
+    expect_verdict(run, "admin-access", json_pack("{s:i}", "max", 3000), VERDICT_PASS, NULL);
+}
+END_TEST
+
 TEST_MAIN("check admin-access", 30, NULL, NULL, always_in, nobody_to_replicate,
           a_replication_user_gets_in, a_replication_user_is_shut_out,
           a_replication_user_who_may_not_come_from_there, refused_for_a_moment,
@@ -276,4 +285,5 @@ TEST_MAIN("check admin-access", 30, NULL, NULL, always_in, nobody_to_replicate,
           a_failover_is_no_closed_door, nor_is_a_restart_in_place_that_the_step_allows,
           the_new_primary_lets_nobody_in, nobody_tried, nobody_tried_at_the_end, nobody_ever_tried,
           a_pause_after_a_rejection_is_no_wait, a_login_without_an_outcome_did_not_succeed,
-          a_run_that_was_cut_off_can_only_fail, a_missing_ledger_may_hide_a_failover)
+          a_run_that_was_cut_off_can_only_fail, a_missing_ledger_may_hide_a_failover,
+          a_pause_within_the_limit_passes)

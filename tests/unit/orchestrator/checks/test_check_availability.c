@@ -176,7 +176,7 @@ END_TEST
 
 START_TEST(new_connections_never_return)
 {
-    expect(refusing("any", 5000, 0), 3000, VERDICT_FAIL, "unavailable for at least 4.8");
+    expect(refusing("any", 5000, 0), 3000, VERDICT_FAIL, "unavailable for at least 4.9");
     expect(refusing("any", 5000, 0), 30000, VERDICT_INCONCLUSIVE, "until the load ended");
 }
 END_TEST
@@ -332,6 +332,103 @@ START_TEST(the_proxy_leaves_the_old_primary_too_late)
 }
 END_TEST
 
+/* --- stalls of the load ----------------------------------------------------------------------- */
+
+static struct run_builder *stalled(struct run_builder *run, int64_t from_ms)
+{
+    run_stall(run, from_ms, from_ms + 700);
+    return run;
+}
+
+START_TEST(a_stall_is_no_outage)
+{
+    expect(stalled(unharmed("continue"), 7000), 30000, VERDICT_PASS, "no outage");
+    expect(stalled(unharmed("any"), 7000), 500, VERDICT_INCONCLUSIVE, "the client host was busy");
+    expect_verdict(stalled(unharmed("continue"), 7000), "failover-time",
+                   json_pack("{s:i}", "continue-max", 500), VERDICT_INCONCLUSIVE,
+                   "writes should continue within 500 ms");
+    expect(stalled(run_standard(&(struct run_plan){.outage_ms = 400}), 8000), 30000, VERDICT_PASS,
+           "write outage 0.40");
+}
+END_TEST
+
+START_TEST(stalls_do_not_hide_a_long_outage)
+{
+    for (int64_t first_ms = 4600; first_ms < 6500; first_ms += 600) {
+        struct run_builder *run = run_standard(&(struct run_plan){.outage_ms = 4400});
+        for (int64_t i = 0; i < 3; i++)
+            stalled(run, first_ms + i * 1300);
+        expect(run, 1500, VERDICT_FAIL, "exceeds the limit");
+    }
+}
+END_TEST
+
+/* The answers to the last writes before it are read at 6.7 s, which cuts the gap in two. */
+static struct run_builder *read_late(int64_t until_ms)
+{
+    struct run_builder *run = unharmed("any");
+
+    run_fail(run, &(struct run_failure){.from_ms = 6700, .until_ms = until_ms});
+    run_skip(run, RUN_NEW_PROBE, 0, RUN_END_MS);
+    return stalled(run, 6000);
+}
+
+START_TEST(an_outage_may_have_begun_with_a_stall)
+{
+    expect(read_late(7700), 1500, VERDICT_INCONCLUSIVE, "and 1.70");
+    expect(read_late(6900), 850, VERDICT_INCONCLUSIVE, "and 0.90");
+    expect(read_late(6708), 707, VERDICT_INCONCLUSIVE, "and 0.71");
+    expect(read_late(7700), 1800, VERDICT_PASS, NULL);
+}
+END_TEST
+
+/* --- the onset of a fault --------------------------------------------------------------------- */
+
+/* The injection begins at 3 s, and writes stop at 5 s. */
+static struct run_builder *prepared(const char *fault, int64_t onset_ms)
+{
+    struct run_builder *run = failing_over("yes");
+    json_t *event = run_find(run, "fault.injected");
+
+    json_object_set_new(event, "fault", json_string(fault));
+    json_object_set_new(event, "f0_ns", json_integer(run_node_ns("n1", 3000)));
+    json_object_set_new(event, "f1_ns", json_integer(run_node_ns("n1", 5900)));
+    if (onset_ms != 0)
+        json_object_set_new(event, "onset_ns", json_integer(run_node_ns("n1", onset_ms)));
+    return run;
+}
+
+START_TEST(preparation_is_no_failover_time)
+{
+    expect(prepared("memory.oom", 4990), 2000, VERDICT_PASS, "failover 1.813 s \u00b1 0.01");
+    expect(prepared("memory.oom", 0), 2000, VERDICT_INCONCLUSIVE, "failover 3.803 s \u00b1 2.00");
+    expect(prepared("memory.pressure", 0), 2000, VERDICT_PASS, "failover 1.80");
+}
+END_TEST
+
+/* --- the pace of the probe on new connections ------------------------------------------------- */
+
+START_TEST(a_planned_pause_is_no_outage)
+{
+    struct run_builder *paused = unharmed("continue"), *slow = unharmed("continue");
+
+    run_skip(paused, RUN_NEW_PROBE, 6010, 7000);
+    expect(paused, 500, VERDICT_PASS, "no outage");
+    for (int64_t at_ms = 0; at_ms < RUN_END_MS; at_ms += 3000)
+        run_skip(slow, RUN_NEW_PROBE, at_ms + 10, at_ms + 3000);
+    expect(slow, 500, VERDICT_PASS, "no outage");
+}
+END_TEST
+
+START_TEST(the_login_timeout_is_that_of_the_run)
+{
+    struct run_builder *run = refusing("continue", 3000, 3000);
+
+    json_object_set_new(run_find(run, "load.start"), "login_timeout_ms", json_integer(3000));
+    expect(run, 30000, VERDICT_PASS, NULL);
+}
+END_TEST
+
 TEST_MAIN("check failover-time, availability", 60, NULL, NULL,
           the_proxy_leaves_the_old_primary_too_late, a_restart_is_no_failover,
           direct_probes_name_the_primaries, member_events_name_the_primaries,
@@ -342,4 +439,7 @@ TEST_MAIN("check failover-time, availability", 60, NULL, NULL,
           new_connections_may_be_only_reported,
           older_runs_that_exhaust_connections_keep_their_verdict, the_proxy_is_down,
           the_proxy_is_not_blamed_when_no_node_takes_writes, the_proxy_leads_to_a_read_only_server,
-          the_proxy_leads_to_an_old_primary_that_takes_writes)
+          the_proxy_leads_to_an_old_primary_that_takes_writes, a_stall_is_no_outage,
+          stalls_do_not_hide_a_long_outage, an_outage_may_have_begun_with_a_stall,
+          preparation_is_no_failover_time, a_planned_pause_is_no_outage,
+          the_login_timeout_is_that_of_the_run)

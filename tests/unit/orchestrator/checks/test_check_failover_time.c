@@ -141,7 +141,7 @@ END_TEST
 START_TEST(blind_across_the_outage)
 {
     expect(run_standard(&(struct run_plan){.blind_from = 6600, .blind_until = 7000}), NULL,
-           VERDICT_INCONCLUSIVE, "a load worker did not run");
+           VERDICT_PASS, "write outage 2.00");
 }
 END_TEST
 
@@ -166,7 +166,7 @@ START_TEST(probes_missing_at_the_edge)
                                              .seq = 1,
                                              .done_ns = record->done_ns};
     }
-    expect(run, NULL, VERDICT_INCONCLUSIVE, "no probe data for");
+    expect(run, bound("1600ms"), VERDICT_INCONCLUSIVE, "to decide: between 1.40");
 }
 END_TEST
 
@@ -316,14 +316,16 @@ START_TEST(blind_direct_probes_are_left_out)
             record->done_ns < run_client_ns(7000))
             *record = (struct ledger_record){.kind = LEDGER_RESERVE, .client = RUN_DIRECT_N1};
     }
-    expect(run, NULL, VERDICT_PASS, NULL);
+    expect(run, bound("1700ms"), VERDICT_FAIL, NULL);
 }
 END_TEST
 
 START_TEST(blind_and_over_the_bound)
 {
     expect(run_standard(&(struct run_plan){.blind_from = 6600, .blind_until = 7000}),
-           bound("1500ms"), VERDICT_INCONCLUSIVE, "during the outage");
+           bound("1700ms"), VERDICT_INCONCLUSIVE, "the client host was busy");
+    expect(run_standard(&(struct run_plan){.blind_from = 6600, .blind_until = 7000}),
+           bound("1500ms"), VERDICT_FAIL, "exceeds the limit");
 }
 END_TEST
 

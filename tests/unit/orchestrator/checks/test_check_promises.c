@@ -293,10 +293,24 @@ START_TEST(a_later_fault_does_not_lengthen_the_rpo)
 }
 END_TEST
 
+/* The newest lost commit was read after a stall, in which it may have been acknowledged. */
+START_TEST(a_stall_widens_the_rpo)
+{
+    struct run_builder *run = run_standard(
+        &(struct run_plan){.promise = "local", .blind_from = 5600, .blind_until = 6300});
+
+    run_attempt(run, RUN_DIRECT_N1, LEDGER_ACKED, 0, 1, 5300);
+    run_attempt(run, RUN_DIRECT_N1, LEDGER_ACKED, 0, 1, 6300);
+    expect_verdict(run, "durability", json_pack("{s:i}", "rpo", 500), VERDICT_INCONCLUSIVE,
+                   "too close to decide, between 0.249");
+}
+END_TEST
+
 TEST_MAIN("check promises", 60, NULL, NULL, quorum_fails_without_a_loss,
           the_advice_of_the_manager_is_given, patroni_in_strict_mode_passes,
           the_ledger_goes_before_the_samples, a_setting_that_was_never_seen_is_listed,
           no_loss_warns_of_the_time_without_a_standby, no_loss_allows_no_loss,
           asynchronous_replication_is_named_as_the_cause, cancelled_waits_do_not_break_the_quorum,
           local_reports_the_rpo, local_keeps_an_explicit_limit,
-          a_later_fault_does_not_lengthen_the_rpo, lost_samples_do_not_hide_a_broken_quorum)
+          a_later_fault_does_not_lengthen_the_rpo, lost_samples_do_not_hide_a_broken_quorum,
+          a_stall_widens_the_rpo)

@@ -25,7 +25,12 @@ END_TEST
 
 START_TEST(too_late)
 {
-    expect(standard(), 3199, VERDICT_FAIL, "over the limit");
+    struct run_builder *polled_before = standard(), *polled_after = standard();
+
+    json_object_set_new(run_find(polled_before, "recovered"), "resolution_ms", json_integer(200));
+    expect(polled_before, 3000, VERDICT_INCONCLUSIVE, "between 3.000 s and 3.200 s");
+    json_object_set_new(run_find(polled_after, "recovered"), "resolution_ms", json_integer(200));
+    expect(polled_after, 2999, VERDICT_FAIL, "over the limit");
 }
 END_TEST
 

@@ -9,6 +9,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "tests/support/runs/run_endpoint.h"
 #include "tests/support/runs/run_judge.h"
 #include "tests/support/runs/run_more.h"
 #include "tests/support/runs/run_result.h"
@@ -270,6 +271,30 @@ START_TEST(not_asked_for_by_name)
 }
 END_TEST
 
+START_TEST(a_stall_of_the_load_does_not_fail_latency)
+{
+    serve(&(struct run_service){.until_ms = 14000});
+    run_delay(run, 12000, 12700);
+    expect("latency", 200, 0, VERDICT_INCONCLUSIVE, "the client host was busy");
+}
+END_TEST
+
+START_TEST(a_stall_in_the_baseline_does_not_excuse_latency)
+{
+    serve(&(struct run_service){.until_ms = 14000, .late_every = 1, .late_ms = 20});
+    run_delay(run, 3000, 3700);
+    expect("latency", 200, 0, VERDICT_INCONCLUSIVE, "the client host was busy");
+}
+END_TEST
+
+START_TEST(a_stall_of_the_load_does_not_fail_throughput)
+{
+    serve(&(struct run_service){.until_ms = 14000});
+    run_stall(run, 12000, 13000);
+    expect("throughput", 90, 0, VERDICT_INCONCLUSIVE, "the client host was busy");
+}
+END_TEST
+
 TEST_MAIN("checks latency and throughput", 30, setup, NULL, as_soon_as_before, late_at_the_end,
           late_until_the_recovery, late_by_our_own_last_look, one_in_a_hundred_is_late,
           a_load_that_ends_too_soon, late_while_it_holds, stalled_until_it_is_undone,
@@ -277,4 +302,7 @@ TEST_MAIN("checks latency and throughput", 30, setup, NULL, as_soon_as_before, l
           the_worst_of_two_is_told, one_that_was_not_seen_to_end, nothing_held, without_a_baseline,
           as_many_as_before, fewer_at_the_end, writes_on_another_branch_do_not_count,
           a_few_less_at_the_end, fewer_while_it_holds, as_many_while_it_holds,
-          about_as_many_while_it_holds, not_asked_for_by_name)
+          about_as_many_while_it_holds, not_asked_for_by_name,
+          a_stall_of_the_load_does_not_fail_latency,
+          a_stall_in_the_baseline_does_not_excuse_latency,
+          a_stall_of_the_load_does_not_fail_throughput)
