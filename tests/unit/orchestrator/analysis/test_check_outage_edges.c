@@ -416,6 +416,14 @@ START_TEST(one_tick_on_several_hosts_is_one_start)
 }
 END_TEST
 
+START_TEST(a_gap_below_the_spacing_is_known_no_better)
+{
+    gap.end_ns = ns(1001);
+    outage_measure(&outage, &gap);
+    ck_assert_int_eq(gap.resolution_ns, ns(4));
+}
+END_TEST
+
 TEST_MAIN("outage edges", 60, setup, teardown, the_next_attempt_bounds_with_its_latency,
           an_attempt_that_was_cut_off_bounds_by_its_end, a_fault_that_silenced_the_host_bounds,
           other_faults_silence_nobody_here, the_earlier_of_both_counts,
@@ -427,4 +435,5 @@ TEST_MAIN("outage edges", 60, setup, teardown, the_next_attempt_bounds_with_its_
           who_waited_elsewhere_did_not_look, who_waited_through_it_saw_the_end,
           where_packets_are_lost_waiting_is_not_looking, an_open_gap_has_no_end_edge,
           never_finer_than_the_probes, ends_that_bound_the_begin,
-          an_idle_session_that_its_host_ended, one_tick_on_several_hosts_is_one_start)
+          an_idle_session_that_its_host_ended, one_tick_on_several_hosts_is_one_start,
+          a_gap_below_the_spacing_is_known_no_better)
