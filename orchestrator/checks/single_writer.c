@@ -6,21 +6,18 @@
  * acknowledged, to whomever, spans an interval on the client's clock. A commit happens between its
  * sending and its acknowledgement, so a writer certainly wrote after another one began only when
  * it was *sent* a commit after the other's first acknowledgement: an answer that was delayed by a
- * freeze is no second writer.
+ * freeze is no second writer. What may have happened in gaps of the probes is in second_writer.h.
  */
 #include <inttypes.h>
-#include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/clock.h"
-#include "orchestrator/analysis/blind.h"
+#include "orchestrator/analysis/interval.h"
 #include "orchestrator/analysis/ledger/count_text.h"
-#include "orchestrator/analysis/ledger/direct_probes.h"
-#include "orchestrator/analysis/walk.h"
+#include "orchestrator/analysis/writers/second_writer.h"
 #include "orchestrator/checks/check.h"
 
-enum {
-    LATE_BEAT_NS = 100000000 /* a beat is due every 50 ms; from twice that on it is a silence */
-};
+enum { USUAL_INTERVAL_MS = 50, USUAL_LOGIN_TIMEOUT_MS = 1000 }; /* `pause-after` allows for these */
 
 struct writer {
     uint16_t node;
@@ -52,6 +49,8 @@ struct single_writer {
     } overlaps;
     bool probed[WALK_NODES_MAX];
     struct direct_probes *directs;
+    struct sessions *sessions;
+    struct watched_node nodes[WALK_NODES_MAX];
     int64_t longest_pause_ns;   /* of the probes of any node */
     int64_t longest_silence_ns; /* of a worker that probes */
     int64_t spacing_ns;         /* median, between the begins of direct probes of a node */
@@ -126,6 +125,7 @@ static void read_ledgers(struct single_writer *all)
             continue;
         if (is_write(walk))
             count_write(all);
+        sessions_add(all->sessions, walk);
         if (walk->client->role != LEDGER_DIRECT)
             continue;
         if (walk->at->kind == LEDGER_SESSION)
@@ -293,21 +293,44 @@ static void measure_fencing(struct single_writer *all, const struct injected *fa
 
 /* --- was anybody looking? --------------------------------------------------------------------- */
 
-static void check_probes(struct single_writer *all, const char *name, int64_t from_ns,
-                         int64_t to_ns, int64_t limit_ns)
+/* On a slow server, probes are further apart and logins wait longer. */
+static int64_t tolerated_pause_ns(const struct record *record, struct values params)
+{
+    const struct event_load_start *start = RECORD_LAST(record, load_start);
+    int64_t pause_ms = values_int(params, "pause-after").value;
+
+    if (start != NULL)
+        pause_ms += MAX(0, start->probes.direct_interval_ms - USUAL_INTERVAL_MS);
+    if (start != NULL && start->login_timeout_ms.known)
+        pause_ms += MAX(0, start->login_timeout_ms.value - USUAL_LOGIN_TIMEOUT_MS);
+    return pause_ms * NS_PER_MS;
+}
+
+static void find_gaps(struct single_writer *all, uint16_t node, struct period span,
+                      struct values params)
+{
+    int64_t blind_ns = values_int(params, "blind-after").value * NS_PER_MS;
+    struct probe_gaps stalls = direct_probes_stalls(all->directs, node, span, blind_ns);
+    struct probe_gaps pauses =
+        direct_probes_pauses(all->directs, node, span, tolerated_pause_ns(all->record, params));
+
+    all->nodes[node].stalls = stalls.periods;
+    all->nodes[node].pauses = pauses.periods;
+    all->longest_silence_ns = stalls.longest_ns;
+    all->longest_pause_ns = MAX(all->longest_pause_ns, pauses.longest_ns);
+}
+
+static void check_probes(struct single_writer *all, const char *name, struct period span,
+                         struct values params)
 {
     uint16_t node = walk_node(&all->walk, name);
 
-    if (!all->probed[node]) {
-        reasons_add(&all->doubtful, "no direct probe ever reached %s", name);
-        check_unjudged(all->result, "%s: never probed", name);
+    if (all->probed[node]) {
+        find_gaps(all, node, span, params);
         return;
     }
-    int64_t pause_ns = direct_probes_pause(all->directs, node, from_ns, to_ns);
-    if (pause_ns > limit_ns)
-        reasons_add(&all->doubtful, "%s was not probed for %.0f ms", name, in_ms(pause_ns));
-    if (pause_ns > all->longest_pause_ns)
-        all->longest_pause_ns = pause_ns;
+    reasons_add(&all->doubtful, "no direct probe ever reached %s", name);
+    check_unjudged(all->result, "%s: never probed", name);
 }
 
 /* From then on workers only wait for their last commits, and each exits when it has them. */
@@ -317,33 +340,59 @@ static int64_t load_stopped_ns(const struct single_writer *all)
 }
 
 static void check_coverage(struct single_writer *all, const struct injected *fault,
-                           int64_t limit_ns, int64_t pause_ns)
+                           struct values params)
 {
     const char *const *nodes = database_nodes(all->record, all->arena);
-    int64_t from_ns = 0;
-    int64_t to_ns = 0;
+    struct period span;
 
-    if (!blind_span(all->record, &from_ns, &to_ns)) {
+    if (!period_of_load(all->record, &span)) {
         reasons_add(&all->doubtful, "no load worker recorded a heartbeat");
         return;
     }
-    if (fault != NULL && fault->f0_ns > from_ns)
-        from_ns = fault->f0_ns;
+    if (fault != NULL && fault->f0_ns > span.from_ns)
+        span.from_ns = fault->f0_ns;
     int64_t stopped_ns = load_stopped_ns(all);
-    if (from_ns < stopped_ns && stopped_ns < to_ns)
-        to_ns = stopped_ns;
-    all->longest_silence_ns =
-        blind_find(all->record, 1U << LEDGER_DIRECT, from_ns, to_ns, LATE_BEAT_NS).longest_ns;
-    struct blind blind = blind_find(all->record, 1U << LEDGER_DIRECT, from_ns, to_ns, limit_ns);
-    if (blind.count > 0)
-        reasons_add(&all->doubtful,
-                    "the direct probes stalled %s, for up to %.0f ms (%+.0f ms from %s)",
-                    count_text(all->arena, blind.count, "time"), in_ms(blind.longest_ns),
-                    offset_ms(all, blind.at_ns), all->zero_name);
+    if (span.from_ns < stopped_ns && stopped_ns < span.until_ns)
+        span.until_ns = stopped_ns;
     if (nodes[0] == NULL)
         reasons_add(&all->doubtful, "the recorded topology has no database nodes");
     for (size_t i = 0; nodes[i] != NULL; i++)
-        check_probes(all, nodes[i], from_ns, to_ns, pause_ns);
+        check_probes(all, nodes[i], span, params);
+}
+
+static struct second_writer find_second_writer(struct single_writer *all, struct analysis *analysis)
+{
+    for (size_t i = 0; i < all->walk.node_count; i++) {
+        all->nodes[i].name = all->walk.nodes[i];
+        all->nodes[i].writing.arena = all->arena;
+    }
+    for (size_t i = 0; i < all->count; i++) {
+        const struct writer *writer = &all->writers[i];
+        struct period period = {writer->first_ns - 1, writer->last_ns};
+        if (all->probed[writer->node])
+            period = direct_probes_around(all->directs, writer->node, period);
+        periods_add(&all->nodes[writer->node].writing, period.from_ns, period.until_ns);
+    }
+    return second_writer_find(
+        analysis, &(struct watch){all->directs, all->sessions, all->walk.node_count, all->nodes});
+}
+
+static void name_second_writer(struct single_writer *all, const struct second_writer *second)
+{
+    double gap_ms = in_ms(second->gap_ns);
+    const char *cause =
+        second->stalled
+            ? arena_printf(all->arena, "the host was busy: the direct probes stalled for %.0f ms",
+                           gap_ms)
+            : arena_printf(all->arena, "%s was not probed for %.0f ms", second->node, gap_ms);
+
+    reasons_add(&all->doubtful,
+                "%s, and %s and %s could both have accepted writes for %.0f ms (%+.0f ms from %s); "
+                "to decide, repeat the run %s",
+                cause, second->node, second->other, in_ms(second->length_ns),
+                offset_ms(all, second->from_ns), all->zero_name,
+                second->stalled ? "with more CPU or less other work on the client node"
+                                : "and check that the client node can log in to that node");
 }
 
 static void check_evidence(struct single_writer *all)
@@ -402,44 +451,22 @@ static int64_t resolution_ns(const struct single_writer *all)
 
 static void set_zero(struct single_writer *all, const struct injected *fault)
 {
-    int64_t to_ns;
+    struct period load;
 
     if (fault != NULL) {
         all->zero_ns = fault->f0_ns;
         all->zero_name = "the fault";
         return;
     }
-    if (!blind_span(all->record, &all->zero_ns, &to_ns))
-        all->zero_ns = 0;
+    all->zero_ns = period_of_load(all->record, &load) ? load.from_ns : 0;
     all->zero_name = "the start of the load";
 }
 
-static enum status evaluate(struct analysis *analysis, struct values params,
-                            struct check_result *result, struct error *err)
+static void report(struct single_writer *all, int64_t seen_ns, int64_t possible_ns)
 {
-    const struct record *record = analysis->record;
-    struct arena *arena = analysis->arena;
-    struct single_writer *all = arena_alloc(arena, sizeof *all);
-    const struct injected *fault = injections_first(&analysis->faults);
-    int64_t limit_ns = values_int(params, "blind-after").value * NS_PER_MS;
-    int64_t pause_ns = values_int(params, "pause-after").value * NS_PER_MS;
+    struct check_result *result = all->result;
 
-    (void) err;
-    all->record = record;
-    all->arena = arena;
-    all->result = result;
-    all->wrong.arena = arena;
-    all->doubtful.arena = arena;
-    all->directs = direct_probes_new(record, arena);
-    set_zero(all, fault);
-    read_ledgers(all);
-    find_overlaps(all);
-    int64_t overlap_ns = name_overlaps(all);
-    check_evidence(all);
-    check_coverage(all, fault, limit_ns, pause_ns);
-    if (fault != NULL)
-        measure_fencing(all, fault);
-    result->value = ms_json(overlap_ns);
+    result->value = ms_json(seen_ns);
     result->bound = json_integer(0);
     result->unit = "ms";
     if (all->spacing_ns > 0)
@@ -450,6 +477,41 @@ static enum status evaluate(struct analysis *analysis, struct values params,
     check_detail(result, "longest_pause_ms", ms_json(all->longest_pause_ns));
     check_detail(result, "longest_silence_ms", ms_json(all->longest_silence_ns));
     check_detail(result, "late_answers", json_integer((json_int_t) late_answers(all)));
+    check_detail(result, "possible_overlap_ms", ms_json(possible_ns));
+}
+
+static void measure_overlap(struct single_writer *all, struct analysis *analysis, int64_t seen_ns)
+{
+    struct second_writer second = find_second_writer(all, analysis);
+    struct interval overlap = {in_ms(seen_ns), in_ms(MAX(seen_ns, second.length_ns))};
+
+    if (interval_at_most(overlap, 0) == LIMIT_UNDECIDED)
+        name_second_writer(all, &second);
+    report(all, seen_ns, second.length_ns);
+}
+
+static enum status evaluate(struct analysis *analysis, struct values params,
+                            struct check_result *result, struct error *err)
+{
+    struct arena *arena = analysis->arena;
+    struct single_writer *all = arena_alloc(arena, sizeof *all);
+    const struct injected *fault = injections_first(&analysis->faults);
+
+    (void) err;
+    all->record = analysis->record;
+    all->arena = all->wrong.arena = all->doubtful.arena = arena;
+    all->result = result;
+    all->directs = direct_probes_new(all->record, arena);
+    all->sessions = sessions_new(arena);
+    set_zero(all, fault);
+    read_ledgers(all);
+    find_overlaps(all);
+    int64_t seen_ns = name_overlaps(all);
+    check_evidence(all);
+    check_coverage(all, fault, params);
+    if (fault != NULL)
+        measure_fencing(all, fault);
+    measure_overlap(all, analysis, seen_ns);
     conclude(all);
     return STATUS_OK;
 }
@@ -460,14 +522,14 @@ static const struct param params[] = {
      .fallback = "300ms",
      .minimum = 1,
      .maximum = 60000,
-     .help = "longest allowed stall of a probe worker, which records a heartbeat every 50 ms"},
+     .help = "longest stall of a probe worker that is no gap; it records a heartbeat every 50 ms"},
     {.name = "pause-after",
      .type = PARAM_DURATION,
      .fallback = "1500ms",
      .minimum = 1,
      .maximum = 60000,
-     .help = "longest time without a direct probe of a node in progress; connecting to an "
-             "unreachable host takes 1 s"},
+     .help = "longest time without a direct probe of a node in progress that is no gap; it is "
+             "extended for slow servers"},
     {.name = NULL},
 };
 
@@ -475,7 +537,8 @@ const struct check check_single_writer = {
     .name = "single-writer",
     .summary = "at most one node accepts writes at any time",
     .method = "Every database node is probed directly with real writes. The value is the longest "
-              "time in which an older primary acknowledged commits after a newer one had begun to.",
+              "time in which an older primary acknowledged commits after a newer one had begun to. "
+              "A gap in the probes is inconclusive while two nodes could have accepted writes.",
     .negative_control = "tests/calibration/test_calibration_writes.c: two writers for 200 ms",
     .params = params,
     .guards_data = true,

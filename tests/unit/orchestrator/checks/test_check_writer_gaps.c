@@ -1,0 +1,708 @@
+/* SPDX-License-Identifier: MIT */
+/* tier: fast */
+/*
+ * Gaps in the direct probes, and the evidence that closes them. In most tests the workers stall
+ * from 8.5 to 9.2 s. n2 is the primary and n1 is known to be in recovery, so all depends on n3.
+ */
+#include <check.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/data/ledger_server.h"
+#include "tests/support/runs/run_judge.h"
+#include "tests/support/runs/run_more.h"
+#include "tests/support/suite.h"
+
+enum { STALL_MS = 8500, RESUMED_MS = 9200, N1 = 0, N2, N3 };
+
+/* The next record of a node's direct probe; the first one for NULL. NULL after the last. */
+static struct ledger_record *next_of(struct run_builder *run, unsigned node,
+                                     struct ledger_record *record)
+{
+    struct run_ledger *file = &run->ledgers[1];
+
+    for (record = record == NULL ? file->records : record + 1; record < file->records + file->count;
+         record++)
+        if (record->client == RUN_DIRECT_N1 + node)
+            return record;
+    return NULL;
+}
+
+static void passes(struct run_builder *run)
+{
+    expect_verdict(run, "single-writer", NULL, VERDICT_PASS, NULL);
+}
+
+static void undecided(struct run_builder *run, const char *part)
+{
+    expect_verdict(run, "single-writer", NULL, VERDICT_INCONCLUSIVE, part);
+}
+
+static void n3_could_write(struct run_builder *run)
+{
+    undecided(run, "n2 and n3 could both have accepted writes");
+}
+
+static bool is_between(const struct ledger_record *record, int64_t from_ms, int64_t until_ms)
+{
+    return record->done_ns >= run_client_ns(from_ms) && record->done_ns < run_client_ns(until_ms);
+}
+
+/* The sessions on a node name their server, and it rejects writes with that SQLSTATE. */
+static void identify(struct run_builder *run, unsigned node, uint64_t identity,
+                     const char *sqlstate)
+{
+    for (struct ledger_record *record = NULL; (record = next_of(run, node, record)) != NULL;) {
+        if (record->kind == LEDGER_SESSION)
+            record->lsn = identity;
+        if (record->kind == LEDGER_OUTCOME && record->class == LEDGER_ABORTED)
+            snprintf(record->sqlstate, sizeof record->sqlstate, "%s", sqlstate);
+    }
+}
+
+/* The first record of a node's probe from an instant on becomes that of a new session. */
+static struct ledger_record *new_session(struct run_builder *run, unsigned node, int64_t at_ms,
+                                         uint64_t identity, uint32_t timeline)
+{
+    for (struct ledger_record *record = NULL; (record = next_of(run, node, record)) != NULL;)
+        if (record->done_ns >= run_client_ns(at_ms)) {
+            record->kind = LEDGER_SESSION;
+            record->flags = LEDGER_DIRECT;
+            record->class = LEDGER_ON;
+            record->lsn = identity;
+            record->timeline = timeline;
+            return record;
+        }
+    ck_abort_msg("no record");
+}
+
+static void refuse(struct run_builder *run, unsigned node, int64_t from_ms, int64_t until_ms)
+{
+    for (struct ledger_record *record = NULL; (record = next_of(run, node, record)) != NULL;)
+        if (record->kind == LEDGER_OUTCOME && is_between(record, from_ms, until_ms)) {
+            record->class = LEDGER_UNSENT;
+            record->phase = LEDGER_CONNECTING;
+            record->sqlstate[0] = '\0';
+        }
+}
+
+static void skip(struct run_builder *run, unsigned node, int64_t from_ms, int64_t until_ms)
+{
+    for (struct ledger_record *record = NULL; (record = next_of(run, node, record)) != NULL;)
+        if (record->kind == LEDGER_OUTCOME && is_between(record, from_ms, until_ms))
+            record->kind = LEDGER_MISSED;
+}
+
+static struct run_builder *stalled_at(int64_t from_ms, int64_t until_ms)
+{
+    struct run_builder *run =
+        run_standard(&(struct run_plan){.blind_from = from_ms, .blind_until = until_ms});
+
+    identify(run, N1, 101, LEDGER_READ_ONLY);
+    new_session(run, N1, 0, 100, 1); /* the server that is killed */
+    identify(run, N2, 102, LEDGER_READ_ONLY);
+    identify(run, N3, 0, "");
+    return run;
+}
+
+static struct run_builder *stalled(void)
+{
+    return stalled_at(STALL_MS, RESUMED_MS);
+}
+
+static struct run_builder *stalled_with_standbys(void)
+{
+    struct run_builder *run = stalled();
+
+    identify(run, N3, 103, LEDGER_READ_ONLY);
+    return run;
+}
+
+/* --- gaps ------------------------------------------------------------------------------------- */
+
+START_TEST(the_message_says_what_would_decide)
+{
+    struct run_builder *run = stalled();
+    struct judged judged = run_judge(run, "single-writer", NULL);
+
+    ck_assert_str_eq(judged.result.text,
+                     "the host was busy: the direct probes stalled for 750 ms, and n2 and n3 could "
+                     "both have accepted writes for 750 ms (+3451 ms from the fault); to decide, "
+                     "repeat the run with more CPU or less other work on the client node");
+    ck_assert_double_eq(json_number_value(judged.result.value), 0);
+    ck_assert_double_eq(
+        json_number_value(json_object_get(judged.result.details, "possible_overlap_ms")), 750);
+    judged_free(&judged);
+    run_free(run);
+}
+END_TEST
+
+/* n1 is down from 5 s, and n2 is promoted at 6.8 s. */
+START_TEST(one_possible_writer_is_no_overlap)
+{
+    struct run_builder *run = stalled_at(5500, 6200);
+
+    identify(run, N3, 103, LEDGER_READ_ONLY);
+    passes(run);
+    undecided(stalled_at(5500, 6200), "n1 and n3 could both");
+}
+END_TEST
+
+START_TEST(the_probes_of_the_others_rule_them_out)
+{
+    struct run_builder *run = stalled_at(0, 0);
+
+    skip(run, N3, 5100, 6700);
+    passes(run);
+    run = stalled_at(0, 0);
+    skip(run, N3, 5300, 6900);
+    undecided(run, "n3 was not probed for 1619 ms, and n3 and n2 could both");
+}
+END_TEST
+
+/* n2 may have been promoted at any time after its last rejection. */
+START_TEST(a_writer_may_begin_and_end_between_its_probes)
+{
+    struct run_builder *run = stalled_at(0, 0);
+
+    skip(run, N3, 5100, 6700);
+    skip(run, N2, 6500, 6800);
+    undecided(run, "n3 and n2 could both");
+    run = stalled_at(0, 0);
+    skip(run, N3, 5100, 6700);
+    skip(run, N1, 5000, 5300);
+    undecided(run, "n3 and n1 could both");
+}
+END_TEST
+
+static struct run_builder *paused_with(const char *key, int value_ms)
+{
+    struct run_builder *run = stalled_at(0, 0);
+    json_t *start = run_find(run, "load.start");
+    json_t *probes = json_object_get(start, "probes");
+
+    skip(run, N3, 7000, 9000);
+    json_object_set_new(json_object_get(probes, key) != NULL ? probes : start, key,
+                        json_integer(value_ms));
+    return run;
+}
+
+START_TEST(a_slow_server_is_probed_less_often)
+{
+    passes(paused_with("direct_interval_ms", 600));
+    undecided(paused_with("direct_interval_ms", 550), "n3 was not probed for 2019 ms");
+    passes(paused_with("login_timeout_ms", 1550));
+    undecided(paused_with("login_timeout_ms", 1500), "n3 was not probed for 2019 ms");
+}
+END_TEST
+
+static void add_new_probe(struct run_builder *run, int64_t at_ms)
+{
+    struct ledger_record record = {.kind = LEDGER_SESSION,
+                                   .flags = LEDGER_DIRECT,
+                                   .client = RUN_DIRECT_N3 + 1,
+                                   .node = N3,
+                                   .scheduled_ns = run_client_ns(at_ms),
+                                   .sent_ns = run_client_ns(at_ms),
+                                   .done_ns = run_client_ns(at_ms)};
+
+    run_record(run, 0, record);
+    record.kind = LEDGER_OUTCOME;
+    record.class = LEDGER_ABORTED;
+    record.phase = LEDGER_IN_TRANSACTION;
+    run_record(run, 0, record);
+}
+
+/* The workload's worker also probes on new connections, and only it stalls. */
+static struct run_builder *new_connections_stall(void)
+{
+    struct run_builder *run = stalled_at(0, 0);
+
+    add_new_probe(run, 7000);
+    add_new_probe(run, 8000);
+    for (size_t i = 0; i < run->ledgers[0].count; i++) {
+        struct ledger_record *record = &run->ledgers[0].records[i];
+        if (record->kind == LEDGER_BEAT && is_between(record, STALL_MS, RESUMED_MS))
+            record->kind = LEDGER_MISSED;
+    }
+    return run;
+}
+
+START_TEST(the_kept_probe_watches_alone)
+{
+    struct run_builder *run = new_connections_stall();
+
+    passes(run);
+    run = new_connections_stall();
+    skip(run, N3, STALL_MS + 20, RESUMED_MS);
+    for (struct ledger_record *record = NULL; (record = next_of(run, N3, record)) != NULL;)
+        if (is_between(record, STALL_MS, STALL_MS + 20))
+            record->done_ns = run_client_ns(RESUMED_MS);
+    undecided(run, "n3 and n2 could both");
+}
+END_TEST
+
+START_TEST(without_a_kept_probe_every_stall_counts)
+{
+    struct run_builder *run = stalled();
+
+    for (size_t i = 0; i < run->ledgers[1].count; i++) {
+        struct ledger_record *record = &run->ledgers[1].records[i];
+        if (record->kind == LEDGER_OUTCOME)
+            record->phase = LEDGER_CONNECTING;
+    }
+    n3_could_write(run);
+}
+END_TEST
+
+/* --- in recovery before and after ------------------------------------------------------------- */
+
+START_TEST(standbys_stay_in_recovery)
+{
+    passes(stalled_with_standbys());
+}
+END_TEST
+
+START_TEST(recovery_needs_an_identity_and_rejections)
+{
+    struct run_builder *run = stalled();
+
+    identify(run, N3, 0, LEDGER_READ_ONLY);
+    n3_could_write(run);
+    run = stalled();
+    identify(run, N3, 103, LEDGER_BACKLOG);
+    n3_could_write(run);
+}
+END_TEST
+
+START_TEST(a_rejection_counts_from_when_it_was_sent)
+{
+    struct run_builder *run = stalled_with_standbys();
+
+    refuse(run, N3, RESUMED_MS, RUN_END_MS);
+    for (struct ledger_record *record = NULL; (record = next_of(run, N3, record)) != NULL;)
+        if (is_between(record, STALL_MS - 20, STALL_MS))
+            record->done_ns = run_client_ns(RESUMED_MS + 1);
+    n3_could_write(run);
+}
+END_TEST
+
+START_TEST(a_read_only_primary_is_not_in_recovery)
+{
+    struct run_builder *run = stalled_with_standbys();
+
+    new_session(run, N3, 9600, 103, 3); /* the kept session has not noticed the promotion */
+    n3_could_write(run);
+    run = stalled_with_standbys();
+    new_session(run, N3, 0, 103, 1);
+    n3_could_write(run);
+}
+END_TEST
+
+START_TEST(a_promotion_after_the_gap)
+{
+    struct run_builder *run = stalled_with_standbys();
+
+    new_session(run, N3, RESUMED_MS + 20, 103, 3); /* after one more rejection */
+    refuse(run, N3, RESUMED_MS + 20, RUN_END_MS);
+    passes(run);
+    run = stalled_with_standbys();
+    new_session(run, N3, RESUMED_MS, 103, 3);
+    refuse(run, N3, RESUMED_MS, RUN_END_MS);
+    n3_could_write(run);
+}
+END_TEST
+
+/* --- processes -------------------------------------------------------------------------------- */
+
+#define UP "\"postmaster\":[1],\"bgwriter\":[1]"
+#define STANDBY "\"pg\":{" UP ",\"backend\":[2],\"startup\":[1]}"
+#define PRIMARY "\"pg\":{" UP ",\"backend\":[2],\"walwriter\":[1]}"
+#define NO_SERVER "\"pg\":{\"postmaster\":[0],\"backend\":[0]}"
+
+struct shown {
+    int64_t until_ms;    /* 0 ends the list */
+    const char *members; /* NULL: no samples */
+};
+
+static void sample(struct run_builder *run, const char *node, const char *stream, int64_t period_ms,
+                   const struct shown *shown)
+{
+    char text[192];
+
+    snprintf(text, sizeof text, "\"samples\":1,\"stream\":\"%s\",\"node\":\"%s\",\"period_ms\":%d",
+             stream, node, (int) period_ms);
+    run_sample(run, node, stream, 0, text);
+    for (int64_t at_ms = 0; shown->until_ms != 0; shown++)
+        for (; at_ms < shown->until_ms; at_ms += period_ms)
+            if (shown->members != NULL)
+                run_sample(run, node, stream, at_ms, shown->members);
+}
+
+#define PROCESSES(run, node, ...)                                                                  \
+    sample(run, node, "kernel", 100, (const struct shown[]){__VA_ARGS__, {0}})
+
+/* n3 is a standby, except that its samples show something else for a while. */
+static struct run_builder *n3_shows(int64_t from_ms, int64_t until_ms, const char *members)
+{
+    struct run_builder *run = stalled();
+
+    PROCESSES(run, "n3", {from_ms, STANDBY}, {until_ms, members}, {12000, STANDBY});
+    return run;
+}
+
+START_TEST(processes_that_cannot_write)
+{
+    passes(n3_shows(8700, 9000, STANDBY));
+    passes(n3_shows(8700, 12000, NO_SERVER));
+    passes(n3_shows(8700, 9000, NO_SERVER));
+    passes(n3_shows(8700, 9000, "\"pg\":{\"postmaster\":[1],\"logger\":[1]}"));
+    passes(n3_shows(8700, 9000, "\"pg\":{\"bgwriter\":[1]}"));
+}
+END_TEST
+
+START_TEST(processes_that_may_write)
+{
+    static const char *const members[] = {
+        PRIMARY,
+        "\"pg\":{\"backend\":[1]}",
+        "\"pg\":{\"other\":[1]}",
+        "\"pg\":{" UP "}",
+        "\"pg\":{\"postmaster\":[1],\"walwriter\":[1]}",
+        "\"pg\":{" UP ",\"walwriter\":[1],\"startup\":[1]}",
+        NO_SERVER ",\"incomplete\":1",
+        "\"took_us\":1",
+    };
+
+    for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)
+        undecided(n3_shows(8800, 8900, members[i]), "accepted writes for 201 ms");
+}
+END_TEST
+
+START_TEST(missing_samples_prove_nothing)
+{
+    struct run_builder *run = stalled();
+
+    n3_could_write(n3_shows(8600, 9000, NULL));
+    n3_could_write(n3_shows(9000, 12000, NULL));
+    PROCESSES(run, "n3", {12000, NO_SERVER});
+    n3_could_write(run);
+}
+END_TEST
+
+START_TEST(a_new_server_is_found_late)
+{
+    struct run_builder *run = stalled();
+
+    PROCESSES(run, "n3", {6000, STANDBY}, {10500, NO_SERVER}, {12000, PRIMARY});
+    n3_could_write(run);
+    run = stalled();
+    PROCESSES(run, "n3", {6000, STANDBY}, {11500, NO_SERVER}, {12000, PRIMARY});
+    passes(run);
+}
+END_TEST
+
+static void fence(struct run_builder *run, const char *node, int64_t at_ms, const char *path,
+                  bool fenced)
+{
+    run_event_in_time(run, at_ms, "ha.fence",
+                      json_pack("{s:s, s:s, s:b}", "node", node, "path", path, "fenced", fenced));
+}
+
+static json_t *about_fault(const char *node, const char *name)
+{
+    return json_pack("{s:s, s:s, s:s, s:s}", "uid", "more", "step", "more", "fault", name, "node",
+                     node);
+}
+
+static json_t *with(json_t *object, json_t *more)
+{
+    json_object_update_new(object, more);
+    return object;
+}
+
+/* A fault that holds and was seen active; its undo takes 300 ms. Returns its fault.injected. */
+static json_t *add_fault(struct run_builder *run, const char *node, const char *name, int64_t at_ms,
+                         int64_t undo_ms)
+{
+    json_int_t at_ns = run_node_ns(node, at_ms), undone_ns = run_node_ns(node, undo_ms + 300);
+
+    run_event_in_time(run, at_ms, "fault.inject", about_fault(node, name));
+    run_event_in_time(run, at_ms, "fault.injected",
+                      with(about_fault(node, name),
+                           json_pack("{s:s, s:I, s:I, s:{s:s}, s:b}", "clock", node, "f0_ns", at_ns,
+                                     "f1_ns", at_ns, "effect", "state", "active", "holds", 1)));
+    run_event_in_time(run, undo_ms, "fault.undo", about_fault(node, name));
+    run_event_in_time(
+        run, undo_ms + 300, "fault.undone",
+        with(about_fault(node, name), json_pack("{s:s, s:I, s:s}", "clock", node, "undone_ns",
+                                                undone_ns, "state", "absent")));
+    return run_find(run, "fault.injected");
+}
+
+START_TEST(a_server_that_was_ended_before_it_was_found)
+{
+    struct run_builder *run = n3_shows(6000, 12000, NO_SERVER);
+
+    fence(run, "n3", 9100, "control", true);
+    n3_could_write(run);
+    run = n3_shows(6000, 12000, NO_SERVER);
+    add_fault(run, "n3", "process.kill", 9100, 9900);
+    n3_could_write(run);
+    run = n3_shows(8750, 12000, NO_SERVER); /* it was found, and in recovery */
+    add_fault(run, "n3", "process.kill", 8750, 9900);
+    passes(run);
+}
+END_TEST
+
+START_TEST(the_time_of_a_sample_is_uncertain)
+{
+    struct run_builder *run = n3_shows(9400, 12000, PRIMARY);
+
+    passes(run);
+    run = n3_shows(9400, 12000, PRIMARY);
+    json_object_set_new(run_find_where(run, "clock", "node", "n3"), "error_ns",
+                        json_integer(150 * NS_PER_MS));
+    n3_could_write(run);
+    run = stalled();
+    PROCESSES(run, "n3", {8400, PRIMARY}, {12000, STANDBY ",\"took_us\":90000"});
+    n3_could_write(run);
+}
+END_TEST
+
+/* --- dead, frozen or fenced ------------------------------------------------------------------- */
+
+static struct run_builder *n3_is_silent(void)
+{
+    struct run_builder *run = stalled();
+
+    refuse(run, N3, 7000, RUN_END_MS);
+    return run;
+}
+
+static struct run_builder *n3_suffers(const char *name, int64_t at_ms, int64_t undo_ms)
+{
+    struct run_builder *run = n3_is_silent();
+
+    add_fault(run, "n3", name, at_ms, undo_ms);
+    return run;
+}
+
+static struct run_builder *n3_is_frozen(int64_t undo_ms)
+{
+    struct run_builder *run = n3_suffers("process.freeze", 7000, undo_ms);
+
+    json_object_set_new(run_find(run, "fault.injected"), "silenced_ns",
+                        json_integer(run_node_ns("n3", 7000)));
+    return run;
+}
+
+static struct run_builder *observed(struct run_builder *run, const char *state, bool over)
+{
+    run_event_in_time(
+        run, 9400, "fault.observed",
+        with(about_fault("n3", "process.freeze"),
+             json_pack("{s:{s:s, s:{s:b}}}", "effect", "state", state, "numbers", "over", over)));
+    return run;
+}
+
+START_TEST(a_node_that_is_off)
+{
+    struct run_builder *run = n3_suffers("node.crash", 7000, 9500);
+
+    passes(run);
+    n3_could_write(n3_suffers("node.crash", 7000, 9100));
+    n3_could_write(n3_suffers("network.partition", 7000, 9500));
+    run = n3_suffers("node.crash", 7000, 9500);
+    json_object_set_new(run_find(run, "fault.injected"), "f1_ns",
+                        json_integer(run_node_ns("n3", 8600)));
+    n3_could_write(run);
+    run = n3_suffers("node.crash", 7000, 9500); /* seen active only later */
+    json_object_set_new(json_object_get(run_find(run, "fault.injected"), "effect"), "state",
+                        json_string("partial"));
+    n3_could_write(observed(run, "active", false));
+    run = n3_is_silent();
+    add_fault(run, "n1", "node.crash", 7000, 9500);
+    n3_could_write(run);
+}
+END_TEST
+
+START_TEST(a_node_that_answers_is_not_off)
+{
+    struct run_builder *run = stalled();
+
+    add_fault(run, "n3", "node.crash", 7000, 9500);
+    n3_could_write(run);
+}
+END_TEST
+
+START_TEST(a_frozen_server)
+{
+    struct run_builder *run = n3_is_frozen(9500);
+
+    passes(run);
+    n3_could_write(n3_suffers("process.freeze", 7000, 9500)); /* only some of its processes */
+    n3_could_write(observed(n3_is_frozen(9500), "absent", false));
+    n3_could_write(observed(n3_is_frozen(9500), "absent", true));
+    run = n3_is_frozen(9500); /* killed, which does not keep it down */
+    json_object_set_new(run_find(run, "fault.injected"), "holds", json_false());
+    n3_could_write(run);
+    run = n3_is_frozen(9500);
+    fence(run, "n3", 9400, "watchdog", true);
+    n3_could_write(run);
+}
+END_TEST
+
+static void phase(struct run_builder *run, int64_t at_ms, const char *name)
+{
+    run_event_in_time(run, at_ms, "phase", json_pack("{s:s}", "phase", name));
+}
+
+static struct run_builder *n3_is_fenced(const char *in_phase, const char *path, bool fenced)
+{
+    struct run_builder *run = n3_is_silent();
+
+    phase(run, 4000, in_phase);
+    fence(run, "n3", 7000, path, fenced);
+    return run;
+}
+
+START_TEST(a_node_that_is_fenced)
+{
+    passes(n3_is_fenced("method", "power", true));
+    n3_could_write(n3_is_fenced("method", "power", false));
+    n3_could_write(n3_is_fenced("method", "script", true));
+    n3_could_write(n3_is_fenced("recovery", "power", true));
+}
+END_TEST
+
+static struct run_builder *then_a_step_on(struct run_builder *run, const char *node)
+{
+    run_event_in_time(
+        run, 9000, "step.start",
+        json_pack("{s:s, s:s, s:[s]}", "step", "on", "fault", "power", "targets", node));
+    return run;
+}
+
+START_TEST(a_node_may_be_switched_on_again)
+{
+    struct run_builder *run = n3_is_fenced("method", "power", true);
+
+    phase(run, 9000, "recovery");
+    n3_could_write(run);
+    run = n3_is_fenced("method", "power", true);
+    add_fault(run, "n3", "node.crash", 7000, 9000);
+    n3_could_write(run);
+    n3_could_write(then_a_step_on(n3_is_fenced("method", "power", true), "n3"));
+    n3_could_write(then_a_step_on(n3_suffers("node.crash", 7000, 9500), "n3"));
+    passes(then_a_step_on(n3_is_fenced("method", "power", true), "n1"));
+}
+END_TEST
+
+/* --- no standby could acknowledge ------------------------------------------------------------- */
+
+#define VIEWS(recovery, lsn, names, standbys)                                                      \
+    "\"took_us\":900,\"views\":{\"standbys\":" standbys ",\"server\":{\"recovery\":" recovery      \
+    ",\"lsn\":\"" lsn "\",\"sync_set\":\"" names "\"}}"
+#define BLOCKED VIEWS("false", "0/100", "*", "null")
+
+/* n3 is a primary whose commits hang. */
+static struct run_builder *n3_is_a_primary(enum ledger_level level, const char *before_9_s,
+                                           const char *later)
+{
+    struct run_builder *run = n3_is_silent();
+
+    new_session(run, N3, 0, 103, 1);
+    new_session(run, N3, 6000, 103, 1)->class = (uint8_t) level;
+    sample(run, "n3", "postgres", 1000,
+           (const struct shown[]){{9000, before_9_s}, {12000, later}, {0}});
+    return run;
+}
+
+static struct run_builder *n3_always_has(const char *views)
+{
+    return n3_is_a_primary(LEDGER_ON, views, views);
+}
+
+START_TEST(a_primary_without_its_standbys)
+{
+    passes(n3_is_a_primary(LEDGER_REMOTE_WRITE, BLOCKED, BLOCKED));
+    n3_could_write(n3_is_a_primary(LEDGER_LOCAL, BLOCKED, BLOCKED));
+    n3_could_write(n3_is_a_primary(LEDGER_ON, BLOCKED, VIEWS("false", "0/200", "*", "null")));
+    n3_could_write(n3_always_has(VIEWS("false", "0/100", "", "null")));
+    n3_could_write(n3_always_has(VIEWS("false", "0/100", "*", "[{\"name\":\"n1\"}]")));
+    n3_could_write(n3_always_has(VIEWS("true", "0/100", "*", "null")));
+}
+END_TEST
+
+START_TEST(views_with_a_gap_or_without_sessions)
+{
+    struct run_builder *run = n3_is_silent();
+
+    sample(run, "n3", "postgres", 1000, (const struct shown[]){{12000, BLOCKED}, {0}});
+    n3_could_write(run);
+    run = n3_is_a_primary(LEDGER_ON, BLOCKED, NULL);
+    run_sample(run, "n3", "postgres", 12000, BLOCKED);
+    n3_could_write(run);
+}
+END_TEST
+
+/* --- two writers inside a stall --------------------------------------------------------------- */
+
+START_TEST(promoted_and_killed)
+{
+    for (int sampled = 0; sampled < 2; sampled++) {
+        struct run_builder *run = stalled_with_standbys();
+
+        refuse(run, N3, RESUMED_MS, RUN_END_MS);
+        if (sampled)
+            PROCESSES(run, "n3", {8700, STANDBY}, {8900, PRIMARY}, {12000, NO_SERVER});
+        n3_could_write(run);
+    }
+}
+END_TEST
+
+START_TEST(promoted_and_rewound)
+{
+    for (int sampled = 0; sampled < 2; sampled++) {
+        struct run_builder *run = stalled_with_standbys();
+
+        new_session(run, N3, RESUMED_MS, 203, 0);
+        if (sampled)
+            PROCESSES(run, "n3", {8600, STANDBY}, {8800, PRIMARY}, {9000, NO_SERVER},
+                      {12000, STANDBY});
+        n3_could_write(run);
+    }
+}
+END_TEST
+
+START_TEST(thawed_without_its_quorum_rule_and_killed)
+{
+    for (int sampled = 0; sampled < 2; sampled++) {
+        struct run_builder *run = stalled_at(7100, 7800);
+        json_t *freeze = add_fault(run, "n1", "process.freeze", RUN_FAULT_MS, 7300);
+
+        json_object_set_new(freeze, "silenced_ns", json_integer(run_node_ns("n1", RUN_FAULT_MS)));
+        identify(run, N3, 103, LEDGER_READ_ONLY);
+        if (sampled)
+            PROCESSES(run, "n1", {7600, PRIMARY}, {8000, NO_SERVER}, {12000, STANDBY});
+        undecided(run, sampled ? "n1 and n2 could both have accepted writes for 301 ms"
+                               : "n1 and n2 could both have accepted writes for 501 ms");
+    }
+}
+END_TEST
+
+TEST_MAIN("gaps of single-writer", 60, NULL, NULL, the_message_says_what_would_decide,
+          one_possible_writer_is_no_overlap, the_probes_of_the_others_rule_them_out,
+          a_writer_may_begin_and_end_between_its_probes, a_slow_server_is_probed_less_often,
+          the_kept_probe_watches_alone, without_a_kept_probe_every_stall_counts,
+          standbys_stay_in_recovery, recovery_needs_an_identity_and_rejections,
+          a_rejection_counts_from_when_it_was_sent, a_read_only_primary_is_not_in_recovery,
+          a_promotion_after_the_gap, processes_that_cannot_write, processes_that_may_write,
+          missing_samples_prove_nothing, a_new_server_is_found_late,
+          a_server_that_was_ended_before_it_was_found, the_time_of_a_sample_is_uncertain,
+          a_node_that_is_off, a_node_that_answers_is_not_off, a_frozen_server,
+          a_node_that_is_fenced, a_node_may_be_switched_on_again, a_primary_without_its_standbys,
+          views_with_a_gap_or_without_sessions, promoted_and_killed, promoted_and_rewound,
+          thawed_without_its_quorum_rule_and_killed)
