@@ -19,6 +19,7 @@
 #include "agents/core/method_table.h"
 #include "agents/core/permission.h"
 #include "agents/fingerprint/fingerprint.h"
+#include "agents/postgres/kept_session.h"
 #include "agents/service/manager.h"
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
@@ -81,6 +82,7 @@ void agent_end_session(struct agent *agent)
     agent->end_call_count = 0;
     loop_remove(agent->loop, agent->lonely);
     jobs_kill(agent);
+    kept_session_stop();
     session_free(agent->session);
     json_decref(agent->session_params);
     agent->session = NULL;

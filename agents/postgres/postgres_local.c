@@ -355,3 +355,19 @@ bool postgres_file_line(const char *path, int number, char *line, size_t size)
     line[end] = '\0';
     return true;
 }
+
+bool postgres_socket_folder(const struct session *session, char *folder, size_t size)
+{
+    char path[PATH_MAX];
+
+    snprintf(path, sizeof path, "%s/postmaster.pid", session->database.data);
+    return postgres_file_line(path, 5, folder, size) && folder[0] == '/';
+}
+
+bool postgres_is_stopping(const struct session *session)
+{
+    char path[PATH_MAX], status[64];
+
+    snprintf(path, sizeof path, "%s/postmaster.pid", session->database.data);
+    return postgres_file_line(path, 8, status, sizeof status) && strcmp(status, "stopping") == 0;
+}

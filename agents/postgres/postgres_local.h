@@ -70,6 +70,9 @@ MUST_CHECK enum status postgres_owner(const struct session *session, uid_t *ret_
 
 /* Line `number` (from 1) of a small file, without its end; false when there is none. */
 bool postgres_file_line(const char *path, int number, char *line, size_t size);
+/* From postmaster.pid: the directory of the server's Unix socket, and whether it shuts down. */
+bool postgres_socket_folder(const struct session *session, char *folder, size_t size);
+bool postgres_is_stopping(const struct session *session);
 
 /* Refuses (STATUS_REFUSED) when any process of the server is alive. */
 MUST_CHECK enum status postgres_require_stopped(const struct session *session, struct error *err);

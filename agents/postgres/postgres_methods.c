@@ -48,7 +48,12 @@ static const struct method_param prepare_params[] = {{"run", 's', true},
     }
 
 const struct method postgres_methods[] = {
-    JOB("postgres.state", 10 * SECOND, none, postgres_state),
+    {.name = "postgres.state",
+     .job = true,
+     .timeout_ms = 10 * SECOND,
+     .params = none,
+     .call = postgres_state,
+     .before = postgres_state_before},
     JOB("postgres.start", MINUTE, timed, postgres_start),
     JOB("postgres.stop", MINUTE, stop_params, postgres_stop),
     JOB("postgres.fence", 20 * SECOND, timed, postgres_fence),

@@ -35,4 +35,7 @@ POSTGRES_METHOD(postgres_verify);
 POSTGRES_METHOD(postgres_amcheck);
 POSTGRES_METHOD(postgres_prepare);
 
+/* In the agent, before each postgres.state: keeps a session on a server that was slow. */
+void postgres_state_before(const struct method_call *call);
+
 #endif

@@ -15,6 +15,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "agents/postgres/kept_session.h"
 #include "agents/postgres/postgres_files.h"
 #include "agents/postgres/postgres_local.h"
 #include "lib/base/clock.h"
@@ -23,7 +24,7 @@
 #include "lib/os/cgroup.h"
 #include "lib/pg/conninfo.h"
 
-enum { ASK_MS = 2000, FIRST_TRY_MS = 1200 };
+enum { ASK_MS = 2000, FIRST_TRY_MS = 1200, SLOW_MS = 300 };
 
 /* Everything that the server says, in one snapshot; `r` is asked once. */
 static const char state_query[] =
@@ -164,15 +165,6 @@ static enum status describe_processes(const struct session *session, json_t *sta
     return STATUS_OK;
 }
 
-/* Socket folder of the running server: the fifth line of postmaster.pid. */
-static bool socket_folder(const struct session *session, char *folder, size_t size)
-{
-    char path[4096];
-
-    snprintf(path, sizeof path, "%s/postmaster.pid", session->database.data);
-    return postgres_file_line(path, 5, folder, size) && folder[0] == '/';
-}
-
 /* The eighth line of postmaster.pid is "standby" only in a recovery with hot_standby = off. */
 static bool is_warm_standby(const struct session *session)
 {
@@ -183,8 +175,8 @@ static bool is_warm_standby(const struct session *session)
 }
 
 /* The node's own address first, as clients come; the socket when the network is what is broken. */
-static enum status ask(const struct session *session, int64_t deadline_ns, json_t **ret_answer,
-                       struct error *err)
+static enum status log_in_and_ask(const struct session *session, int64_t deadline_ns,
+                                  json_t **ret_answer, struct error *err)
 {
     char folder[1024];
     OWNED_PG PGconn *connection = NULL;
@@ -192,7 +184,7 @@ static enum status ask(const struct session *session, int64_t deadline_ns, json_
     int64_t first_ns = postgres_deadline(deadline_ns, FIRST_TRY_MS);
     enum status status = postgres_connect(session, NULL, NULL, first_ns, &connection, err);
 
-    if (status == STATUS_UNREACHABLE && socket_folder(session, folder, sizeof folder) &&
+    if (status == STATUS_UNREACHABLE && postgres_socket_folder(session, folder, sizeof folder) &&
         postgres_connect(session, folder, NULL, deadline_ns, &connection, &ignored) == STATUS_OK)
         status = STATUS_OK;
     if (status != STATUS_OK)
@@ -202,6 +194,25 @@ static enum status ask(const struct session *session, int64_t deadline_ns, json_
         /* promoted between two of its functions */
         status = postgres_query_json(connection, state_query, deadline_ns, ret_answer, err);
     return status;
+}
+
+static enum status ask(const struct session *session, int64_t deadline_ns, json_t **ret_answer,
+                       struct error *err)
+{
+    enum status status = kept_session_ask(session, deadline_ns, ret_answer, err);
+    int64_t slow_ns = deadline_in_ms(SLOW_MS);
+
+    if (status != STATUS_NOT_FOUND)
+        return status;
+    status = log_in_and_ask(session, deadline_ns, ret_answer, err);
+    if (deadline_passed(slow_ns))
+        kept_session_request(session);
+    return status;
+}
+
+void postgres_state_before(const struct method_call *call)
+{
+    kept_session_start(call->session, state_query);
 }
 
 static json_t *conninfo_host(const char *conninfo)

@@ -8,15 +8,18 @@
 
 #include "agents/postgres/postgres_local.h"
 #include "agents/sampler/parse.h"
+#include "agents/sampler/worker.h"
 #include "lib/base/clock.h"
 #include "lib/base/file.h"
 #include "lib/base/owned.h"
 
 enum {
-    CONNECT_MS = 2000,
+    CONNECT_MS = 30000, /* a login that is abandoned and repeated only slows the server further */
     QUERY_MS = 2000,
+    FIRST_QUERY_MS = 10000, /* of a session, which fills its caches and plans the statement */
+    REST_FACTOR = 10,
+    REST_MAX_MS = 5000,
     QUERY_MAX = 16 * 1024,
-    STATUS_LINE = 8,
     STACK_SIZE = 512 * 1024
 };
 
@@ -58,17 +61,6 @@ static void read_server_time(struct views *views)
     views->server_ns = parse_number(&at);
 }
 
-/* A smart shutdown waits for its last session: that must not be ours. */
-static bool is_stopping(const struct views *views)
-{
-    OWNED_BUFFER struct buffer path = BUFFER(4096);
-    char line[64];
-
-    buffer_printf(&path, "%s/postmaster.pid", views->session->database.data);
-    return postgres_file_line(buffer_text(&path), STATUS_LINE, line, sizeof line) &&
-           strncmp(line, "stopping", 8) == 0;
-}
-
 /* Planned once a session: that costs three times as much as what is then asked each second. */
 static enum status prepare(struct views *views, int64_t deadline_ns, struct error *err)
 {
@@ -88,7 +80,7 @@ static enum status connect_to_server(struct views *views, struct error *err)
 {
     static const char settings[] =
         "SET synchronous_commit = local; SET default_transaction_read_only = on;"
-        "SET statement_timeout = 2000; SET lock_timeout = 500";
+        "SET statement_timeout = 10000; SET lock_timeout = 500";
     struct pg_target target =
         session_target(views->session, views->session->address, SESSION_SUPERUSER);
     int64_t deadline_ns = deadline_in_ms(CONNECT_MS);
@@ -118,11 +110,23 @@ static enum status put_answer(struct views *views, const char *name, const char 
     return STATUS_OK;
 }
 
+/* The fastest sample counts, so that a server that only a fault slows is sampled as before. */
+static void plan_rest(struct views *views, int64_t took_ms)
+{
+    if (views->fastest_ms == 0 || took_ms < views->fastest_ms)
+        views->fastest_ms = took_ms + 1;
+    int64_t rest_ms = REST_FACTOR * views->fastest_ms;
+    if (rest_ms > SAMPLER_VIEWS_MS)
+        views->rest_until_ns = deadline_in_ms(rest_ms < REST_MAX_MS ? rest_ms : REST_MAX_MS);
+}
+
 static enum status ask(struct views *views, struct error *err)
 {
-    enum status status = views->connection == NULL ? connect_to_server(views, err) : STATUS_OK;
+    bool first = views->connection == NULL;
+    enum status status = first ? connect_to_server(views, err) : STATUS_OK;
     struct line *line = &views->line;
-    int64_t begun_ns = clock_boot_ns(), deadline_ns = deadline_in_ms(QUERY_MS);
+    int64_t begun_ns = clock_boot_ns();
+    int64_t deadline_ns = deadline_in_ms(first ? FIRST_QUERY_MS : QUERY_MS);
 
     stream_begin(line, begun_ns);
     if (status == STATUS_OK)
@@ -135,6 +139,8 @@ static enum status ask(struct views *views, struct error *err)
     stream_put(views->stream, begun_ns, true, line);
     views->down = false;
     read_server_time(views);
+    if (!first)
+        plan_rest(views, (clock_boot_ns() - begun_ns) / NS_PER_MS);
     return STATUS_OK;
 }
 
@@ -144,12 +150,12 @@ static void sample(void *argument)
     struct error error = {0};
 
     views->postmaster = pg_postmaster(views->session->database.data);
-    if (is_stopping(views)) {
+    if (postgres_is_stopping(views->session)) { /* a smart shutdown waits for its last session */
         disconnect(views);
         say_down(views, "stopping", "the server is shutting down");
         return;
     }
-    if (ask(views, &error) == STATUS_OK)
+    if (!deadline_passed(views->rest_until_ns) || ask(views, &error) == STATUS_OK)
         return;
     disconnect(views);
     say_down(views, "down", error.message);

@@ -24,6 +24,7 @@ struct views {
     PGconn *connection; /* NULL: none */
     bool down;          /* said so */
     bool has_contexts;
+    int64_t fastest_ms, rest_until_ns; /* a slow server is sampled less often; 0: not known */
     struct line line;
     /* What the server spends on us, with sessions that have ended and the one that there is now. */
     _Atomic int64_t past_server_ns, server_ns;

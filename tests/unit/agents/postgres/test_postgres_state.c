@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agents/postgres/kept_session.h"
 #include "agents/postgres/postgres_methods.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -186,6 +187,48 @@ START_TEST(test_session_setting_of_the_role_is_shown)
 }
 END_TEST
 
+/* As the agent runs it. */
+static bool is_accepting(void)
+{
+    postgres_state_before(&(struct method_call){.session = postgres_fixture_session(fixture, 0)});
+    OWNED_JSON json_t *state = state_of(0);
+
+    return json_flag(state, "accepting", false);
+}
+
+static void delay_logins(const char *seconds)
+{
+    postgres_fixture_query(
+        fixture, 0, arena_printf(fixture->arena, "ALTER SYSTEM SET pre_auth_delay = %s", seconds));
+    postgres_fixture_query(fixture, 0, "SELECT pg_reload_conf()");
+    postgres_fixture_wait(fixture, 0, "SHOW pre_auth_delay",
+                          seconds[0] == '0' ? "0" : arena_printf(fixture->arena, "%ss", seconds));
+}
+
+/* No job has the time for such a login. */
+START_TEST(test_a_slow_server_is_asked_over_one_session)
+{
+    delay_logins("3");
+    ck_assert(!is_accepting());
+    int64_t deadline_ns = deadline_in_ms(15000);
+    while (!is_accepting())
+        ck_assert_msg(!deadline_passed(deadline_ns), "the login was never completed");
+    for (int i = 0; i < 5; i++)
+        ck_assert(is_accepting());
+    delay_logins("0");
+    postgres_fixture_query(fixture, 0, "CREATE TABLE public.moved_on ()");
+    uint64_t written =
+        pg_lsn_parse(postgres_fixture_query(fixture, 0, "SELECT pg_current_wal_lsn()"));
+    OWNED_JSON json_t *state = state_of(0);
+    ck_assert_uint_ge(lsn_of(state, "lsn"), written);
+    postgres_fixture_stop(fixture, 0, "smart"); /* waits for every session */
+    ck_assert(!is_accepting());
+    postgres_fixture_start(fixture, 0);
+    ck_assert(is_accepting());
+    kept_session_stop();
+}
+END_TEST
+
 int main(void)
 {
     postgres_fixture_reap();
@@ -201,6 +244,7 @@ int main(void)
     tcase_add_test(servers, test_no_data_folder);
     tcase_add_test(servers, test_session_setting_of_the_role_is_shown);
     tcase_add_test(servers, test_a_restore_command_that_hangs_is_seen);
+    tcase_add_test(servers, test_a_slow_server_is_asked_over_one_session);
     suite_add_tcase(suite, servers);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_NORMAL);
