@@ -88,7 +88,7 @@ static struct fact ask_pause(const struct facts *facts)
 
 enum status facts_ask_members(struct facts *facts, struct error *err)
 {
-    enum status status = facts->ha->driver->state(facts->ha, facts->arena, &facts->state, err);
+    enum status status = ha_await(facts->ha, facts->arena, &facts->state, err);
 
     if (status != STATUS_OK)
         return status;

@@ -75,7 +75,7 @@ void engine_journal_members(struct engine *engine, const struct ha_state *state,
 enum status engine_members(struct engine *engine, struct arena *arena, struct ha_state *ret_state,
                            struct error *err)
 {
-    enum status status = engine->ha.driver->state(&engine->ha, arena, ret_state, err);
+    enum status status = ha_await(&engine->ha, arena, ret_state, err);
 
     if (status == STATUS_OK)
         engine_journal_members(engine, ret_state, true);
@@ -154,7 +154,8 @@ static void on_heartbeat(void *argument, const struct topology_node *node, int64
 static void on_ha_event(void *argument, const char *event, const char *node, json_t *details)
 {
     struct engine *engine = argument;
-    json_t *members = json_pack("{s:s?}", "node", node);
+    json_t *members =
+        event_kind_of(event) == EVENT_note ? json_object() : json_pack("{s:s?}", "node", node);
 
     if (details != NULL) {
         json_object_update_missing(members, details);

@@ -229,7 +229,7 @@ enum status collect_slots(struct engine *engine, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct ha_state state;
-    enum status status = ha_ask(&engine->ha, arena, &state, err);
+    enum status status = ha_await(&engine->ha, arena, &state, err);
 
     for (size_t i = 0; status == STATUS_OK && i < state.count; i++)
         if (state.members[i].running)
@@ -368,7 +368,7 @@ static void collect_database(struct engine *engine)
     journal_quorum_wait(engine, primary->node->name);
     if (wait_replayed(engine, reached, &error) != STATUS_OK)
         journal_note(engine->journal, "%s", error.message);
-    if (engine->ha.driver->state(&engine->ha, arena, &state, &error) != STATUS_OK ||
+    if (ha_await(&engine->ha, arena, &state, &error) != STATUS_OK ||
         (primary = ha_primary(&state)) == NULL) {
         journal_note(engine->journal, "lost the primary during the checks");
         return;

@@ -183,7 +183,7 @@ static void check_pages(struct examination *all, const char *primary)
     struct ha_state state;
     struct error error = {0};
 
-    if (engine->ha.driver->state(&engine->ha, arena, &state, &error) != STATUS_OK) {
+    if (ha_await(&engine->ha, arena, &state, &error) != STATUS_OK) {
         journal_note(engine->journal, "could not get the state of the members: %s", error.message);
         return;
     }

@@ -68,7 +68,6 @@ struct step_run {
     size_t asking;        /* questions without an answer: can a node do it? what else is on it? */
     struct writer writer; /* at its start */
     struct switchover *switchover; /* that it has requested, or NULL */
-    int surveys;                   /* looks at the cluster so far */
 
     /* On a game day: */
     bool withheld, declined;   /* it waits for the operator; who said skip */

@@ -11,7 +11,7 @@
 #include "orchestrator/scenario/step_outlook.h"
 #include "topologies/ha/blast_radius.h"
 
-enum { SURVEY_MS = 1500, SURVEY_AGAIN_MS = 4000, SURVEYS_MAX = 4 };
+enum { SURVEY_MS = 1500, SURVEY_AGAIN_MS = 4000 };
 enum { TARGET_MS = 30000, TARGET_PAUSE_MS = 100 }; /* for a target that is still to come */
 
 /* The step from whose start or end it counts, or NULL. */
@@ -343,13 +343,13 @@ static void survey_anew(void *argument)
 static bool look_again(struct step_run *run, const struct ha_state *state)
 {
     struct engine *engine = run->engine;
+    int64_t waited_ms = (clock_boot_ns() - run->started_ns) / NS_PER_MS;
 
-    if (run->surveys < SURVEYS_MAX && somebody_is_late(state)) {
-        run->surveys++;
+    if (waited_ms < TARGET_MS && somebody_is_late(state)) {
         survey_start(engine->cluster, engine->topology, SURVEY_AGAIN_MS, on_survey, run);
         return true;
     }
-    if (!step_may_wait(state, (clock_boot_ns() - run->started_ns) / NS_PER_MS))
+    if (!step_may_wait(state, waited_ms))
         return false;
     run->timer =
         loop_at(cluster_loop(engine->cluster), deadline_in_ms(TARGET_PAUSE_MS), survey_anew, run);
@@ -373,6 +373,9 @@ static void on_survey(void *argument, const struct ha_state *state)
     if (run->state != STEP_RUNNING || engine_aborted(engine))
         return; /* the run was wound up meanwhile */
     engine_journal_members(engine, state, false);
+    /* after a fault, a member that does not answer may be its effect and must not delay the step */
+    if (engine->injections == NULL && ha_awaits_answer(state) && look_again(run, state))
+        return;
     if (target_resolve(engine->arena, &run->step->target, &scope, &nodes, &error) != STATUS_OK ||
         outlook_params(engine->arena, run->step, &scope, &nodes, &params, &error) != STATUS_OK) {
         if (!look_again(run, state))
@@ -419,7 +422,6 @@ void step_begin(void *argument)
     } else if (lack != NULL) {
         skip_whole(run, lack);
     } else {
-        run->surveys = 1;
         survey_start(engine->cluster, engine->topology, SURVEY_MS, on_survey, run);
     }
     steps_advance(engine);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/base/buffer.h"
+#include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/base/utf8.h"
 #include "lib/data/json.h"
@@ -15,7 +16,7 @@
 #include "topologies/ha/quorum.h"
 
 /* An agent gives a hung server two seconds and then describes it from outside. */
-enum { ASK_TIMEOUT_MS = 3000, WHY_MAXIMUM = 900 };
+enum { ASK_TIMEOUT_MS = 3000, ASK_AGAIN_MS = 200, WHY_MAXIMUM = 900 };
 enum { RESTORE_HANGS_MS = 3000 }; /* a segment, or that there is none, comes sooner */
 
 #define HA(driver) extern const struct ha_driver driver;
@@ -252,6 +253,57 @@ enum status ha_ask(struct ha *ha, struct arena *arena, struct ha_state *ret_stat
     return STATUS_OK;
 }
 
+/* Agents of every version report a timeout of the login or of the query in these words. */
+bool ha_late(const struct ha_member *member)
+{
+    return member->late ||
+           (ha_starting(member) && strstr(json_text(member->state, "error", ""), "timed out"));
+}
+
+bool ha_awaits_answer(const struct ha_state *state)
+{
+    bool late = false;
+
+    for (size_t i = 0; i < state->count; i++) {
+        if (ha_late(&state->members[i]))
+            late = true;
+        else if (!state->members[i].running)
+            return false;
+    }
+    return late && state->primary_count <= 1;
+}
+
+enum status ha_await(struct ha *ha, struct arena *arena, struct ha_state *ret_state,
+                     struct error *err)
+{
+    int64_t deadline_ns = deadline_in_ms(HA_LATE_MS);
+
+    for (bool first = true;; first = false) {
+        enum status status = ha->driver->state(ha, arena, ret_state, err);
+
+        if (status != STATUS_OK || !ha_awaits_answer(ret_state) || deadline_passed(deadline_ns))
+            return status;
+        for (size_t i = 0; first && i < ret_state->count; i++)
+            if (ha_late(&ret_state->members[i]))
+                ha_report(
+                    ha, "note", ret_state->members[i].node->name,
+                    json_pack("{s:o}", "text",
+                              json_sprintf("waiting up to %d s for a late answer from %s",
+                                           HA_LATE_MS / 1000, ret_state->members[i].node->name)));
+        status = cluster_pause(ha->cluster, ASK_AGAIN_MS, err);
+        if (status != STATUS_OK)
+            return status;
+    }
+}
+
+const char *ha_no_primary_text(const struct ha_state *state)
+{
+    for (size_t i = 0; i < state->count; i++)
+        if (ha_late(&state->members[i]))
+            return "no primary has answered in time";
+    return "no node is primary";
+}
+
 const struct ha_member *ha_member_of(const struct ha_state *state, const struct topology_node *node)
 {
     for (size_t i = 0; i < state->count; i++)
@@ -381,7 +433,7 @@ static void look_for_primary(const struct ha_state *state, struct buffer *missin
                      state->primary_count, state->members[i].timeline);
         return;
     }
-    miss(missing, NULL, "no node is primary");
+    miss(missing, NULL, "%s", ha_no_primary_text(state));
     for (size_t i = 0; i < state->count; i++)
         if (state->members[i].problem != NULL)
             miss(missing, state->members[i].node->name, "%s", state->members[i].problem);
@@ -420,7 +472,7 @@ bool ha_caught_up(const struct ha_state *state, struct error *why)
     const struct ha_member *primary = ha_primary(state);
 
     if (primary == NULL) {
-        error_set(why, STATUS_FAILED, "no node is primary");
+        error_set(why, STATUS_FAILED, "%s", ha_no_primary_text(state));
         return false;
     }
     for (size_t i = 0; i < state->count; i++) {

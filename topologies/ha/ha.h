@@ -80,6 +80,11 @@ struct ha {
      * through the endpoint, 0 while none is known.
      */
     int64_t (*last_ack)(void *argument);
+    /*
+     * Optional; a driver's recover() shows it the states that it waits on. May block. True when
+     * it has just stopped the load, so that members that answer late deserve new patience.
+     */
+    bool (*recovery_waits)(void *argument, const struct ha_state *state);
 };
 
 /* What Ordeal does itself under a driver. Everything else is the work of the cluster's manager. */
@@ -156,6 +161,16 @@ const char *ha_names_text(void); /* separated by commas */
 /* The common way to ask: postgres.state on all database nodes at once. Drivers use it for state. */
 MUST_CHECK enum status ha_ask(struct ha *ha, struct arena *arena, struct ha_state *ret_state,
                               struct error *err);
+/* The driver's state(), repeated for up to HA_LATE_MS while ha_awaits_answer(). */
+enum { HA_LATE_MS = 30000 };
+MUST_CHECK enum status ha_await(struct ha *ha, struct arena *arena, struct ha_state *ret_state,
+                                struct error *err);
+/* Its agent or its server has neither answered nor refused in time: it is unknown, not down. */
+bool ha_late(const struct ha_member *member);
+/* Some member is late, and none is known to be down. */
+bool ha_awaits_answer(const struct ha_state *state);
+/* Of a state without a primary, where a late member may still be one. */
+const char *ha_no_primary_text(const struct ha_state *state);
 /* Let a standby that runs follow this primary, which gets a slot for it. */
 MUST_CHECK enum status ha_follow(struct cluster *cluster, const struct topology_node *standby,
                                  const struct topology_node *primary, struct error *err);

@@ -37,7 +37,8 @@ static bool in_place(const struct ha_member *member)
 static void take_places(struct watch *watch, const struct ha_state *state)
 {
     for (size_t i = 0; i < watch->count && i < state->count; i++)
-        watch->in_place[i] = in_place(&state->members[i]);
+        if (!ha_late(&state->members[i]))
+            watch->in_place[i] = in_place(&state->members[i]);
 }
 
 enum status watch_begin(struct ha *ha, struct watch **ret_watch, struct error *err)
@@ -52,6 +53,8 @@ enum status watch_begin(struct ha *ha, struct watch **ret_watch, struct error *e
         return STATUS_INVALID;
     }
     enum status status = ha_ask(ha, arena, &state, err);
+    if (status == STATUS_OK && ha_awaits_answer(&state))
+        status = ha_await(ha, arena, &state, err);
     if (status != STATUS_OK)
         return status;
     struct watch *watch = calloc(1, sizeof *watch);
@@ -238,9 +241,12 @@ enum status watch_recover(struct ha *ha, struct watch *watch, int64_t deadline_n
             return status;
         if (has_recovered(&state, &mark_lsn, &why))
             return STATUS_OK;
+        if (ha->recovery_waits != NULL)
+            ha->recovery_waits(ha->argument, &state);
         if (deadline_passed(deadline_ns)) {
             error_set(err, STATUS_TIMEOUT, "not recovered: %s", why.message);
-            error_hint(err, "Recovery is the responsibility of %s.", ha->driver->whose);
+            if (!ha_awaits_answer(&state))
+                error_hint(err, "Recovery is the responsibility of %s.", ha->driver->whose);
             return STATUS_TIMEOUT;
         }
         status = cluster_pause(ha->cluster, RECOVERY_LOOK_MS, err);

@@ -59,7 +59,7 @@ enum status steady_state(struct engine *engine, enum steady_when when, int64_t d
     for (;;) {
         OWNED_ARENA struct arena *arena = arena_new();
         struct ha_state state = {0};
-        enum status status = engine->ha.driver->state(&engine->ha, arena, &state, err);
+        enum status status = ha_await(&engine->ha, arena, &state, err);
         struct probe_view view = load_view(engine, &state);
 
         if (status == STATUS_OK)

@@ -15,7 +15,7 @@
 #include "topologies/ha/manual/runbook.h"
 
 enum {
-    PRIMARY_TIMEOUT_MS = 5000, /* begin: until a primary that answers late has done so, */
+    PRIMARY_TIMEOUT_MS = 5000, /* begin: until a primary accepts connections, */
     VOTES_TIMEOUT_MS = 15000,  /* and until every member has a vote */
     LOOK_MS = 1000,            /* between looks while all is well */
     TROUBLE_LOOK_MS = 200,     /* and while it is not */
@@ -249,7 +249,7 @@ static enum status ask_for_primary(struct ha *ha, struct arena *arena, struct ha
     int64_t deadline_ns = deadline_in_ms(PRIMARY_TIMEOUT_MS);
 
     for (;;) {
-        enum status status = ha_ask(ha, arena, ret_state, err);
+        enum status status = ha_await(ha, arena, ret_state, err);
         if (status != STATUS_OK || ret_state->primary != NULL)
             return status;
         if (ret_state->primary_count > 0 || deadline_passed(deadline_ns))
@@ -318,12 +318,12 @@ static int64_t detect_ms(const struct runbook *runbook)
     return ms > 0 ? ms : 1000;
 }
 
-bool runbook_sees_writes(const struct runbook *runbook)
+bool runbook_sees_writes(const struct runbook *runbook, int64_t grace_ms)
 {
     bool writes_known;
     int64_t quiet = quiet_ms(runbook, &writes_known);
 
-    return runbook->stage == STAGE_CALM && writes_known && quiet < detect_ms(runbook);
+    return runbook->stage == STAGE_CALM && writes_known && quiet < detect_ms(runbook) + grace_ms;
 }
 
 /* All is well: look now and then, to know what must be known later. */

@@ -161,8 +161,8 @@ MUST_CHECK enum status runbook_fail_over(struct runbook *runbook, const struct h
 /* Go on with a failover that stands in STAGE_PROMOTING or STAGE_OPENING. */
 MUST_CHECK enum status runbook_fail_over_further(struct runbook *runbook,
                                                  const struct ha_state *state, struct error *err);
-/* No failover is under way, and the clients' last acknowledgement is younger than `detect`. */
-bool runbook_sees_writes(const struct runbook *runbook);
+/* No failover is under way, and the last acknowledgement is younger than `detect` + `grace_ms`. */
+bool runbook_sees_writes(const struct runbook *runbook, int64_t grace_ms);
 /* Decide about a look and do it; asks the primary for a commit where that decides. */
 MUST_CHECK enum status runbook_act(struct runbook *runbook, const struct ha_state *state,
                                    bool writes_known, struct error *err);

@@ -561,7 +561,7 @@ static enum status probe_primary(struct runbook *runbook, const struct ha_state 
     status = status == STATUS_OK && facts->allow_loss
                  ? await_any_standby(runbook, state, facts, err)
                  : STATUS_OK;
-    facts->writes_again = runbook_sees_writes(runbook);
+    facts->writes_again = runbook_sees_writes(runbook, 0);
     return status;
 }
 
@@ -595,10 +595,12 @@ static int64_t recovery_ms(const struct runbook *runbook)
 enum status runbook_act(struct runbook *runbook, const struct ha_state *state, bool writes_known,
                         struct error *err)
 {
+    /* a primary that is slow to answer is slow to commit as well */
+    int64_t grace_ms = ha_late(ha_member_of(state, runbook->memory.primary)) ? SILENT_MS : 0;
     struct facts facts = {.silent_ms = SILENT_MS,
                           .recovery_ms = recovery_ms(runbook),
                           .writes_known = writes_known,
-                          .writes_again = runbook_sees_writes(runbook),
+                          .writes_again = runbook_sees_writes(runbook, grace_ms),
                           .allow_loss = runbook->ha->topology->ha.allow_loss};
     struct fencing fencing;
     struct ruling ruling;

@@ -336,6 +336,22 @@ static enum status treat_all(struct runbook *runbook, const struct ha_state *sta
     return STATUS_OK;
 }
 
+/* A late member is not killed or replaced as long as Ordeal's load may be what slows it. */
+static void spare_late(struct runbook *runbook, const struct ha_state *state)
+{
+    const struct ha *ha = runbook->ha;
+    bool relieved = ha->recovery_waits != NULL && ha->recovery_waits(ha->argument, state);
+
+    for (size_t i = 0; i < state->count; i++) {
+        struct care *care = runbook_care(runbook, state->members[i].node);
+        bool writing = care->patient.node == runbook->memory.primary &&
+                       runbook_sees_writes(runbook, ANSWER_MARGIN_MS);
+
+        if (ha_late(&state->members[i]) && (relieved || writing))
+            care->moved_ns = clock_boot_ns();
+    }
+}
+
 /* One pass; says whether everything is as it should be, and why not. */
 static enum status pass(struct runbook *runbook, int64_t deadline_ns, bool *ret_whole,
                         struct error *why, struct error *err)
@@ -351,8 +367,10 @@ static enum status pass(struct runbook *runbook, int64_t deadline_ns, bool *ret_
         status = runbook_look(runbook, arena, &state, err);
     if (status == STATUS_OK)
         status = runbook_tidy_slots(runbook, &state, &slots_right, err);
-    if (status == STATUS_OK)
-        status = treat_all(runbook, &state, deadline_ns, err);
+    if (status != STATUS_OK)
+        return status;
+    spare_late(runbook, &state);
+    status = treat_all(runbook, &state, deadline_ns, err);
     if (status != STATUS_OK)
         return status;
     *ret_whole = ha_healthy(&state, why) && slots_right;

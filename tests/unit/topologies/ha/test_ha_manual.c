@@ -174,6 +174,23 @@ START_TEST(a_receiver_that_cannot_be_stopped_still_votes_when_fenced)
 }
 END_TEST
 
+START_TEST(a_late_primary_is_not_replaced_while_it_acknowledges_writes)
+{
+    fake_failures[0].node = "n1";
+    fake_failures[0].method = "postgres.state";
+    fake_failures[0].status = STATUS_TIMEOUT;
+    for (int i = 0; i < 5; i++) {
+        fake_writing = true;
+        attend_for(50);
+        fake_writing = false;
+        attend_for(2000);
+    }
+    ck_assert_int_lt(called("postgres.fence"), 0);
+    attend_for(2000);
+    ck_assert_int_ge(called("n1 postgres.fence"), 0);
+}
+END_TEST
+
 START_TEST(a_frozen_primary_is_fenced)
 {
     model[0].accepting = false;
@@ -760,4 +777,5 @@ TEST_MAIN("ha manual", 30, setup, end_scene, it_begins_with_votes_and_an_open_en
           another_folder_is_not_started_as_the_primary, recovery_says_what_is_missing,
           a_primary_made_by_somebody_else_is_followed_in_recovery,
           a_second_failover_needs_votes_under_the_new_primary,
-          right_after_a_failover_nobody_has_a_vote_yet)
+          right_after_a_failover_nobody_has_a_vote_yet,
+          a_late_primary_is_not_replaced_while_it_acknowledges_writes)

@@ -77,6 +77,12 @@ START_TEST(a_silent_agent_leaves_a_member_without_a_state)
     fake_failures[0].method = "postgres.state";
     fake_failures[0].status = STATUS_TIMEOUT;
     assert_ill("n2: agent is not responding (n2: postgres.state: scripted)");
+    fake_failures[0].node = "n1";
+    assert_ill("no primary has answered in time; n1: agent is not responding");
+    ck_assert(ha_awaits_answer(&state));
+    crash_server("n2");
+    ck_assert(!healthy());
+    ck_assert_msg(!ha_awaits_answer(&state), "a member is down");
 }
 END_TEST
 
