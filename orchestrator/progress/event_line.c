@@ -247,6 +247,7 @@ static const struct {
     {"member", write_member},
     {"preflight", write_preflight},
     {"baseline", write_baseline},
+    {"load.reduced", write_problem},
     {"user-load.start", write_load_start},
     {"user-load.end", write_load_end},
     {"settings", write_settings},

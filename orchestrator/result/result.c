@@ -67,6 +67,15 @@ static bool failure_is_proven(const struct result_check *slot, const struct reco
            !(record->faults_unknown || end_unknown || (from_ledgers && record->ledgers_damaged));
 }
 
+/* A recovery that came only after Ordeal had stopped its load is not the cluster's failure. */
+static const char *find_excuse(const struct result *result, const struct result_check *slot)
+{
+    if (slot->check == check_find("recovery") && result_load_stop(result) != NULL &&
+        RECORD_LAST(result->analysis->record, recovery_timeout) == NULL)
+        return result_load_stop(result);
+    return result_operator_excuse(result, slot);
+}
+
 static void evaluate_check(struct result *result, struct result_check *slot)
 {
     const struct record *record = result->analysis->record;
@@ -86,8 +95,7 @@ static void evaluate_check(struct result *result, struct result_check *slot)
     if (found->verdict == VERDICT_FAIL && !failure_is_proven(slot, record))
         check_conclude(found, VERDICT_INCONCLUSIVE, "damaged evidence suggests a failure: %s",
                        arena_strdup(result->arena, found->text));
-    const char *excuse =
-        found->verdict == VERDICT_FAIL ? result_operator_excuse(result, slot) : NULL;
+    const char *excuse = found->verdict == VERDICT_FAIL ? find_excuse(result, slot) : NULL;
     if (excuse != NULL)
         check_conclude(found, VERDICT_INCONCLUSIVE, "%s, which may explain this: %s", excuse,
                        arena_strdup(result->arena, found->text));

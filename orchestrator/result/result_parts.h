@@ -7,6 +7,8 @@
 
 /* Sets verdict, exit code and reasons, from the checks, faults and nodes. */
 void result_decide(struct result *result);
+/* Why Ordeal stopped its own load early, or NULL. */
+const char *result_load_stop(const struct result *result);
 /* After the checks. */
 void result_find_ending(struct result *result);
 void result_find_warnings(struct result *result);

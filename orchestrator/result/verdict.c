@@ -232,11 +232,21 @@ static void check_user_load(const struct user_load *load, struct reasons *reason
                     load->last_error == NULL ? "" : load->last_error);
 }
 
+const char *result_load_stop(const struct result *result)
+{
+    RECORD_EACH (result->analysis->record, load_reduced, reduced)
+        if (reduced->stopped)
+            return reduced->text;
+    return NULL;
+}
+
 static void check_conduct(struct result *result)
 {
     const struct record *record = result->analysis->record;
     struct reasons *reasons = &result->reasons;
 
+    if (result_load_stop(result) != NULL)
+        reasons_add(reasons, "%s", result_load_stop(result));
     EACH (fault, result->faults) {
         check_effect(fault, reasons);
         check_duration(record, fault, reasons);

@@ -68,6 +68,8 @@ void result_find_warnings(struct result *result)
 {
     add_preflight(result, result->analysis->record);
     add_failovers(result, result->analysis->record);
+    RECORD_EACH (result->analysis->record, load_reduced, reduced)
+        texts_add(result->arena, &result->warnings, "%s", reduced->text);
     EACH (load, result->loads)
         add_user_load(result, load);
     EACH (slot, result->checks) {

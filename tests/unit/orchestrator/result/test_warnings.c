@@ -87,6 +87,39 @@ START_TEST(a_declared_steady_state_counts)
 }
 END_TEST
 
-TEST_MAIN("warnings", 30, NULL, NULL, none, a_warning_of_the_preflight,
+static struct run_builder *reduced(bool stopped)
+{
+    struct run_builder *run = standard();
+
+    run_event_in_time(run, 7000, "load.reduced",
+                      json_pack("{s:b, s:s}", "stopped", stopped, "text", "n1 is too slow"));
+    return run;
+}
+
+START_TEST(a_load_that_was_reduced_or_stopped)
+{
+    expect(reduced(false), RUN_PASS, "n1 is too slow");
+    expect(reduced(true), RUN_INCONCLUSIVE, "n1 is too slow");
+}
+END_TEST
+
+START_TEST(only_a_recovery_that_came_after_the_stop_is_excused)
+{
+    for (int stopped = 0; stopped < 2; stopped++) {
+        struct run_builder *run = reduced(stopped);
+
+        json_object_set_new(run_find(run, "recovered"), "ms", json_integer(500000));
+        expect(run, stopped ? RUN_INCONCLUSIVE : RUN_FAIL, "n1 is too slow");
+    }
+    struct run_builder *run = reduced(true);
+    run_event_in_time(run, 8000, "recovery.timeout",
+                      json_pack("{s:i, s:[], s:s, s:s}", "ms", 1000, "missing", "text",
+                                "n2 is down", "whose", ""));
+    expect(run, RUN_FAIL, "n1 is too slow");
+}
+END_TEST
+
+TEST_MAIN("warnings", 30, NULL, NULL, none, a_load_that_was_reduced_or_stopped,
+          only_a_recovery_that_came_after_the_stop_is_excused, a_warning_of_the_preflight,
           a_primary_that_nobody_fenced, fenced_at_the_second_try,
           a_promotion_that_might_lose_commits, a_declared_steady_state_counts)
