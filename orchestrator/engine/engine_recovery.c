@@ -14,6 +14,7 @@
 /* A brownout is over after 10 s of ordinary service: whoever sets it a bound has to see them. */
 enum { AFTER_LOAD_MS = 3000, BROWNOUT_LOAD_MS = 11000 };
 enum { CONNECT_MS = 60000, LOOK_MS = 200 };
+enum { LATE_BEFORE_STOP_MS = 5000 };
 
 /* ---- nodes ---- */
 
@@ -78,7 +79,7 @@ static json_t *missing_json(const struct ha_state *state, const struct error *wh
         json_array_append_new(
             missing, json_pack("{s:s, s:o}", "node", "cluster", "text",
                                state->primary_count == 0
-                                   ? json_string("no node is primary")
+                                   ? json_string(ha_no_primary_text(state))
                                    : json_sprintf("%zu nodes are primary", state->primary_count)));
     for (size_t i = 0; i < state->count; i++) {
         const struct ha_member *member = &state->members[i];
@@ -129,10 +130,43 @@ static bool is_recovered(const struct engine *engine, const struct ha_state *sta
     return false;
 }
 
+/* Stops the load when late answers hold the recovery up, and gives the members time to answer. */
+static bool relieve_late_members(void *argument, const struct ha_state *state)
+{
+    struct engine *engine = argument;
+    int64_t waited_ns = clock_boot_ns() - engine->recovery.polled_ns;
+    const struct ha_member *late = state->members;
+    struct error error = {0};
+
+    engine->recovery.polled_ns += waited_ns;
+    if (!ha_awaits_answer(state) || engine_hurried(engine) || engine->load_count == 0 ||
+        !engine->loads[0].running)
+        return false;
+    engine->recovery.late_ns += waited_ns;
+    if (engine->recovery.late_ns < LATE_BEFORE_STOP_MS * NS_PER_MS &&
+        !deadline_passed(engine->recovery.deadline_ns))
+        return false;
+    while (!ha_late(late))
+        late++;
+    journal_event(engine->journal, EVENT_load_reduced,
+                  json_pack("{s:b, s:o}", "stopped", true, "text",
+                            json_sprintf("Ordeal stopped its load early: %s did not answer in time "
+                                         "during the recovery, and the load may be too much for it",
+                                         late->node->name)));
+    user_loads_end(engine);
+    if (load_end(engine, &error) != STATUS_OK)
+        journal_note(engine->journal, "%s", error.message);
+    engine->recovery.load_stopped = true;
+    int64_t answered_ns = deadline_in_ms(HA_LATE_MS);
+    if (engine->recovery.deadline_ns < answered_ns)
+        engine->recovery.deadline_ns = answered_ns;
+    return true;
+}
+
 /* The driver says that it is done; the look that follows decides. `overdue`: why the driver gave
  * up, which may be more than one look shows. */
-static enum status confirm(struct engine *engine, int64_t began_ns, int64_t deadline_ns,
-                           const struct error *overdue, struct error *err)
+static enum status confirm(struct engine *engine, int64_t began_ns, const struct error *overdue,
+                           struct error *err)
 {
     for (;;) {
         OWNED_ARENA struct arena *arena = arena_new();
@@ -152,13 +186,16 @@ static enum status confirm(struct engine *engine, int64_t began_ns, int64_t dead
             journal_recovered(engine, began_ns, looked_ns);
             return STATUS_OK;
         }
-        if (deadline_passed(deadline_ns)) {
+        if (relieve_late_members(engine, &state))
+            overdue = NULL;
+        if (deadline_passed(engine->recovery.deadline_ns) || engine_hurried(engine)) {
             engine_journal_members(engine, &state, true);
             journal_event(engine->journal, EVENT_recovery_timeout,
                           json_pack("{s:I, s:o, s:s, s:s}", "ms",
                                     (json_int_t) ((clock_boot_ns() - began_ns) / NS_PER_MS),
                                     "missing", missing_json(&state, &why), "text", why.message,
-                                    "whose", engine->ha.driver->whose));
+                                    "whose",
+                                    ha_awaits_answer(&state) ? "" : engine->ha.driver->whose));
             return error_set(err, STATUS_TIMEOUT, "the cluster has not recovered: %s", why.message);
         }
         status = cluster_pause(engine->cluster, LOOK_MS, err);
@@ -169,15 +206,24 @@ static enum status confirm(struct engine *engine, int64_t began_ns, int64_t dead
 
 static enum status recover_cluster(struct engine *engine, int64_t began_ns, struct error *err)
 {
-    int64_t deadline_ns = began_ns + engine->scenario->recovery_ms * NS_PER_MS;
+    int64_t deadline_ns = 0;
     struct error error = {0};
+    enum status status = STATUS_OK;
 
-    enum status status =
-        engine->ha_begun ? engine->ha.driver->recover(&engine->ha, deadline_ns, &error) : STATUS_OK;
+    engine->recovery.deadline_ns = began_ns + engine->scenario->recovery_ms * NS_PER_MS;
+    engine->recovery.polled_ns = clock_boot_ns();
+    engine->ha.recovery_waits = relieve_late_members;
+    /* once more if the load was stopped, which has moved the deadline */
+    while (engine->ha_begun && deadline_ns != engine->recovery.deadline_ns) {
+        deadline_ns = engine->recovery.deadline_ns;
+        status = engine->ha.driver->recover(&engine->ha, deadline_ns, &error);
+        if (status != STATUS_TIMEOUT)
+            break;
+    }
     if (status != STATUS_OK)
         journal_note(engine->journal, "HA manager %s: %s", engine->ha.driver->name, error.message);
     bool overdue = status == STATUS_TIMEOUT && deadline_passed(deadline_ns);
-    return confirm(engine, began_ns, deadline_ns, overdue ? &error : NULL, err);
+    return confirm(engine, began_ns, overdue ? &error : NULL, err);
 }
 
 void recovery_reach_nodes(struct engine *engine)
@@ -233,11 +279,11 @@ static enum status come_back(struct engine *engine, int64_t began_ns, struct err
     enum status status = recover_cluster(engine, began_ns, err);
     if (status == STATUS_OK)
         status = load_the_recovered(engine, err);
-    if (!engine_hurried(engine) &&
+    if (!engine_hurried(engine) && !engine->recovery.load_stopped &&
         steady_state(engine, STEADY_AFTER, deadline_in_ms(STEADY_MS), &error) != STATUS_OK)
         journal_note(engine->journal, "steady state: %s", error.message);
     engine_leavable(engine, false);
-    return engine_hurried(engine) ? confirm(engine, began_ns, clock_boot_ns(), NULL, err) : status;
+    return engine_hurried(engine) ? confirm(engine, began_ns, NULL, err) : status;
 }
 
 enum status recovery_run(struct engine *engine, struct error *err)

@@ -52,6 +52,12 @@ struct engine {
 
     struct user_load_run *user_loads;
 
+    struct {
+        int64_t polled_ns, deadline_ns;
+        int64_t late_ns; /* how long late answers have held it up */
+        bool load_stopped;
+    } recovery;
+
     struct step_run *steps;
     struct injection *injections;
     int64_t method_ns;               /* start of the method, 0 before */

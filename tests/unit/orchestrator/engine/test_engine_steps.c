@@ -56,6 +56,7 @@ static struct {
     int64_t after_ms; /* from an injection until `then` */
     void (*then)(void *argument);
     bool stalled, fault_ended; /* nothing is acknowledged; the fault ends by itself */
+    int late_polls;            /* n1 reports so many times that its server timed out */
     const char *forbidden;     /* fault that the policies refuse */
     int64_t longest_ms;
     enum status switchover;
@@ -99,6 +100,12 @@ static json_t *result_of(struct agent *agent, const char *method, const json_t *
         return json_pack("{s:s, s:s, s:i, s:s, s:I}", "node", nodes[index].name, "version", "1",
                          "protocol", RPC_PROTOCOL, "boot_id", agent->rebooted ? "b" : "a",
                          "boot_ns", now_ns);
+    if (strcmp(method, "load.stop") == 0) {
+        engine->loads[0].ended = true;
+        scene.late_polls = 2;
+    }
+    if (strcmp(method, "postgres.state") == 0 && index == 0 && scene.late_polls-- > 0)
+        return json_pack("{s:b, s:s}", "running", true, "error", "could not connect: timed out");
     if (strcmp(method, "postgres.state") == 0)
         return json_pack("{s:b, s:b, s:i, s:{s:s}, s:[{s:s, s:s}]}", "accepting", true,
                          "in_recovery", index != scene.primary, "timeline", scene.timeline,
@@ -614,6 +621,53 @@ START_TEST(a_cluster_that_takes_no_writes_has_not_recovered)
 }
 END_TEST
 
+START_TEST(a_late_answer_is_waited_for_before_the_method)
+{
+    struct error err = {0};
+
+    begin("  - { pause: 1s }\n");
+    scene.late_polls = 3;
+    ck_assert_msg(steady_state(engine, STEADY_BEFORE, clock_boot_ns(), &err) == STATUS_OK, "%s",
+                  err.message);
+    read_record();
+    ck_assert_str_eq(json_text(last_event("note"), "text", ""),
+                     "waiting up to 30 s for a late answer from n1");
+}
+END_TEST
+
+/* Both in the driver's wait and in the poll that follows it. */
+static void expect_load_stop(bool in_driver)
+{
+    struct error err = {0};
+
+    begin("  - { pause: 1s }\n");
+    engine->loads[0].running = true;
+    if (in_driver) {
+        engine->ha.driver = ha_find("observe");
+        engine->ha_begun = engine->ha.driver->begin(&engine->ha, &err) == STATUS_OK;
+        ck_assert(engine->ha_begun);
+    }
+    scene.late_polls = 1000;
+    ck_assert_msg(recovery_run(engine, &err) == STATUS_OK, "%s", err.message);
+    if (in_driver)
+        engine->ha.driver->end(&engine->ha);
+    read_record();
+    ck_assert(json_flag(last_event("load.reduced"), "stopped", false));
+    ck_assert_int_ge(ms_between("load.end", "recovered"), 0);
+}
+
+START_TEST(the_load_stops_when_late_answers_hold_up_the_recovery)
+{
+    expect_load_stop(false);
+}
+END_TEST
+
+START_TEST(the_load_stops_when_late_answers_hold_up_the_driver)
+{
+    expect_load_stop(true);
+}
+END_TEST
+
 static void tell_status(int64_t last_ack_ns, int errors)
 {
     OWNED_JSON json_t *status =
@@ -699,5 +753,8 @@ TEST_MAIN("engine-steps", 30, setup, teardown,
           a_driver_without_a_switchover_is_a_lack, the_record_and_the_policies_see_resolved_limits,
           a_watchdog_needs_the_permission_to_reboot,
           a_cluster_that_takes_no_writes_has_not_recovered,
+          a_late_answer_is_waited_for_before_the_method,
+          the_load_stops_when_late_answers_hold_up_the_recovery,
+          the_load_stops_when_late_answers_hold_up_the_driver,
           the_status_line_gets_the_state_of_writes_and_the_planned_time,
           a_baseline_without_writes_says_whether_transactions_ended)
