@@ -19,6 +19,7 @@
 #include "topologies/cluster/cluster.h"
 #include "topologies/ha/ha.h"
 
+struct facts;
 struct record;
 
 enum { LOAD_SAMPLES = 16, STATE_MS = 3000, UNDO_MS = 60000, POWER_MS = 90000 };
@@ -51,7 +52,6 @@ struct engine {
     bool sampling;   /* samplers are wanted on every node */
 
     struct user_load_run *user_loads;
-
     struct {
         int64_t polled_ns, deadline_ns;
         int64_t late_ns; /* how long late answers have held it up */
@@ -180,6 +180,9 @@ MUST_CHECK enum status residue_before(struct engine *engine, struct error *err);
 void residue_after(struct engine *engine);
 
 /* ---- preflight.c ---- */
+/* Waits a few of the HA manager's cycles for it to agree with a healthy cluster. */
+MUST_CHECK enum status preflight_ask_members(struct engine *engine, struct facts *facts,
+                                             struct error *err);
 MUST_CHECK enum status preflight_run(struct engine *engine, struct error *err);
 /* Findings for the journal. `node` and `hint` may be NULL. */
 void preflight_warn(struct engine *engine, const char *finding, const char *node, const char *text,

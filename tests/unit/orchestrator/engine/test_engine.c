@@ -15,6 +15,7 @@
 #include "faults/fault.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "orchestrator/audit/facts.h"
 #include "orchestrator/cli/command.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/record/record.h"
@@ -371,6 +372,42 @@ START_TEST(a_probe_that_does_not_hold)
 }
 END_TEST
 
+static int polls, polls_until_agreed;
+
+static enum status manager_lags(struct ha *ha, struct arena *arena, struct ha_state *ret_state,
+                                struct error *err)
+{
+    enum status status = one_standby_is_down(ha, arena, ret_state, err);
+
+    ret_state->count = 1;
+    if (++polls < polls_until_agreed)
+        ret_state->manager_problem = "Patroni has made 1 of 2 standbys synchronous";
+    return status;
+}
+
+static bool preflight_finds_healthy(int needed_polls)
+{
+    const struct ha_driver driver = {.name = "fake", .state = manager_lags};
+    struct facts *facts = facts_new(engine.arena, &engine.ha);
+
+    engine.ha.driver = &driver;
+    engine.ha.cluster = engine.cluster;
+    engine.ha.settings.cycle_ms = 400;
+    polls = 0;
+    polls_until_agreed = needed_polls;
+    ck_assert_int_eq(preflight_ask_members(&engine, facts, NULL), STATUS_OK);
+    return ha_healthy(&facts->state, NULL);
+}
+
+START_TEST(the_preflight_waits_a_few_cycles_for_the_manager)
+{
+    ck_assert(preflight_finds_healthy(2));
+    ck_assert(!preflight_finds_healthy(100));
+    engine.refusals = 1; /* such as a paused manager */
+    ck_assert(!preflight_finds_healthy(2));
+}
+END_TEST
+
 /* After a second signal nothing is waited for; nobody is connected, and a fence is no accident. */
 static size_t switched_on_by(bool acts)
 {
@@ -419,6 +456,7 @@ int main(void)
     tcase_add_test(steps, one_node_is_not_permitted);
     tcase_add_test(steps, an_agent_that_hangs_while_it_injects_is_told);
     tcase_add_test(steps, no_method_without_a_whole_cluster);
+    tcase_add_test(steps, the_preflight_waits_a_few_cycles_for_the_manager);
     tcase_add_test(steps, a_probe_that_does_not_hold);
     tcase_add_test(steps, who_only_looks_switches_nobody_on);
     suite_add_tcase(suite, decisions);
