@@ -207,5 +207,5 @@ const struct fault fault_cpu_limit = {
     .inject = inject,
     .observe = observe,
     .undo = undo,
-    .variants = FAULT_VARIANTS({"primary", "cpu=20%"}),
+    .variants = FAULT_VARIANTS({"primary", "cpu=10%"}),
 };
