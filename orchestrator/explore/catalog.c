@@ -15,6 +15,11 @@ bool choice_has_peers(const struct choice *choice)
     return param_find(choice->fault->params, "peers") != NULL;
 }
 
+bool choice_ends_node(const struct choice *choice)
+{
+    return choice->fault->destroys >= DESTROYS_NODE;
+}
+
 bool catalog_has(const struct catalog *catalog, const struct fault *fault)
 {
     EACH (choice, *catalog)

@@ -34,5 +34,6 @@ struct catalog *catalog_of(struct arena *arena, const struct diagnosis *diagnosi
 void catalog_ask_policies(struct arena *arena, struct catalog *catalog, struct cluster *cluster);
 bool catalog_has(const struct catalog *catalog, const struct fault *fault);
 bool choice_has_peers(const struct choice *choice);
+bool choice_ends_node(const struct choice *choice);
 
 #endif

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "orchestrator/explore/effect.h"
 #include "orchestrator/explore/novelty.h"
 
 enum { CANDIDATES = 4000, GRAIN_MS = 100, SHORT_MS = 1500, GAP_MS = 1000 };
@@ -170,6 +171,7 @@ static bool draw_candidate(struct draft *draft)
     for (size_t i = 0; i < draft->schedule.count; i++)
         draw_hold(draft, i);
     return placement_can_run(&draft->placement, &draft->schedule) &&
+           effect_is_expected(&draft->placement, &draft->schedule) &&
            (draft->drawing->beyond_quorum ||
             placement_is_survivable(&draft->placement, &draft->schedule));
 }

@@ -51,14 +51,9 @@ bool placement_is_survivable(const struct placement *placement, const struct sch
 
 /* ---- two faults on one node ---- */
 
-static bool ends_node(const struct choice *choice)
-{
-    return choice->fault->destroys >= DESTROYS_NODE;
-}
-
 static bool needs_only_node(const struct choice *choice)
 {
-    return ends_node(choice) || (choice->impact & IMPACT_LINKS) != 0;
+    return choice_ends_node(choice) || (choice->impact & IMPACT_LINKS) != 0;
 }
 
 static bool exclude(const struct fault *one, const struct fault *other)
@@ -70,13 +65,13 @@ static bool exclude(const struct fault *one, const struct fault *other)
 /* Only a fault that waits for the end of the other is known to come after it. */
 static bool may_follow(const struct choice *first, const struct choice *second, bool afterwards)
 {
-    if (ends_node(first))
+    if (choice_ends_node(first))
         return false;
     if (!first->fault->reversible)
         return needs_only_node(second) || (first->impact & second->impact) == 0;
     if (afterwards)
         return true;
-    return !ends_node(second) && !exclude(first->fault, second->fault);
+    return !choice_ends_node(second) && !exclude(first->fault, second->fault);
 }
 
 /* A slowdown is measured by the work that the node's server does. */

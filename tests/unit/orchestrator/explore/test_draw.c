@@ -9,8 +9,8 @@
 #include "lib/data/json.h"
 #include "orchestrator/explore/coverage.h"
 #include "orchestrator/explore/draw.h"
+#include "orchestrator/explore/effect.h"
 #include "orchestrator/explore/exploration.h"
-#include "orchestrator/explore/placement.h"
 #include "orchestrator/scenario/plan.h"
 #include "tests/support/runs/model_cluster.h"
 #include "tests/support/suite.h"
@@ -112,7 +112,7 @@ static void check_within(const char *manager)
     struct drawing drawing = drawing_for(catalog_for(manager, NULL, ""), false, 7);
     unsigned moments = 0;
 
-    for (size_t i = 0; i < 10; i++) {
+    for (size_t i = 0; i < 20; i++) {
         const struct schedule schedule = next(&drawing);
         const char *plan = plan_of(&schedule);
 
@@ -170,6 +170,163 @@ START_TEST(a_fault_hits_the_node_for_which_it_was_drawn)
         }
     }
     ck_assert_uint_gt(on_dcs, 0);
+}
+END_TEST
+
+/* "FAULT [PARAMETERS] @NODE [>PEERS]"; each begins during the one before, or with ^ after it. */
+static struct scheduled scheduled_from(const struct catalog *catalog, const char *text, int other)
+{
+    const char *node = strchr(text, '@') + 1, *peers = strchr(text, '>');
+    struct scheduled fault = {.target = {.role = node[1] == '1' ? "primary" : "standby",
+                                         .nth = node[1] - '1',
+                                         .as_of_start = true},
+                              .other = other,
+                              .moment = strchr(text, '^') != NULL ? MOMENT_REJOIN : MOMENT_ANY};
+
+    if (peers != NULL && peers[1] == 'n')
+        fault.peers = (struct target){.role = peers[2] == '1' ? "primary" : "standby",
+                                      .nth = peers[2] - '1',
+                                      .as_of_start = true};
+    else if (peers != NULL)
+        fault.peers = (struct target){.role = peers + 1, .mode = TARGET_ALL};
+    EACH (choice, *catalog) {
+        const char *name = arena_printf(arena, "%s %s", choice->fault->name, choice->with);
+
+        if (fault.choice == NULL && strncmp(name, text, (size_t) (node - 2 - text)) == 0)
+            fault.choice = choice;
+    }
+    ck_assert_msg(fault.choice != NULL, "%s", text);
+    return fault;
+}
+
+static const struct {
+    bool expected;
+    const char *faults[SCHEDULE_MOST];
+    const char *manager, *fence, *sync_set;
+} effects[] = {
+    {true, .faults = {"network.loss @n2 >n1", "node.crash @n1"}},
+    {false, .faults = {"node.crash @n1", "network.loss @n2 >n1"}},
+    {false, .faults = {"network.loss @n2 >n3"}},
+    {true, .faults = {"node.crash @n2", "network.rate @n1 >n3"}},
+    {false, .faults = {"node.crash @n2", "network.rate @n1 >n2"}},
+    {false, .faults = {"network.partition @n2 >n1", "network.delay @n1 >n2 ^"}},
+    {true, .faults = {"node.crash @n2", "network.loss @n1 >client-or-proxy"}},
+    {false, .faults = {"node.crash @n2", "node.crash @n3", "network.loss @n1 >client-or-proxy"}},
+    {false, .faults = {"disk.limit @n1", "network.loss @n2 >n1"}},
+    {true, .faults = {"disk.limit @n3", "network.loss @n2 >n1"}},
+    {false, .faults = {"disk.limit @n3", "node.crash @n1"}},
+    {false, .faults = {"network.delay @n1 >others", "cpu.limit @n1"}},
+    {false, .faults = {"process.kill @n2", "process.freeze process=walreceiver @n2"}},
+    {false, .faults = {"node.crash @n1", "process.freeze process=walreceiver @n2"}},
+    {true, .faults = {"node.crash @n2", "process.freeze process=walsender @n1"}},
+    {false, .faults = {"node.isolate @n1", "process.kill @n1"}},
+    {false, .faults = {"network.partition @n1 >standby", "process.kill @n1"}},
+    {true, .faults = {"node.crash @n2", "node.crash @n3", "process.kill @n1"}},
+    {false, .faults = {"disk.freeze @n2", "process.kill @n2"}},
+    {true, .faults = {"disk.freeze @n2", "process.kill @n2 ^"}},
+    {false, .faults = {"disk.freeze @n1", "process.kill @n1 ^"}},
+    {false, .faults = {"node.crash @n1", "network.partition @n2 >n1"}},
+    {false, .faults = {"node.isolate @n1", "network.partition @n2 >n1"}},
+    {true, .faults = {"node.crash @n1", "network.partition @n2 >others"}},
+    {false, .faults = {"node.crash @n1", "network.partition direction=in @n2 >others"}},
+    {true, .faults = {"process.kill @n1", "node.isolate @n1"}, .fence = "control"},
+    {false, .faults = {"process.kill @n1", "node.isolate @n1"}, .fence = "power"},
+    {false, .faults = {"network.loss @n1 >dcs"}, .manager = "patroni"},
+    {true, .faults = {"process.freeze process=manager @n1", "process.kill @n1"},
+     .manager = "patroni"},
+    {false, .faults = {"node.crash @n2", "network.loss @n1 >n3"}, .manager = "patroni",
+     .sync_set = "n2"}};
+
+START_TEST(a_fault_needs_what_the_others_leave_of_processes_peers_and_load)
+{
+    for (size_t i = 0; i < sizeof effects / sizeof effects[0]; i++) {
+        const struct catalog *catalog =
+            catalog_for(effects[i].manager != NULL ? effects[i].manager : "manual", NULL, "");
+        struct placement placement = {arena, catalog, &model->state, {{0}}};
+        struct schedule schedule = {0};
+
+        model->topology.ha.fence = effects[i].fence;
+        if (effects[i].sync_set != NULL) {
+            model->state.sync_set = effects[i].sync_set;
+            model->members[2].sync = false;
+        }
+        for (const char *const *text = effects[i].faults; *text != NULL; text++) {
+            schedule.items[schedule.count] =
+                scheduled_from(catalog, *text, (int) schedule.count - 1);
+            ck_assert_msg(placement_add(&placement, &schedule, schedule.count++), "%s", *text);
+        }
+        ck_assert_msg(effect_is_expected(&placement, &schedule) == effects[i].expected,
+                      "case %zu, which ends with %s", i, effects[i].faults[schedule.count - 1]);
+    }
+}
+END_TEST
+
+/* Replays the faults that it is timed from, without the rules of effect.c. */
+static void check_not_idle(const struct placement *placement, const struct schedule *schedule,
+                           size_t index)
+{
+    const struct scheduled *fault = &schedule->items[index];
+    const struct topology_node *node = placement->faults[index].node;
+    unsigned earlier = 0;
+
+    for (int at = fault->other; at >= 0; at = schedule->items[at].other)
+        earlier |= 1U << at;
+    const struct blast_radius radius = placement_radius(placement, earlier);
+    bool loaded = fault->choice->fault->needs & (NEEDS_WRITE_LOAD | NEEDS_CPU_LOAD);
+    bool idle = loaded && radius.writes != BLAST_CONTINUE;
+
+    if (loaded || fault->choice->impact == IMPACT_REPLICATION) {
+        idle |= radius.primary_lost || target_has_role(&fault->peers, "dcs");
+        if (node != model->state.primary)
+            idle |= radius.members[node - model->nodes] != STANDBY_STREAMING;
+        else if (fault->peers.nth > 0)
+            idle |= radius.members[fault->peers.nth] != STANDBY_STREAMING;
+    }
+    ck_assert_msg(!idle, "fault-%zu of\n%s", index + 1, yaml_of(schedule));
+}
+
+START_TEST(no_seed_slows_down_what_is_idle_and_every_fault_is_still_drawn)
+{
+    json_t *drawn = json_own(arena, json_object());
+    const struct catalog *catalog = NULL;
+
+    for (uint64_t seed = 0; seed < 16; seed++) {
+        catalog = catalog_for(seed % 4 == 0 ? "patroni" : "manual", NULL, "");
+        struct drawing drawing = drawing_for(catalog, seed % 3 == 0, seed);
+
+        for (size_t round = 0; round < 4; round++) {
+            const struct schedule schedule = next(&drawing);
+            struct placement placement = {arena, catalog, &model->state, {{0}}};
+
+            for (size_t i = 0; i < schedule.count; i++) {
+                ck_assert(placement_add(&placement, &schedule, i));
+                check_not_idle(&placement, &schedule, i);
+                json_object_set_new(drawn, schedule.items[i].choice->fault->name, json_true());
+            }
+        }
+    }
+    EACH (choice, *catalog)
+        ck_assert_msg(json_object_get(drawn, choice->fault->name) != NULL, "%s",
+                      choice->fault->name);
+}
+END_TEST
+
+static void check_reaches(const char *manager, bool beyond_quorum, const char *state)
+{
+    struct drawing drawing = drawing_for(catalog_for(manager, NULL, ""), beyond_quorum, 1);
+
+    for (size_t i = 0; json_object_get(drawing.tried, state) == NULL; i++) {
+        ck_assert_msg(i < 10, "%s: no %s", manager, state);
+        next(&drawing);
+    }
+}
+
+/* The states in which the clusters of tests/lab/explore/weaknesses.sh fail. */
+START_TEST(the_states_that_expose_weak_clusters_come_early)
+{
+    check_reaches("manual", false, "state lost");
+    check_reaches("manual", true, "state behind down lost");
+    check_reaches("patroni", true, "state behind behind lost");
 }
 END_TEST
 
@@ -272,7 +429,10 @@ END_TEST
 
 TEST_MAIN("draw", 120, setup, teardown, every_variant_is_valid_and_unusable_ones_are_left_out,
           schedules_stay_within_the_promise, beyond_the_quorum_they_do_not_and_a_seed_repeats_them,
-          a_fault_hits_the_node_for_which_it_was_drawn, exit_codes,
+          a_fault_hits_the_node_for_which_it_was_drawn,
+          a_fault_needs_what_the_others_leave_of_processes_peers_and_load,
+          no_seed_slows_down_what_is_idle_and_every_fault_is_still_drawn,
+          the_states_that_expose_weak_clusters_come_early, exit_codes,
           no_fault_is_longer_than_a_policy_allows,
           a_limit_below_the_reaction_time_still_allows_short_faults,
           removing_a_fault_keeps_the_times_of_the_others,
