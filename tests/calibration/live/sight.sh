@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
 # The client node cannot see: what was not looked at is never a pass.
 
-killed_primary() { # NAME
-    scenario "$1" 'durability: {}, failover-time: {}, single-writer: {}' <<'END_METHOD'
+killed_primary() { # NAME [LIMIT]
+    scenario "$1" "durability: {}, failover-time: { ${2:+max: $2} }, single-writer: {}" <<'END_METHOD'
 method:
   - { name: kill, fault: process.kill, target: { role: primary, process: everything }, expect: { failover: yes } }
 END_METHOD
@@ -22,18 +22,17 @@ client_cpu() { # QUOTA-US PERIOD-US, for everything on the client node
 }
 
 starved_client() {
-    killed_primary starved-client
+    killed_primary starved-client 1s # the outage is longer, but nobody sees it
     begin
     until_ok 60 journal_has '"phase":"method"'
     client_cpu 10000 1000000
     until_ok 60 journal_has '"event":"ha.route"'
     client_cpu -1 100000
     finish 2
-    check_says failover-time inconclusive 'did not run for [0-9]+ ms during the outage'
-    check_says single-writer inconclusive 'direct probes stalled'
+    check_says failover-time inconclusive 'the client host was busy, and the load stalled for [0-9]+ ms'
     nothing_but
     table "the client node has 1 % of a CPU during the outage" \
-        "$(of_check failover-time text | grep -oE 'a load worker did not run for [0-9]+ ms'), inconclusive, exit 2" \
+        "$(of_check failover-time text | grep -oE 'the load stalled for [0-9]+ ms' | head -n 1), inconclusive, exit 2" \
         "inconclusive, never pass"
 }
 
@@ -54,8 +53,8 @@ killed_worker() {
     finish 2
     classes_again
     [ "$gaps" -eq 0 ] || wrong "the ledger has a hole: $numbers"
-    check_says failover-time inconclusive 'did not run for [0-9]+ ms during the outage'
+    reported "$run" 'the load worker of .* did not exit cleanly'
     nothing_but
     table "a load worker killed by SIGKILL during the outage" \
-        "no gap, lost $(found lost) of $acked, failover time inconclusive, exit 2" "no gap, inconclusive"
+        "no gap, lost $(found lost) of $acked, inconclusive, exit 2" "no gap, inconclusive"
 }
