@@ -132,6 +132,7 @@ static const char *or_null(const char *text)
 static void record_outcome(struct client *client, bool lost)
 {
     const struct client_reply *reply = &client->reply;
+    _Atomic int64_t *writable_ns = &client->worker->shared->writable_ns;
     struct ledger_evidence evidence = {.phase = phase_of(client),
                                        .connection_lost = lost,
                                        .tag = or_null(reply->tag),
@@ -152,6 +153,8 @@ static void record_outcome(struct client *client, bool lost)
     worker_record(client->worker, record);
     count_outcome(client, (enum ledger_class) record.class, record.done_ns);
     client->has_start = false;
+    if (record.class == LEDGER_ACKED && client->attempt_ns > atomic_load(writable_ns))
+        atomic_store(writable_ns, client->attempt_ns);
     if (client->group->pace == LOAD_WARM)
         warm_outcome(client->worker->warm, client, (enum ledger_class) record.class);
     if (client->group->pace == LOAD_FRESH)
@@ -260,9 +263,7 @@ static void reconnect(struct client *client)
         return;
     }
     drop_late(client);
-    if (!client->group->one_shot && session_awaits_turn(client))
-        back_off(client);
-    else if (!client->group->one_shot || have_start(client))
+    if (!client->group->one_shot || have_start(client))
         session_open(client);
 }
 
@@ -280,6 +281,16 @@ static void found_no_host(struct client *client, int64_t looked_ns)
     client->begun_ns = looked_ns;
     client->lsn = 0;
     record_outcome(client, true);
+}
+
+/* A probe on new connections keeps its start, since it connects only to write for it. */
+void client_kept_waiting(struct client *client)
+{
+    if (client->group->one_shot)
+        return;
+    drop_late(client);
+    if (have_start(client))
+        found_no_host(client, client->attempt_ns);
 }
 
 void client_refused(struct client *client, const char *sqlstate)

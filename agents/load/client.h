@@ -8,7 +8,7 @@
  *
  * One that ticks has no connection and stays what it is until it stops (agents/load/warm.h).
  *
- * A client tries one host at a time, each with a deadline of its own. It leaves a statement that
+ * A client tries one host at a time (agents/load/logins.h). It leaves a statement that
  * does not answer after STATEMENT_MS and a commit after the plan's commit timeout, by closing the
  * connection without a cancel: that is what applications do, and a cancel would end the wait for
  * the standbys.
@@ -23,7 +23,6 @@
 #include "lib/data/ledger_server.h"
 
 enum {
-    CONNECT_MS = 1000,     /* TCP, TLS, authentication and set-up of one host together */
     RESOLVE_MS = 6000,     /* the C library asks the next name server after 5 s */
     STATEMENT_MS = 5000,   /* begin and insert, or a read */
     SILENT_HOST_MS = 2000, /* sent, and not even acknowledged by the other host's kernel */
@@ -67,7 +66,7 @@ struct client {
     bool in_session;      /* the connection has a SESSION record */
     bool dropped;         /* the other side ended it, and nothing was asked */
     bool warnings_hidden; /* in this transaction, whatever the session was set to */
-    bool answered;        /* the host, since the deadline of connecting was set */
+    bool queued;          /* it waits for its turn to log in */
     bool has_start;
     size_t first_host, host; /* the attempt's start in the endpoint's list; hosts tried since */
     struct resolver_addresses addresses; /* of the host, if it has a name */
@@ -83,7 +82,7 @@ struct client {
     uint64_t next_seq, last_seq;                /* last: the newest whose COMMIT was sent */
     uint64_t reserved, reserving, reserving_at; /* tokens up to; position that must be durable */
     int64_t attempt_ns;                         /* the connection was begun */
-    int64_t handshakes_ns;                      /* the worker's, when that deadline was set */
+    int64_t login_ns; /* its login on the present host began; 0: none is in progress */
     int64_t scheduled_ns, begun_ns, commit_ns;
     uint64_t seq, lsn; /* of the transaction */
     uint64_t read_clients[2], read_seqs[2];
@@ -137,12 +136,6 @@ void client_arm(struct client *client, int64_t at_ns);
 bool client_send(struct client *client, const char *text);
 /* Send what the kernel did not take before, if there is any; false when the connection is gone. */
 bool client_flush(struct client *client);
-/*
- * Does another client find out just now whether this one's only host is ready again? A server says
- * that it is not after a fork and a TLS handshake: many of them at once take the processor from its
- * recovery, and all see late that it is back.
- */
-bool session_awaits_turn(const struct client *client);
 /* Try the hosts of the endpoint, one after the other: client_opened() or client_refused(). */
 void session_open(struct client *client);
 /* The endpoint has moved: an attempt at another host begins anew at the right one. */
@@ -163,6 +156,8 @@ void session_close(struct client *client);
 bool server_take_row(struct client *client, const PGresult *result);
 void server_take_in_force(struct client *client, const PGresult *result);
 void server_record_session(struct client *client);
+/* The login has taken too long and goes on: a start that is due has failed. */
+void client_kept_waiting(struct client *client);
 void client_opened(struct client *client);
 void client_refused(struct client *client, const char *sqlstate);
 

@@ -12,7 +12,13 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 
-enum { TURN_HANDSHAKES_MS = 4 };
+enum {
+    TURN_HANDSHAKES_MS = 4,
+    QUEUE_POLL_MS = 10,
+    LOGIN_POLL_MS = 250,
+    LOGIN_MAX_MS = 60000,      /* PostgreSQL's authentication_timeout */
+    PROXY_LOGIN_MAX_MS = 10000 /* a proxy may hold it for a server that is gone */
+};
 
 static void watch(struct client *client, uint32_t events)
 {
@@ -109,11 +115,12 @@ static bool more_hosts(const struct client *client)
     return has_choice(client) && client->host + 1 < client->worker->plan->endpoint_count;
 }
 
-static void await_host(struct client *client, int64_t patience_ns)
+static void end_login(struct client *client, enum login_end end)
 {
-    client->answered = false;
-    client->handshakes_ns = client->worker->handshakes_ns;
-    client_arm(client, clock_boot_ns() + patience_ns);
+    if (client->login_ns != 0)
+        logins_end(&client->worker->logins[client->peer], end, client->login_ns, clock_boot_ns());
+    client->login_ns = 0;
+    client->queued = false;
 }
 
 static void note_problem(struct client *client, const char *host, const char *text)
@@ -146,7 +153,7 @@ static bool start_connecting(struct client *client)
         note_problem(client, target.host, err.message);
         return false;
     }
-    await_host(client, CONNECT_MS * NS_PER_MS);
+    client_arm(client, deadline_in_ms(LOGIN_TIMEOUT_MS));
     watch(client, EPOLLOUT);
     return true;
 }
@@ -161,16 +168,11 @@ static bool try_addresses(struct client *client, size_t first)
 }
 
 /* While its name is looked up, a client is connecting and has no connection yet. */
-static bool start_host(struct client *client, int host)
+static bool start_login(struct client *client)
 {
     struct worker *worker = client->worker;
-    const char *name = worker->plan->nodes[host].target.host;
+    const char *name = worker->plan->nodes[client->peer].target.host;
 
-    client->peer = (uint16_t) host;
-    client->addresses.count = 0;
-    client->state = CLIENT_CONNECTING;
-    worker->hosts[host].latest = client;
-    forget_server(client);
     if (!resolver_is_needed(name))
         return start_connecting(client);
     if (!resolver_ask(&worker->resolver, name,
@@ -178,7 +180,41 @@ static bool start_host(struct client *client, int host)
         note_problem(client, name, "too many host name lookups are waiting for an answer");
         return false;
     }
-    await_host(client, RESOLVE_MS * NS_PER_MS);
+    client_arm(client, deadline_in_ms(RESOLVE_MS));
+    return true;
+}
+
+/*
+ * False when the client goes on to the next host, or fails. It has not asked a host that hangs
+ * itself, so its attempt dates from those that did.
+ */
+static bool wait_for_turn(struct client *client, enum login_turn turn)
+{
+    if (turn == LOGIN_HANGS && !has_choice(client))
+        client->attempt_ns = client->worker->logins[client->peer].waiting_ns;
+    client->queued = turn == LOGIN_SOON || (turn == LOGIN_NOT_READY && !more_hosts(client));
+    if (client->queued)
+        client_arm(client, deadline_in_ms(QUEUE_POLL_MS));
+    return client->queued;
+}
+
+static bool start_host(struct client *client, int host)
+{
+    struct logins *logins = &client->worker->logins[host];
+    size_t crowd = client->group->role == LEDGER_WORKLOAD ? client->group->clients : 0;
+    int64_t now_ns = clock_boot_ns();
+    enum login_turn turn = logins_turn(logins, crowd, now_ns);
+
+    client->peer = (uint16_t) host;
+    client->addresses.count = 0;
+    client->state = CLIENT_CONNECTING;
+    forget_server(client);
+    if (turn != LOGIN_NOW)
+        return wait_for_turn(client, turn);
+    if (!start_login(client))
+        return false;
+    client->login_ns = now_ns;
+    logins_begin(logins, now_ns);
     return true;
 }
 
@@ -211,17 +247,6 @@ static void try_hosts(struct client *client, const char *sqlstate)
         client_refused(client, sqlstate);
 }
 
-bool session_awaits_turn(const struct client *client)
-{
-    int node = pick_host(client);
-
-    if (node < 0 || has_choice(client) || !client->worker->hosts[node].not_ready)
-        return false;
-    const struct client *other = client->worker->hosts[node].latest;
-    return other->peer == node &&
-           (other->state == CLIENT_CONNECTING || other->state == CLIENT_SETTING_UP);
-}
-
 void session_open(struct client *client)
 {
     client->first_host =
@@ -235,22 +260,23 @@ void session_reroute(struct client *client)
 {
     if (pick_host(client) == client->peer)
         return;
+    end_login(client, LOGIN_UNANSWERED);
     drop_connection(client);
     session_open(client);
 }
 
 /* An address that says nothing does not replace what an earlier one of the same name said. */
-void session_host_failed(struct client *client, const char *sqlstate)
+static void leave_address(struct client *client, const char *sqlstate, enum login_end end)
 {
     char kept[sizeof(client->reply.sqlstate)]; /* it may lie in the connection */
 
     snprintf(kept, sizeof(kept), "%s", sqlstate[0] != '\0' ? sqlstate : client->reply.sqlstate);
     memcpy(client->reply.sqlstate, kept, sizeof(kept));
-    client->worker->hosts[client->peer].not_ready = strcmp(kept, PG_CANNOT_CONNECT_NOW) == 0;
     drop_connection(client);
     client->state = CLIENT_CONNECTING;
     if (try_addresses(client, client->address + 1))
         return;
+    end_login(client, strcmp(kept, PG_CANNOT_CONNECT_NOW) == 0 ? LOGIN_REFUSED_NOT_READY : end);
     if (more_hosts(client)) {
         client->host++;
         try_hosts(client, kept);
@@ -259,18 +285,9 @@ void session_host_failed(struct client *client, const char *sqlstate)
     }
 }
 
-/*
- * The time that the worker spent in handshakes is not the host's. Else those of a crowd run out
- * each other's deadline, all begin anew, and none ever ends.
- */
-void session_expired(struct client *client)
+void session_host_failed(struct client *client, const char *sqlstate)
 {
-    int64_t own_ns = client->worker->handshakes_ns - client->handshakes_ns;
-
-    if (client->answered)
-        await_host(client, own_ns < CONNECT_MS * NS_PER_MS ? own_ns : CONNECT_MS * NS_PER_MS);
-    else
-        session_host_failed(client, client->connection == NULL ? LEDGER_UNRESOLVED : "");
+    leave_address(client, sqlstate, LOGIN_ANSWERED);
 }
 
 /* An answer that the server's kernel never acknowledges is waited for SILENT_HOST_MS, not for ever.
@@ -289,6 +306,47 @@ static void set_socket(int fd)
 
     for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++)
         setsockopt(fd, options[i].level, options[i].option, &options[i].value, sizeof(int));
+}
+
+static bool is_unacknowledged(int fd)
+{
+    struct tcp_info info;
+    socklen_t size = sizeof(info);
+
+    return getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
+           info.tcpi_state == TCP_SYN_SENT;
+}
+
+/* A much later login has found a server that takes writes, so this one waits for another. */
+static bool is_overtaken(const struct client *client)
+{
+    return (client->group->node < 0 || client_uses_address(client)) &&
+           atomic_load(&client->worker->shared->writable_ns) >
+               client->login_ns + LOGIN_TIMEOUT_MS * NS_PER_MS;
+}
+
+static bool is_hopeless(const struct client *client)
+{
+    int64_t most_ms = client_uses_address(client) ? PROXY_LOGIN_MAX_MS : LOGIN_MAX_MS;
+
+    return is_unacknowledged(client->fd) || is_overtaken(client) ||
+           deadline_passed(client->login_ns + most_ms * NS_PER_MS);
+}
+
+/* A login that the host's kernel has accepted goes on: the server would work on it anyway. */
+void session_expired(struct client *client)
+{
+    if (client->queued) {
+        client->queued = false;
+        try_hosts(client, "");
+    } else if (client->connection == NULL || is_hopeless(client)) {
+        leave_address(client, client->connection == NULL ? LEDGER_UNRESOLVED : "",
+                      LOGIN_UNANSWERED);
+    } else {
+        set_socket(client->fd);
+        client_kept_waiting(client);
+        client_arm(client, deadline_in_ms(LOGIN_POLL_MS));
+    }
 }
 
 static void send_set_up(struct client *client)
@@ -325,7 +383,6 @@ static PostgresPollingStatusType poll_handshake(struct client *client)
     PostgresPollingStatusType polled = PQconnectPoll(client->connection);
     int64_t spent_ns = clock_boot_ns() - begun_ns;
 
-    client->worker->handshakes_ns += spent_ns;
     client->worker->turn_handshakes_ns += spent_ns;
     return polled;
 }
@@ -334,7 +391,6 @@ void session_connecting(struct client *client)
 {
     char sqlstate[PG_SQLSTATE_SIZE];
 
-    client->answered = client->answered || client->events == EPOLLIN;
     if (waits_for_next_turn(client))
         return;
     switch (poll_handshake(client)) {
@@ -374,13 +430,14 @@ void session_set_up(struct client *client, bool lost)
         if (by_address) { /* a wrong route, where a host list expects standbys */
             snprintf(client->reply.sqlstate, sizeof(client->reply.sqlstate), LEDGER_READ_ONLY);
             server_record_session(client);
+            end_login(client, LOGIN_ANSWERED);
             session_close(client);
         }
         session_host_failed(client, "");
         return;
     }
     client->failures = 0;
-    client->worker->hosts[client->peer].not_ready = false;
+    end_login(client, LOGIN_ANSWERED);
     server_record_session(client);
     client_opened(client);
 }
@@ -395,5 +452,6 @@ void session_close(struct client *client)
         client->in_session = false;
         worker_record(client->worker, record);
     }
+    end_login(client, LOGIN_UNANSWERED);
     drop_connection(client);
 }

@@ -13,7 +13,7 @@
 
 enum {
     PROBE_PAYLOAD = 8,
-    NEW_INTERVAL_MS = 50, /* endpoint: a new connection this often */
+    NEW_INTERVAL_MS = 250, /* endpoint: a new connection this often */
     NEW_BACKLOG = 8,
     NEW_SLOTS_PER_HOST = 24, /* attempts that wait a second for a silent host, and a margin */
     NEW_HOSTS_MIN = 3,       /* a host name may have several addresses */
@@ -42,11 +42,11 @@ static const struct param workload_params[] = {
     {0}};
 
 static const struct param probe_params[] = {
-    {"interval_ms", PARAM_INTEGER, .fallback = "4", .minimum = 1, .maximum = 60000,
+    {"interval_ms", PARAM_INTEGER, .fallback = "20", .minimum = 1, .maximum = 60000,
      .help = "interval between writes through the endpoint"},
     {"connections", PARAM_INTEGER, .fallback = "8", .minimum = 1, .maximum = 64,
      .help = "warm connections per host, which share these writes"},
-    {"direct_interval_ms", PARAM_INTEGER, .fallback = "20", .minimum = 1, .maximum = 60000,
+    {"direct_interval_ms", PARAM_INTEGER, .fallback = "50", .minimum = 1, .maximum = 60000,
      .help = "interval between direct writes to each database node"},
     {"first_client", PARAM_INTEGER, .fallback = "1000000", .minimum = LOAD_FIRST_PROBE,
      .maximum = 2000000000, .help = "number of the first probe"},

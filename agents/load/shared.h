@@ -35,6 +35,7 @@ struct load_shared {
      */
     _Atomic uint64_t servers[LEDGER_NODES_MAX];
     _Atomic int64_t served_ns; /* start of the latest new connection whose write was acknowledged */
+    _Atomic int64_t writable_ns; /* the same of any connection, direct ones included */
     struct load_counters workers[LOAD_WORKERS_MAX];
 };
 

@@ -11,6 +11,7 @@
 
 #include "agents/load/fresh.h"
 #include "agents/load/ledger_writer.h"
+#include "agents/load/logins.h"
 #include "agents/load/resolver.h"
 #include "agents/load/shared.h"
 #include "agents/load/statement.h"
@@ -20,12 +21,6 @@ enum { BEAT_MS = 50, READ_MS = 100 };
 
 struct client;
 struct warm;
-
-/* What the clients of a worker know of a database node. */
-struct worker_host {
-    bool not_ready;              /* the last attempt ended with PG_CANNOT_CONNECT_NOW */
-    const struct client *latest; /* began the last attempt; NULL: nobody yet */
-};
 
 /* Writes of a group that may occupy a backend. Closing a connection does not end a waiting one. */
 struct worker_backlog {
@@ -46,7 +41,7 @@ struct worker {
     int64_t clock_at_ns;
     size_t client_count, reader; /* reader: whose turn it is to read back */
     struct client *clients;
-    struct worker_host hosts[LEDGER_NODES_MAX];
+    struct logins logins[LEDGER_NODES_MAX];
     struct worker_backlog backlogs[LOAD_GROUPS_MAX];
     struct resolver resolver;
     struct fresh fresh;
@@ -56,8 +51,7 @@ struct worker {
     bool broken;       /* the ledger is not to be trusted with an END */
     bool read_due;
     int64_t stop_ns;            /* what is in flight may go on until then */
-    int64_t handshakes_ns;      /* spent in making connections, all clients together */
-    int64_t turn_handshakes_ns; /* the part of it in this turn of the event loop */
+    int64_t turn_handshakes_ns; /* spent in making connections in this turn of the event loop */
     uint64_t random;
 };
 

@@ -7,7 +7,7 @@
 #include "tests/support/agents/endpoint_rig.h"
 
 enum { WARM_WORKER, DIRECT_WORKER, NEW_WORKER };
-enum { INTERVAL_MS = 50 };
+enum { INTERVAL_MS = 250 };
 
 static const struct {
     const char *address;

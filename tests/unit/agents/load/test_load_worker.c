@@ -375,6 +375,31 @@ START_TEST(a_moved_endpoint_ends_attempts_at_the_old_host)
 }
 END_TEST
 
+/* The postmaster is stopped: its kernel accepts connections, and nothing answers on them. */
+START_TEST(a_hung_server_gets_few_logins_and_none_is_abandoned)
+{
+    pid_t postmaster =
+        (pid_t) load_rig_number("SELECT split_part(pg_read_file('postmaster.pid'), E'\\n', 1)");
+    const char *queue = "SELECT count(*) FROM regexp_split_to_table(pg_read_file('/proc/net/tcp'), "
+                        "E'\\n') line WHERE line ~ ': 0100007F:1538 [0-9A-F:]+ 0[18] '";
+    int64_t before = load_rig_number(queue);
+
+    ck_assert_int_eq(kill(postmaster, SIGSTOP), 0);
+    load_rig_make_plan(true, "{\"clients\": 16, \"rate\": 100}", NULL);
+    atomic_store(&load_rig_shared->route, 1);
+    load_rig_start_workers();
+    int64_t until_ns = deadline_in_ms(3500);
+    await(deadline_passed(until_ns), 5000);
+    int64_t accepted = load_rig_number(queue) - before;
+    uint64_t errors = atomic_load(&load_rig_shared->workers[0].errors);
+    ck_assert_int_eq(kill(postmaster, SIGCONT), 0);
+    ck_assert_int_eq(accepted, 2);
+    ck_assert_uint_ge(errors, 16); /* the wait counts against the server */
+    await(load_rig_number("SELECT count(DISTINCT client) FROM ordeal.journal") == 16, 10000);
+    load_rig_stop_workers(5000);
+}
+END_TEST
+
 /* What could not begin for a second is counted, not dropped and not caught up with. */
 START_TEST(missed_starts)
 {
@@ -515,6 +540,7 @@ static Suite *suite(const char *skip_reason)
     tcase_add_test(cases, a_host_that_is_not_ready_is_tried_by_one_at_a_time);
     tcase_add_test(cases, managed_endpoint);
     tcase_add_test(cases, a_moved_endpoint_ends_attempts_at_the_old_host);
+    tcase_add_test(cases, a_hung_server_gets_few_logins_and_none_is_abandoned);
     tcase_add_test(cases, missed_starts);
     tcase_add_test(cases, probes);
     tcase_add_test(cases, read_only_node);
