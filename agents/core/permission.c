@@ -41,8 +41,9 @@ static const char *const repairs[] = {
 };
 
 /* The node itself stays as it is. */
-static const char *const serves[] = {"load.start",      "load.route", "user-load.check",
-                                     "user-load.start", "power",      NULL};
+static const char *const serves[] = {
+    "load.start", "load.route", "user-load.check", "user-load.start", "load.measure",
+    "power",      NULL};
 
 static bool is_in(const char *const *methods, const char *method)
 {

@@ -153,7 +153,7 @@ static bool start_connecting(struct client *client)
         note_problem(client, target.host, err.message);
         return false;
     }
-    client_arm(client, deadline_in_ms(LOGIN_TIMEOUT_MS));
+    client_arm(client, deadline_in_ms(client->worker->plan->login_timeout_ms));
     watch(client, EPOLLOUT);
     return true;
 }
@@ -203,7 +203,8 @@ static bool start_host(struct client *client, int host)
     struct logins *logins = &client->worker->logins[host];
     size_t crowd = client->group->role == LEDGER_WORKLOAD ? client->group->clients : 0;
     int64_t now_ns = clock_boot_ns();
-    enum login_turn turn = logins_turn(logins, crowd, now_ns);
+    enum login_turn turn =
+        logins_turn(logins, crowd, client->worker->plan->login_timeout_ms, now_ns);
 
     client->peer = (uint16_t) host;
     client->addresses.count = 0;
@@ -322,7 +323,7 @@ static bool is_overtaken(const struct client *client)
 {
     return (client->group->node < 0 || client_uses_address(client)) &&
            atomic_load(&client->worker->shared->writable_ns) >
-               client->login_ns + LOGIN_TIMEOUT_MS * NS_PER_MS;
+               client->login_ns + client->worker->plan->login_timeout_ms * NS_PER_MS;
 }
 
 static bool is_hopeless(const struct client *client)

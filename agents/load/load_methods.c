@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* Methods load.start, load.route and load.stop of the agent (docs/protocol.md). */
+/* Methods load.* of the agent (docs/protocol.md). */
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "agents/load/load.h"
+#include "agents/load/speed.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
@@ -59,6 +60,8 @@ static enum status start(const struct method_call *call, json_t **ret_result, st
     struct load_request request = {.workload = object_or_null(call->params, "workload"),
                                    .probes = object_or_null(call->params, "probes"),
                                    .route = object_or_null(call->params, "route"),
+                                   .login_timeout_ms =
+                                       json_number(call->params, "login_timeout_ms", 0),
                                    .seed = (uint64_t) json_number(call->params, "seed", 1)};
 
     if (current != NULL && !load_is_orphan(current))
@@ -140,9 +143,14 @@ static enum status stop(const struct method_call *call, json_t **ret_result, str
     return STATUS_OK;
 }
 
-static const struct method_param start_params[] = {{"run", 's', true},     {"workload", 'o', false},
-                                                   {"probes", 'o', false}, {"route", 'o', false},
-                                                   {"seed", 'i', false},   {0}};
+static const struct method_param start_params[] = {{"run", 's', true},
+                                                   {"workload", 'o', false},
+                                                   {"probes", 'o', false},
+                                                   {"route", 'o', false},
+                                                   {"seed", 'i', false},
+                                                   {"login_timeout_ms", 'i', false},
+                                                   {0}};
+static const struct method_param measure_params[] = {{"run", 's', true}, {"host", 's', true}, {0}};
 static const struct method_param route_params[] = {
     {"run", 's', true}, {"open", 'b', true}, {"host", 's', false}, {0}};
 static const struct method_param stop_params[] = {{"run", 's', true}, {0}};
@@ -151,4 +159,9 @@ extern const struct method load_methods[];
 const struct method load_methods[] = {{.name = "load.start", .params = start_params, .call = start},
                                       {.name = "load.route", .params = route_params, .call = route},
                                       {.name = "load.stop", .params = stop_params, .call = stop},
+                                      {.name = "load.measure",
+                                       .job = true,
+                                       .timeout_ms = 25000,
+                                       .params = measure_params,
+                                       .call = speed_measure},
                                       {0}};

@@ -12,13 +12,14 @@ enum {
     REST_MAX_MS = 250
 };
 
-enum login_turn logins_turn(const struct logins *logins, size_t clients, int64_t now_ns)
+enum login_turn logins_turn(const struct logins *logins, size_t clients, int64_t timeout_ms,
+                            int64_t now_ns)
 {
     size_t limit = logins->not_ready ? 1 : AT_ONCE + clients / CLIENTS_FOR_ONE_MORE;
 
     if (logins->count < limit && now_ns >= logins->next_ns)
         return LOGIN_NOW;
-    if (logins->count > 0 && now_ns - logins->waiting_ns > LOGIN_TIMEOUT_MS * NS_PER_MS)
+    if (logins->count > 0 && now_ns - logins->waiting_ns > timeout_ms * NS_PER_MS)
         return LOGIN_HANGS;
     return logins->not_ready ? LOGIN_NOT_READY : LOGIN_SOON;
 }

@@ -10,8 +10,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { LOGIN_TIMEOUT_MS = 1000 }; /* a longer wait counts as a failed attempt */
-
 struct logins {
     size_t count;
     int64_t waiting_ns; /* since when the host has finished none of them; 0: it has owed none */
@@ -29,7 +27,8 @@ enum login_turn {
 enum login_end { LOGIN_ANSWERED, LOGIN_REFUSED_NOT_READY, LOGIN_UNANSWERED };
 
 /* For a worker with so many persistent clients. */
-enum login_turn logins_turn(const struct logins *logins, size_t clients, int64_t now_ns);
+enum login_turn logins_turn(const struct logins *logins, size_t clients, int64_t timeout_ms,
+                            int64_t now_ns);
 void logins_begin(struct logins *logins, int64_t now_ns);
 void logins_end(struct logins *logins, enum login_end end, int64_t begun_ns, int64_t now_ns);
 

@@ -13,14 +13,15 @@
 
 enum {
     PROBE_PAYLOAD = 8,
+    LOGIN_TIMEOUT_MS = 1000,
     NEW_INTERVAL_MS = 250, /* endpoint: a new connection this often */
     NEW_BACKLOG = 8,
     NEW_SLOTS_PER_HOST = 24, /* attempts that wait a second for a silent host, and a margin */
     NEW_HOSTS_MIN = 3,       /* a host name may have several addresses */
     NEW_HOSTS_MAX = 10,
     DIRECT_BACKLOG = 2,
-    DIRECT_NEW_INTERVAL_MS = 1000,
-    DIRECT_NEW_SLOTS = 5 /* so that a connection may take its whole second */
+    DIRECT_NEW_INTERVALS = 4, /* of the probe on new connections, between two direct ones */
+    DIRECT_NEW_SLOTS = 5      /* so that a connection may take its whole second */
 };
 
 static const struct param workload_params[] = {
@@ -94,6 +95,12 @@ static double per_second(int64_t interval_ms)
     return 1000.0 / (double) interval_ms;
 }
 
+/* The timeout of a slow server is several of its logins. */
+static int64_t new_interval_ms(const struct load_plan *plan)
+{
+    return plan->login_timeout_ms > LOGIN_TIMEOUT_MS ? plan->login_timeout_ms : NEW_INTERVAL_MS;
+}
+
 /* --- workload -------------------------------------------------------------------------------- */
 
 static struct load_worker_plan *add_worker(struct load_plan *plan)
@@ -142,8 +149,9 @@ static void add_probe(struct load_worker_plan *worker, struct load_group group, 
     worker->groups[worker->group_count++] = group;
 }
 
-static void plan_direct(struct load_worker_plan *kept, struct load_worker_plan *made, int node,
-                        int64_t interval_ms, uint32_t *next)
+static void plan_direct(const struct load_plan *plan, struct load_worker_plan *kept,
+                        struct load_worker_plan *made, int node, int64_t interval_ms,
+                        uint32_t *next)
 {
     struct load_group group = {.role = LEDGER_DIRECT,
                                .clients = 1,
@@ -153,7 +161,7 @@ static void plan_direct(struct load_worker_plan *kept, struct load_worker_plan *
 
     add_probe(kept, group, next);
     group.clients = DIRECT_NEW_SLOTS;
-    group.rate = per_second(DIRECT_NEW_INTERVAL_MS);
+    group.rate = per_second(DIRECT_NEW_INTERVALS * new_interval_ms(plan));
     group.one_shot = true;
     add_probe(made, group, next);
 }
@@ -191,7 +199,7 @@ static void plan_fresh(const struct load_plan *plan, struct load_worker_plan *ma
               (struct load_group){.role = LEDGER_ENDPOINT_NEW,
                                   .pace = LOAD_FRESH,
                                   .clients = NEW_BACKLOG + NEW_SLOTS_PER_HOST * hosts,
-                                  .rate = per_second(NEW_INTERVAL_MS),
+                                  .rate = per_second(new_interval_ms(plan)),
                                   .node = -1,
                                   .one_shot = true,
                                   .backlog = NEW_BACKLOG},
@@ -213,13 +221,13 @@ static enum status plan_probes(struct load_plan *plan, const json_t *values, uns
     plan_warm(plan, warm, values, &next);
     plan_fresh(plan, made, &next);
     for (size_t i = 0; nodes == NULL && i < plan->endpoint_count; i++)
-        plan_direct(kept, made, plan->endpoint[i], interval_ms, &next);
+        plan_direct(plan, kept, made, plan->endpoint[i], interval_ms, &next);
     for (size_t i = 0; i < json_array_size(nodes) && i < LEDGER_NODES_MAX; i++) {
         const char *name = json_string_value(json_array_get(nodes, i));
         int node = load_plan_node(plan, name);
         if (node < 0)
             return error_set(err, STATUS_INVALID, "probes: no node %s in this topology", name);
-        plan_direct(kept, made, node, interval_ms, &next);
+        plan_direct(plan, kept, made, node, interval_ms, &next);
     }
     return STATUS_OK;
 }
@@ -281,6 +289,8 @@ enum status load_plan_fill(struct load_plan *plan, struct arena *arena,
     json_t *values = NULL;
 
     plan->seed = request->seed;
+    plan->login_timeout_ms =
+        request->login_timeout_ms > 0 ? request->login_timeout_ms : LOGIN_TIMEOUT_MS;
     plan->drain_ms = 5000;
     plan->commit_timeout_ms = 10000;
     if (plan->endpoint_count == 0 && !plan->has_address)

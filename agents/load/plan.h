@@ -72,6 +72,7 @@ struct load_plan {
     uint16_t address; /* then: index of LEDGER_UNKNOWN_NODE, whose target is that address */
     uint64_t seed;
     int64_t commit_timeout_ms, drain_ms;
+    int64_t login_timeout_ms; /* a longer wait for a login counts as a failed attempt */
     size_t worker_count;
     struct load_worker_plan workers[LOAD_WORKERS_MAX];
 };
@@ -80,6 +81,7 @@ struct load_plan {
 struct load_request {
     const json_t *workload, *probes, *route; /* objects or NULL */
     uint64_t seed;
+    int64_t login_timeout_ms; /* of a slow server, or 0 */
 };
 
 /*

@@ -10,6 +10,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/engine/engine_state.h"
+#include "orchestrator/scenario/load_fit.h"
 
 enum { PREPARE_MS = 30000, START_MS = 30000, FIRST_ACK_MS = 20000, STOP_MARGIN_MS = 20000 };
 enum { OF_LATE_MS = 2000 }; /* ten load.status */
@@ -263,7 +264,7 @@ static int64_t share(int64_t whole, size_t count, size_t index)
 static json_t *probes_params(const struct engine *engine)
 {
     const struct topology *topology = engine->topology;
-    json_t *probes = json_deep_copy(engine->scenario->probes), *nodes = json_array();
+    json_t *probes = json_deep_copy(engine->loads[0].probes), *nodes = json_array();
 
     for (size_t i = 0; i < topology->node_count; i++)
         if ((topology->nodes[i].roles & ROLE_DATABASE) != 0)
@@ -274,7 +275,7 @@ static json_t *probes_params(const struct engine *engine)
 
 static json_t *start_params(const struct engine *engine, size_t index)
 {
-    json_t *workload = json_deep_copy(engine->scenario->workload);
+    json_t *workload = json_deep_copy(engine->loads[0].workload);
     int64_t clients = json_number(workload, "clients", 1);
     int64_t mine = share(clients, engine->load_count, index);
     int64_t first = 1;
@@ -287,6 +288,9 @@ static json_t *start_params(const struct engine *engine, size_t index)
     json_object_set_new(workload, "first_client", json_integer(first));
     json_t *params = json_pack("{s:s, s:o, s:I}", "run", engine->run, "workload", workload, "seed",
                                (json_int_t) engine->options->seed);
+    if (engine->loads[0].slow)
+        json_object_set_new(params, "login_timeout_ms",
+                            json_integer(load_fit_timeout_ms(engine->loads[0].login_ms)));
     if (index == 0)
         json_object_set_new(params, "probes", probes_params(engine));
     return params;
@@ -324,10 +328,55 @@ static void journal_load_start(struct engine *engine)
         engine->loads[i].running = true;
         json_array_append_new(nodes, json_string(engine->loads[i].node->name));
     }
-    journal_event(engine->journal, EVENT_load_start,
-                  json_pack("{s:s, s:o, s:o, s:o}", "node", engine->loads[0].node->name, "workload",
-                            json_deep_copy(engine->scenario->workload), "probes",
-                            json_deep_copy(engine->scenario->probes), "nodes", nodes));
+    const struct load_node *first = &engine->loads[0];
+    json_t *event = json_pack("{s:s, s:O, s:O, s:o}", "node", first->node->name, "workload",
+                              first->workload, "probes", first->probes, "nodes", nodes);
+    if (first->login_ms > 0) {
+        json_object_set_new(event, "login_ms", json_integer(first->login_ms));
+        json_object_set_new(event, "login_timeout_ms",
+                            json_integer(load_fit_timeout_ms(first->login_ms)));
+    }
+    journal_event(engine->journal, EVENT_load_start, event);
+}
+
+static void journal_reduced(struct engine *engine, const char *primary)
+{
+    const struct load_node *first = &engine->loads[0];
+    json_t *text =
+        json_sprintf("%s is slow (a login takes %" PRId64
+                     " ms), so Ordeal reduced its load: the workload has %" PRId64
+                     " clients at %.3g/s, and the probes write every %" PRId64 " ms",
+                     primary, first->login_ms, json_number(first->workload, "clients", 0),
+                     json_number_value(json_object_get(first->workload, "rate")),
+                     json_number(first->probes, "interval_ms", 0));
+
+    journal_event(engine->journal, EVENT_load_reduced,
+                  json_pack("{s:b, s:o}", "stopped", false, "text", text));
+}
+
+/* An older agent cannot measure, and a client node may not reach the primary directly. */
+static void fit_load(struct engine *engine, const char *primary)
+{
+    struct load_node *first = &engine->loads[0];
+    OWNED_JSON json_t *speed = NULL;
+    struct error error = {0};
+
+    first->workload = json_deep_copy(engine->scenario->workload);
+    first->probes = json_deep_copy(engine->scenario->probes);
+    json_own(engine->arena, first->workload);
+    json_own(engine->arena, first->probes);
+    if (cluster_call(engine->cluster, first->node->name, "load.measure",
+                     json_pack("{s:s, s:s}", "run", engine->run, "host", primary), START_MS, &speed,
+                     &error) != STATUS_OK) {
+        engine_routine_note(engine, "the load is not fitted to %s: %s", primary, error.message);
+        return;
+    }
+    first->login_ms = json_number(speed, "login_ms", 0);
+    first->slow = load_fit_probes(first->probes, first->login_ms);
+    if (!first->slow)
+        return;
+    load_fit_workload(first->workload, json_number(speed, "statement_us", 0), engine->load_count);
+    journal_reduced(engine, primary);
 }
 
 /* The table of a run that died is the evidence of that run, which only its own end collects. */
@@ -356,8 +405,10 @@ enum status load_begin(struct engine *engine, const char *primary, struct error 
 
     engine->prepared = status != STATUS_REFUSED; /* also when it stopped half-way */
     note_kept(engine, result);
-    if (status == STATUS_OK)
+    if (status == STATUS_OK) {
+        fit_load(engine, primary);
         status = on_each_load(engine, "load.start", start_params, err);
+    }
     cluster_unshield(engine->cluster);
     if (status != STATUS_OK)
         return error_context(err, "could not start the workload");

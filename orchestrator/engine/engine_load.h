@@ -19,6 +19,10 @@ struct load_node {
     double rate;
     uint32_t timeline;
     char writer[TOPOLOGY_NAME_MAX + 1];
+    /* Of the first one, for all: the load as fitted to the primary. */
+    json_t *workload, *probes;
+    int64_t login_ms; /* 0: not measured */
+    bool slow;
 };
 
 struct load_sample {

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/scenario/load_fit.h"
+
+#include <sys/param.h>
+
+#include "lib/data/json.h"
+
+enum {
+    SLOW_LOGIN_MS = 200, /* both are over ten times what a server usually takes */
+    SLOW_STATEMENT_US = 1000,
+    STATEMENTS_PER_WRITE = 50, /* a write costs about ten, and may use a fifth of the server */
+    FEW_CONNECTIONS = 2
+};
+
+static void at_least(json_t *object, const char *key, int64_t least)
+{
+    json_object_set_new(object, key, json_integer(MAX(json_number(object, key, 0), least)));
+}
+
+static void at_most(json_t *object, const char *key, int64_t most)
+{
+    json_object_set_new(object, key, json_integer(MIN(json_number(object, key, 0), most)));
+}
+
+int64_t load_fit_timeout_ms(int64_t login_ms)
+{
+    return login_ms <= SLOW_LOGIN_MS ? 1000 : 5 * login_ms;
+}
+
+bool load_fit_probes(json_t *probes, int64_t login_ms)
+{
+    if (login_ms <= SLOW_LOGIN_MS)
+        return false;
+    at_least(probes, "interval_ms", login_ms / 2);
+    at_least(probes, "direct_interval_ms", login_ms);
+    at_most(probes, "connections", FEW_CONNECTIONS);
+    return true;
+}
+
+bool load_fit_workload(json_t *workload, int64_t statement_us, size_t client_nodes)
+{
+    double rate = json_number_value(json_object_get(workload, "rate"));
+
+    if (statement_us <= SLOW_STATEMENT_US)
+        return false;
+    double most = 1e6 / (double) (STATEMENTS_PER_WRITE * statement_us);
+    json_object_set_new(workload, "rate", json_real(rate > 0 && rate < most ? rate : most));
+    at_most(workload, "clients", (int64_t) MAX(FEW_CONNECTIONS, client_nodes));
+    return true;
+}
