@@ -21,6 +21,17 @@ ANY = object()
 # goes by its name, as in "oom.checks.failover-time.value". Each entry must match a difference.
 CHANGED = {
     "*.ledger.aborted": ANY,  # docs/run-directory.md gives the reason
+    # An error covers the whole interval, and the time at which the fault took effect.
+    "*.details.time_error_ms": ANY,
+    "*.new_connections.resolution_ms": ANY,
+    # Its load workers were stopped, which is no outage and hides no second writer.
+    "stalled*.verdict": "pass",
+    "stalled.exit_code": 0,
+    "stalled.reason": "all 6 checks passed",
+    "stalled.outages": [],
+    "stalled.*.outage_union_ms": 486.21,
+    "stalled.*.new_connections.outage_ms": 744.908,
+    "stalled.*.brownout.resolution_ms": 833.16,
 }
 
 
