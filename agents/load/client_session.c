@@ -339,13 +339,17 @@ void session_expired(struct client *client)
 {
     if (client->queued) {
         client->queued = false;
+        if (client->host == 0) /* no host has been asked yet */
+            client->attempt_ns = clock_boot_ns();
         try_hosts(client, "");
     } else if (client->connection == NULL || is_hopeless(client)) {
         leave_address(client, client->connection == NULL ? LEDGER_UNRESOLVED : "",
                       LOGIN_UNANSWERED);
     } else {
         set_socket(client->fd);
-        client_kept_waiting(client);
+        if (logins_hang(&client->worker->logins[client->peer],
+                        client->worker->plan->login_timeout_ms, clock_boot_ns()))
+            client_kept_waiting(client);
         client_arm(client, deadline_in_ms(LOGIN_POLL_MS));
     }
 }
@@ -385,6 +389,8 @@ static PostgresPollingStatusType poll_handshake(struct client *client)
     int64_t spent_ns = clock_boot_ns() - begun_ns;
 
     client->worker->turn_handshakes_ns += spent_ns;
+    if (client->events == EPOLLIN)
+        logins_progress(&client->worker->logins[client->peer], begun_ns + spent_ns);
     return polled;
 }
 

@@ -12,6 +12,16 @@ enum {
     REST_MAX_MS = 250
 };
 
+bool logins_hang(const struct logins *logins, int64_t timeout_ms, int64_t now_ns)
+{
+    return logins->count > 0 && now_ns - logins->waiting_ns > timeout_ms * NS_PER_MS;
+}
+
+void logins_progress(struct logins *logins, int64_t now_ns)
+{
+    logins->waiting_ns = now_ns;
+}
+
 enum login_turn logins_turn(const struct logins *logins, size_t clients, int64_t timeout_ms,
                             int64_t now_ns)
 {
@@ -19,7 +29,7 @@ enum login_turn logins_turn(const struct logins *logins, size_t clients, int64_t
 
     if (logins->count < limit && now_ns >= logins->next_ns)
         return LOGIN_NOW;
-    if (logins->count > 0 && now_ns - logins->waiting_ns > timeout_ms * NS_PER_MS)
+    if (logins_hang(logins, timeout_ms, now_ns))
         return LOGIN_HANGS;
     return logins->not_ready ? LOGIN_NOT_READY : LOGIN_SOON;
 }

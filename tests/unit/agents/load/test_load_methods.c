@@ -602,7 +602,7 @@ START_TEST(promotion_under_open_connections)
     int64_t before = status_number("acked");
     turn_until(status_number("acked") >= before + 30, 20000);
     int64_t warm_before = written(1, FIRST_WARM, FIRST_NEW);
-    turn_until(written(1, FIRST_WARM, FIRST_NEW) >= warm_before + 16, 20000);
+    turn_until(written(1, FIRST_WARM, FIRST_NEW) >= warm_before + 80, 20000); /* 1.6 s */
     end_load();
 
     struct ledger warm = open_ledger("c1-worker-2.ledger");
