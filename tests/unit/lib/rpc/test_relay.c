@@ -102,7 +102,7 @@ static size_t fill(int fd)
     for (size_t i = 0; i < sizeof bytes; i++)
         bytes[i] = (unsigned char) (i % 251);
     while (sent < sizeof bytes &&
-           (count = send(fd, bytes + sent, sizeof bytes - sent, MSG_DONTWAIT)) > 0)
+           (count = send(fd, bytes + sent, sizeof bytes - sent, MSG_DONTWAIT | MSG_NOSIGNAL)) > 0)
         sent += (size_t) count;
     return sent;
 }
