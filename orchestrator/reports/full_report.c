@@ -161,6 +161,8 @@ static void put_body(const struct text *text)
     text_gameday_log(text);
     EACH (load, result->loads)
         text_load_details(text, load);
+    if (result->probes != NULL)
+        text_entry(text, "probes", "%s", result->probes);
     if (result->samples != NULL)
         text_entry(text, "samples", "%s", result->samples);
     text_metric_tables(text);

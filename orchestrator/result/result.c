@@ -186,12 +186,35 @@ static void list_omissions(struct result *result)
                       slot->check->limitation);
 }
 
+static double attempts_per_second(const struct record *record, enum ledger_role role,
+                                  struct period load)
+{
+    size_t count = 0;
+
+    for (size_t outcome = 0; outcome <= LEDGER_UNSENT; outcome++)
+        count += record->ledger_counts.outcomes[role][outcome];
+    return (double) count * NS_PER_SECOND / (double) (load.until_ns - load.from_ns + 1);
+}
+
+static const char *probes_cost(const struct result *result, struct period load)
+{
+    const struct record *record = result->analysis->record;
+
+    return arena_printf(result->arena,
+                        "%.1f writes/s through the endpoint, %.1f/s on new connections, %.1f/s "
+                        "directly to the nodes",
+                        attempts_per_second(record, LEDGER_ENDPOINT_OLD, load),
+                        attempts_per_second(record, LEDGER_ENDPOINT_NEW, load),
+                        attempts_per_second(record, LEDGER_DIRECT, load));
+}
+
 static void chart(struct result *result)
 {
     struct period load;
 
     if (!period_of_load(result->analysis->record, &load))
         return;
+    result->probes = probes_cost(result, load);
     result->primaries = primary_terms(result->analysis);
     result->series = time_grid_over(result->arena, load.from_ns, load.until_ns);
     traffic_series(result->analysis, &result->series);

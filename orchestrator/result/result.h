@@ -110,6 +110,7 @@ struct result {
     } events;
     struct primary_terms primaries;
     struct time_grid series;
+    const char *probes;  /* one line on their cost, or NULL */
     const char *samples; /* one line on their gaps and cost, or NULL */
     bool has_logs;
     struct logs logs;

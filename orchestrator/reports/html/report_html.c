@@ -86,6 +86,8 @@ static void put_outcome(const struct text *text)
     text_availability(text);
     EACH (load, result->loads)
         text_load_details(text, load);
+    if (result->probes != NULL)
+        text_entry(text, "probes", "%s", result->probes);
     if (result->samples != NULL)
         text_entry(text, "samples", "%s", result->samples);
 }

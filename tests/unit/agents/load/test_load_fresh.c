@@ -59,8 +59,8 @@ static void check_an_attempt_for_each_tick(int64_t from_ns, int64_t to_ns)
     ledger_close(&ledger);
 }
 
-/* One of the first two attempts after the instant succeeds, or an earlier one after it. */
-static void check_return_is_seen(int64_t back_ns)
+/* An attempt that is scheduled within so long succeeds, or an earlier one after the instant. */
+static void check_return_is_seen(int64_t back_ns, int64_t within_ms)
 {
     struct ledger ledger = load_rig_open_ledger(NEW_WORKER);
     int64_t first_ns = INT64_MAX;
@@ -72,7 +72,7 @@ static void check_return_is_seen(int64_t back_ns)
             first_ns = at->scheduled_ns;
     }
     ck_assert_int_le(first_ns - back_ns - starved_ns(&ledger, back_ns, first_ns),
-                     2 * INTERVAL_MS * NS_PER_MS);
+                     within_ms * NS_PER_MS);
     ledger_close(&ledger);
 }
 
@@ -95,7 +95,8 @@ START_TEST(a_silent_primary_does_not_hide_its_successor)
     await(load_rig_acked(NEW_WORKER) > 0 && deadline_passed(back_ns + 1200 * NS_PER_MS), 10000);
     load_rig_stop_workers(100);
     check_an_attempt_for_each_tick(frozen_ns, back_ns);
-    check_return_is_seen(back_ns);
+    /* logins that a proxy holds are replaced only once a direct one, a second apart, has written */
+    check_return_is_seen(back_ns, 2 * INTERVAL_MS + (endpoints[_i].address != NULL ? 1000 : 0));
 }
 END_TEST
 
@@ -129,7 +130,7 @@ START_TEST(a_stall_does_not_use_up_max_connections)
     load_rig_stop_workers(5000);
     load_rig_execute("ALTER ROLE app RESET track_activities");
     check_an_attempt_for_each_tick(stalled_ns, back_ns);
-    check_return_is_seen(back_ns);
+    check_return_is_seen(back_ns, 2 * INTERVAL_MS);
     for (size_t worker = 0; worker <= NEW_WORKER; worker++) {
         struct ledger ledger = load_rig_open_ledger(worker);
         load_rig_load_outcomes(&ledger);
