@@ -10,7 +10,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/engine/engine_state.h"
-#include "orchestrator/scenario/load_fit.h"
+#include "orchestrator/scenario/load/load_fit.h"
 
 enum { PREPARE_MS = 30000, START_MS = 30000, FIRST_ACK_MS = 20000, STOP_MARGIN_MS = 20000 };
 enum { OF_LATE_MS = 2000 }; /* ten load.status */
