@@ -14,9 +14,9 @@ static const struct {
     int port;
 } endpoints[] = {{"127.0.0.1", RIG_HAPROXY_PORT}, {NULL, 0}, {"127.0.0.1", RIG_PGBOUNCER_PORT}};
 
-static void start_probes(int endpoint, int64_t commit_timeout_ms)
+static void start_probes(int endpoint, int64_t commit_timeout_ms, const char *probes)
 {
-    endpoint_rig_plan(endpoints[endpoint].address, endpoints[endpoint].port, NULL, "{}");
+    endpoint_rig_plan(endpoints[endpoint].address, endpoints[endpoint].port, NULL, probes);
     load_rig_plan.commit_timeout_ms = commit_timeout_ms;
     load_rig_start_workers();
     await(endpoint_rig_writes_to(WARM_WORKER, RIG_N1, 1) &&
@@ -79,7 +79,7 @@ static void check_return_is_seen(int64_t back_ns, int64_t within_ms)
 /* The kernel of n1 accepts connections, and nothing answers on them. */
 START_TEST(a_silent_primary_does_not_hide_its_successor)
 {
-    start_probes(_i, 10000);
+    start_probes(_i, 10000, "{}");
     endpoint_rig_freeze(true);
     int64_t frozen_ns = clock_boot_ns();
     await(errors(NEW_WORKER) >= 10, 10000);
@@ -107,7 +107,7 @@ START_TEST(a_stall_does_not_use_up_max_connections)
 
     if (_i == 3) /* the first endpoint again, where nobody sees a session's statement */
         load_rig_execute("ALTER ROLE app SET track_activities = off");
-    start_probes(_i % 3, 200);
+    start_probes(_i % 3, 200, "{}");
     endpoint_rig_sync_set("absent");
     int64_t stalled_ns = clock_boot_ns(), until_ns = deadline_in_ms(20000);
     while (endpoint_rig_outcomes(NEW_WORKER, LEDGER_ABORTED, RIG_N1, LEDGER_BACKLOG) < 30) {
@@ -143,7 +143,8 @@ END_TEST
 START_TEST(probes_write_where_they_may_not_count_their_backlog)
 {
     load_rig_execute("REVOKE EXECUTE ON FUNCTION pg_stat_get_activity FROM PUBLIC");
-    start_probes(0, 100);
+    /* without their backlog limit, faster probes would use up max_connections first */
+    start_probes(0, 100, "{\"interval_ms\": 250, \"direct_interval_ms\": 250}");
     endpoint_rig_sync_set("absent");
     await(endpoint_rig_outcomes(NEW_WORKER, LEDGER_IN_DOUBT, RIG_N1, "") >= 10, 10000);
     uint64_t acked = load_rig_acked(NEW_WORKER);
