@@ -314,10 +314,20 @@ static void put_classes(const struct processes *processes, const struct sums *su
     line_close(line, '}');
 }
 
-void processes_sample(struct processes *processes, struct kernel *kernel, pid_t postmaster,
-                      struct line *line)
+void processes_search(void *argument)
+{
+    struct processes *processes = argument;
+    int64_t begun_ns = clock_boot_ns();
+
+    processes->found = pg_postmaster(processes->data);
+    processes->searched_ns = begun_ns;
+}
+
+void processes_sample(struct processes *processes, struct kernel *kernel, struct line *line)
 {
     struct sums sums[PG_CLASSES] = {0};
+    int64_t searched_ns = processes->searched_ns; /* read first: `found` is at least as recent */
+    pid_t postmaster = processes->found;
 
     follow_postmaster(processes, kernel, postmaster);
     if (processes->children.fd >= 0)
@@ -328,6 +338,8 @@ void processes_sample(struct processes *processes, struct kernel *kernel, pid_t 
     put_processes(processes, line, sums);
     put_gone(processes, line);
     put_classes(processes, sums, line);
+    if (sums[PG_POSTMASTER].count == 0 && searched_ns != 0)
+        line_pair(line, "searched_us", (clock_boot_ns() - searched_ns) / 1000);
     if (processes->refused)
         line_pair(line, "incomplete", 1);
 }

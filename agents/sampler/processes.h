@@ -6,7 +6,7 @@
  * comes back is not mixed up. /proc/PID/schedstat says cheaply whether a process has run at all;
  * /proc/PID/stat is read of those that have, and in turns of the others, whose memory may be taken
  * while they sleep. Only the list of the postmaster's children is compared each time; titles are
- * read only of what is new. Nothing here touches the data directory, which may hang.
+ * read only of what is new. Only processes_search() touches the data directory, which may hang.
  */
 #ifndef ORDEAL_AGENTS_SAMPLER_PROCESSES_H
 #define ORDEAL_AGENTS_SAMPLER_PROCESSES_H
@@ -48,6 +48,8 @@ struct processes {
     const char *data; /* data directory */
     struct kernel_file children;
     pid_t postmaster; /* the last one, 0: none was known */
+    _Atomic pid_t found;         /* by the last search; 0: no postmaster */
+    _Atomic int64_t searched_ns; /* when that search began; 0: none has ended */
     int64_t scan_ns;
     char *list, *last_list; /* of children, KERNEL_TEXT_SIZE each */
     bool refused;           /* a process could not be followed: too many, no descriptor */
@@ -62,9 +64,10 @@ struct processes {
 };
 
 void processes_open(struct processes *processes, struct arena *arena, const char *data);
-/* Puts members pg, new, p and gone. `postmaster`: as others found it, 0: there is none now. */
-void processes_sample(struct processes *processes, struct kernel *kernel, pid_t postmaster,
-                      struct line *line);
+/* Looks for the postmaster. A thread of its own calls this, with a struct processes. */
+void processes_search(void *argument);
+/* Puts members pg, new, p and gone, and searched_us while there is no postmaster. */
+void processes_sample(struct processes *processes, struct kernel *kernel, struct line *line);
 
 void roster_open(struct roster *roster, struct arena *arena);
 /* Renews it, unless somebody reads it just now: the next sample will. */

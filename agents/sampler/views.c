@@ -149,7 +149,6 @@ static void sample(void *argument)
     struct views *views = argument;
     struct error error = {0};
 
-    views->postmaster = pg_postmaster(views->session->database.data);
     if (postgres_is_stopping(views->session)) { /* a smart shutdown waits for its last session */
         disconnect(views);
         say_down(views, "stopping", "the server is shutting down");

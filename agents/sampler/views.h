@@ -18,8 +18,7 @@ struct views {
     const struct session *session;
     struct stream *stream;
     struct ticker ticker;
-    _Atomic pid_t *backend;   /* process of the connection, for the agent; 0: none */
-    _Atomic pid_t postmaster; /* looked for each time, for who samples processes; 0: none */
+    _Atomic pid_t *backend; /* process of the connection, for the agent; 0: none */
 
     PGconn *connection; /* NULL: none */
     bool down;          /* said so */

@@ -39,6 +39,7 @@ struct worker {
     struct arena *arena;
     struct kernel kernel;
     struct processes processes;
+    struct ticker search_ticker;
     bool has_database, has_processes;
     struct stream streams[SAMPLER_STREAMS]; /* those that there are: has_stream() */
     struct views views;
@@ -179,6 +180,11 @@ static void open_database(struct worker *worker)
 
     if (worker->has_processes)
         processes_open(&worker->processes, worker->arena, order->session->database.data);
+    worker->search_ticker = (struct ticker){.stop = order->control,
+                                            .period_ms = order->period_ms,
+                                            .stack_bytes = MEMORY_STACK_SIZE,
+                                            .tick = processes_search,
+                                            .argument = &worker->processes};
     worker->views =
         (struct views){.session = order->session,
                        .stream = &worker->streams[SAMPLER_POSTGRES],
@@ -259,7 +265,7 @@ static void sample(struct worker *worker)
     stream_begin(line, now);
     kernel_sample(&worker->kernel, line);
     if (worker->has_processes) {
-        processes_sample(&worker->processes, &worker->kernel, worker->views.postmaster, line);
+        processes_sample(&worker->processes, &worker->kernel, line);
         processes_list(&worker->processes, &worker->roster);
     }
     line_pair(line, "took_us", (clock_boot_ns() - now) / 1000);
@@ -329,6 +335,8 @@ static enum status start_threads(struct worker *worker, struct error *err)
 {
     enum status status = start_writer(worker, err);
 
+    if (status == STATUS_OK && worker->has_processes)
+        status = ticker_start(&worker->search_ticker, "looks for the postmaster", err);
     if (status == STATUS_OK && worker->has_database)
         status = views_start(&worker->views, err);
     if (status == STATUS_OK && worker->has_database)

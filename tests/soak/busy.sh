@@ -5,9 +5,10 @@
 # A healthy cluster on a busy host: six busy loops, and the load workers stopped for 0.7 s at three
 # random times of each run. No run may fail, and at most one in ten may be inconclusive.
 #
-# usage: [SEED=N] tests/soak/busy.sh BUILD [PROFILE [OPTION OF lab up]...]
+# usage: [SEED=N] [RUNS=DIRECTORY TO KEEP] tests/soak/busy.sh BUILD [PROFILE [OPTION OF lab up]...]
 . tests/support/lab.sh "$1" "busy-$$"
 RANDOM=${SEED-1}
+runs=${RUNS-$work/runs}
 
 stall_workers() {
     # shellcheck disable=SC2016
@@ -16,14 +17,14 @@ stall_workers() {
 }
 
 lab_up "${@:3}"
-"$ordeal" run "${2-smoke}" -t "$labs/$lab/topology.yaml" -o "$work/runs" >"$work/runs.out" 2>"$work/runs.err" &
+"$ordeal" run "${2-smoke}" -t "$labs/$lab/topology.yaml" -o "$runs" >"$work/runs.out" 2>"$work/runs.err" &
 run=$!
 for _ in 1 2 3 4 5 6; do
     (while [ -d "/proc/$run" ]; do :; done) &
 done
 declare -A stalled
 while kill -0 "$run" 2>/dev/null; do
-    for journal in "$work"/runs/*/journal.ndjson; do
+    for journal in "$runs"/*/journal.ndjson; do
         if [ -z "${stalled[$journal]-}" ] && grep -qs '"phase":"baseline"' "$journal"; then
             stalled[$journal]=yes
             for _ in 1 2 3; do
@@ -35,6 +36,6 @@ while kill -0 "$run" 2>/dev/null; do
     sleep 0.2
 done
 cat "$work/runs.out"
-count() { cat "$work"/runs/*/result.json | grep -cE "^  \"exit_code\": ($1),?\$" || true; }
+count() { cat "$runs"/*/result.json | grep -cE "^  \"exit_code\": ($1),?\$" || true; }
 [ "$(count 0)" -gt 0 ] && [ "$(count '1|3|5')" -eq 0 ] || fail "a run failed, or none passed"
 [ $((10 * $(count 2))) -le "$(count '0|2')" ] || fail "$(count 2) of $(count '0|2') runs were inconclusive"

@@ -1,15 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/analysis/writers/sampled.h"
 
-#include <string.h>
-#include <sys/param.h>
-
 #include "lib/base/clock.h"
 #include "orchestrator/analysis/samples/samples.h"
 
 enum {
-    DISCOVERY_MS = 2000, /* the sampler looks for a new postmaster once a second, and may be late */
-    MARGIN_MS = 4000,    /* of samples that are read before and after a wanted time */
+    SEARCHED_MS = 300, /* a whole server may come and go if the sampler looks less often */
+    MARGIN_MS = 4000,  /* of samples that are read before and after a wanted time */
     SURVEYED_SAMPLES = 64
 };
 
@@ -52,8 +49,6 @@ static struct sample_cursor samples_during(struct record_stream *stream, struct 
 
 /* --- processes -------------------------------------------------------------------------------- */
 
-enum server_state { SERVER_MAY_WRITE, SERVER_IN_RECOVERY, SERVER_NOT_RUNNING };
-
 static bool has(const struct sample_class *class)
 {
     return class != NULL && class->processes > 0;
@@ -64,18 +59,19 @@ static bool has(const struct sample_class *class)
  * without a title may be a backend. A postmaster without a background writer is starting or
  * stopping.
  */
-static enum server_state state_of(const struct kernel_sample *sample)
+static bool may_write(const struct kernel_sample *sample)
 {
     const struct sample_classes *pg = sample->pg;
 
     if (pg == NULL || sample->incomplete.known)
-        return SERVER_MAY_WRITE;
+        return true;
     if (has(pg->startup) && !has(pg->walwriter))
-        return SERVER_IN_RECOVERY;
+        return false;
     if (has(pg->backend) || has(pg->other))
-        return SERVER_MAY_WRITE;
-    bool is_up = has(pg->postmaster) && (has(pg->walwriter) || has(pg->bgwriter));
-    return is_up ? SERVER_MAY_WRITE : SERVER_NOT_RUNNING;
+        return true;
+    if (has(pg->postmaster))
+        return has(pg->walwriter) || has(pg->bgwriter);
+    return !sample->searched_us.known || sample->searched_us.value > SEARCHED_MS * 1000;
 }
 
 /* A sampler that cannot see the server's processes reports none. */
@@ -90,45 +86,23 @@ static bool sees_server(struct record_stream *stream)
     return false;
 }
 
-/* A fault or a fence may have ended a server that the sampler had not found yet. */
-static bool is_hit(const struct analysis *analysis, const char *node, int64_t from_ns,
-                   int64_t until_ns)
-{
-    EACH (fault, analysis->faults)
-        if (strcmp(fault->node, node) == 0 && from_ns < fault->f0_ns && fault->f0_ns <= until_ns)
-            return true;
-    RECORD_EACH (analysis->record, ha_fence, fence) {
-        int64_t at_ns = record_time(analysis->record, &fence->head).value;
-        if (fence->node != NULL && strcmp(fence->node, node) == 0 && from_ns < at_ns &&
-            at_ns <= until_ns)
-            return true;
-    }
-    return false;
-}
-
-/*
- * A new server is missing from the samples for a while. So its absence counts only when it has
- * lasted for that long, or when the server that follows is still in recovery.
- */
-static void read_processes(const struct analysis *analysis, struct sample_cursor at,
+/* A server that has started since the sampler last looked for one is missing from the sample. */
+static void read_processes(const struct record *record, struct sample_cursor at,
                            struct periods *periods)
 {
-    enum server_state last = SERVER_MAY_WRITE;
-    int64_t from_ns = 0, last_ns = 0;
+    bool could_write = true;
+    int64_t from_ns = 0;
 
     while (samples_next(&at)) {
-        enum server_state state = state_of(at.kernel);
         struct reading reading =
-            reading_of(analysis->record, at.stream, at.kernel->t, at.kernel->took_us.value);
-        int64_t lag_ns = state == SERVER_NOT_RUNNING ? DISCOVERY_MS * NS_PER_MS : 0;
+            reading_of(record, at.stream, at.kernel->t, at.kernel->took_us.value);
 
-        if (last == SERVER_MAY_WRITE || !reading.follows ||
-            (last == SERVER_NOT_RUNNING && is_hit(analysis, at.stream->node, last_ns, at.ns)))
+        if (could_write || !reading.follows)
             from_ns = reading.when.until_ns;
-        if (state != SERVER_MAY_WRITE)
-            periods_add(periods, from_ns, reading.when.from_ns - lag_ns);
-        last = state;
-        last_ns = at.ns;
+        could_write = may_write(at.kernel);
+        if (!could_write)
+            periods_add(periods, from_ns,
+                        reading.when.from_ns - at.kernel->searched_us.value * 1000);
     }
 }
 
@@ -141,7 +115,7 @@ void sampled_without_primary(struct analysis *analysis, const char *node,
     if (!sees_server(stream))
         return;
     EACH (window, windows)
-        read_processes(analysis, samples_during(stream, *window), periods);
+        read_processes(analysis->record, samples_during(stream, *window), periods);
 }
 
 /* --- PostgreSQL's views ----------------------------------------------------------------------- */

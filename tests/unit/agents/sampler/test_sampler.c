@@ -549,6 +549,18 @@ static bool nobody_left(void)
     return processes_of("backend") == 0 && processes_of("postmaster") == 0;
 }
 
+/* Without a recent search, a sample does not prove that no server runs. */
+static bool searched_often(void)
+{
+    size_t recent = 0;
+
+    for (size_t i = 0; i < json_array_size(kernel); i++) {
+        int64_t age_us = json_number(json_array_get(kernel, i), "searched_us", INT64_MAX);
+        recent = age_us <= 300000 ? recent + 1 : 0;
+    }
+    return recent >= 15;
+}
+
 static bool somebody_back(void)
 {
     return processes_of("postmaster") == 1 && processes_of("checkpointer") == 1;
@@ -563,6 +575,7 @@ START_TEST(the_server_dies_and_comes_back)
     kill_server();
     await(down_said, "word of the server's end");
     await(nobody_left, "end of its processes");
+    await(searched_often, "frequent search for a new postmaster");
     throwaway_restart(&server);
     await(down_gap, "gap of the views");
     await(somebody_back, "the new server's processes");

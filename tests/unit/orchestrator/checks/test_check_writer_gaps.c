@@ -319,7 +319,8 @@ END_TEST
 #define UP "\"postmaster\":[1],\"bgwriter\":[1]"
 #define STANDBY "\"pg\":{" UP ",\"backend\":[2],\"startup\":[1]}"
 #define PRIMARY "\"pg\":{" UP ",\"backend\":[2],\"walwriter\":[1]}"
-#define NO_SERVER "\"pg\":{\"postmaster\":[0],\"backend\":[0]}"
+#define NOT_SEARCHED "\"pg\":{\"postmaster\":[0],\"backend\":[0]}"
+#define NO_SERVER NOT_SEARCHED ",\"searched_us\":300000"
 
 struct shown {
     int64_t until_ms;    /* 0 ends the list */
@@ -358,7 +359,7 @@ START_TEST(processes_that_cannot_write)
     passes(n3_shows(8700, 12000, NO_SERVER));
     passes(n3_shows(8700, 9000, NO_SERVER));
     passes(n3_shows(8700, 9000, "\"pg\":{\"postmaster\":[1],\"logger\":[1]}"));
-    passes(n3_shows(8700, 9000, "\"pg\":{\"bgwriter\":[1]}"));
+    passes(n3_shows(8700, 9000, "\"pg\":{\"bgwriter\":[1]},\"searched_us\":0"));
 }
 END_TEST
 
@@ -366,12 +367,14 @@ START_TEST(processes_that_may_write)
 {
     static const char *const members[] = {
         PRIMARY,
-        "\"pg\":{\"backend\":[1]}",
-        "\"pg\":{\"other\":[1]}",
+        "\"pg\":{\"backend\":[1]},\"searched_us\":0",
+        "\"pg\":{\"other\":[1]},\"searched_us\":0",
         "\"pg\":{" UP "}",
         "\"pg\":{\"postmaster\":[1],\"walwriter\":[1]}",
         "\"pg\":{" UP ",\"walwriter\":[1],\"startup\":[1]}",
         NO_SERVER ",\"incomplete\":1",
+        NOT_SEARCHED, /* as agents of earlier releases have it */
+        NOT_SEARCHED ",\"searched_us\":300001",
         "\"took_us\":1",
     };
 
@@ -395,10 +398,10 @@ START_TEST(a_new_server_is_found_late)
 {
     struct run_builder *run = stalled();
 
-    PROCESSES(run, "n3", {6000, STANDBY}, {10500, NO_SERVER}, {12000, PRIMARY});
+    PROCESSES(run, "n3", {6000, STANDBY}, {9500, NO_SERVER}, {12000, PRIMARY});
     n3_could_write(run);
     run = stalled();
-    PROCESSES(run, "n3", {6000, STANDBY}, {11500, NO_SERVER}, {12000, PRIMARY});
+    PROCESSES(run, "n3", {6000, STANDBY}, {9700, NO_SERVER}, {12000, PRIMARY});
     passes(run);
 }
 END_TEST
@@ -440,21 +443,6 @@ static json_t *add_fault(struct run_builder *run, const char *node, const char *
                                                 undone_ns, "state", "absent")));
     return run_find(run, "fault.injected");
 }
-
-START_TEST(a_server_that_was_ended_before_it_was_found)
-{
-    struct run_builder *run = n3_shows(6000, 12000, NO_SERVER);
-
-    fence(run, "n3", 9100, "control", true);
-    n3_could_write(run);
-    run = n3_shows(6000, 12000, NO_SERVER);
-    add_fault(run, "n3", "process.kill", 9100, 9900);
-    n3_could_write(run);
-    run = n3_shows(8750, 12000, NO_SERVER); /* it was found, and in recovery */
-    add_fault(run, "n3", "process.kill", 8750, 9900);
-    passes(run);
-}
-END_TEST
 
 START_TEST(the_time_of_a_sample_is_uncertain)
 {
@@ -701,7 +689,7 @@ TEST_MAIN("gaps of single-writer", 60, NULL, NULL, the_message_says_what_would_d
           a_rejection_counts_from_when_it_was_sent, a_read_only_primary_is_not_in_recovery,
           a_promotion_after_the_gap, processes_that_cannot_write, processes_that_may_write,
           missing_samples_prove_nothing, a_new_server_is_found_late,
-          a_server_that_was_ended_before_it_was_found, the_time_of_a_sample_is_uncertain,
+          the_time_of_a_sample_is_uncertain,
           a_node_that_is_off, a_node_that_answers_is_not_off, a_frozen_server,
           a_node_that_is_fenced, a_node_may_be_switched_on_again, a_primary_without_its_standbys,
           views_with_a_gap_or_without_sessions, promoted_and_killed, promoted_and_rewound,
