@@ -123,7 +123,8 @@ static void look_at_children(struct processes *processes, struct kernel *kernel)
 {
     const char *text = kernel_read(kernel, &processes->children);
 
-    processes->changed = text == NULL || strcmp(text, processes->last_list) != 0;
+    /* The list of a dead postmaster stays empty while its children end. */
+    processes->changed = text == NULL || text[0] == '\0' || strcmp(text, processes->last_list) != 0;
     if (text == NULL || !processes->changed)
         return;
     snprintf(processes->last_list, KERNEL_TEXT_SIZE, "%s", text);

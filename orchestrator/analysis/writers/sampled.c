@@ -55,11 +55,11 @@ static bool has(const struct sample_class *class)
 }
 
 /*
- * Only a primary has a WAL writer. Backends can commit without their postmaster, and a child
- * without a title may be a backend. A postmaster without a background writer is starting or
- * stopping.
+ * Only a primary has a WAL writer. A child without a title may be a backend. A postmaster without a
+ * background writer is starting or stopping. Backends can commit without their postmaster, unless
+ * they could not before it died.
  */
-static bool may_write(const struct kernel_sample *sample)
+static bool may_write(const struct kernel_sample *sample, bool could_write)
 {
     const struct sample_classes *pg = sample->pg;
 
@@ -67,11 +67,11 @@ static bool may_write(const struct kernel_sample *sample)
         return true;
     if (has(pg->startup) && !has(pg->walwriter))
         return false;
-    if (has(pg->backend) || has(pg->other))
-        return true;
+    bool has_backends = has(pg->backend) || has(pg->other);
     if (has(pg->postmaster))
-        return has(pg->walwriter) || has(pg->bgwriter);
-    return !sample->searched_us.known || sample->searched_us.value > SEARCHED_MS * 1000;
+        return has_backends || has(pg->walwriter) || has(pg->bgwriter);
+    return !sample->searched_us.known || sample->searched_us.value > SEARCHED_MS * 1000 ||
+           (has_backends && could_write);
 }
 
 /* A sampler that cannot see the server's processes reports none. */
@@ -97,9 +97,10 @@ static void read_processes(const struct record *record, struct sample_cursor at,
         struct reading reading =
             reading_of(record, at.stream, at.kernel->t, at.kernel->took_us.value);
 
-        if (could_write || !reading.follows)
+        could_write = could_write || !reading.follows;
+        if (could_write)
             from_ns = reading.when.until_ns;
-        could_write = may_write(at.kernel);
+        could_write = may_write(at.kernel, could_write);
         if (!could_write)
             periods_add(periods, from_ns,
                         reading.when.from_ns - at.kernel->searched_us.value * 1000);

@@ -549,6 +549,18 @@ static bool nobody_left(void)
     return processes_of("backend") == 0 && processes_of("postmaster") == 0;
 }
 
+/* Idle backends are otherwise read in turns, a tenth of them in each sample. */
+static void check_ended_at_once(int64_t killed_ns)
+{
+    for (size_t i = 0; i < json_array_size(kernel); i++) {
+        const json_t *sample = json_array_get(kernel, i);
+        const json_t *backends = json_object_get(json_object_get(sample, "pg"), "backend");
+
+        if (json_number(sample, "t", 0) > killed_ns)
+            ck_assert_int_eq(json_integer_value(json_array_get(backends, 0)), 0);
+    }
+}
+
 /* Without a recent search, a sample does not prove that no server runs. */
 static bool searched_often(void)
 {
@@ -573,9 +585,11 @@ START_TEST(the_server_dies_and_comes_back)
     start();
     await(some_samples, "samples");
     kill_server();
+    int64_t killed_ns = clock_boot_ns();
     await(down_said, "word of the server's end");
     await(nobody_left, "end of its processes");
     await(searched_often, "frequent search for a new postmaster");
+    check_ended_at_once(killed_ns);
     throwaway_restart(&server);
     await(down_gap, "gap of the views");
     await(somebody_back, "the new server's processes");

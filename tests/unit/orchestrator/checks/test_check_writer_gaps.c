@@ -367,8 +367,8 @@ START_TEST(processes_that_may_write)
 {
     static const char *const members[] = {
         PRIMARY,
-        "\"pg\":{\"backend\":[1]},\"searched_us\":0",
-        "\"pg\":{\"other\":[1]},\"searched_us\":0",
+        "\"pg\":{\"postmaster\":[1],\"backend\":[1]}",
+        "\"pg\":{\"postmaster\":[1],\"other\":[1]}",
         "\"pg\":{" UP "}",
         "\"pg\":{\"postmaster\":[1],\"walwriter\":[1]}",
         "\"pg\":{" UP ",\"walwriter\":[1],\"startup\":[1]}",
@@ -380,6 +380,23 @@ START_TEST(processes_that_may_write)
 
     for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)
         undecided(n3_shows(8800, 8900, members[i]), "accepted writes for 201 ms");
+}
+END_TEST
+
+START_TEST(orphans_are_what_their_server_was)
+{
+    static const char orphans[] = "\"pg\":{\"backend\":[3]},\"searched_us\":0";
+    struct run_builder *run = stalled();
+
+    passes(n3_shows(8700, 12000, orphans));
+    PROCESSES(run, "n3", {8000, PRIMARY}, {12000, orphans});
+    n3_could_write(run);
+    run = stalled();
+    PROCESSES(run, "n3", {7000, STANDBY}, {8000, NULL}, {12000, orphans});
+    n3_could_write(run);
+    run = stalled();
+    PROCESSES(run, "n3", {8000, PRIMARY}, {12000, NO_SERVER});
+    passes(run);
 }
 END_TEST
 
@@ -688,9 +705,9 @@ TEST_MAIN("gaps of single-writer", 60, NULL, NULL, the_message_says_what_would_d
           standbys_stay_in_recovery, recovery_needs_an_identity_and_rejections,
           a_rejection_counts_from_when_it_was_sent, a_read_only_primary_is_not_in_recovery,
           a_promotion_after_the_gap, processes_that_cannot_write, processes_that_may_write,
-          missing_samples_prove_nothing, a_new_server_is_found_late,
-          the_time_of_a_sample_is_uncertain,
-          a_node_that_is_off, a_node_that_answers_is_not_off, a_frozen_server,
-          a_node_that_is_fenced, a_node_may_be_switched_on_again, a_primary_without_its_standbys,
+          orphans_are_what_their_server_was, missing_samples_prove_nothing,
+          a_new_server_is_found_late, the_time_of_a_sample_is_uncertain, a_node_that_is_off,
+          a_node_that_answers_is_not_off, a_frozen_server, a_node_that_is_fenced,
+          a_node_may_be_switched_on_again, a_primary_without_its_standbys,
           views_with_a_gap_or_without_sessions, promoted_and_killed, promoted_and_rewound,
           thawed_without_its_quorum_rule_and_killed)
