@@ -4,8 +4,6 @@
 schema: ordeal/scenario-1
 title: Retain WAL with an abandoned slot and a lagging subscriber
 workload: { kind: ledger, clients: 8, rate: 200/s, rows: 2 }
-# No outage is timed, so slower probes leave the CPU to the stress workload.
-probes: { interval: 25ms, direct-interval: 100ms }
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available

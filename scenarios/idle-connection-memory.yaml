@@ -7,8 +7,6 @@
 schema: ordeal/scenario-1
 title: Measure the memory cost of idle connections
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
-# No outage is timed, so slower probes leave the CPU to the stress workload.
-probes: { interval: 25ms, direct-interval: 100ms }
 baseline: { for: 4s }
 steady-state:
   - probe: writes.available

@@ -5,8 +5,6 @@
 schema: ordeal/scenario-1
 title: Overflow the MultiXact and subtransaction caches
 workload: { kind: ledger, clients: 4, rate: 50/s }
-# No outage is timed, so slower probes leave the CPU to the stress workload.
-probes: { interval: 25ms, direct-interval: 100ms }
 baseline: { for: 1s }
 method:
   - name: contend

@@ -4,8 +4,6 @@
 schema: ordeal/scenario-1
 title: Lock the same rows from 60 sessions; no failover may follow
 workload: { kind: ledger, clients: 8, rate: 200/s, rows: 2 }
-# No outage is timed, so slower probes leave the CPU to the stress workload.
-probes: { interval: 25ms, direct-interval: 100ms }
 baseline: { for: 3s }
 steady-state:
   - probe: writes.available

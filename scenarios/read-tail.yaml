@@ -4,8 +4,6 @@
 schema: ordeal/scenario-1
 title: Measure latency when pages are not in memory
 workload: { kind: ledger, clients: 8, rate: 50/s, rows: 2 }
-# No outage is timed, so slower probes leave the CPU to the stress workload.
-probes: { interval: 25ms, direct-interval: 100ms }
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available

@@ -6,8 +6,6 @@
 schema: ordeal/scenario-1
 title: Compare local storage with IOPS-limited storage
 workload: { kind: ledger, clients: 8, rate: 50/s, rows: 2 }
-# No outage is timed, so slower probes leave the CPU to the stress workload.
-probes: { interval: 25ms, direct-interval: 100ms }
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available

@@ -5,8 +5,6 @@
 schema: ordeal/scenario-1
 title: Measure the cost of VACUUM in seven cases
 workload: { kind: ledger, clients: 8, rate: 50/s, rows: 2 }
-# No outage is timed, so slower probes leave the CPU to the stress workload.
-probes: { interval: 25ms, direct-interval: 100ms }
 baseline: { for: 5s }
 steady-state:
   - probe: writes.available

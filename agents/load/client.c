@@ -157,8 +157,8 @@ static void record_outcome(struct client *client, bool lost)
         atomic_store(writable_ns, client->attempt_ns);
     if (client->group->pace == LOAD_WARM)
         warm_outcome(client->worker->warm, client, (enum ledger_class) record.class);
-    if (client->group->pace == LOAD_FRESH)
-        fresh_outcome(&client->worker->fresh, client, (enum ledger_class) record.class);
+    if (client->group->pace == LOAD_FRESH && record.class == LEDGER_ACKED)
+        fresh_acknowledged(client);
 }
 
 /* --- between transactions -------------------------------------------------------------------- */

@@ -68,7 +68,7 @@ struct client {
     bool warnings_hidden; /* in this transaction, whatever the session was set to */
     bool queued;          /* it waits for its turn to log in */
     bool has_start;
-    size_t first_host, host; /* the attempt's start in the endpoint's list; hosts tried since */
+    size_t host;                         /* the attempt's place in the endpoint's list */
     struct resolver_addresses addresses; /* of the host, if it has a name */
     size_t address;                      /* the one that is being tried */
     unsigned failures;

@@ -99,7 +99,7 @@ static int pick_host(const struct client *client)
         return plan->address;
     if (plan->managed)
         return atomic_load_explicit(&client->worker->shared->route, memory_order_relaxed);
-    return plan->endpoint[(client->first_host + client->host) % plan->endpoint_count];
+    return plan->endpoint[client->host % plan->endpoint_count];
 }
 
 static bool has_choice(const struct client *client)
@@ -250,8 +250,6 @@ static void try_hosts(struct client *client, const char *sqlstate)
 
 void session_open(struct client *client)
 {
-    client->first_host =
-        client->group->pace == LOAD_FRESH ? fresh_first_host(&client->worker->fresh) : 0;
     client->host = 0;
     client->attempt_ns = clock_boot_ns();
     try_hosts(client, "");

@@ -5,12 +5,6 @@
 #include "lib/base/clock.h"
 
 /*
- * Each standby ahead of the primary in the host list costs a handshake. While writes succeed, the
- * list is walked from its start only this often.
- */
-enum { WRITER_KNOWN_MS = 500 };
-
-/*
  * The first free client, or else the one with the oldest attempt. Not each in turn: a commit is
  * placed in the WAL by the next position that the same client reads.
  */
@@ -57,23 +51,10 @@ void fresh_start(struct fresh *fresh, struct client *clients, int64_t begin_ns)
     timer_arm(&clients->worker->timers, &fresh->timer, begin_ns);
 }
 
-size_t fresh_first_host(const struct fresh *fresh)
-{
-    return deadline_passed(fresh->writer_until_ns) ? 0 : fresh->writer;
-}
-
-void fresh_outcome(struct fresh *fresh, const struct client *client, enum ledger_class class)
+void fresh_acknowledged(const struct client *client)
 {
     _Atomic int64_t *served_ns = &client->worker->shared->served_ns;
 
-    if (class != LEDGER_ACKED) {
-        fresh->writer_until_ns = 0;
-        return;
-    }
     if (client->attempt_ns > atomic_load(served_ns))
         atomic_store(served_ns, client->attempt_ns);
-    if (client->first_host == 0) {
-        fresh->writer = client->host;
-        fresh->writer_until_ns = deadline_in_ms(WRITER_KNOWN_MS);
-    }
 }

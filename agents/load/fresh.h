@@ -9,7 +9,6 @@
 
 #include "agents/load/schedule.h"
 #include "agents/load/timers.h"
-#include "lib/data/ledger.h"
 
 struct client;
 
@@ -18,14 +17,10 @@ struct fresh {
     size_t count;
     struct schedule schedule;
     struct timer timer;
-    size_t writer;           /* place in the host list of the host that takes writes, */
-    int64_t writer_until_ns; /* which attempts try first until then */
 };
 
 /* `clients` are all those of one group with pace LOAD_FRESH. */
 void fresh_start(struct fresh *fresh, struct client *clients, int64_t begin_ns);
-/* Place in the endpoint's host list at which an attempt starts. */
-size_t fresh_first_host(const struct fresh *fresh);
-void fresh_outcome(struct fresh *fresh, const struct client *client, enum ledger_class class);
+void fresh_acknowledged(const struct client *client);
 
 #endif

@@ -14,13 +14,13 @@
 enum {
     PROBE_PAYLOAD = 8,
     LOGIN_TIMEOUT_MS = 1000,
-    NEW_INTERVAL_MS = 250, /* endpoint: a new connection this often */
+    NEW_INTERVAL_MS = 500, /* endpoint: a new connection this often */
     NEW_BACKLOG = 8,
-    NEW_SLOTS_PER_HOST = 24, /* attempts that wait a second for a silent host, and a margin */
-    NEW_HOSTS_MIN = 3,       /* a host name may have several addresses */
+    NEW_SLOTS_PER_HOST = 4, /* attempts that wait a second for a silent host, and a margin */
+    NEW_HOSTS_MIN = 3,      /* a host name may have several addresses */
     NEW_HOSTS_MAX = 10,
     DIRECT_BACKLOG = 2,
-    DIRECT_NEW_INTERVALS = 4, /* of the probe on new connections, between two direct ones */
+    DIRECT_NEW_INTERVALS = 2, /* of the probe on new connections, between two direct ones */
     DIRECT_NEW_SLOTS = 5      /* so that a connection may take its whole second */
 };
 
@@ -43,11 +43,11 @@ static const struct param workload_params[] = {
     {0}};
 
 static const struct param probe_params[] = {
-    {"interval_ms", PARAM_INTEGER, .fallback = "20", .minimum = 1, .maximum = 60000,
+    {"interval_ms", PARAM_INTEGER, .fallback = "50", .minimum = 1, .maximum = 60000,
      .help = "interval between writes through the endpoint"},
     {"connections", PARAM_INTEGER, .fallback = "8", .minimum = 1, .maximum = 64,
      .help = "warm connections per host, which share these writes"},
-    {"direct_interval_ms", PARAM_INTEGER, .fallback = "50", .minimum = 1, .maximum = 60000,
+    {"direct_interval_ms", PARAM_INTEGER, .fallback = "100", .minimum = 1, .maximum = 60000,
      .help = "interval between direct writes to each database node"},
     {"first_client", PARAM_INTEGER, .fallback = "1000000", .minimum = LOAD_FIRST_PROBE,
      .maximum = 2000000000, .help = "number of the first probe"},

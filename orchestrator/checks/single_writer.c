@@ -17,7 +17,10 @@
 #include "orchestrator/analysis/writers/second_writer.h"
 #include "orchestrator/checks/check.h"
 
-enum { USUAL_INTERVAL_MS = 50, USUAL_LOGIN_TIMEOUT_MS = 1000 }; /* `pause-after` allows for these */
+enum {
+    USUAL_INTERVAL_MS = 100,
+    USUAL_LOGIN_TIMEOUT_MS = 1000
+}; /* `pause-after` allows for these */
 
 struct writer {
     uint16_t node;

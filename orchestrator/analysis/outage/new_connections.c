@@ -6,7 +6,7 @@
 #include "lib/base/clock.h"
 
 enum {
-    PACE_MS = 250,     /* between attempts, unless the server is slow */
+    PACE_MS = 500,     /* between attempts, unless the server is slow */
     BACK_OFF_MS = 1000 /* the longest pause after a slow login */
 };
 

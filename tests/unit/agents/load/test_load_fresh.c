@@ -7,7 +7,7 @@
 #include "tests/support/agents/endpoint_rig.h"
 
 enum { WARM_WORKER, DIRECT_WORKER, NEW_WORKER };
-enum { INTERVAL_MS = 250 };
+enum { INTERVAL_MS = 500 };
 
 static const struct {
     const char *address;
@@ -82,7 +82,7 @@ START_TEST(a_silent_primary_does_not_hide_its_successor)
     start_probes(_i, 10000, "{}");
     endpoint_rig_freeze(true);
     int64_t frozen_ns = clock_boot_ns();
-    await(errors(NEW_WORKER) >= 10, 10000);
+    await(errors(NEW_WORKER) >= 5, 10000);
     endpoint_rig_promote();
     if (endpoints[_i].address != NULL)
         endpoint_rig_route(RIG_STANDBY_PORT);
@@ -110,7 +110,7 @@ START_TEST(a_stall_does_not_use_up_max_connections)
     start_probes(_i % 3, 200, "{}");
     endpoint_rig_sync_set("absent");
     int64_t stalled_ns = clock_boot_ns(), until_ns = deadline_in_ms(20000);
-    while (endpoint_rig_outcomes(NEW_WORKER, LEDGER_ABORTED, RIG_N1, LEDGER_BACKLOG) < 30) {
+    while (endpoint_rig_outcomes(NEW_WORKER, LEDGER_ABORTED, RIG_N1, LEDGER_BACKLOG) < 15) {
         int64_t waiting =
             load_rig_number("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'");
         most = waiting > most ? waiting : most;
@@ -146,10 +146,10 @@ START_TEST(probes_write_where_they_may_not_count_their_backlog)
     /* without their backlog limit, faster probes would use up max_connections first */
     start_probes(0, 100, "{\"interval_ms\": 250, \"direct_interval_ms\": 250}");
     endpoint_rig_sync_set("absent");
-    await(endpoint_rig_outcomes(NEW_WORKER, LEDGER_IN_DOUBT, RIG_N1, "") >= 10, 10000);
+    await(endpoint_rig_outcomes(NEW_WORKER, LEDGER_IN_DOUBT, RIG_N1, "") >= 9, 10000);
     uint64_t acked = load_rig_acked(NEW_WORKER);
     endpoint_rig_sync_set("");
-    await(load_rig_acked(NEW_WORKER) >= acked + 10, 10000);
+    await(load_rig_acked(NEW_WORKER) >= acked + 5, 10000);
     load_rig_stop_workers(5000);
     load_rig_execute("GRANT EXECUTE ON FUNCTION pg_stat_get_activity TO PUBLIC");
 }
@@ -159,14 +159,14 @@ END_TEST
 START_TEST(the_oldest_attempt_is_given_up_when_no_client_is_free)
 {
     endpoint_rig_plan("127.0.0.1", RIG_HAPROXY_PORT, NULL, "{}");
-    load_rig_plan.workers[NEW_WORKER].groups[0].clients = 3;
+    load_rig_plan.workers[NEW_WORKER].groups[0].clients = 2;
     load_rig_start_workers();
     await(load_rig_acked(NEW_WORKER) > 0, 10000);
     endpoint_rig_freeze(true);
     int64_t frozen_ns = clock_boot_ns();
-    await(errors(NEW_WORKER) >= 12, 10000);
+    await(errors(NEW_WORKER) >= 6, 10000);
     int64_t to_ns = clock_boot_ns();
-    await(errors(NEW_WORKER) >= 18, 10000);
+    await(errors(NEW_WORKER) >= 9, 10000);
     load_rig_stop_workers(100);
     check_an_attempt_for_each_tick(frozen_ns, to_ns);
 }
