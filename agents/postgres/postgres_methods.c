@@ -70,7 +70,7 @@ const struct method postgres_methods[] = {
 };
 
 const struct method postgres_check_methods[] = {
-    JOB("postgres.preflight", 30 * SECOND, none, postgres_preflight),
+    JOB("postgres.preflight", 2 * MINUTE, none, postgres_preflight),
     JOB("postgres.tokens", 10 * MINUTE, tokens_params, postgres_tokens),
     JOB("postgres.checksums", HOUR, checksums_params, postgres_checksums),
     JOB("postgres.verify", HOUR, timed, postgres_verify),

@@ -8,6 +8,7 @@
 #include "lib/rpc/rpc.h"
 
 enum { ASK_MS = 15000, PAUSED_MS = 10000 };
+enum { SERVER_MS = 120000 }; /* several logins and catalog queries, on a server that may be slow */
 
 struct facts *facts_new(struct arena *arena, struct ha *ha)
 {
@@ -121,10 +122,12 @@ void facts_ask_nodes(struct facts *facts, enum fact_source source, const char *m
             .node = facts->nodes[i].node->name,
             .method = method,
             .params = source == FACT_GREETING ? json_pack("{s:i}", "protocol", RPC_PROTOCOL) : NULL,
-            .timeout_ms = ASK_MS};
+            .timeout_ms = source == FACT_SERVER ? SERVER_MS : ASK_MS};
     }
     cluster_call_all(facts->ha->cluster, requests, count);
     for (size_t i = 0; i < count; i++) {
+        if (requests[i].status == STATUS_TIMEOUT && requests[i].error.hint[0] == '\0')
+            error_hint(&requests[i].error, "Check whether the node is overloaded or hangs.");
         *answers[i] = fact_of_status(facts->arena, requests[i].status, &requests[i].error);
         if (requests[i].result != NULL)
             answers[i]->json = json_own(facts->arena, requests[i].result);

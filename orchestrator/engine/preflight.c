@@ -59,8 +59,10 @@ void preflight_refuse(struct engine *engine, const char *finding, const char *no
         audit_rule_find(finding) == NULL && strcmp(finding, no_room) != 0;
     if (engine->refusals++ > 0)
         return;
-    error_set(&engine->refusal, STATUS_REFUSED, "%s%s%s", node != NULL ? node : "",
-              node != NULL ? ": " : "", text);
+    error_set(&engine->refusal, STATUS_REFUSED, "%s", text);
+    if (node != NULL &&
+        strncmp(text, arena_printf(engine->arena, "%s: ", node), strlen(node) + 2) != 0)
+        error_context(&engine->refusal, "%s", node);
     error_hint(&engine->refusal, "%s", hint != NULL ? hint : "");
 }
 

@@ -46,7 +46,6 @@ scenario() { # NAME [CHECKS], the method on stdin
 schema: ordeal/scenario-1
 title: Calibration, $name
 workload: { clients: 4, rate: 200/s, rows: 2 }
-probes: { interval: 20ms, direct-interval: 50ms }
 baseline: { for: 3s }
 recovery: { timeout: 60s, settle: 1s }
 checks: { $checks }

@@ -8,7 +8,7 @@
 enum {
     SLOW_LOGIN_MS = 200, /* both are over ten times what a server usually takes */
     SLOW_STATEMENT_US = 1000,
-    STATEMENTS_PER_WRITE = 50, /* a write costs about ten, and may use a fifth of the server */
+    STATEMENTS_PER_WRITE = 200, /* a write costs about 35, and may use a sixth of the server */
     FEW_CONNECTIONS = 2
 };
 
@@ -31,8 +31,8 @@ bool load_fit_probes(json_t *probes, int64_t login_ms)
 {
     if (login_ms <= SLOW_LOGIN_MS)
         return false;
-    at_least(probes, "interval_ms", login_ms / 2);
-    at_least(probes, "direct_interval_ms", login_ms);
+    at_least(probes, "interval_ms", login_ms);
+    at_least(probes, "direct_interval_ms", 2 * login_ms);
     at_most(probes, "connections", FEW_CONNECTIONS);
     return true;
 }

@@ -17,7 +17,7 @@ START_TEST(probes_follow_the_login_time)
     ck_assert_int_eq(load_fit_timeout_ms(200), 1000);
     ck_assert(load_fit_probes(probes, 1000));
     ck_assert_int_eq(load_fit_timeout_ms(1000), 5000);
-    ck_assert_int_eq(json_number(probes, "interval_ms", 0), 500);
+    ck_assert_int_eq(json_number(probes, "interval_ms", 0), 1000);
     ck_assert_int_eq(json_number(probes, "direct_interval_ms", 0), 5000);
     ck_assert_int_eq(json_number(probes, "connections", 0), 2);
 }
@@ -25,7 +25,7 @@ END_TEST
 
 START_TEST(the_workload_follows_the_statement_time)
 {
-    const double rates[][2] = {{300, 4}, {0, 4}, {1, 1}};
+    const double rates[][2] = {{300, 1}, {0, 1}, {0.5, 0.5}};
 
     for (size_t i = 0; i < 3; i++) {
         OWNED_JSON json_t *workload = json_pack("{s:i, s:f}", "clients", 8, "rate", rates[i][0]);
