@@ -98,7 +98,7 @@ static double per_second(int64_t interval_ms)
 /* The timeout of a slow server is several of its logins. */
 static int64_t new_interval_ms(const struct load_plan *plan)
 {
-    return plan->login_timeout_ms > LOGIN_TIMEOUT_MS ? 2 * plan->login_timeout_ms : NEW_INTERVAL_MS;
+    return plan->login_timeout_ms > LOGIN_TIMEOUT_MS ? plan->login_timeout_ms : NEW_INTERVAL_MS;
 }
 
 /* --- workload -------------------------------------------------------------------------------- */

@@ -47,7 +47,7 @@ struct processes {
     struct arena *arena;
     const char *data; /* data directory */
     struct kernel_file children;
-    pid_t postmaster; /* the last one, 0: none was known */
+    pid_t postmaster;            /* the last one, 0: none was known */
     _Atomic pid_t found;         /* by the last search; 0: no postmaster */
     _Atomic int64_t searched_ns; /* when that search began; 0: none has ended */
     int64_t scan_ns;

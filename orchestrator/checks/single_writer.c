@@ -17,11 +17,6 @@
 #include "orchestrator/analysis/writers/second_writer.h"
 #include "orchestrator/checks/check.h"
 
-enum {
-    USUAL_INTERVAL_MS = 100,
-    USUAL_LOGIN_TIMEOUT_MS = 1000
-}; /* `pause-after` allows for these */
-
 struct writer {
     uint16_t node;
     bool identified; /* false: some server behind the endpoint address */
@@ -296,26 +291,13 @@ static void measure_fencing(struct single_writer *all, const struct injected *fa
 
 /* --- was anybody looking? --------------------------------------------------------------------- */
 
-/* On a slow server, probes are further apart and logins wait longer. */
-static int64_t tolerated_pause_ns(const struct record *record, struct values params)
-{
-    const struct event_load_start *start = RECORD_LAST(record, load_start);
-    int64_t pause_ms = values_int(params, "pause-after").value;
-
-    if (start != NULL)
-        pause_ms += MAX(0, start->probes.direct_interval_ms - USUAL_INTERVAL_MS);
-    if (start != NULL && start->login_timeout_ms.known)
-        pause_ms += MAX(0, start->login_timeout_ms.value - USUAL_LOGIN_TIMEOUT_MS);
-    return pause_ms * NS_PER_MS;
-}
-
 static void find_gaps(struct single_writer *all, uint16_t node, struct period span,
                       struct values params)
 {
     int64_t blind_ns = values_int(params, "blind-after").value * NS_PER_MS;
     struct probe_gaps stalls = direct_probes_stalls(all->directs, node, span, blind_ns);
-    struct probe_gaps pauses =
-        direct_probes_pauses(all->directs, node, span, tolerated_pause_ns(all->record, params));
+    int64_t pause_ns = values_int(params, "pause-after").value * NS_PER_MS;
+    struct probe_gaps pauses = direct_probes_pauses(all->directs, node, span, pause_ns);
 
     all->nodes[node].stalls = stalls.periods;
     all->nodes[node].pauses = pauses.periods;
@@ -440,10 +422,10 @@ static void conclude(struct single_writer *all)
         check_conclude(all->result, VERDICT_PASS, "%s", writers_text(all));
 }
 
-/* A writer that began and ended between two looks would not have been seen. */
+/* It takes one probe to find the new writer, and the next to find that the old one still writes. */
 static int64_t resolution_ns(const struct single_writer *all)
 {
-    int64_t longest_ns = all->spacing_ns;
+    int64_t longest_ns = 2 * all->spacing_ns;
 
     if (all->longest_pause_ns > longest_ns)
         longest_ns = all->longest_pause_ns;

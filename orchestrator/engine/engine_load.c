@@ -70,7 +70,6 @@ static void take_status(struct engine *engine, struct load_node *load, const jso
     load->p50_us = json_number(params, "p50_us", 0);
     load->p99_us = json_number(params, "p99_us", 0);
     load->last_ack_ns = json_number(params, "last_ack_ns", 0);
-    load->blind_ms = json_number(params, "blind_ms", 0);
     load->timeline = (uint32_t) json_number(params, "timeline", 0);
     snprintf(load->writer, sizeof load->writer, "%s", writer);
     engine->writer = load_writer(engine, NULL);

@@ -13,7 +13,7 @@ struct load_node {
     bool running, ended, complete;
     int64_t workers;
     int64_t told_ns; /* when it last told, on the orchestrator's clock */
-    int64_t now_ns, acked, p50_us, p99_us, last_ack_ns, blind_ms; /* of load.status */
+    int64_t now_ns, acked, p50_us, p99_us, last_ack_ns; /* of load.status */
     int64_t errors; /* transactions that ended without counting as acknowledged */
     int64_t weak;   /* the weak commits among them; -1 if the agent is too old to count them */
     double rate;

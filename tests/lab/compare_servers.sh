@@ -11,7 +11,6 @@ cat >"$work/quick.yaml" <<END
 schema: ordeal/scenario-1
 title: Clients write
 workload: { clients: 4, rate: 500/s, drain: 1s }
-probes: { interval: 20ms, direct-interval: 100ms }
 baseline: { for: 1s }
 method:
   - { name: calm, pause: 1s }

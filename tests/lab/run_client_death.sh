@@ -11,7 +11,6 @@ cat >"$work/s.yaml" <<END
 schema: ordeal/scenario-1
 title: A standby is frozen
 workload: { clients: 4, rate: 200/s, drain: 1s }
-probes: { interval: 20ms, direct-interval: 100ms } # other tests have the machine, too
 baseline: { for: 1s }
 method:
   - { name: freeze, fault: process.freeze, target: { role: standby, process: everything }, for: 1s }

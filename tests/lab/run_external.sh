@@ -92,7 +92,6 @@ scenario() {
 schema: ordeal/scenario-1
 title: $2
 workload: { kind: ledger, clients: 8, rate: 200/s, rows: 2 }
-probes: { interval: 20ms, direct-interval: 100ms }
 baseline: { for: 1s }
 steady-state:
   - { probe: replication.sync-copies, at-least: 1 }

@@ -23,7 +23,6 @@ cat >"$work/kill.yaml" <<END
 schema: ordeal/scenario-1
 title: The primary is killed
 workload: { clients: 4, rate: 100/s, drain: 1s }
-probes: { interval: 20ms, direct-interval: 100ms } # other tests have the machine, too
 baseline: { for: 1s }
 method:
   - { name: kill, fault: process.kill, target: { role: primary, process: everything }, expect: { failover: yes } }

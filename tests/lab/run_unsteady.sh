@@ -13,7 +13,6 @@ cat >"$work/kill.yaml" <<'END'
 schema: ordeal/scenario-1
 title: The primary is killed
 workload: { clients: 4, rate: 100/s }
-probes: { interval: 20ms, direct-interval: 100ms } # other tests have the machine, too
 baseline: { for: 2s }
 steady-state: [{ probe: replication.streaming, at-least: 2 }]
 recovery: { settle: 1s }

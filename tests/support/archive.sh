@@ -24,7 +24,6 @@ scenario() { # STEP...
 schema: ordeal/scenario-1
 title: An archive under test
 workload: { clients: 4, rate: 100/s, rows: 2 }
-probes: { interval: 20ms, direct-interval: 100ms } # the archiver needs the processors more
 baseline: { for: 2s }
 method:
 $(printf '  - { %s }\n' "$@")

@@ -4,7 +4,6 @@
 schema: ordeal/scenario-1
 title: Kill the primary, then restore from the archive
 workload: { clients: 4, rate: 100/s, rows: 2 }
-probes: { interval: 20ms, direct-interval: 100ms }
 baseline: { for: 2s }
 method:
   - name: kill

@@ -46,8 +46,9 @@ static void read_steps(const struct outage *outage, int64_t fault_ns, int64_t li
             (!ack->serves && ack->done_ns >= fault_ns))
             continue;
         windows->steps[at + 1].acked++;
-        windows->steps[at + 1].late += !(ack->delayed && windows->excused != NULL) &&
-                                       ack->done_ns - ack->scheduled_ns > limit_ns;
+        windows->steps[at + 1].late +=
+            (windows->excused != NULL ? outage_least_latency_ns(outage, ack)
+                                      : ack->done_ns - ack->scheduled_ns) > limit_ns;
     }
     for (size_t i = 0; i < windows->count; i++) {
         windows->steps[i + 1].acked += windows->steps[i].acked;

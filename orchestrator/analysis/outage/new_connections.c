@@ -5,26 +5,20 @@
 
 #include "lib/base/clock.h"
 
-enum {
-    PACE_MS = 500,     /* between attempts, unless the server is slow */
-    BACK_OFF_MS = 1000 /* the longest pause after a slow login */
-};
+enum { PACE_MS = 500 }; /* between attempts, unless the server is slow */
 
 struct probe {
     const struct outage *outage;
-    int64_t spacing_ns;
-    int64_t pace_ns;    /* the same, but not what a slow server has made of it */
+    int64_t pace_ns;    /* the median spacing of its attempts, at most PACE_MS */
     int64_t longest_ns; /* of its attempts */
 };
 
 static struct probe probe_of(const struct outage *outage)
 {
-    struct probe probe = {.outage = outage,
-                          .spacing_ns = series_median_spacing(outage->connections.items,
-                                                              outage->connections.count,
-                                                              sizeof *outage->connections.items)};
+    int64_t spacing_ns = series_median_spacing(outage->connections.items, outage->connections.count,
+                                               sizeof *outage->connections.items);
+    struct probe probe = {.outage = outage, .pace_ns = MIN(spacing_ns, PACE_MS * NS_PER_MS)};
 
-    probe.pace_ns = MIN(probe.spacing_ns, PACE_MS * NS_PER_MS);
     EACH (attempt, outage->connections)
         if (attempt->until_ns - attempt->from_ns > probe.longest_ns)
             probe.longest_ns = attempt->until_ns - attempt->from_ns;
@@ -64,15 +58,11 @@ static struct periods read_attempts(const struct probe *probe, struct connection
     return unobserved;
 }
 
-/* Between two logins that succeeded, the time for which the probe meant to wait is no gap. */
+/* Between two logins that succeeded, the usual pause of the probe is no gap. */
 static void omit_planned_pause(const struct probe *probe, struct gap *gap)
 {
-    int64_t pause_ns =
-        gap->begin_edge_ns - periods_within_ns(&probe->outage->connection_stalls, gap->begin_ns,
-                                               gap->begin_ns + gap->begin_edge_ns);
+    int64_t pause_ns = MIN(gap->begin_edge_ns, probe->pace_ns);
 
-    if (pause_ns > probe->spacing_ns + BACK_OFF_MS * NS_PER_MS)
-        return;
     gap->begin_ns += pause_ns;
     gap->begin_edge_ns -= pause_ns;
 }
@@ -137,11 +127,15 @@ static void add_gap(struct new_connections *found, const struct probe *probe, st
 static void add_rest(struct new_connections *found, const struct probe *probe, struct gap gap,
                      int64_t from_ns, int64_t floor_ns)
 {
+    bool refused = false;
+
     EACH (attempt, probe->outage->connections)
-        if (attempt->from_ns >= gap.begin_ns)
+        if (attempt->from_ns >= gap.begin_ns) {
             gap.end_ns = MAX(gap.end_ns, attempt->until_ns);
+            refused = refused || attempt->refused;
+        }
     gap.open = true;
-    if (gap.end_ns > from_ns && length_ns(&gap) > 3 * probe->pace_ns)
+    if (gap.end_ns > from_ns && length_ns(&gap) > (refused ? 1 : 3) * probe->pace_ns)
         add_gap(found, probe, gap, floor_ns);
 }
 

@@ -3,7 +3,10 @@
 
 #include <sys/param.h>
 
+#include "lib/base/clock.h"
 #include "lib/base/owned.h"
+
+enum { ALWAYS_KEPT_MS = 300 }; /* a gap that may matter to a limit, however rare the probes are */
 
 struct outage_cache {
     struct outage outage;
@@ -12,6 +15,15 @@ struct outage_cache {
 size_t outage_ack_index(const struct outage *outage, int64_t at_ns)
 {
     return series_lower_bound(outage->acks, outage->count, sizeof *outage->acks, at_ns);
+}
+
+int64_t outage_least_latency_ns(const struct outage *outage, const struct ack *ack)
+{
+    int64_t stalled_ns = ack->delayed ? periods_within_ns(&outage->workload_stalls,
+                                                          outage->work_from_ns, ack->done_ns)
+                                      : 0;
+
+    return MAX(ack->done_ns - ack->scheduled_ns - stalled_ns, 0);
 }
 
 size_t outage_failure_index(const struct outage *outage, int64_t at_ns)
@@ -42,7 +54,7 @@ static void extend_last_gap(struct outage *outage, const struct gap *rest)
 static void add_gap(struct outage *outage, struct gap gap)
 {
     int64_t length_ns = gap.end_ns - gap.begin_ns;
-    bool counts = length_ns > 3 * outage->spacing_ns;
+    bool counts = length_ns > MIN(3 * outage->spacing_ns, ALWAYS_KEPT_MS * NS_PER_MS);
 
     if (length_ns > outage->longest.end_ns - outage->longest.begin_ns ||
         outage->longest.begin_ns == 0)

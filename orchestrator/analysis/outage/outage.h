@@ -47,7 +47,7 @@ struct workload_client {
     int64_t delayed_ns;        /* its last acknowledgement that was delayed */
 };
 
-enum { WRITE_PAUSE_MS = 1000 }; /* direct probes write every 20 ms */
+enum { WRITE_PAUSE_MS = 1000 }; /* without stalls; at least three intervals of the direct probes */
 
 /* A period in which a node acknowledged writes on one timeline without a longer pause. */
 struct write_period {
@@ -122,7 +122,7 @@ struct outage {
      */
     size_t gap_count;
     struct room gap_room;
-    struct gap *gaps;   /* in order; longer than three median spacings, or with a new timeline */
+    struct gap *gaps;   /* in order; over three median spacings or 300 ms, or with a new timeline */
     struct gap longest; /* after the first fault, however short */
     int64_t union_ns;   /* those longer than three median spacings without their stalls */
 };
@@ -142,6 +142,8 @@ struct interval outage_interval(const struct outage *outage, const struct gap *g
 int64_t outage_observed_ns(const struct gap *gap, struct period part);
 /* The earliest time at which the server may have sent an acknowledgement. */
 int64_t outage_earliest_ns(const struct periods *stalls, const struct ack *ack);
+/* Of a workload's write, if none of the time for which its worker has stalled is the cluster's. */
+int64_t outage_least_latency_ns(const struct outage *outage, const struct ack *ack);
 
 /* Index of the first acknowledgement, or failed attempt, that ended at or after `at_ns`. */
 size_t outage_ack_index(const struct outage *outage, int64_t at_ns);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* One pass over the ledgers, which collects all that the analysis of outages needs from them. */
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -243,13 +244,21 @@ static void add_direct_ack(struct reading *reading, const struct walk *walk)
     series_add(&reading->direct.items[i].times, walk->at->done_ns);
 }
 
-static void add_direct_periods(struct outage *outage, struct direct_acks *acks)
+static void add_direct_periods(struct outage *outage, const struct record *record,
+                               struct direct_acks *acks)
 {
+    const struct event_load_start *start = RECORD_LAST(record, load_start);
+    int64_t pause_ms =
+        MAX(WRITE_PAUSE_MS, start == NULL ? 0 : 3 * start->probes.direct_interval_ms);
+    struct periods stalls = periods_of_stalls(record, 1U << LEDGER_DIRECT, acks->times.arena);
+
     series_sort(&acks->times);
     for (size_t i = 0; i < acks->times.count; i++) {
         int64_t at_ns = acks->times.values[i];
         struct write_period period = {outage->nodes[acks->node], acks->timeline, at_ns, at_ns};
-        if (i == 0 || at_ns - acks->times.values[i - 1] > WRITE_PAUSE_MS * NS_PER_MS)
+        int64_t last_ns = i == 0 ? at_ns : acks->times.values[i - 1];
+        if (i == 0 ||
+            at_ns - last_ns - periods_within_ns(&stalls, last_ns, at_ns) > pause_ms * NS_PER_MS)
             ROOM_APPEND(outage->direct, outage->arena, period);
         outage->direct.items[outage->direct.count - 1].until_ns = at_ns;
     }
@@ -292,7 +301,7 @@ static void read_ledgers(struct outage *outage, const struct analysis *analysis)
     for (size_t i = 0; i < walk.node_count; i++)
         outage->nodes[i] = walk.nodes[i];
     EACH (acks, reading.direct)
-        add_direct_periods(outage, acks);
+        add_direct_periods(outage, analysis->record, acks);
     if (outage->starts.count >= 2)
         return;
     outage->starts.count = 0;

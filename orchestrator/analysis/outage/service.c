@@ -74,11 +74,14 @@ static struct estimate p99_of(struct series *latencies)
 }
 
 /* The cluster might have served a stalled worker at once, and as well as in the remaining time. */
-static void allow_for_stalls(struct service *service, struct series *undelayed)
+static void allow_for_stalls(struct service *service, size_t outside_stalls,
+                             struct series *undelayed)
 {
-    int64_t length_ns = service->to_ns - service->from_ns;
+    int64_t running_ns = MAX(service->to_ns - service->from_ns - service->stalled_ns, 0);
+    double rate =
+        (double) MAX(outside_stalls, running_ns == 0) * NS_PER_SECOND / (double) MAX(running_ns, 1);
 
-    service->rate.high *= (double) length_ns / (double) MAX(length_ns - service->stalled_ns, 1);
+    service->rate.high += MAX(rate - service->rate.value, 0);
     if (service->count < SERVICE_LEAST)
         return;
     struct estimate least = p99_of(undelayed);
@@ -100,7 +103,7 @@ static struct service measure(const struct outage *outage, int64_t from_ns, int6
     OWNED_ARENA struct arena *scratch = arena_new();
     struct series instants = {.arena = scratch}, latencies = {.arena = scratch};
     struct series undelayed = {.arena = scratch};
-    size_t end = outage_ack_index(outage, to_ns + outage->slowest_ns);
+    size_t end = outage_ack_index(outage, to_ns + outage->slowest_ns), outside_stalls = 0;
 
     if (to_ns <= from_ns)
         return service;
@@ -109,18 +112,23 @@ static struct service measure(const struct outage *outage, int64_t from_ns, int6
         int64_t counts_at_ns = baseline ? ack->done_ns : ack->scheduled_ns;
         if (!ack->workload || counts_at_ns >= to_ns || (!baseline && !ack->serves))
             continue;
-        if (ack->done_ns < to_ns)
-            series_add(&instants, ack->done_ns);
+        /* the burst after a stall is no unevenness of the cluster */
+        int64_t at_ns = ack->delayed ? ack->scheduled_ns : ack->done_ns;
+        if (at_ns >= from_ns && at_ns < to_ns) {
+            series_add(&instants, at_ns);
+            outside_stalls += periods_skip(&outage->workload_stalls, at_ns) == at_ns;
+        }
         series_add(&latencies, ack->done_ns - ack->scheduled_ns);
-        series_add(&undelayed, ack->delayed ? 0 : ack->done_ns - ack->scheduled_ns);
+        series_add(&undelayed, outage_least_latency_ns(outage, ack));
     }
     service.count = latencies.count;
+    series_sort(&instants);
     service.rate = rate_of(&instants, from_ns, to_ns);
     service.p50_ns = series_select_quantile(&latencies, 50);
     if (service.count >= SERVICE_LEAST)
         service.p99_ns = p99_of(&latencies);
     service.stalled_ns = periods_within_ns(&outage->workload_stalls, from_ns, to_ns);
-    allow_for_stalls(&service, &undelayed);
+    allow_for_stalls(&service, outside_stalls, &undelayed);
     return service;
 }
 

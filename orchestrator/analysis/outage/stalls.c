@@ -216,6 +216,11 @@ void stall_judge(const struct stall *stall, const struct outage *outage, struct 
     if (stall->until_ns - stall->from_ns < 3 * GRACE_MS * NS_PER_MS)
         reasons_add(doubtful, "the fault was active for only %.0f ms, too short to observe a stall",
                     in_ms(stall->until_ns - stall->from_ns));
+    else if (stall->until_ns - stall->from_ns -
+                 periods_within_ns(&outage->stalls, stall->from_ns, stall->until_ns) <
+             3 * GRACE_MS * NS_PER_MS)
+        reasons_add(doubtful,
+                    "the client host was busy, and the load hardly ran while writes should stall");
     if (!back) /* too late is what the bound says */
         reasons_add(doubtful, "writes did not resume after the stall");
 }

@@ -11,7 +11,6 @@ scenario() { # NAME METHOD; its loads on stdin
 schema: ordeal/scenario-1
 title: User loads
 workload: { clients: 2, rate: 50/s, drain: 1s }
-probes: { interval: 20ms, direct-interval: 100ms }
 baseline: { for: 2s }
 method: $2
 recovery: { settle: 0s }

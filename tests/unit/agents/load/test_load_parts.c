@@ -303,7 +303,7 @@ START_TEST(plan_cuts_clients_into_workers)
             ck_assert_uint_le(group->first_client + group->clients,
                               next_probe + LOAD_PROBES_PER_START);
         }
-    ck_assert_uint_eq(seen, 1 + 2 * 8 + 80 + 2 * (1 + 5));
+    ck_assert_uint_eq(seen, 1 + 2 * 8 + 20 + 2 * (1 + 5));
     /* the ticks first, then as many warm connections to each host of the endpoint */
     const struct load_group *warm = plan->workers[3].groups;
     ck_assert_uint_eq(plan->workers[3].group_count, 3);

@@ -51,6 +51,16 @@ static void write_file(const char *path, const char *text)
     fputs(text, file);
 }
 
+/* The kernel sets it up a moment after the parent has seen the exec succeed. */
+static bool has_command_line(pid_t pid)
+{
+    char path[32];
+
+    snprintf(path, sizeof path, "/proc/%d/cmdline", (int) pid);
+    OWNED_FILE FILE *file = fopen(path, "re");
+    return file == NULL || fgetc(file) != EOF;
+}
+
 static struct process_id start_with(struct process_spec spec)
 {
     struct process *process = &started[started_count++];
@@ -58,6 +68,7 @@ static struct process_id start_with(struct process_spec spec)
 
     ck_assert_int_eq(process_start(&spec, process, NULL), STATUS_OK);
     ck_assert_int_eq(process_identify(process->pid, &id, NULL), STATUS_OK);
+    AWAIT(has_command_line(process->pid) || !process_alive(id));
     return id;
 }
 

@@ -253,6 +253,15 @@ START_TEST(the_value_of_step_start_takes_precedence)
 }
 END_TEST
 
+START_TEST(a_load_that_did_not_run_shows_no_stall)
+{
+    struct run_builder *run = frozen("stall", 1800);
+
+    run_stall(run, 5100, 6750);
+    expect(run, 30000, VERDICT_INCONCLUSIVE, "hardly ran while writes should stall");
+}
+END_TEST
+
 TEST_MAIN("check failover-time, stalls", 60, NULL, NULL, samples_show_that_a_standby_was_back,
           a_damaged_sample_may_hide_the_return, samples_show_commits_without_a_standby,
           a_standby_that_is_still_listed_is_not_back, member_events_decide_without_samples,
@@ -261,4 +270,4 @@ TEST_MAIN("check failover-time, stalls", 60, NULL, NULL, samples_show_that_a_sta
           a_partition_that_spares_the_clients, a_stopped_load_observes_nothing,
           may_stall_excuses_the_time_of_the_fault, may_stall_does_not_require_a_stall,
           may_stall_ends_with_the_undo, a_failover_that_ends_its_fault_is_not_excused,
-          the_value_of_step_start_takes_precedence)
+          the_value_of_step_start_takes_precedence, a_load_that_did_not_run_shows_no_stall)

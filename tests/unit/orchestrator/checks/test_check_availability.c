@@ -268,6 +268,22 @@ START_TEST(the_proxy_is_down)
 }
 END_TEST
 
+START_TEST(the_proxy_is_down_in_front_of_a_slow_server)
+{
+    struct run_builder *run = through(unharmed("any"), (struct run_failure){.from_ms = 0});
+
+    json_object_set_new(json_object_get(run_find(run, "load.start"), "probes"),
+                        "direct_interval_ms", json_integer(2000));
+    for (size_t i = 0; i < run->ledgers[1].count; i++) {
+        struct ledger_record *record = &run->ledgers[1].records[i];
+        if (record->kind == LEDGER_OUTCOME &&
+            (record->done_ns - run_client_ns(0)) / 1000000 % 2000 >= 20)
+            record->kind = LEDGER_MISSED;
+    }
+    expect(run, 3000, VERDICT_FAIL, "failed while n1 accepted direct");
+}
+END_TEST
+
 START_TEST(the_proxy_is_not_blamed_when_no_node_takes_writes)
 {
     struct run_builder *run = run_standard(&(struct run_plan){.never_back = true});
@@ -406,17 +422,45 @@ START_TEST(preparation_is_no_failover_time)
 }
 END_TEST
 
+/* With a write a second, no gap is longer than three intervals; the second one is still judged. */
+START_TEST(rare_probes_hide_no_gap)
+{
+    struct run_builder *run = unharmed("any");
+
+    for (int64_t at_ms = 0; at_ms < RUN_END_MS; at_ms += 1000)
+        run_skip(run, 0, at_ms + (at_ms == 6000 || at_ms == 8000 ? 0 : 3), at_ms + 1000);
+    struct judged judged = run_judge(run, "failover-time", NULL);
+    ck_assert_uint_ge(json_array_size(json_object_get(judged.result.details, "incidents")), 2);
+    judged_free(&judged);
+    run_free(run);
+}
+END_TEST
+
 /* --- the pace of the probe on new connections ------------------------------------------------- */
+
+static struct run_builder *connecting_every(struct run_builder *run, int64_t interval_ms)
+{
+    for (int64_t at_ms = 0; at_ms < RUN_END_MS; at_ms += interval_ms)
+        run_skip(run, RUN_NEW_PROBE, at_ms + 10, at_ms + interval_ms);
+    return run;
+}
 
 START_TEST(a_planned_pause_is_no_outage)
 {
-    struct run_builder *paused = unharmed("continue"), *slow = unharmed("continue");
+    expect(connecting_every(unharmed("any"), 500), 100, VERDICT_PASS, "no outage");
+    expect(connecting_every(unharmed("any"), 3000), 3000, VERDICT_PASS, "no outage");
+    /* on a slow server, an outage beyond the limit would fit between two attempts */
+    expect(connecting_every(unharmed("any"), 3000), 2000, VERDICT_INCONCLUSIVE, NULL);
+}
+END_TEST
 
-    run_skip(paused, RUN_NEW_PROBE, 6010, 7000);
-    expect(paused, 500, VERDICT_PASS, "no outage");
-    for (int64_t at_ms = 0; at_ms < RUN_END_MS; at_ms += 3000)
-        run_skip(slow, RUN_NEW_PROBE, at_ms + 10, at_ms + 3000);
-    expect(slow, 500, VERDICT_PASS, "no outage");
+START_TEST(refusals_in_the_last_second_count)
+{
+    struct run_builder *run = connecting_every(unharmed("continue"), 500);
+
+    run_fail(run, &(struct run_failure){
+                      .from_ms = RUN_END_MS - 1100, .until_ms = RUN_END_MS, .only_new = true});
+    expect(run, 700, VERDICT_INCONCLUSIVE, NULL);
 }
 END_TEST
 
@@ -438,8 +482,10 @@ TEST_MAIN("check failover-time, availability", 60, NULL, NULL,
           slow_handshakes_are_a_warning, a_probe_that_did_not_try_proves_nothing,
           new_connections_may_be_only_reported,
           older_runs_that_exhaust_connections_keep_their_verdict, the_proxy_is_down,
+          the_proxy_is_down_in_front_of_a_slow_server,
           the_proxy_is_not_blamed_when_no_node_takes_writes, the_proxy_leads_to_a_read_only_server,
           the_proxy_leads_to_an_old_primary_that_takes_writes, a_stall_is_no_outage,
           stalls_do_not_hide_a_long_outage, an_outage_may_have_begun_with_a_stall,
           preparation_is_no_failover_time, a_planned_pause_is_no_outage,
+          refusals_in_the_last_second_count, rare_probes_hide_no_gap,
           the_login_timeout_is_that_of_the_run)

@@ -295,6 +295,24 @@ START_TEST(a_stall_of_the_load_does_not_fail_throughput)
 }
 END_TEST
 
+START_TEST(a_stall_that_is_caught_up_with_leaves_the_rate)
+{
+    serve(&(struct run_service){.until_ms = 14000});
+    run_delay(run, 3000, 3700);
+    run_delay(run, 12000, 12700);
+    expect("throughput", 90, 0, VERDICT_PASS, NULL);
+}
+END_TEST
+
+/* Each write is due before the one before it is answered. */
+START_TEST(a_short_stall_does_not_excuse_a_long_backlog)
+{
+    serve(&(struct run_service){.until_ms = 14000, .late_every = 1, .late_ms = 900});
+    run_delay(run, 9000, 9150);
+    expect("latency", 200, 0, VERDICT_FAIL, NULL);
+}
+END_TEST
+
 TEST_MAIN("checks latency and throughput", 30, setup, NULL, as_soon_as_before, late_at_the_end,
           late_until_the_recovery, late_by_our_own_last_look, one_in_a_hundred_is_late,
           a_load_that_ends_too_soon, late_while_it_holds, stalled_until_it_is_undone,
@@ -303,6 +321,7 @@ TEST_MAIN("checks latency and throughput", 30, setup, NULL, as_soon_as_before, l
           as_many_as_before, fewer_at_the_end, writes_on_another_branch_do_not_count,
           a_few_less_at_the_end, fewer_while_it_holds, as_many_while_it_holds,
           about_as_many_while_it_holds, not_asked_for_by_name,
-          a_stall_of_the_load_does_not_fail_latency,
+          a_stall_that_is_caught_up_with_leaves_the_rate,
+          a_short_stall_does_not_excuse_a_long_backlog, a_stall_of_the_load_does_not_fail_latency,
           a_stall_in_the_baseline_does_not_excuse_latency,
           a_stall_of_the_load_does_not_fail_throughput)

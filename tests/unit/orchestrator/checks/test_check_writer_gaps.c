@@ -188,12 +188,10 @@ static struct run_builder *paused_with(const char *key, int value_ms)
     return run;
 }
 
-START_TEST(a_slow_server_is_probed_less_often)
+START_TEST(rare_probes_of_a_slow_server_leave_gaps)
 {
-    passes(paused_with("direct_interval_ms", 600));
-    undecided(paused_with("direct_interval_ms", 550), "n3 was not probed for 2019 ms");
-    passes(paused_with("login_timeout_ms", 1550));
-    undecided(paused_with("login_timeout_ms", 1500), "n3 was not probed for 2019 ms");
+    undecided(paused_with("direct_interval_ms", 2000), "n3 was not probed for 2019 ms");
+    undecided(paused_with("login_timeout_ms", 5000), "n3 was not probed for 2019 ms");
 }
 END_TEST
 
@@ -700,7 +698,7 @@ END_TEST
 
 TEST_MAIN("gaps of single-writer", 60, NULL, NULL, the_message_says_what_would_decide,
           one_possible_writer_is_no_overlap, the_probes_of_the_others_rule_them_out,
-          a_writer_may_begin_and_end_between_its_probes, a_slow_server_is_probed_less_often,
+          a_writer_may_begin_and_end_between_its_probes, rare_probes_of_a_slow_server_leave_gaps,
           the_kept_probe_watches_alone, without_a_kept_probe_every_stall_counts,
           standbys_stay_in_recovery, recovery_needs_an_identity_and_rejections,
           a_rejection_counts_from_when_it_was_sent, a_read_only_primary_is_not_in_recovery,

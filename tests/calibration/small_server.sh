@@ -4,7 +4,7 @@
 # Ordeal does not cause the outage that it measures. The reference is one client that logs in and
 # writes once a second: on a server with half a core, and on one whose logins take a second.
 #
-# usage: tests/lab/small_server.sh BUILD [CASE...]
+# usage: tests/calibration/small_server.sh BUILD [CASE...]
 . tests/support/lab.sh "$1" "small-$$"
 . tests/support/calibration.sh
 
