@@ -49,6 +49,7 @@ for stream in n1-kernel n2-kernel n3-kernel c1-kernel p1-kernel n1-postgres n2-p
 done
 grep -q '"gap":{.*"why":"down"' "$run/samples/n1-postgres.ndjson" || fail "the killed server was sampled throughout"
 grep -q '"p":\[\[' "$run/samples/n2-kernel.ndjson" || fail "no process of n2 was sampled"
+reported "$run" '^  probes +[1-9][0-9.]+ writes/s through the endpoint, [0-2]\.[0-9]/s on new connections'
 reported "$run" '^  samples +14 files, [0-9]+ gaps?'
 
 # judged again, the same verdict; and the cluster is as healthy as before, under its new primary

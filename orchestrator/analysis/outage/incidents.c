@@ -137,6 +137,7 @@ static void time_failover(const struct outage *outage, struct incident *incident
     int64_t from_ns = stopped_ns < gap->end_ns ? MAX(latest_ns, stopped_ns) : latest_ns;
     int64_t least_ns =
         ack->done_ns - latest_ns - periods_within_ns(gap->unobserved, from_ns, ack->done_ns);
+    least_ns -= periods_within_ns(&outage->stalls, latest_ns, from_ns);
     incident->time_ns = ack->done_ns - incident->onset_ns;
     least_ns = MIN(least_ns, incident->time_ns - outage->spacing_ns);
     incident->time = interval_of_time(least_ns - clocks_ns, incident->time_ns + clocks_ns);

@@ -389,6 +389,16 @@ static struct run_builder *read_late(int64_t until_ms)
     return stalled(run, 6000);
 }
 
+/* Writes stop at 5 s and return at 6.8 s. Only the last attempts before that are seen to fail. */
+START_TEST(a_stall_at_its_start_widens_the_failover_time)
+{
+    struct run_builder *run = failing_over("yes");
+
+    run_stall(run, 5000, 6600);
+    expect(run, 1000, VERDICT_INCONCLUSIVE, "the client host was busy");
+}
+END_TEST
+
 START_TEST(an_outage_may_have_begun_with_a_stall)
 {
     expect(read_late(7700), 1500, VERDICT_INCONCLUSIVE, "and 1.70");
@@ -486,6 +496,6 @@ TEST_MAIN("check failover-time, availability", 60, NULL, NULL,
           the_proxy_is_not_blamed_when_no_node_takes_writes, the_proxy_leads_to_a_read_only_server,
           the_proxy_leads_to_an_old_primary_that_takes_writes, a_stall_is_no_outage,
           stalls_do_not_hide_a_long_outage, an_outage_may_have_begun_with_a_stall,
-          preparation_is_no_failover_time, a_planned_pause_is_no_outage,
-          refusals_in_the_last_second_count, rare_probes_hide_no_gap,
+          a_stall_at_its_start_widens_the_failover_time, preparation_is_no_failover_time,
+          a_planned_pause_is_no_outage, refusals_in_the_last_second_count, rare_probes_hide_no_gap,
           the_login_timeout_is_that_of_the_run)
