@@ -13,7 +13,7 @@ method:
   - name: squeeze
     fault: memory.limit
     target: { role: primary }
-    with: { memory: 24MiB, swap-reads: 100/s }
+    with: { memory: 16MiB, swap-reads: 20/s }
     for: until-failover
     expect: { failover: any }
 recovery: { timeout: recovery-limit, settle: 3s }

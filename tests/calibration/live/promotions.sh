@@ -89,7 +89,7 @@ two_writers_swapped() {
     node=$(primary_now)
     wakes_unfenced "$node" swapped-writers ha.promote "primary swaps and stands still, not fenced, gets its memory back" <<END_METHOD
 method:
-  - { name: squeeze, fault: memory.limit, target: { node: $node }, with: { memory: 16MiB, swap-reads: 100/s }, for: 15s, expect: { failover: yes } }
+  - { name: squeeze, fault: memory.limit, target: { node: $node }, with: { memory: 16MiB, swap-reads: 20/s }, for: 15s, expect: { failover: yes } }
 END_METHOD
 }
 
