@@ -77,9 +77,10 @@ static struct estimate p99_of(struct series *latencies)
 static void allow_for_stalls(struct service *service, size_t outside_stalls,
                              struct series *undelayed)
 {
-    int64_t running_ns = MAX(service->to_ns - service->from_ns - service->stalled_ns, 0);
-    double rate =
-        (double) MAX(outside_stalls, running_ns == 0) * NS_PER_SECOND / (double) MAX(running_ns, 1);
+    int64_t running_ns = service->to_ns - service->from_ns - service->stalled_ns;
+    /* without any time outside stalls, no rate can be excluded */
+    double rate = running_ns > 0 ? (double) outside_stalls * NS_PER_SECOND / (double) running_ns
+                                 : (double) NS_PER_SECOND;
 
     service->rate.high += MAX(rate - service->rate.value, 0);
     if (service->count < SERVICE_LEAST)
