@@ -28,7 +28,7 @@
 
 # Everything that comes from outside, in one place: packages of Debian 12 (bookworm), by name.
 DEBIAN_RELEASE := bookworm
-PACKAGES_LIBRARIES := libpq5 libjansson4 libyaml-0-2 libcurl4 liblz4-1 libzstd1 libbrotli1 zlib1g libxml2 libssh2-1 \
+PACKAGES_LIBRARIES := libpq5 libjansson4 libyaml-0-2 libcurl4 liblz4-1 libzstd1 libbrotli1 zlib1g libssh2-1 \
 	libnetfilter-queue1 libmnl0
 PACKAGES_AGENT := iproute2 nftables
 PACKAGES_AGENT_OPTIONAL := ca-certificates e2fsprogs xfsprogs
@@ -37,7 +37,7 @@ PACKAGES_LAB := postgresql-15 xfsprogs kmod openssl procps pgbouncer pgbackrest
 PACKAGES_RUN := $(sort $(PACKAGES_LIBRARIES) $(PACKAGES_AGENT) $(PACKAGES_AGENT_OPTIONAL) $(PACKAGES_ORCHESTRATOR) \
 	$(PACKAGES_LAB) util-linux)
 PACKAGES_BUILD := build-essential pkg-config libpq-dev libjansson-dev libyaml-dev libssl-dev \
-	libcurl4-openssl-dev liblz4-dev libzstd-dev libbrotli-dev zlib1g-dev libxml2-dev libssh2-1-dev libjs-dygraphs check \
+	libcurl4-openssl-dev liblz4-dev libzstd-dev libbrotli-dev zlib1g-dev libssh2-1-dev libjs-dygraphs check \
 	libnetfilter-queue-dev libmnl-dev
 PACKAGES_TEST := chromium chromium-driver cmark-gfm curl debootstrap iptables lz4 prometheus python3 python3-jsonschema \
 	python3-junitparser python3-selenium python3-yaml openssh-server sudo systemd xz-utils
@@ -79,7 +79,7 @@ T :=
 comma := ,
 BUILD := build$(if $(SAN),-$(subst $(comma),-,$(SAN)))
 MODULES := libpq jansson yaml-0.1 openssl liblz4 libzstd libbrotlidec zlib
-HELPER_MODULES := libcurl libxml-2.0 libssh2 libnetfilter_queue libmnl
+HELPER_MODULES := libcurl libssh2 libnetfilter_queue libmnl
 
 CC ?= gcc
 PKG_CONFIG ?= pkg-config
@@ -176,13 +176,12 @@ $(BUILD)/ordeal-queue: $(call objects,faults/network/queue) $(ARCHIVE)
 $(BUILD)/ordeal-ssh: $(SSH_OBJECTS) $(ARCHIVE)
 	$(LINK) $^ $(MODULE_LIBS) $(shell $(PKG_CONFIG) --libs libssh2) -o $@
 
-$(BUILD)/topologies/archive/s3/%.o: override CPPFLAGS += $(shell $(PKG_CONFIG) --cflags libxml-2.0)
 $(BUILD)/orchestrator/reports/html/report_html.o: override CPPFLAGS += -DDYGRAPHS='"$(DYGRAPHS)"'
 $(BUILD)/orchestrator/reports/html/report_html.o: $(wildcard $(DYGRAPHS))
 $(BUILD)/orchestrator/deploy/agents.o: packaging/ordeald.service
 
 $(BUILD)/ordeal-s3: $(S3_OBJECTS) $(ARCHIVE)
-	$(LINK) $^ $(MODULE_LIBS) $(shell $(PKG_CONFIG) --libs libcurl libxml-2.0) -o $@
+	$(LINK) $^ $(MODULE_LIBS) $(shell $(PKG_CONFIG) --libs libcurl) -o $@
 
 $(KILL)/%.o: %.c
 	@mkdir -p $(@D)
@@ -212,6 +211,7 @@ $(BUILD)/tests/%: $(BUILD)/tests/%.o $(TEST_HELPERS) $(ARCHIVE)
 	$(LINK) $^ $(CHECK_LIBS) $(MODULE_LIBS) -o $@
 
 $(BUILD)/tests/unit/topologies/archive/test_s3_sign: $(BUILD)/topologies/archive/s3/s3_sign.o
+$(BUILD)/tests/unit/topologies/archive/test_s3_xml: $(BUILD)/topologies/archive/s3/s3_xml.o
 
 $(BUILD)/tests/kill/kill_table: $(call objects,tests/kill) $(ARCHIVE)
 	$(LINK) $^ $(MODULE_LIBS) -o $@

@@ -5,6 +5,7 @@
 
 #include "lib/base/owned.h"
 #include "orchestrator/cli/files.h"
+#include "orchestrator/deploy/bundle.h"
 #include "orchestrator/deploy/deploy.h"
 
 static enum status load(struct arena *arena, const struct invocation *invocation,
@@ -22,15 +23,31 @@ static enum status load(struct arena *arena, const struct invocation *invocation
     return status == STATUS_OK ? files_ssh_options(invocation, &(*ret_topology)->ssh, err) : status;
 }
 
+static int save_agent(struct arena *arena, const char *source, const char *directory)
+{
+    struct bundle bundle;
+    struct error err = {0};
+
+    if (bundle_collect(arena, NULL, source, &bundle, &err) != STATUS_OK ||
+        bundle_save(arena, &bundle, directory, &err) != STATUS_OK)
+        return command_fail(&err);
+    printf("%s has the agent for %s with glibc 2.%d or later\n", directory, bundle.machine,
+           bundle.glibc_minor);
+    return EXIT_PASS;
+}
+
 static int run_deploy(const struct invocation *invocation)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const struct deploy_options options = {.yes = invocation_flag(invocation, "yes"),
                                            .renew = invocation_flag(invocation, "renew"),
                                            .agent = invocation_option(invocation, "agent")};
+    const char *save = invocation_option(invocation, "save-agent");
     struct topology *topology = NULL;
     struct error err = {0};
 
+    if (save != NULL)
+        return save_agent(arena, options.agent, save);
     if (load(arena, invocation, &topology, &err) != STATUS_OK ||
         deploy(arena, topology, &options, &err) != STATUS_OK)
         return command_fail(&err);
@@ -55,6 +72,7 @@ static const struct command_option deploy_options[] = {
     {"yes", 'y', NULL, "do not ask; this is your consent to faults on the nodes"},
     {"renew", 0, NULL, "issue new certificates even if the old ones do not expire soon"},
     {"agent", 0, "DIR", "directory of the agent to install (default: that of this program)"},
+    {"save-agent", 0, "DIR", "only write the agent and its libraries to a new DIR, for --agent"},
     SSH_OPTIONS,
     {.name = NULL},
 };

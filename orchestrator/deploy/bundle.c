@@ -3,11 +3,14 @@
 
 #include <dirent.h>
 #include <elf.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/base/file.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 #include "lib/os/own_process.h"
@@ -17,6 +20,11 @@
 enum { LDD_MS = 30000 };
 
 #define LIBRARIES SITE_PROGRAMS "/lib"
+#define NFT_WRAPPER SITE_PROGRAMS "/tools/nft"
+#define OTHER_AGENT_HINT                                                                           \
+    "Build Ordeal on a host or in a container with the nodes' distribution and architecture, and " \
+    "run `ordeal deploy --save-agent DIR` there. Copy DIR to this host, and deploy with `--agent " \
+    "DIR`."
 
 /* Parts of glibc work only with the loader that they were built with, so a node uses its own. */
 static bool is_glibc(const char *name)
@@ -112,18 +120,19 @@ static void add_nft_wrapper(struct arena *arena, struct payloads *files)
         "#!/bin/sh\nLD_LIBRARY_PATH=" LIBRARIES " exec " LIBRARIES "/nft \"$@\"\n";
 
     if (payloads_find(files, LIBRARIES "/nft") != NULL)
-        payloads_add(arena, files, SITE_PROGRAMS "/tools/nft", "755", script, strlen(script));
+        payloads_add(arena, files, NFT_WRAPPER, "755", script, strlen(script));
 }
 
 static enum status add_programs(struct arena *arena, const struct topology *topology,
                                 const char *directory, struct payloads *files, struct error *err)
 {
+    bool all = topology == NULL;
     const char *const names[] = {"ordeald",
                                  "ordeal-guardian",
                                  "ordeal-queue",
-                                 topology->ha.api.port != 0 ? "ordeal-http" : NULL,
-                                 topology->archive.tool != NULL ? "ordeal-s3" : NULL,
-                                 topology_has_power(topology) ? "ordeal-redfish" : NULL};
+                                 all || topology->ha.api.port != 0 ? "ordeal-http" : NULL,
+                                 all || topology->archive.tool != NULL ? "ordeal-s3" : NULL,
+                                 all || topology_has_power(topology) ? "ordeal-redfish" : NULL};
     const char *libraries = arena_printf(arena, "%s/lib", directory);
     /* the directory lib of a build tree holds objects */
     bool own = access(arena_printf(arena, "%s/libpq.so.5", libraries), F_OK) != 0;
@@ -197,6 +206,38 @@ enum status bundle_collect(struct arena *arena, const struct topology *topology,
     return STATUS_OK;
 }
 
+static enum status make_directory(const char *path, struct error *err)
+{
+    return mkdir(path, 0755) == 0 ? STATUS_OK : error_system(err, "could not create %s", path);
+}
+
+static enum status write_program(const char *path, const struct payload *file, struct error *err)
+{
+    OWNED_FD int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0755);
+
+    if (fd < 0 || !file_write_all(fd, file->data, file->size))
+        return error_system(err, "could not write %s", path);
+    return STATUS_OK;
+}
+
+enum status bundle_save(struct arena *arena, const struct bundle *bundle, const char *directory,
+                        struct error *err)
+{
+    enum status status = make_directory(directory, err);
+
+    if (status == STATUS_OK)
+        status = make_directory(arena_printf(arena, "%s/lib", directory), err);
+    for (size_t i = 0; status == STATUS_OK && i < bundle->files.count; i++) {
+        const struct payload *file = &bundle->files.items[i];
+
+        if (strcmp(file->path, NFT_WRAPPER) != 0) /* bundle_collect() generates it */
+            status = write_program(
+                arena_printf(arena, "%s%s", directory, file->path + strlen(SITE_PROGRAMS)), file,
+                err);
+    }
+    return status;
+}
+
 enum status bundle_check_host(const struct bundle *bundle, const char *machine, const char *libc,
                               struct error *err)
 {
@@ -205,7 +246,7 @@ enum status bundle_check_host(const struct bundle *bundle, const char *machine, 
     if (strcmp(machine, bundle->machine) != 0) {
         error_set(err, STATUS_UNSUPPORTED, "the host's architecture is %s, but the agent is for %s",
                   machine, bundle->machine);
-        error_hint(err, "Deploy from a %s host, or name a build for it with --agent.", machine);
+        error_hint(err, OTHER_AGENT_HINT);
         return STATUS_UNSUPPORTED;
     }
     if (strncmp(libc, prefix, strlen(prefix)) == 0 &&
@@ -213,7 +254,6 @@ enum status bundle_check_host(const struct bundle *bundle, const char *machine, 
         return STATUS_OK;
     error_set(err, STATUS_UNSUPPORTED, "the host's C library is %s, but %s needs glibc 2.%d",
               *libc != '\0' ? libc : "not glibc", bundle->glibc_needed_by, bundle->glibc_minor);
-    error_hint(err, "Build Ordeal on the nodes' distribution and deploy from there, or name such "
-                    "a build with --agent.");
+    error_hint(err, OTHER_AGENT_HINT);
     return STATUS_UNSUPPORTED;
 }

@@ -15,13 +15,12 @@
  *     reach PORT                as JSON, the way to the store, and one through a proxy on that port
  *
  * BELOW is a part of the repository. What a folder has already stays: a second copy brings what is
- * new. A program of its own, so that nothing else is linked with clients for HTTP and XML.
+ * new. A program of its own, so that nothing else is linked with an HTTP client.
  *
  * Ends with 78 (EX_CONFIG) where FILE leads to no bucket, with 1 where the store failed.
  */
 #include <curl/curl.h>
 #include <errno.h>
-#include <libxml/parser.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -247,7 +246,6 @@ int main(int argc, char **argv)
         status = command->run(&call, &err);
     explicit_bzero(&call.place, sizeof call.place);
     curl_global_cleanup();
-    xmlCleanupParser();
     if (status != STATUS_OK)
         fprintf(stderr, "ordeal-s3: %s\n", err.message);
     return status == STATUS_OK ? 0 : failure;

@@ -2,7 +2,6 @@
 #include "topologies/archive/s3/s3.h"
 
 #include <curl/curl.h>
-#include <libxml/parser.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -13,6 +12,7 @@
 #include "lib/base/owned.h"
 #include "lib/rpc/curl_protocols.h"
 #include "topologies/archive/s3/s3_sign.h"
+#include "topologies/archive/s3/s3_xml.h"
 
 /* https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListObjectsV2.html: 1000 keys an answer */
 enum { ANSWER_MAX = 4 * 1024 * 1024, REQUEST_S = 60, CONNECT_S = 10, SLOWEST = 1024 };
@@ -32,37 +32,9 @@ static void close_text(char **text)
     curl_free(*text);
 }
 
-static void close_document(xmlDoc **document)
-{
-    xmlFreeDoc(*document);
-}
-
 #define OWNED_CURL __attribute__((cleanup(close_curl)))
 #define OWNED_LIST __attribute__((cleanup(close_list)))
 #define OWNED_TEXT __attribute__((cleanup(close_text)))
-#define OWNED_DOCUMENT __attribute__((cleanup(close_document)))
-
-/* ---- XML ---- */
-
-/* Text of an element's child of that name, in the arena; NULL: it has none. */
-static const char *child_text(struct arena *arena, const xmlNode *node, const char *name)
-{
-    for (xmlNode *child = node->children; child != NULL; child = child->next) {
-        if (child->type != XML_ELEMENT_NODE || strcmp((const char *) child->name, name) != 0)
-            continue;
-        xmlChar *content = xmlNodeGetContent(child);
-        const char *text = arena_strdup(arena, content != NULL ? (const char *) content : "");
-        xmlFree(content);
-        return text;
-    }
-    return NULL;
-}
-
-static xmlDoc *parse(const struct buffer *answer)
-{
-    return xmlReadMemory(buffer_text(answer), (int) answer->length, NULL, NULL,
-                         XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING);
-}
 
 /* ---- one request ---- */
 
@@ -84,9 +56,8 @@ static enum status refused(const char *url, long code, const struct buffer *answ
                            struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_DOCUMENT xmlDoc *document = answer != NULL ? parse(answer) : NULL;
-    const xmlNode *root = document != NULL ? xmlDocGetRootElement(document) : NULL;
-    const char *message = root != NULL ? child_text(arena, root, "Message") : NULL;
+    const char *message =
+        answer != NULL ? xml_child_text(xml_parse(arena, buffer_text(answer)), "Message") : NULL;
 
     return error_set(err,
                      code == 403   ? STATUS_REFUSED
@@ -212,10 +183,10 @@ struct listing {
     size_t count, room;
 };
 
-static void add(struct listing *listing, const xmlNode *contents)
+static void add(struct listing *listing, const struct xml_element *contents)
 {
-    const char *key = child_text(listing->arena, contents, "Key");
-    const char *size = child_text(listing->arena, contents, "Size");
+    const char *key = xml_child_text(contents, "Key");
+    const char *size = xml_child_text(contents, "Size");
     size_t prefix = strlen(listing->place->prefix);
 
     if (key == NULL || strncmp(key, listing->place->prefix, prefix) != 0)
@@ -226,27 +197,34 @@ static void add(struct listing *listing, const xmlNode *contents)
                                       sizeof *listing->objects);
         listing->room = room;
     }
-    listing->objects[listing->count++] = (struct s3_object){
-        .name = key + prefix, .bytes = size != NULL ? strtoll(size, NULL, 10) : 0};
+    listing->objects[listing->count++] =
+        (struct s3_object){.name = arena_strdup(listing->arena, key + prefix),
+                           .bytes = size != NULL ? strtoll(size, NULL, 10) : 0};
 }
 
 /* One answer has a part of the keys, and a word by which the next part is asked for. */
 static enum status take_page(struct listing *listing, const struct buffer *answer,
                              const char **next, struct error *err)
 {
-    OWNED_DOCUMENT xmlDoc *document = parse(answer);
-    const xmlNode *root = document != NULL ? xmlDocGetRootElement(document) : NULL;
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct xml_element *root = xml_parse(arena, buffer_text(answer));
 
     *next = NULL;
-    if (root == NULL || strcmp((const char *) root->name, "ListBucketResult") != 0)
+    if (root == NULL || strcmp(root->name, "ListBucketResult") != 0)
         return error_set(err, STATUS_PROTOCOL, "%s did not return an S3 bucket listing",
                          listing->place->url);
-    for (const xmlNode *child = root->children; child != NULL; child = child->next)
-        if (child->type == XML_ELEMENT_NODE && strcmp((const char *) child->name, "Contents") == 0)
+    for (const struct xml_element *child = root->first_child; child != NULL; child = child->next)
+        if (strcmp(child->name, "Contents") == 0)
             add(listing, child);
-    const char *more = child_text(listing->arena, root, "IsTruncated");
-    if (more != NULL && strcmp(more, "true") == 0)
-        *next = child_text(listing->arena, root, "NextContinuationToken");
+    const char *more = xml_child_text(root, "IsTruncated");
+    const char *token = xml_child_text(root, "NextContinuationToken");
+    if (more == NULL || strcmp(more, "true") != 0)
+        return STATUS_OK;
+    if (token == NULL)
+        return error_set(err, STATUS_PROTOCOL,
+                         "%s returned a truncated listing without a continuation token",
+                         listing->place->url);
+    *next = arena_strdup(listing->arena, token);
     return STATUS_OK;
 }
 
