@@ -12,6 +12,9 @@
 
 #include "faults/fault.h"
 
+/* The comment of the workload's schema is this and the name of the run. */
+#define POSTGRES_SCHEMA_MARK "ordeal run "
+
 struct fault_login {
     const char *user, *password_file; /* absolute path; NULL: none */
     const char *database;

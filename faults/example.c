@@ -20,7 +20,7 @@ static const struct fault_need needs[] = {
     {NEEDS_MEMORY_CGROUP, "memory-cgroup", "PostgreSQL in its own memory cgroup"},
     {NEEDS_SESSION, "session", "a session that matches the parameters"},
     {NEEDS_CPU_LOAD, "cpu-load", "a workload that uses the CPU"},
-    {NEEDS_CHANGED_PAGES, "changed-pages", "pages modified since the last checkpoint"},
+    {NEEDS_CHANGED_PAGES, "changed-pages", "Ordeal's workload, or the table that a run has left"},
     {NEEDS_WRITE_LOAD, "write-load", "a write workload"},
     {NEEDS_DEVICE_MAPPER, "device-mapper", "a volume with a linear device-mapper layer"},
     {0},

@@ -51,6 +51,23 @@ enum status fault_validate(const struct fault *fault, json_t *params, struct err
     return STATUS_OK;
 }
 
+enum status fault_check_answer(const struct fault *fault, const json_t *answer, struct error *err)
+{
+    if (!json_flag(answer, "supported", false)) {
+        error_set(err, STATUS_UNSUPPORTED, "%s",
+                  json_text(answer, "reason", "not supported on this node"));
+        error_hint(err, "%s", json_text(answer, "hint", ""));
+        return STATUS_UNSUPPORTED;
+    }
+    if (json_number(answer, "revision", 0) >= fault->revision)
+        return STATUS_OK;
+    error_set(err, STATUS_UNSUPPORTED,
+              "the agent is from an earlier release, whose %s can damage the application's data",
+              fault->name);
+    error_hint(err, "Upgrade the agent, for example with `ordeal deploy`.");
+    return STATUS_UNSUPPORTED;
+}
+
 json_t *fault_public_record(const struct fault *fault, const json_t *record)
 {
     json_t *copy = json_deep_copy(record);

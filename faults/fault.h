@@ -76,6 +76,10 @@ struct fault {
     bool reversible;      /* false: undo cannot bring back what was lost */
     const char *restores; /* what restores service when it is irreversible: "restart, rejoin" */
     const char *loses;    /* what can be lost, for `ordeal plan` */
+    /* How it can erase or lock the application's data; NULL: it cannot. docs/safety.md has each. */
+    const char *application_data;
+    /* Raised when the fault of an earlier agent does harm. Such an agent is not asked to inject. */
+    int revision;
     const char *excludes; /* group: two active faults of one group on one target are refused */
     const char *secret;   /* member of its record that may hold one, and so stays on the node */
     const struct param *params;
@@ -138,6 +142,9 @@ const struct fault *fault_find(const char *name);
 const struct fault *const *fault_list(void);
 /* Parameters complete and valid (param_complete(), then validate()). */
 MUST_CHECK enum status fault_validate(const struct fault *fault, json_t *params, struct error *err);
+/* An agent's answer to fault.supported: STATUS_UNSUPPORTED unless it may inject the fault. */
+MUST_CHECK enum status fault_check_answer(const struct fault *fault, const json_t *answer,
+                                          struct error *err);
 /* A record as others than its node may see it; the caller owns that. */
 json_t *fault_public_record(const struct fault *fault, const json_t *record);
 /* Its effect builds up after inject(); and for how long, with valid parameters. */

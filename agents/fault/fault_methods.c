@@ -78,10 +78,10 @@ static enum status fault_supported(const struct method_call *call, json_t **ret_
         status = fault_check_supported(fault, &context, params, err);
     if (status != STATUS_OK && status != STATUS_UNSUPPORTED && status != STATUS_REFUSED)
         return status;
-    *ret_result = status == STATUS_OK
-                      ? json_pack("{s:b, s:s, s:s}", "supported", 1, "reason", "", "hint", "")
-                      : json_pack("{s:b, s:s, s:s}", "supported", 0, "reason", err->message, "hint",
-                                  err->hint);
+    *ret_result = status == STATUS_OK ? json_pack("{s:b, s:s, s:s, s:i}", "supported", 1, "reason",
+                                                  "", "hint", "", "revision", fault->revision)
+                                      : json_pack("{s:b, s:s, s:s}", "supported", 0, "reason",
+                                                  err->message, "hint", err->hint);
     return STATUS_OK;
 }
 

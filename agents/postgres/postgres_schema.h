@@ -10,9 +10,8 @@
 #include <libpq-fe.h>
 #include <stdint.h>
 
+#include "faults/database.h"
 #include "lib/base/error.h"
-
-#define POSTGRES_SCHEMA_MARK "ordeal run " /* then the run: the whole comment */
 
 enum { POSTGRES_SCHEMA_SIZE = 136 }; /* every byte of a name quoted */
 

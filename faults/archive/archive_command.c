@@ -162,6 +162,8 @@ const struct fault fault_archive_command = {
     .reversible = true,
     .loses = "with lie, empty and cut: the WAL segments completed during the fault; recovery past "
              "them is impossible until the next base backup",
+    .application_data =
+        "with kind lie, empty or cut, WAL segments are lost to the archive for good",
     .excludes = "postgres-settings",
     .secret = "settings", /* an archive_command may have the store's key in it */
     .params = params,

@@ -549,6 +549,7 @@ const struct fault fault_archive_object = {
     .reversible = true,
     .loses = "nothing, because the object is restored; a restore during the fault may fail or stop "
              "too early",
+    .application_data = "removes or damages an object of the archive until the undo restores it",
     .excludes = "archive-object",
     .params = params,
     .example = {.target = "c1", .with = "object=segment kind=missing", .hold_ms = 2000},

@@ -263,6 +263,7 @@ const struct fault fault_archive_store = {
     .reversible = true,
     .loses = "nothing directly, because the server keeps WAL until it is archived; with damage: "
              "WAL segments, unless the archiver or the object storage verifies checksums",
+    .application_data = "with kind damage, the archive may keep damaged WAL segments and backups",
     .excludes = "postgres-settings",
     .secret = "settings", /* an archive_command may have the store's key in it */
     .params = params,

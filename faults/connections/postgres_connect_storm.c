@@ -383,6 +383,7 @@ const struct fault fault_postgres_connect_storm = {
     .reversible = true,
     .loses = "nothing directly; other clients may find no free connection, and an HA manager that "
              "cannot connect may promote another node",
+    .application_data = "with query, runs that SQL with all privileges of the workload's user",
     .excludes = "postgres-connect-storm",
     .params = params,
     .metrics = &metrics,

@@ -426,6 +426,7 @@ const struct fault fault_postgres_connections = {
     .holds = true,
     .reversible = true,
     .loses = "whatever a server crash loses, if memory runs out before the last step",
+    .application_data = "with query, runs that SQL with all privileges of the workload's user",
     .excludes = "postgres-connections",
     .params = params,
     .metrics = &metrics,

@@ -301,6 +301,8 @@ const struct fault fault_node_erase = {
     .reversible = false,
     .restores = "rebuild of the node through the HA manager",
     .loses = "all data on the volume, and all sessions of a server that uses it",
+    .application_data =
+        "erases the node's copy of all databases, and every other file on the volume",
     .excludes = "disk",
     .params = params,
     .example = {.target = "n3"},

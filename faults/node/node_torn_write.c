@@ -4,27 +4,32 @@
  * is on the disk.
  *
  * The page is chosen from the WAL before anything ends, so that the record names it: the first one
- * of a table that was changed since the last checkpoint. A crash recovery goes over it again, and
- * with its image in the WAL (full_page_writes) the half is repaired. Between the death of the
- * server and its next start nobody else writes to the data directory.
+ * of the workload's table that was changed since the last checkpoint. No other file is touched: the
+ * catalogs of any database may be the application's, too. A crash recovery goes over the page
+ * again, and with its image in the WAL (full_page_writes) the half is repaired. Between the death
+ * of the server and its next start nobody else writes to the data directory.
  *
  * The lost half reads as zeros, like a sector that was never written. It is not kept for an undo:
  * records travel to other hosts, and rows of the database do not belong there.
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "faults/common/local_server.h"
 #include "faults/common/needs.h"
 #include "faults/common/process_set.h"
+#include "faults/connections/server_watch.h"
 #include "faults/fault.h"
 #include "faults/node/wal_pages.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 
-enum { HALF_MAX = 16384, FIRST_USER_RELATION = 16384, LOOK_MS = 10000, READS_MAX = 100 };
+enum { HALF_MAX = 16384, LOOK_MS = 10000, READS_MAX = 100 };
+enum { NEXT_WRITE_MS = 5000, POLL_MS = 100 };
 
 static const struct param params[] = {
     {.name = "irreparable",
@@ -107,14 +112,57 @@ static enum status is_empty(const struct torn_page *page, bool *ret_empty, struc
 
 /* --- which page ------------------------------------------------------------------------------ */
 
-static struct torn_page place_of(struct arena *arena, const struct wal_page *page,
-                                 const struct wal_control *control)
+struct choice {
+    const struct fault_context *context;
+    PGconn *connection; /* to this node's server */
+    const char *programs;
+    const char *table, *file; /* "1663/5/16384", "base/5/16384" */
+    bool standby;
+    bool irreparable; /* wanted */
+    struct wal_control control;
+    bool passed_over;      /* there were pages, all of the other kind */
+    struct torn_page page; /* without a file until one is chosen */
+};
+
+static enum status find_table(struct arena *arena, struct choice *choice, struct error *err)
 {
+    static const char sql[] =
+        "SELECT concat_ws('/', coalesce(nullif(reltablespace, 0), dattablespace), d.oid,"
+        " relfilenode), pg_relation_filepath(c.oid), pg_is_in_recovery()"
+        " FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = relnamespace, pg_database AS d"
+        " WHERE datname = current_database() AND nspname = 'ordeal' AND relname = 'journal'"
+        " AND relkind = 'r'"
+        " AND starts_with(obj_description(n.oid, 'pg_namespace'), '" POSTGRES_SCHEMA_MARK "')";
+    OWNED_PG_RESULT PGresult *result = NULL;
+    enum status status =
+        pg_query(choice->connection, sql, choice->context->deadline_ns, &result, err);
+
+    if (status != STATUS_OK)
+        return status;
+    if (PQntuples(result) == 0) {
+        error_set(err, STATUS_NOT_FOUND, "database %s has no table of Ordeal's workload",
+                  PQdb(choice->connection));
+        error_hint(err, "No other table's page is torn. Use this fault in a scenario, such as "
+                        "torn-write.");
+        return STATUS_NOT_FOUND;
+    }
+    choice->table = arena_strdup(arena, PQgetvalue(result, 0, 0));
+    choice->file = arena_strdup(arena, PQgetvalue(result, 0, 1));
+    choice->standby = strcmp(PQgetvalue(result, 0, 2), "t") == 0;
+    return STATUS_OK;
+}
+
+static struct torn_page place_of(struct arena *arena, const struct choice *choice,
+                                 const struct wal_page *page)
+{
+    const struct wal_control *control = &choice->control;
     int64_t segment = page->block / control->segment_blocks;
-    const char *file = arena_printf(arena, "base/%u/%u", page->database, page->relation);
 
     return (struct torn_page){
-        .file = segment == 0 ? file : arena_printf(arena, "%s.%lld", file, (long long) segment),
+        .data_directory = choice->context->data_directory,
+        .file = segment == 0 ? choice->file
+                             : arena_printf(arena, "%s.%lld", choice->file, (long long) segment),
+        .programs = choice->programs,
         .redo = control->redo,
         .block = page->block,
         .offset =
@@ -124,105 +172,124 @@ static struct torn_page place_of(struct arena *arena, const struct wal_page *pag
     };
 }
 
-struct choice {
-    const char *data_directory;
-    const struct wal_control *control;
-    const struct wal_pages *pages;
-    bool irreparable; /* wanted */
-    bool passed_over; /* there were pages, all of the other kind */
-};
-
-/* A half without content has nothing to lose: the page was new, or the file has gone since. */
-static bool choose_among(struct arena *arena, struct choice *choice, bool of_users,
-                         struct torn_page *ret_page)
+/* A half without content has nothing to lose: the page is new, and was not written yet. */
+static void choose_among(struct arena *arena, struct choice *choice, const struct wal_pages *pages)
 {
-    for (size_t i = 0; i < choice->pages->count; i++) {
-        const struct wal_page *page = &choice->pages->items[i];
+    for (size_t i = 0; i < pages->count && choice->page.file == NULL; i++) {
+        struct torn_page place = place_of(arena, choice, &pages->items[i]);
         bool empty = true;
-        if (!page->of_table || (page->relation >= FIRST_USER_RELATION) != of_users)
+        if (!pages->items[i].of_table || is_empty(&place, &empty, NULL) != STATUS_OK || empty)
             continue;
-        struct torn_page place = place_of(arena, page, choice->control);
-        place.data_directory = choice->data_directory;
-        if (is_empty(&place, &empty, NULL) != STATUS_OK || empty)
-            continue;
-        if (place.repairable != choice->irreparable) {
-            *ret_page = place;
-            return true;
-        }
-        choice->passed_over = true;
+        if (place.repairable != choice->irreparable)
+            choice->page = place;
+        else
+            choice->passed_over = true;
     }
-    return false;
 }
 
 static enum status complain(const struct choice *choice, struct error *err)
 {
     if (choice->passed_over && choice->irreparable) {
         error_set(err, STATUS_REFUSED, "WAL replay would repair every page modified since %s",
-                  choice->control->redo);
+                  choice->control.redo);
         error_hint(err, "Omit irreparable, or set full_page_writes = off before a checkpoint.");
         return STATUS_REFUSED;
     }
     if (choice->passed_over) {
         error_set(err, STATUS_REFUSED,
                   "the WAL has no full-page image of any page modified since %s",
-                  choice->control->redo);
+                  choice->control.redo);
         error_hint(err, "Set full_page_writes = on, or set irreparable: yes, which corrupts the "
                         "data of this node.");
         return STATUS_REFUSED;
     }
-    error_set(err, STATUS_NOT_FOUND,
-              "no table page on disk has been modified since the checkpoint at %s",
-              choice->control->redo);
-    error_hint(err, "Only a page that is being written can be torn. Run a write workload, with a "
-                    "checkpoint during it.");
+    error_set(
+        err, STATUS_NOT_FOUND,
+        "no page of the workload's table on disk has been modified since the checkpoint at %s",
+        choice->control.redo);
+    error_hint(err, "Only a page that is being written can be torn. Let the workload write "
+                    "several times a second.");
     return STATUS_NOT_FOUND;
 }
 
-/*
- * The first records since the checkpoint may all be of tables that are gone by now: read on until
- * there is a page that fits.
- */
-static enum status search(struct arena *arena, struct choice *choice, const char *programs,
-                          int64_t deadline_ns, struct wal_pages *pages, bool *ret_found,
-                          struct torn_page *ret_page, struct error *err)
+/* The first records since the checkpoint may all be of other tables. */
+static enum status search(struct arena *arena, struct choice *choice, struct error *err)
 {
-    *ret_found = false;
-    for (int i = 0; i < READS_MAX && !*ret_found && !pages->complete; i++) {
-        enum status status = wal_pages_read(arena, programs, choice->data_directory,
-                                            choice->control, deadline_ns, pages, err);
-        if (status != STATUS_OK)
-            return status;
-        *ret_found = choose_among(arena, choice, true, ret_page) ||
-                     choose_among(arena, choice, false, ret_page);
+    const struct fault_context *context = choice->context;
+    struct wal_pages pages = {.table = choice->table};
+    enum status status = wal_control_read(arena, choice->programs, context->data_directory,
+                                          context->deadline_ns, &choice->control, err);
+
+    for (int i = 0;
+         status == STATUS_OK && i < READS_MAX && choice->page.file == NULL && !pages.complete;
+         i++) {
+        status = wal_pages_read(arena, choice->programs, context->data_directory, &choice->control,
+                                context->deadline_ns, &pages, err);
+        choose_among(arena, choice, &pages);
     }
-    return STATUS_OK;
+    return status;
+}
+
+static enum status checkpoint_primary(const struct choice *choice, struct error *err)
+{
+    const struct fault_context *context = choice->context;
+    struct server_watch watch = {.database = context->database, .name = PQdb(choice->connection)};
+    struct server_look look = {0};
+    OWNED_PG PGconn *other =
+        choice->standby ? server_enter(&watch, context->deadline_ns, &look) : NULL;
+
+    if (choice->standby && other == NULL)
+        return error_set(err, STATUS_UNREACHABLE,
+                         "could not log in to a primary for a checkpoint%s%s",
+                         look.refusal[0] != '\0' ? ": " : "", look.refusal);
+    return pg_query(choice->standby ? other : choice->connection, "CHECKPOINT",
+                    context->deadline_ns, NULL, err);
+}
+
+/*
+ * The workload only appends, so its pages may be in memory alone for minutes. A checkpoint puts
+ * them on the disk, and the next insert changes the last one. A standby follows with a restartpoint
+ * once it has replayed the checkpoint; before and after that, CHECKPOINT does nothing there.
+ */
+static enum status search_after_checkpoint(struct arena *arena, struct choice *choice,
+                                           struct error *err)
+{
+    enum status status = checkpoint_primary(choice, err);
+    int64_t limit_ns = deadline_in_ms(NEXT_WRITE_MS);
+
+    while (status == STATUS_OK && choice->page.file == NULL && !deadline_passed(limit_ns)) {
+        poll(NULL, 0, POLL_MS);
+        if (choice->standby)
+            status =
+                pg_query(choice->connection, "CHECKPOINT", choice->context->deadline_ns, NULL, err);
+        if (status == STATUS_OK)
+            status = search(arena, choice, err);
+    }
+    return status;
 }
 
 static enum status choose_page(struct arena *arena, const struct fault_context *context,
                                bool irreparable, struct torn_page *ret_page, struct error *err)
 {
-    struct wal_control control = {0};
-    struct wal_pages pages = {0};
-    struct choice choice = {.data_directory = context->data_directory,
-                            .control = &control,
-                            .pages = &pages,
-                            .irreparable = irreparable};
-    const char *programs = NULL;
-    bool found = false;
-    enum status status = wal_programs(arena, context->data_directory, &programs, err);
+    struct choice choice = {.context = context, .irreparable = irreparable};
+    OWNED_JSON json_t *server = local_server_json(context);
+    OWNED_PG PGconn *connection = NULL;
+    enum status status = wal_programs(arena, context->data_directory, &choice.programs, err);
 
+    json_object_set_new(server, "database", json_string(context->database->workload.database));
     if (status == STATUS_OK)
-        status = wal_control_read(arena, programs, context->data_directory, context->deadline_ns,
-                                  &control, err);
+        status = local_server_connect(server, context->deadline_ns, &connection, err);
+    choice.connection = connection;
     if (status == STATUS_OK)
-        status =
-            search(arena, &choice, programs, context->deadline_ns, &pages, &found, ret_page, err);
+        status = find_table(arena, &choice, err);
+    if (status == STATUS_OK)
+        status = search(arena, &choice, err);
+    if (status == STATUS_OK && choice.page.file == NULL)
+        status = search_after_checkpoint(arena, &choice, err);
     if (status != STATUS_OK)
         return status;
-    if (!found)
-        return complain(&choice, err);
-    ret_page->programs = programs;
-    return STATUS_OK;
+    *ret_page = choice.page;
+    return choice.page.file != NULL ? STATUS_OK : complain(&choice, err);
 }
 
 /* --- the descriptor's functions -------------------------------------------------------------- */
@@ -263,6 +330,8 @@ static enum status supported(const struct fault_context *context, const json_t *
     const char *programs = NULL;
     enum status status = kill_fault()->supported(context, killing, err);
 
+    if (status == STATUS_OK)
+        status = needs_local_server(context, err);
     if (status == STATUS_OK &&
         wal_programs(arena, context->data_directory, &programs, NULL) == STATUS_OK &&
         access(arena_printf(arena, "%s/pg_waldump", programs), X_OK) != 0) {
@@ -293,7 +362,7 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     OWNED_JSON json_t *killing = kill_params();
     struct torn_page page = {0};
     json_t *record = NULL;
-    enum status status = needs_database(context, err);
+    enum status status = needs_local_server(context, err);
 
     if (status == STATUS_OK)
         status = choose_page(arena, context, json_flag(values, "irreparable", false), &page, err);
@@ -424,13 +493,16 @@ static enum fault_failure failure(const json_t *values)
 const struct fault fault_node_torn_write = {
     .abi = FAULT_ABI,
     .name = "node.torn-write",
-    .summary = "kill PostgreSQL and leave one modified page half written on disk",
+    .summary = "kill PostgreSQL and leave a page of the workload's table half written on disk",
     .executor = EXECUTE_NODE,
     .holds = false,
     .reversible = false,
     .restores =
         "restart: recovery restores the page from the WAL; an irreparable page requires a rebuild",
     .loses = "sessions and transactions in flight; with irreparable: yes also the rows of one page",
+    .application_data =
+        "with irreparable: yes, the node's copy of all databases may have to be rebuilt",
+    .revision = 1, /* before, it tore a page of any table */
     .params = params,
     .limitation = "only one page is torn, and its lost half reads as zeros instead of its previous "
                   "contents; all other writes survive",

@@ -13,8 +13,6 @@
 
 #define RECORDS_MAX "2000" /* some 200 bytes of text each: below what process_run() keeps */
 
-enum { DEFAULT_TABLESPACE = 1663 };
-
 enum status wal_programs(struct arena *arena, const char *data_directory, const char **ret_folder,
                          struct error *err)
 {
@@ -100,14 +98,13 @@ static bool take_number(const char **at, const char *word, uint32_t *ret_number)
 }
 
 /* " rel 1663/5/16384 blk 3 FPW"; another fork of the relation is named before "blk". */
-static bool parse_reference(const char *at, struct wal_page *ret_page)
+static bool parse_reference(const char *at, const char *table, struct wal_page *ret_page)
 {
-    uint32_t tablespace = 0;
+    char before_block[64];
     struct wal_page page = {0};
 
-    if (!take_number(&at, " rel ", &tablespace) || !take_number(&at, "/", &page.database) ||
-        !take_number(&at, "/", &page.relation) || !take_number(&at, " blk ", &page.block) ||
-        tablespace != DEFAULT_TABLESPACE)
+    snprintf(before_block, sizeof before_block, " rel %s blk ", table);
+    if (!take_number(&at, before_block, &page.block))
         return false;
     /* an image "for WAL verification" is compared, and not written */
     page.anew = strncmp(at, " FPW", 4) == 0 && strncmp(at, " FPW for", 8) != 0;
@@ -119,8 +116,7 @@ static struct wal_page *find_page(const struct wal_pages *pages, const struct wa
 {
     for (size_t i = 0; i < pages->count; i++) {
         struct wal_page *page = &pages->items[i];
-        if (page->block == wanted->block && page->relation == wanted->relation &&
-            page->database == wanted->database)
+        if (page->block == wanted->block)
             return page;
     }
     return NULL;
@@ -144,7 +140,7 @@ static void take_line(const char *line, const char *end, struct wal_pages *pages
         struct wal_page page;
         bool first = at[strlen(mark)] == '0';
         at += strcspn(at, ":\n");
-        if (*at != ':' || !parse_reference(++at, &page))
+        if (*at != ':' || !parse_reference(++at, pages->table, &page))
             continue;
         page.anew |= first && begins;
         struct wal_page *known = find_page(pages, &page);

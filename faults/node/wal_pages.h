@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Which pages of tables a server has changed since its last checkpoint, as its WAL tells. A crash
+ * Which pages of a table a server has changed since its last checkpoint, as its WAL tells. A crash
  * recovery begins there: a page whose first record since then holds an image of all of it, or
  * begins it empty, is written anew whatever the disk has; any other is read from the disk.
  *
@@ -24,12 +24,13 @@ struct wal_control {
 };
 
 struct wal_page {
-    uint32_t database, relation, block; /* page `block` of base/DATABASE/RELATION */
-    bool of_table;                      /* a row of it was changed; false: index, map, hint */
-    bool anew;                          /* recovery does not read it from the disk */
+    uint32_t block;
+    bool of_table; /* a row of it was changed; false: only hint bits */
+    bool anew;     /* recovery does not read it from the disk */
 };
 
 struct wal_pages {
+    const char *table; /* as pg_waldump names it: "1663/5/16384" */
     size_t count;
     struct wal_page *items; /* in the order of their first record */
     const char *last;       /* position of the last record that was read; NULL: none yet */
@@ -43,8 +44,8 @@ MUST_CHECK enum status wal_control_read(struct arena *arena, const char *program
                                         const char *data_directory, int64_t deadline_ns,
                                         struct wal_control *ret_control, struct error *err);
 /*
- * Reads on: those of the next two thousand records since the checkpoint, in the default tablespace,
- * are added to `pages`, which begins as {0}.
+ * Reads on: the table's pages in the next two thousand records since the checkpoint are added to
+ * `pages`, which begins with nothing but its `table`.
  */
 MUST_CHECK enum status wal_pages_read(struct arena *arena, const char *programs,
                                       const char *data_directory, const struct wal_control *control,

@@ -221,6 +221,8 @@ const struct fault fault_patroni_config = {
     .reversible = true,
     .loses = "whatever the setting protects, such as commits in a failover with synchronous_mode = "
              "false",
+    .application_data =
+        "with settings such as synchronous_mode = false, a failover can lose commits",
     .excludes = "patroni-config",
     .params = params,
     .example = {.target = "n1", .with = "settings=failsafe_mode=true", .hold_ms = 3000},

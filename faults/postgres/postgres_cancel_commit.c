@@ -96,6 +96,8 @@ const struct fault fault_postgres_cancel_commit = {
     .summary = "cancel or terminate sessions that wait for a standby to confirm their commit",
     .loses = "the durability promise for these commits: they exist only on the primary, and a "
              "failover at that time loses them",
+    .application_data =
+        "also ends the waits of the application's commits, which a failover then loses",
     .excludes = "postgres-cancel-commit",
     .settles_ms = settles_ms,
     .example = {.target = "c1", .with = "action=terminate", .hold_ms = 2000},

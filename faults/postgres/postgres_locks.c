@@ -151,6 +151,8 @@ const struct fault fault_postgres_locks = {
     .name = "postgres.locks",
     .summary = "lock a table repeatedly so that other sessions queue",
     .loses = "nothing; statements wait, and fail if their timeout expires",
+    .application_data =
+        "with table, locks that table, so that the application's statements wait or fail",
     .excludes = "postgres-locks",
     .validate = validate,
     .settles_ms = settles_ms,

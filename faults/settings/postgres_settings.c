@@ -546,6 +546,8 @@ const struct fault fault_postgres_settings = {
     .reversible = true,
     .loses = "whatever the setting protects: commits with synchronous_commit = off, all data with "
              "fsync = off if the node fails",
+    .application_data =
+        "with settings such as fsync = off, a crash can lose commits or corrupt any table",
     .excludes = "postgres-settings",
     .params = params,
     .example = {.target = "n1", .with = "settings=work_mem=64kB", .hold_ms = 3000},

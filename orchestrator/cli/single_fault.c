@@ -86,12 +86,9 @@ static enum status check_supported(const struct single_node *on, struct error *e
         json_pack("{s:s, s:o}", "fault", single->fault->name, "params", params_for(on)),
         SUPPORTED_MS, &answer, err);
 
-    if (status != STATUS_OK || json_flag(answer, "supported", false))
+    if (status != STATUS_OK || fault_check_answer(single->fault, answer, err) == STATUS_OK)
         return status;
-    error_set(err, STATUS_UNSUPPORTED, "%s: %s", on->agent,
-              json_text(answer, "reason", "unsupported"));
-    error_hint(err, "%s", json_text(answer, "hint", ""));
-    return STATUS_UNSUPPORTED;
+    return error_context(err, "%s", on->agent);
 }
 
 static enum status ask_all(struct single_fault *single, struct error *err)

@@ -57,6 +57,7 @@ static void adapt(const struct fault *fault, const struct topology_node *node, j
 struct question {
     struct support *support;
     const char *node, *method;
+    const struct fault *fault;
     struct arena *arena;
     size_t *open;
 };
@@ -91,11 +92,10 @@ static void on_answer(void *argument, enum status status, const json_t *result,
     if (status != STATUS_OK)
         settle(question, silent ? SUPPORT_NOT_CHECKED : SUPPORT_UNAVAILABLE,
                without_context(question, error->message), error->hint);
-    else if (owners_answer(result, &refusal) != STATUS_OK)
+    else if (owners_answer(result, &refusal) != STATUS_OK ||
+             (strcmp(question->method, "fault.supported") == 0 &&
+              fault_check_answer(question->fault, result, &refusal) != STATUS_OK))
         settle(question, SUPPORT_UNAVAILABLE, refusal.message, refusal.hint);
-    else if (json_is_false(json_object_get(result, "supported")))
-        settle(question, SUPPORT_UNAVAILABLE, json_text(result, "reason", ""),
-               json_text(result, "hint", ""));
 }
 
 static void post(const struct facts *facts, struct question question, json_t *params)
@@ -175,6 +175,7 @@ void diagnosis_ask_faults(struct diagnosis *diagnosis)
                 (struct question){.support = diagnosis_support(diagnosis, node, fault),
                                   .node = facts->nodes[node].node->name,
                                   .method = "fault.supported",
+                                  .fault = fault_list()[fault],
                                   .arena = facts->arena,
                                   .open = open});
         /* one agent answers for all nodes about a fault of the power driver */

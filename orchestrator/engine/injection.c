@@ -483,8 +483,9 @@ static void on_supported(void *argument, enum status status, const json_t *resul
         step_asked(run);
         return;
     }
-    if (!json_flag(result, "supported", false)) {
-        skip(injection, json_text(result, "reason", "not supported on this node"));
+    struct error refusal = {0};
+    if (fault_check_answer(run->step->fault, result, &refusal) != STATUS_OK) {
+        skip(injection, refusal.message);
         step_asked(run);
         return;
     }

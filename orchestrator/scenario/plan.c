@@ -264,6 +264,12 @@ static void write_fault(struct writing *writing, const struct step *step,
         : fault->restores != NULL ? fault->restores
                                   : "by the HA manager");
     buffer_printf(text, "  at risk  %s\n", fault->loses != NULL ? fault->loses : "nothing");
+    if (fault->application_data != NULL) {
+        buffer_puts(text, "  caution  ");
+        wrap_text(text,
+                  arena_printf(writing->arena, "application data: %s", fault->application_data),
+                  VALUE_COLUMN, LINE_WIDTH);
+    }
 }
 
 static void write_switchover(struct writing *writing, const struct step *step,

@@ -26,7 +26,6 @@ enum {
     PACE_MS = 10,
     SETTLE_MS = 200,
     PROBE_MS = 300,
-    WRITE_MS = 1000,
     WHOLE_MAX = 256 * 1024
 };
 
@@ -57,38 +56,44 @@ static enum status start_postgres(const struct rig *rig, struct caller *caller, 
                        json_pack("{s:s, s:i}", "run", run, "timeout_ms", PATIENCE_MS), NULL, err);
 }
 
-/*
- * An idle server has no page to tear, and a primary that has recovered begins anew. A standby
- * refuses to write, and has what was written when its lab came up. A commit whose standbys are
- * being killed is not acknowledged, and has written all the same.
- */
-static void write_something(const struct orchestrator *self, struct caller *caller)
-{
-    if ((self->cell->fault->needs & NEEDS_CHANGED_PAGES) == 0)
-        return;
-    enum status ignored = caller_call(
-        caller, "load.prepare",
-        json_pack("{s:s, s:b, s:i}", "run", self->run, "drop", 0, "timeout_ms", WRITE_MS), NULL,
-        NULL);
-    (void) ignored;
-}
-
-/* Nobody but us has a session there: one that is somebody else's, for postgres.terminate. */
-static enum status visit(const struct orchestrator *self, PGconn **ret_visitor, struct error *err)
+static enum status connect_to(const struct orchestrator *self, const char *database,
+                              PGconn **ret_connection, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const struct topology *topology = self->rig->topology;
     struct pg_target target = {
         .host = self->rig->node->address,
         .port = topology->database.port,
+        .database = database,
         .user = topology->database.superuser.user,
         .password_file = arena_printf(arena, "%s/%s/secrets/admin.pass", LAB_ROOT, self->rig->lab),
         .application = "visitor",
     };
 
-    if ((self->cell->fault->needs & NEEDS_SESSION) == 0)
-        return STATUS_OK;
-    return pg_connect(&target, deadline_in_ms(PATIENCE_MS), ret_visitor, err);
+    return pg_connect(&target, deadline_in_ms(PATIENCE_MS), ret_connection, err);
+}
+
+/*
+ * An idle server has no page to tear, and a primary that has recovered begins anew. A standby
+ * refuses to write, and has what was written when its lab came up.
+ */
+static void write_something(const struct orchestrator *self)
+{
+    OWNED_PG PGconn *connection = NULL;
+
+    if ((self->cell->fault->needs & NEEDS_CHANGED_PAGES) != 0 &&
+        connect_to(self, self->rig->topology->database.workload.database, &connection, NULL) ==
+            STATUS_OK)
+        PQclear(PQexec(connection, "SET synchronous_commit = local;"
+                                   " UPDATE ordeal.journal SET row = row WHERE row = 1"));
+}
+
+/* Nobody but us has a session there: one that is somebody else's, for postgres.terminate. */
+static enum status visit(const struct orchestrator *self, PGconn **ret_visitor, struct error *err)
+{
+    return (self->cell->fault->needs & NEEDS_SESSION) != 0
+               ? connect_to(self, NULL, ret_visitor, err)
+               : STATUS_OK;
 }
 
 /* Inject; hold for as long as somebody listens, or undo. */
@@ -104,7 +109,7 @@ static enum status orchestrate(const struct orchestrator *self, struct error *er
     if (status == STATUS_OK)
         status = visit(self, &visitor, err);
     if (status == STATUS_OK) {
-        write_something(self, caller);
+        write_something(self);
         status = inject(self, caller, err);
     }
     if (status != STATUS_OK)

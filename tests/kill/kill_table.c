@@ -401,14 +401,11 @@ static enum status run_rigs(struct rig *rigs, size_t count, struct error *err)
     return status;
 }
 
-/*
- * By the server's own word: whose undo says that it is done may be wrong. A schema with nothing but
- * a number is a workload's, which a cell of node.torn-write made to have something written.
- */
+/* By the server's own word: whose undo says that it is done may be wrong. */
 static const char rest[] =
     "SELECT string_agg(what, ', ') FROM ("
     "SELECT 'schema ' || nspname AS what FROM pg_namespace WHERE nspname ~ '^ordeal_'"
-    " AND nspname !~ '^ordeal_[0-9]+$' UNION ALL "
+    " UNION ALL "
     "SELECT 'prepared transaction ' || gid FROM pg_prepared_xacts WHERE gid ~ '^ordeal' UNION ALL "
     "SELECT 'slot ' || slot_name FROM pg_replication_slots WHERE slot_name ~ '^ordeal' UNION ALL "
     "SELECT 'session ' || application_name FROM pg_stat_activity WHERE usename = '" USER_LOAD "'"

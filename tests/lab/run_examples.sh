@@ -38,6 +38,12 @@ run_example() { # FAULT TARGET DURATION_MS NEEDS ARGUMENT...
             sql "$target" "SET statement_timeout = $((duration_ms + 2000)); DO 'BEGIN LOOP END LOOP; END'" \
                 >/dev/null 2>&1 </dev/null &
         fi
+        if [[ $needs == *,changed-pages,* ]]; then
+            for _ in $(seq 30); do
+                workload_sql n1 "SET synchronous_commit = local; UPDATE ordeal.journal SET row = row WHERE row = 1" || break
+                sleep 0.2
+            done >/dev/null 2>&1 </dev/null &
+        fi
         expect 0 "$ordeal" "$@" -t "$topology"
         says "^$target: $fault: active"
     fi
@@ -47,6 +53,7 @@ run_example() { # FAULT TARGET DURATION_MS NEEDS ARGUMENT...
 lab_up
 topology=$labs/$lab/topology.yaml
 on n1 pgbench -U ordeal_admin -i -q postgres >"$work/load" 2>&1
+create_workload_table n1
 loading=
 load() { # faults that end sessions end it, too
     [ -n "$loading" ] && kill -0 "$loading" 2>/dev/null && return

@@ -66,15 +66,25 @@ sql() { # NODE STATEMENT
     on "$1" psql -XAtq -v ON_ERROR_STOP=1 -U ordeal_admin -d postgres -c "$2"
 }
 
-# 200 pages of a table that are on the disk of every node, and were changed since its last checkpoint: each
+workload_sql() { # NODE STATEMENT
+    on "$1" psql -XAtq -v ON_ERROR_STOP=1 -U ordeal_admin -d ordeal -c "$2"
+}
+
+# What node.torn-write takes for the table of a run's workload.
+create_workload_table() { # PRIMARY
+    workload_sql "$1" "CREATE SCHEMA ordeal; COMMENT ON SCHEMA ordeal IS 'ordeal run test';
+        CREATE TABLE ordeal.journal AS SELECT g AS row, repeat('x', 1800) AS text FROM generate_series(1, 800) g"
+}
+
+# 200 pages of that table that are on the disk of every node, and were changed since its last checkpoint: each
 # node.torn-write takes one, which stays torn on the disk until the next checkpoint.
 write_everywhere() { # PRIMARY STANDBY...
     local node
-    sql "$1" "CREATE TABLE written AS SELECT g AS row, repeat('x', 1800) AS text FROM generate_series(1, 800) g"
+    create_workload_table "$1"
     sql "$1" CHECKPOINT
     until_ok 10 all_have "$1" $(($# - 1))
     for node in "${@:2}"; do sql "$node" CHECKPOINT; done
-    sql "$1" "DELETE FROM written WHERE row % 4 = 0"
+    workload_sql "$1" "DELETE FROM ordeal.journal WHERE row % 4 = 0"
     until_ok 10 all_have "$1" $(($# - 1))
 }
 

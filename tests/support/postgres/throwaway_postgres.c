@@ -364,9 +364,10 @@ PGconn *throwaway_connect(const struct throwaway *server)
 void throwaway_write(const struct throwaway *server)
 {
     static const char *const statements[] = {
-        "CREATE TABLE written AS SELECT g AS row, repeat('x', 40) AS text"
+        "CREATE SCHEMA ordeal", "COMMENT ON SCHEMA ordeal IS 'ordeal run test'",
+        "CREATE TABLE ordeal.journal AS SELECT g AS row, repeat('x', 40) AS text"
         " FROM generate_series(1, 99) g",
-        "CHECKPOINT", "INSERT INTO written VALUES (100, 'the last')"};
+        "CHECKPOINT", "INSERT INTO ordeal.journal VALUES (100, 'the last')"};
     PGconn *connection = throwaway_connect(server);
 
     for (size_t i = 0; i < sizeof statements / sizeof statements[0]; i++) {

@@ -57,8 +57,8 @@ void throwaway_restart(struct throwaway *server);
 /* Stop at once (stopped processes are woken first) and remove the folder. Idempotent. */
 void throwaway_stop(struct throwaway *server);
 /*
- * Table "written" of 100 rows in one page, which is on the disk, and was changed since the last
- * checkpoint.
+ * A workload's table, ordeal.journal, with 100 rows in one page, which is on the disk, and was
+ * changed since the last checkpoint.
  */
 void throwaway_write(const struct throwaway *server);
 /* A session over the Unix socket, connected; PQfinish() it. */

@@ -179,6 +179,31 @@ START_TEST(no_page_is_of_a_fault_that_is_not_there)
 }
 END_TEST
 
+START_TEST(the_safety_page_lists_the_faults_that_endanger_application_data)
+{
+    OWNED_BUFFER struct buffer rows = BUFFER(PAGE_MAX);
+    const char *section = strstr(read_page("../safety"), "\n## Application data\n");
+    size_t listed = 0, expected = 0;
+
+    ck_assert_ptr_nonnull(section);
+    const char *end = strstr(section + 1, "\n## ");
+    for (const char *at = section; (at = strstr(at + 1, "\n| `")) != NULL && at < end;)
+        listed++;
+    for (const struct fault *const *fault = fault_list(); *fault != NULL; fault++) {
+        ck_assert((*fault)->destroys != DESTROYS_DATA || (*fault)->application_data != NULL);
+        if ((*fault)->application_data == NULL)
+            continue;
+        expected++;
+        buffer_reset(&rows);
+        buffer_printf(&rows, "\n| `%s` | %s |\n", (*fault)->name, (*fault)->application_data);
+        ck_assert_msg(strstr(section, buffer_text(&rows)) != NULL, "docs/safety.md lacks:%s",
+                      buffer_text(&rows));
+    }
+    ck_assert_uint_eq(listed, expected);
+}
+END_TEST
+
 TEST_MAIN("fault pages", 20, NULL, NULL, the_parameters_are_those_of_the_descriptor,
           each_page_has_its_title_and_sections, the_example_is_that_of_the_descriptor,
-          no_page_is_of_a_fault_that_is_not_there)
+          no_page_is_of_a_fault_that_is_not_there,
+          the_safety_page_lists_the_faults_that_endanger_application_data)

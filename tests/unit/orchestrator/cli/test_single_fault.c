@@ -255,6 +255,17 @@ START_TEST(nothing_begins_when_one_cannot)
 }
 END_TEST
 
+/* These agents answer as the released ones do. */
+START_TEST(an_agent_whose_fault_does_harm_is_refused)
+{
+    struct error err = {0};
+
+    ck_assert_int_eq(carry_out("node.torn-write", 1, &err), STATUS_UNSUPPORTED);
+    ck_assert_ptr_nonnull(strstr(err.message, "n1: the agent is from an earlier release"));
+    ck_assert_str_eq(log_text, "");
+}
+END_TEST
+
 START_TEST(one_that_fails_ends_all)
 {
     struct error err = {0};
@@ -311,5 +322,6 @@ START_TEST(one_that_does_not_bite)
 END_TEST
 
 TEST_MAIN("single fault", 10, NULL, NULL, all_begin_at_one_instant, one_alone_does_not_wait,
-          nothing_begins_when_one_cannot, one_that_fails_ends_all, undone_after_what_is_on_its_way,
-          one_that_cannot_be_undone, one_that_does_not_bite)
+          nothing_begins_when_one_cannot, an_agent_whose_fault_does_harm_is_refused,
+          one_that_fails_ends_all, undone_after_what_is_on_its_way, one_that_cannot_be_undone,
+          one_that_does_not_bite)

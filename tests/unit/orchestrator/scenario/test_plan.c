@@ -232,7 +232,21 @@ START_TEST(a_step_that_cannot_be_done_says_so)
 }
 END_TEST
 
-TEST_MAIN("plan", 10, setup, teardown, offsets, text_says_what_happens,
-          overlap_is_refused_when_targets_meet, empty_target_is_named,
+START_TEST(danger_to_application_data_is_named)
+{
+    OWNED_BUFFER struct buffer harmless = BUFFER(65536), text = BUFFER(65536);
+    const struct scenario *erase = load("  - { fault: node.erase, target: n2 }\n");
+
+    ck_assert_int_eq(plan_text(arena, erase, &topology, &state, 1, &text, NULL), STATUS_OK);
+    ck_assert_ptr_nonnull(strstr(buffer_text(&text), "\n  caution  application data: erases the"));
+    ck_assert_int_eq(
+        plan_text(arena, load("  - { " KILL " }\n"), &topology, &state, 1, &harmless, NULL),
+        STATUS_OK);
+    ck_assert_ptr_null(strstr(buffer_text(&harmless), "caution"));
+}
+END_TEST
+
+TEST_MAIN("plan", 10, setup, teardown, danger_to_application_data_is_named, offsets,
+          text_says_what_happens, overlap_is_refused_when_targets_meet, empty_target_is_named,
           the_cluster_and_whose_work_it_is, a_step_that_cannot_be_done_says_so, journal_lines,
           a_run_directory_is_never_overwritten)
