@@ -5,7 +5,6 @@
  * `patroni_unknown` says why.
  */
 #include <fnmatch.h>
-#include <openssl/sha.h>
 #include <string.h>
 
 #include "agents/fingerprint/fingerprint.h"
@@ -13,8 +12,9 @@
 #include "faults/patroni/patroni_api.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/pg/setting_secrets.h"
 
-enum { ASK_MS = 5000, DIGEST_BYTES = 8 };
+enum { ASK_MS = 5000 };
 
 static void mark_generated_lines(json_t *lines)
 {
@@ -69,17 +69,12 @@ static bool may_be_secret(const char *key, const json_t *value)
 static json_t *item_of(const char *key, const json_t *value)
 {
     OWNED_MEMORY char *text = json_dumps(value, JSON_ENCODE_ANY | JSON_COMPACT | JSON_SORT_KEYS);
-    unsigned char sum[SHA256_DIGEST_LENGTH];
-    char digest[2 * DIGEST_BYTES + 1];
 
     if (text == NULL)
         abort(); /* out of memory, as in lib/base/arena.h */
     if (!may_be_secret(key, value))
         return json_pack("{s:s}", "value", text);
-    SHA256((const unsigned char *) text, strlen(text), sum);
-    for (size_t i = 0; i < DIGEST_BYTES; i++)
-        snprintf(digest + 2 * i, 3, "%02x", sum[i]);
-    return json_pack("{s:s+, s:b}", "value", "digest ", digest, "_digest", 1);
+    return json_pack("{s:o, s:b}", "value", setting_digest(text), "_digest", 1);
 }
 
 /* To Patroni a null and an empty list are the same as no key. */

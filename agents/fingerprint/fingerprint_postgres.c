@@ -13,6 +13,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/pg/setting_secrets.h"
 
 enum { CONNECT_MS = 5000 };
 
@@ -20,14 +21,10 @@ enum { CONNECT_MS = 5000 };
  * What the asking connection set itself (client, session) and what its role or database set (that
  * is in role_settings) is not the server's. What the HA manager changes in a failover is not
  * compared: primary_conninfo, primary_slot_name (but see RECEIVER). A server tells its role and the
- * current transaction as settings, too. Texts that may hold a password or a key are told by their
- * digest.
+ * current transaction as settings, too.
  */
-#define VALUE_OF_SETTING                                                                           \
-    " CASE WHEN name ~* 'conninfo|passphrase|_command$' AND setting <> '' THEN 'digest ' ||"       \
-    " left(encode(sha256(convert_to(setting, 'UTF8')), 'hex'), 16) ELSE setting END,"
 #define SETTINGS                                                                                   \
-    "(SELECT json_object_agg(name, json_build_object('value'," VALUE_OF_SETTING                    \
+    "(SELECT json_object_agg(name, json_build_object('value', setting,"                            \
     " '_context', context, '_pending', pending_restart)) FROM pg_settings"                         \
     " WHERE source NOT IN ('client', 'session', 'global', 'user', 'database', 'database user')"    \
     " AND name NOT IN ('in_hot_standby', 'primary_conninfo', 'primary_slot_name', 'seed',"         \
@@ -35,7 +32,7 @@ enum { CONNECT_MS = 5000 };
 
 /* The line that counts of each setting; a file that cannot be read as a whole is a line, too. */
 #define FILE_SETTINGS                                                                              \
-    "(SELECT coalesce(json_object_agg(name, json_build_object('value'," VALUE_OF_SETTING           \
+    "(SELECT coalesce(json_object_agg(name, json_build_object('value', setting,"                   \
     " 'file', sourcefile, '_type', vartype, '_unit', unit)), '{}') FROM"                           \
     " (SELECT DISTINCT ON (lower(name)) name, setting, sourcefile FROM pg_file_settings"           \
     " WHERE name IS NOT NULL AND name NOT IN ('primary_conninfo', 'primary_slot_name')"            \
@@ -196,6 +193,7 @@ enum status fingerprint_postgres(const struct method_call *call, json_t *fingerp
                                   status == STATUS_OK ? "answers" : why.message, "_slot",
                                   json_text(known, "slot", "")));
     json_object_del(known, "slot");
+    setting_secrets_hide(known);
     if (status == STATUS_OK)
         json_object_update(fingerprint, known);
     return STATUS_OK;

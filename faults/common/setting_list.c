@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/redact.h"
 #include "lib/data/json.h"
 
 enum { SETTINGS_MAX = 16, NAME_MAX_LENGTH = 63 };
@@ -53,6 +54,12 @@ enum status setting_list_check_name(const char *name, struct error *err)
         if (fnmatch(refused[i].pattern, name, FNM_CASEFOLD) == 0)
             return error_set(err, STATUS_INVALID, "settings: %s cannot be changed: %s", name,
                              refused[i].why);
+    if (redact_names_secret(name))
+        return error_set(
+            err, STATUS_INVALID,
+            "settings: %s cannot be changed: it may be a secret, and the run directory "
+            "would record its value",
+            name);
     return STATUS_OK;
 }
 

@@ -2,14 +2,54 @@
 #include "lib/base/redact.h"
 
 #include <ctype.h>
-#include <stdbool.h>
+#include <fnmatch.h>
 #include <string.h>
+#include <strings.h>
 
 #include "lib/base/owned.h"
 
-enum { MD5_DIGITS = 32, AWS_KEY_CHARACTERS = 16 };
+enum { MD5_DIGITS = 32, AWS_KEY_CHARACTERS = 16, PLAIN_DIGITS = 10, NAME_SIZE = 128 };
 
 #define BLANKS " \t\r\n"
+
+#define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+
+/* --- settings -------------------------------------------------------------------------------- */
+
+static bool matches_any(const char *const *patterns, const char *text)
+{
+    for (; *patterns != NULL; patterns++)
+        if (fnmatch(*patterns, text, FNM_CASEFOLD) == 0)
+            return true;
+    return false;
+}
+
+bool redact_names_secret(const char *setting)
+{
+    static const char *const patterns[] = {"*conninfo*", "*passphrase*", "*_command", "*password",
+                                           "*secret*",   "*token",       "*key",      NULL};
+
+    return matches_any(patterns, setting);
+}
+
+/* Patroni respells these, as 8s for 8000, so they must stay comparable. */
+static bool is_plain(const char *value)
+{
+    static const char *const booleans[] = {"on", "off", "true", "false", "yes", "no", NULL};
+    static const char *const units[] = {"", "B", "[kMGT]B", "[um]s", "[shd]", "min", NULL};
+    size_t digits = strspn(value, "-.0123456789");
+
+    return matches_any(booleans, value) ||
+           (digits > 0 && digits <= PLAIN_DIGITS &&
+            matches_any(units, value + digits + strspn(value + digits, " ")));
+}
+
+bool redact_is_secret(const char *setting, const char *value)
+{
+    return redact_names_secret(setting) || (strchr(setting, '.') != NULL && !is_plain(value));
+}
+
+/* --- text ------------------------------------------------------------------------------------ */
 
 struct span {
     const char *start, *end; /* both NULL: no secret */
@@ -121,6 +161,34 @@ static struct span aws_key_id(const char *after)
     return exactly(after, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789", AWS_KEY_CHARACTERS);
 }
 
+static struct span rest_of_message(const char *after)
+{
+    return (struct span){after, end_of_message(after)};
+}
+
+/* All that follows the name of a secret setting, which may be quoted in any language's way. */
+static struct span setting(const char *after)
+{
+    char name[NAME_SIZE];
+    size_t length = 0;
+
+    while (*after != '\0' && (strchr(" \t\"'\\", *after) != NULL || !isascii(*after)))
+        after++;
+    for (; *after != '\0' && strchr(LETTERS "0123456789_.\"", *after) != NULL; after++)
+        if (*after != '"' && length < sizeof name - 1)
+            name[length++] = *after;
+    name[length] = '\0';
+    if (!isalpha((unsigned char) name[0]) || !redact_is_secret(name, ""))
+        return (struct span){0};
+    return rest_of_message(after + strspn(after, " \"'\\"));
+}
+
+/* "parameter", also in most translations, and Patroni's "parameter=". */
+static struct span parameter(const char *after)
+{
+    return setting(after + strcspn(after, " =\n") + (after[strcspn(after, " =\n")] == '='));
+}
+
 /* A keyword, in any case and also as the end of a longer name, and the secret that follows it. */
 static const struct {
     const char *keyword;
@@ -149,6 +217,14 @@ static const struct {
     {"storage_key", assignment},
     {"azure-key", assignment},
     {"accountkey", assignment},
+    {"param", parameter},
+    {"set ", setting},
+    {"set local ", setting},
+    {"set session ", setting},
+    {"set_config(", setting},
+    {"changed ", setting}, /* Patroni: "Changed NAME from OLD to NEW" */
+    {"command was: ", rest_of_message},
+    {"_command \"", rest_of_message},
 };
 
 static void mark_by_rules(const char *text, const char *lower, bool *secret)

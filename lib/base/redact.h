@@ -3,6 +3,7 @@
 #ifndef ORDEAL_LIB_REDACT_H
 #define ORDEAL_LIB_REDACT_H
 
+#include <stdbool.h>
 #include <stdio.h>
 
 /*
@@ -10,5 +11,13 @@
  * leaves in files. `known` is a NULL-terminated list of secrets that are removed wherever they are.
  */
 void redact_write(const char *text, size_t length, const char *const *known, FILE *output);
+
+/* A PostgreSQL setting whose name suggests a password or a key, or a command that may hold one. */
+bool redact_names_secret(const char *setting);
+/*
+ * May that value of a setting be a secret? Also true for a setting of an extension or application,
+ * which has a dot in its name, unless the value is a Boolean or a small number.
+ */
+bool redact_is_secret(const char *setting, const char *value);
 
 #endif

@@ -7,6 +7,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/quote.h"
 #include "lib/data/json.h"
+#include "lib/pg/setting_secrets.h"
 #include "lib/pg/setting_value.h"
 #include "lib/pg/slot_name.h"
 #include "orchestrator/residue/residue_class.h"
@@ -105,7 +106,6 @@ static const char *append_line(const struct residue_item *item)
 
 static const char *file_setting_remedy(const struct residue_item *item)
 {
-    static const char digest[] = "digest ";
     struct arena *arena = item->arena;
     const char *name = setting_name(arena, item->key);
     bool was_auto = is_in_auto_conf(residue_old(item, "file"));
@@ -116,8 +116,7 @@ static const char *file_setting_remedy(const struct residue_item *item)
     if (!was_auto &&
         (json_flag(item->before, "_patroni", false) || json_flag(item->after, "_patroni", false)))
         return residue_patronictl(item, "reload"); /* it writes that file anew */
-    if (item->change != RESIDUE_ADDED &&
-        strncmp(residue_old(item, "value"), digest, strlen(digest)) == 0)
+    if (setting_is_digest(residue_old(item, "value")))
         return NULL; /* what it was is known to its owner alone */
     if (was_auto)
         return residue_psql(
@@ -331,7 +330,9 @@ static const char *role_setting_remedy(const struct residue_item *item)
             : arena_printf(arena, "ALTER %s SET %s = %s", owner_of(item), name,
                            quote_set_value(arena, setting, residue_old(item, "value")));
 
-    return residue_psql(item, NULL, statement, NULL);
+    return setting_is_digest(residue_old(item, "value"))
+               ? NULL
+               : residue_psql(item, NULL, statement, NULL);
 }
 
 static const char *database_what(const struct residue_item *item)

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "lib/data/json.h"
+#include "lib/pg/setting_secrets.h"
 #include "topologies/cluster/cluster_link.h"
 
 /* ---- requests ---- */
@@ -148,6 +149,13 @@ static bool names_job(const json_t *result, int64_t *ret_job)
     return *ret_job != 0;
 }
 
+/* Every result passes here, from an agent of any release, before anything can record it. */
+static void answer_result(struct pending *pending, json_t *result)
+{
+    setting_secrets_hide(result);
+    finish(pending, STATUS_OK, result, NULL);
+}
+
 static void answer_response(struct link *link, const json_t *message)
 {
     struct pending *pending = find_pending(link, json_number(message, "id", 0), 0);
@@ -164,9 +172,9 @@ static void answer_response(struct link *link, const json_t *message)
         answer_error(pending, json_is_object(data) ? data : error);
         return;
     }
-    const json_t *result = json_object_get(message, "result");
+    json_t *result = json_object_get(message, "result");
     if (!names_job(result, &pending->job))
-        finish(pending, STATUS_OK, result, NULL);
+        answer_result(pending, result);
 }
 
 static void answer_job(struct link *link, const json_t *params)
@@ -180,7 +188,7 @@ static void answer_job(struct link *link, const json_t *params)
     if (json_is_object(error))
         answer_error(pending, error);
     else
-        finish(pending, STATUS_OK, json_object_get(params, "result"), NULL);
+        answer_result(pending, json_object_get(params, "result"));
 }
 
 bool link_answer(struct link *link, const json_t *message)

@@ -16,6 +16,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/pg/pg.h"
+#include "lib/pg/setting_secrets.h"
 #include "tests/support/agents/residue_case.h"
 #include "tests/support/postgres/postgres_fixture.h"
 
@@ -224,6 +225,53 @@ START_TEST(a_key_in_a_command_is_not_told)
 }
 END_TEST
 
+#define PLANT(secret)                                                                              \
+    PSQL("ALTER ROLE ordeal_load SET pgrst.jwt_secret = '" secret "'")                             \
+    PSQL("ALTER DATABASE ordeal SET app.settings.dsn = '" secret "'")                              \
+    "echo \"app.license = '" secret "'\" >>$DATA/postgresql.conf;"
+
+START_TEST(a_changed_secret_is_found_but_not_told)
+{
+    size_t first = 0;
+
+    residue_sh(PLANT("sesame 1"));
+    OWNED_JSON json_t *before = take(&first);
+    residue_sh(PLANT("sesame 2"));
+    OWNED_JSON json_t *after = take(&first);
+    OWNED_JSON json_t *found = residue_compared(question, before, after);
+    OWNED_JSON json_t *all = json_pack("[O, O, O]", before, after, found);
+    OWNED_MEMORY char *text = json_dumps(all, 0);
+
+    ck_assert_ptr_null(strstr(text, "sesame"));
+    ck_assert_uint_eq(json_array_size(found), 3);
+    for (size_t i = 0; i < 3; i++)
+        ck_assert_ptr_null(json_text(json_array_get(found, i), "remedy", NULL));
+}
+END_TEST
+
+/* Released agents sent some settings in clear, and had PostgreSQL make the digests of others. */
+START_TEST(a_fingerprint_of_an_earlier_release_still_matches)
+{
+    size_t first = 0;
+
+    residue_sh(PLANT("sésame") PSQL("ALTER SYSTEM SET recovery_end_command = 'sésame'"));
+    OWNED_JSON json_t *now = take(&first), *earlier = json_deep_copy(now);
+    json_t *lines = json_object_get(earlier, "file_settings");
+    const char *digest = postgres_fixture_query(
+        fixture, 0,
+        "SELECT 'digest ' || left(encode(sha256(convert_to('sésame', 'UTF8')), 'hex'), 16)");
+
+    ck_assert_str_eq(json_text(json_object_get(lines, "recovery_end_command"), "value", ""),
+                     digest);
+    ck_assert_int_eq(
+        json_object_set_new(json_object_get(lines, "app.license"), "value", json_string("sésame")),
+        0);
+    setting_secrets_hide(earlier);
+    ck_assert(json_equal(earlier, now));
+    residue_sh(PSQL("ALTER SYSTEM RESET recovery_end_command"));
+}
+END_TEST
+
 /* Last, since the servers are others afterwards. */
 START_TEST(what_a_failover_changes_is_none)
 {
@@ -266,6 +314,8 @@ int main(void)
         tcase_add_test(cases_of_all, a_replay_that_is_paused);
         tcase_add_test(cases_of_all, a_standby_that_follows_nobody);
         tcase_add_test(cases_of_all, a_key_in_a_command_is_not_told);
+        tcase_add_test(cases_of_all, a_changed_secret_is_found_but_not_told);
+        tcase_add_test(cases_of_all, a_fingerprint_of_an_earlier_release_still_matches);
         tcase_add_test(cases_of_all, what_a_failover_changes_is_none);
         suite_add_tcase(suite, cases_of_all);
     } else {

@@ -141,6 +141,7 @@ START_TEST(wrong_parameters_are_refused)
 {
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
         drive_expect_invalid(fault, wrong[i].params, wrong[i].complaint);
+    drive_expect_invalid(fault, "{'settings': 'pgrst.jwt_secret=a'}", "may be a secret");
 }
 END_TEST
 
