@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 
 #include "agents/fingerprint/fingerprint.h"
+#include "faults/disk/disk_device.h"
 #include "lib/base/owned.h"
 #include "lib/os/cgroup.h"
 #include "lib/pg/pg_processes.h"
@@ -118,9 +119,10 @@ static void add_devices(const struct walk *walk, const char *group, const char *
     for (char *line; (line = strsep(&rest, "\n")) != NULL;) {
         char *device = strsep(&line, " ");
         if (line != NULL)
-            json_object_set_new(
-                walk->io, arena_printf(walk->arena, "%s %s", path, device),
-                json_pack("{s:s, s:s, s:s}", "file", path, "device", device, "value", line));
+            json_object_set_new(walk->io, arena_printf(walk->arena, "%s %s", path, device),
+                                json_pack("{s:s, s:s, s:s, s:o*}", "file", path, "device", device,
+                                          "value", line, "_links",
+                                          disk_number_links("/sys", device)));
     }
 }
 

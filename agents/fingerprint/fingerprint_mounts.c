@@ -7,6 +7,7 @@
 
 #include "agents/fingerprint/fingerprint.h"
 #include "faults/disk/disk.h"
+#include "faults/disk/disk_device.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 
@@ -40,6 +41,11 @@ static const char *device_name(struct arena *arena, const char *source)
     return backing == NULL ? source : arena_printf(arena, "loop:%s", backing);
 }
 
+static json_t *links_of(const char *name)
+{
+    return disk_name_can_change(name) ? disk_device_links(name) : NULL;
+}
+
 /* What comes and goes with logins, services and containers of others. */
 static bool is_fleeting(const struct disk_mount *mount)
 {
@@ -60,9 +66,10 @@ static void add_mount(struct arena *arena, json_t *mounts, const struct disk_mou
             : "rw";
 
     fingerprint_add(mounts, mount->point,
-                    json_pack("{s:s, s:s, s:s, s:s, s:s, s:s}", "root", mount->root, "type",
+                    json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:o*}", "root", mount->root, "type",
                               mount->type, "source", device_name(arena, mount->source), "options",
-                              mount->options, "file_system", whole, "_device", mount->source));
+                              mount->options, "file_system", whole, "_device", mount->source,
+                              "_links", links_of(mount->source)));
 }
 
 /* --- loop devices ---------------------------------------------------------------------------- */
@@ -131,9 +138,11 @@ static void add_swap(char *line, json_t *swaps)
         if (rest == NULL)
             return;
     }
-    fingerprint_add(swaps, disk_unescape(words[0]),
-                    json_pack("{s:s, s:s, s:s}", "type", words[1], "size_kib", words[2], "priority",
-                              words[4][0] == '-' ? "any" : words[4]));
+    const char *name = disk_unescape(words[0]);
+    fingerprint_add(swaps, name,
+                    json_pack("{s:s, s:s, s:s, s:o*}", "type", words[1], "size_kib", words[2],
+                              "priority", words[4][0] == '-' ? "any" : words[4], "_links",
+                              links_of(name)));
 }
 
 /* It comes and goes with that lab, which may be another than the one that has this node. */

@@ -3,8 +3,11 @@
  * Volumes under test that hang, are dead, or have a faulty device-mapper table: nothing else on the
  * node shows it before they are used.
  */
+#include <string.h>
+
 #include "agents/fingerprint/fingerprint.h"
 #include "faults/disk/disk.h"
+#include "faults/disk/disk_device.h"
 #include "faults/disk/disk_health.h"
 #include "faults/disk/mapper.h"
 #include "lib/base/owned.h"
@@ -14,6 +17,22 @@ enum { TABLE_MAX = 64 * 1024 };
 
 /* ---- device-mapper ---- */
 
+/* "259:1 2048", with a path for the number: the text may be used after another boot. */
+static void write_mapping(const char *params, struct buffer *text)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *offset = strchrnul(params, ' ');
+    const char *number = arena_strndup(arena, params, (size_t) (offset - params));
+    OWNED_JSON json_t *links = disk_number_links("/sys", number);
+
+    /* the last is by serial number; a UUID may be that of the mapped device, too */
+    buffer_printf(text, "%s%s\\n",
+                  links == NULL
+                      ? number
+                      : json_string_value(json_array_get(links, json_array_size(links) - 1)),
+                  offset);
+}
+
 /* As dmsetup reads it, with \n for the ends of lines; null when it has other targets, too. */
 static json_t *linear_text(const json_t *table)
 {
@@ -22,9 +41,9 @@ static json_t *linear_text(const json_t *table)
 
     for (size_t i = 0; i < json_array_size(linear); i++) {
         const json_t *segment = json_array_get(linear, i);
-        buffer_printf(&text, "%lld %lld linear %s\\n", (long long) json_number(segment, "start", 0),
-                      (long long) json_number(segment, "length", 0),
-                      json_text(segment, "params", ""));
+        buffer_printf(&text, "%lld %lld linear ", (long long) json_number(segment, "start", 0),
+                      (long long) json_number(segment, "length", 0));
+        write_mapping(json_text(segment, "params", ""), &text);
     }
     return linear == NULL || text.overflow ? json_null() : json_string(buffer_text(&text));
 }

@@ -2,11 +2,13 @@
 #include "faults/disk/disk_device.h"
 
 #include <fcntl.h>
+#include <glob.h>
 #include <limits.h>
 #include <linux/loop.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/base/owned.h"
@@ -111,6 +113,7 @@ const char *disk_device_find(struct arena *arena, const char *sysfs, const json_
     const char *by = json_text(mark, "by", ""), *is = json_text(mark, "is", "");
     OWNED_DIR DIR *folder = opendir(blocks);
     const struct dirent *entry;
+    const char *found = NULL;
     char text[NAME_MAX_BYTES];
 
     while (folder != NULL && (entry = readdir(folder)) != NULL) {
@@ -120,8 +123,49 @@ const char *disk_device_find(struct arena *arena, const char *sysfs, const json_
             continue;
         const char *path =
             device_path(arena, entry->d_name, (int) json_number(mark, "partition", 0));
-        if (access(path, F_OK) == 0)
-            return path;
+        if (access(path, F_OK) != 0)
+            continue;
+        /* a loop device that is still held has the same image as its successor */
+        if (found != NULL && strcmp(by, loop_mark) != 0)
+            return NULL;
+        found = found != NULL ? found : path;
     }
-    return NULL;
+    return found;
+}
+
+bool disk_name_can_change(const char *name)
+{
+    static const char *const others[] = {"/dev/mapper/", "/dev/disk/", "/dev/loop", "/dev/zram"};
+
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
+        if (strncmp(name, others[i], strlen(others[i])) == 0)
+            return false;
+    return strncmp(name, "/dev/", strlen("/dev/")) == 0;
+}
+
+json_t *disk_device_links(const char *path)
+{
+    OWNED_JSON json_t *links = json_array();
+    struct stat device, info;
+    glob_t found = {0};
+
+    if (stat(path, &device) != 0 || !S_ISBLK(device.st_mode) ||
+        glob("/dev/disk/by-{uuid,id}/*", GLOB_BRACE, NULL, &found) != 0)
+        return NULL;
+    for (size_t i = 0; i < found.gl_pathc; i++)
+        if (stat(found.gl_pathv[i], &info) == 0 && S_ISBLK(info.st_mode) &&
+            info.st_rdev == device.st_rdev)
+            json_array_append_new(links, json_string(found.gl_pathv[i]));
+    globfree(&found);
+    return json_array_size(links) > 0 ? json_incref(links) : NULL;
+}
+
+json_t *disk_number_links(const char *sysfs, const char *device)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    char folder[PATH_MAX];
+
+    return disk_device_directory(sysfs, device, folder)
+               ? disk_device_links(arena_printf(arena, "/dev%s", strrchr(folder, '/')))
+               : NULL;
 }

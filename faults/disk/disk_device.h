@@ -18,12 +18,21 @@
 bool disk_device_directory(const char *sysfs, const char *device, char folder[PATH_MAX]);
 /* {"by": "wwid", "is": "eui.1234", "partition": 2}; NULL when nothing of it stays. */
 json_t *disk_device_mark(const char *sysfs, const char *device);
-/* Its path in /dev now; NULL: it is not there. */
+/* Its path in /dev now; NULL: it is not there, or a second disk has the same mark. */
 const char *disk_device_find(struct arena *arena, const char *sysfs, const json_t *mark);
 /*
  * Does the kernel have that device? The number of one that was taken away is nobody else's for as
  * long as its file system is mounted, which may answer from memory all that time.
  */
 bool disk_device_exists(const char *sysfs, const char *device);
+
+/* Such as /dev/nvme0n1 or /dev/sdb2, which the kernel hands out in the order of detection. */
+bool disk_name_can_change(const char *name);
+/*
+ * The paths by which udev knows the block device of that path, in any boot: an array with the one
+ * in /dev/disk/by-uuid first, then those in by-id. NULL when it has none. The device is not read.
+ */
+json_t *disk_device_links(const char *path);
+json_t *disk_number_links(const char *sysfs, const char *device); /* the same by number */
 
 #endif

@@ -90,33 +90,56 @@ enum status disk_remount_observe(const json_t *record, struct observation *ret_o
 
 /* ---- the device below ---- */
 
-/* The name of before, as long as it is that disk's: it may be a nicer one than the kernel's. */
-static bool is_called_as_before(const json_t *record)
+/* Is the block device of that path the disk of the record? */
+static bool is_its_disk(const json_t *record, const char *path)
 {
     struct stat info;
     char device[32];
 
-    if (stat(json_text(record, "source", ""), &info) != 0 || !S_ISBLK(info.st_mode))
+    if (stat(path, &info) != 0 || !S_ISBLK(info.st_mode))
         return false;
     snprintf(device, sizeof device, "%u:%u", major(info.st_rdev), minor(info.st_rdev));
     OWNED_JSON json_t *mark = disk_device_mark(sysfs_of(record), device);
     return json_equal(mark, json_object_get(record, "disk"));
 }
 
+/* NULL also when another disk has the same, as virtual and cheap ones may. */
+static json_t *unique_mark(const char *sysfs, const char *device)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_JSON json_t *mark = disk_device_mark(sysfs, device);
+
+    return mark != NULL && disk_device_find(arena, sysfs, mark) != NULL ? json_incref(mark) : NULL;
+}
+
+bool disk_remount_is_this_boot(const json_t *record)
+{
+    bool same_boot = false;
+
+    return clock_is_this_boot(json_text(record, "boot_id", ""), &same_boot, NULL) == STATUS_OK &&
+           same_boot;
+}
+
 const char *disk_remount_source(struct arena *arena, const json_t *record)
 {
     const json_t *mark = json_object_get(record, "disk");
     const char *source = json_text(record, "source", "");
-    bool same_boot = false;
 
-    if (mark != NULL)
-        return is_called_as_before(record) ? source
-                                           : disk_device_find(arena, sysfs_of(record), mark);
-    /* its name alone is known then, and ends with the boot */
-    return clock_is_this_boot(json_text(record, "boot_id", ""), &same_boot, NULL) == STATUS_OK &&
-                   same_boot
-               ? source
-               : NULL;
+    if (mark == NULL) /* its name ends with the boot */
+        return disk_remount_is_this_boot(record) ? source : json_text(record, "link", NULL);
+    const char *found = disk_device_find(arena, sysfs_of(record), mark);
+    /* the name of before may be a nicer one than the kernel's */
+    return found != NULL && is_its_disk(record, source) ? source : found;
+}
+
+bool disk_remount_has_other_disk(const json_t *record)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct disk_mount mount;
+
+    return !disk_remount_is_this_boot(record) && json_object_get(record, "disk") != NULL &&
+           disk_find_mount(arena, json_text(record, "path", ""), &mount, NULL) == STATUS_OK &&
+           !is_its_disk(record, mount.source);
 }
 
 /*
@@ -272,12 +295,13 @@ enum status disk_remount_record(const struct fault_context *context,
         return refuse_mount(volume, "another mount is nested in it or uses the same device, ",
                             dependent, err);
     const char *sysfs = context->sysfs != NULL ? context->sysfs : "/sys";
-    *ret_record =
-        json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:b, s:s?, s:s, s:o*}", "boot_id", boot_id,
-                  "volume", volume->name, "path", mount.point, "source", mount.source, "type",
-                  mount.type, "options", mount.options, "super", mount.super, "clears_itself",
-                  clears_itself(mount.source), "data_directory", context->data_directory, "sysfs",
-                  sysfs, "disk", disk_device_mark(sysfs, mount.device));
+    OWNED_JSON json_t *links = disk_device_links(mount.source);
+    *ret_record = json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:b, s:s?, s:s, s:o*, s:O*}",
+                            "boot_id", boot_id, "volume", volume->name, "path", mount.point,
+                            "source", mount.source, "type", mount.type, "options", mount.options,
+                            "super", mount.super, "clears_itself", clears_itself(mount.source),
+                            "data_directory", context->data_directory, "sysfs", sysfs, "disk",
+                            unique_mark(sysfs, mount.device), "link", json_array_get(links, 0));
     return STATUS_OK;
 }
 
@@ -286,7 +310,8 @@ enum status disk_remount_check_mark(const json_t *record, struct error *err)
     if (json_object_get(record, "disk") != NULL)
         return STATUS_OK;
     error_set(err, STATUS_UNSUPPORTED,
-              "the disk of volume %s (%s) has no serial number or other identifier, so it could "
+              "the disk of volume %s (%s) has no serial number or other identifier of its own, so "
+              "it could "
               "not be found under a new device name",
               json_text(record, "volume", ""), json_text(record, "source", ""));
     error_hint(err, "Give a virtual disk a serial number, or use disk.shutdown.");

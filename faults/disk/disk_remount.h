@@ -16,8 +16,9 @@
 /*
  * The part of a record that mounts the volume again: {"boot_id", "volume", "path", "source",
  * "type", "options", "super", "clears_itself", "data_directory", "sysfs"}, and "disk", the mark of
- * disk_device.h, when it has one. STATUS_UNSUPPORTED when it could not be brought back: other
- * mounts depend on it, a daemon such as Patroni holds it, or it is a part of a file system only.
+ * disk_device.h, and "link", its first link, when it has them. STATUS_UNSUPPORTED when it could not
+ * be brought back: other mounts depend on it, a daemon such as Patroni holds it, or it is a part of
+ * a file system only.
  */
 MUST_CHECK enum status disk_remount_record(const struct fault_context *context,
                                            const struct fault_volume *volume, json_t **ret_record,
@@ -29,6 +30,9 @@ MUST_CHECK enum status disk_remount_observe(const json_t *record,
                                             struct observation *ret_observation, struct error *err);
 /* Its device as it is called now; NULL: it is not there. */
 const char *disk_remount_source(struct arena *arena, const json_t *record);
+bool disk_remount_is_this_boot(const json_t *record);
+/* A boot has put something else at its path, as when fstab names drives that swapped names. */
+bool disk_remount_has_other_disk(const json_t *record);
 /* Shuts its file system down; fine when that has failed already or is not mounted. */
 MUST_CHECK enum status disk_remount_shut_down(const json_t *record, struct error *err);
 /*

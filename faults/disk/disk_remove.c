@@ -158,7 +158,8 @@ static enum status observe(const struct fault_context *context, const json_t *re
     enum status status = read_controller(record, &controller, err);
 
     (void) context;
-    if (status != STATUS_OK || access(controller, F_OK) == 0)
+    /* a boot has searched the bus, and may have given the controller another address */
+    if (status != STATUS_OK || access(controller, F_OK) == 0 || !disk_remount_is_this_boot(record))
         return status == STATUS_OK ? disk_remount_observe(record, ret_observation, err) : status;
     observation_set(ret_observation, EFFECT_ACTIVE, NULL,
                     "NVMe controller %s of volume %s is not on the bus",

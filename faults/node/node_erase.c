@@ -179,14 +179,14 @@ static enum status make_empty(const json_t *record, const char *device, int64_t 
         err);
 }
 
-/* Never the folder below a volume that somebody has unmounted since. */
+/* Never the folder below a volume that somebody has unmounted since, nor another disk's. */
 static enum status give_back(const json_t *record, struct error *err)
 {
     const char *path = json_text(record, "path", "");
     OWNED_FD int fd = -1;
     enum status status = disk_open(path, &fd, err);
 
-    if (status != STATUS_OK)
+    if (status != STATUS_OK || disk_remount_has_other_disk(record))
         return status == STATUS_NOT_FOUND ? STATUS_OK : status;
     status = disk_attributes_restore(fd, path, record, err);
     if (status != STATUS_OK)

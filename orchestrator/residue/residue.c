@@ -83,6 +83,8 @@ static void judge(const struct residue_class *class, const struct residue_item *
     if (!counts(class, item))
         return;
     bool ours = class->ours != NULL && class->ours(item);
+    if (!ours && residue_is_of_boot(class->name, item))
+        return;
     const char *what = class->what != NULL
                            ? class->what(item)
                            : arena_printf(item->arena, "%s %s", class->name, item->key);
@@ -168,7 +170,7 @@ static void compare_class(const struct residue_class *class,
                     arena_printf(arena, "could not read %s after the run", class->name), NULL));
 }
 
-json_t *residue_differences(const struct residue_question *question)
+json_t *residue_differences(const struct residue_question *asked)
 {
     static const struct {
         const struct residue_class *classes;
@@ -178,8 +180,12 @@ json_t *residue_differences(const struct residue_question *question)
                   {residue_patroni_classes, true},
                   {residue_postgres_classes, true}};
     OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_JSON json_t *before = residue_with_present_names(asked);
+    struct residue_question renamed = *asked;
+    const struct residue_question *question = &renamed;
     json_t *found = json_array();
 
+    renamed.before = before;
     for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++)
         for (const struct residue_class *class = tables[i].classes; class->name != NULL; class ++)
             compare_class(class, question, tables[i].database, arena, found);

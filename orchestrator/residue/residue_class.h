@@ -45,6 +45,16 @@ const char *residue_old(const struct residue_item *item, const char *name);
 bool residue_same(const json_t *left, const json_t *right);
 bool residue_named_ours(const char *name); /* begins with "ordeal" */
 
+/* ---- residue_boot.c ---- */
+bool residue_rebooted(const struct residue_question *question);
+/* The node has booted since, and that explains this difference unless the item is Ordeal's. */
+bool residue_is_of_boot(const char *class, const struct residue_item *item);
+/* A path of the item's disk that no boot changes; NULL: none is known. */
+const char *residue_disk_link(const json_t *item);
+/* A copy of `before`, or NULL, in which each disk has its present name, or its link if it is gone.
+ */
+json_t *residue_with_present_names(const struct residue_question *question);
+
 /* ---- residue_patroni.c ---- */
 /* Why Patroni's dynamic configuration cannot be compared on this node; NULL: it can, or need not.
  */

@@ -5,7 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "faults/disk/disk_device.h"
 #include "lib/base/owned.h"
+#include "lib/base/path.h"
 #include "lib/base/quote.h"
 #include "lib/data/json.h"
 #include "orchestrator/residue/residue_class.h"
@@ -70,6 +72,27 @@ static bool mount_ours(const struct residue_item *item)
     return slash != NULL && residue_named_ours(slash + 1);
 }
 
+static bool has_automount_around(const json_t *mounts, const char *path)
+{
+    const char *point;
+    json_t *mount;
+
+    json_object_foreach((json_t *) (uintptr_t) mounts, point, mount)
+    {
+        if (strcmp(json_text(mount, "type", ""), "autofs") == 0 && path_is_within(path, point))
+            return true;
+    }
+    return false;
+}
+
+/* What an automounter mounts on first use, it also unmounts when it is idle. */
+static bool mount_natural(const struct residue_item *item)
+{
+    return item->change != RESIDUE_CHANGED &&
+           has_automount_around(item->all_before, unnumbered(item)) &&
+           has_automount_around(item->all_after, unnumbered(item));
+}
+
 /* The whole file system back to being written, or the mount's own options as they were. */
 static const char *remount(const struct residue_item *item, const char *point)
 {
@@ -81,23 +104,32 @@ static const char *remount(const struct residue_item *item, const char *point)
                         point);
 }
 
-static const char *mount_remedy(const struct residue_item *item)
+static const char *mount_again(const struct residue_item *item, const char *point)
 {
-    const char *point = quote_shell(item->arena, unnumbered(item));
-    const char *source = residue_old(item, "source");
+    const char *link = residue_disk_link(item->before);
+    const char *source = link != NULL ? link : residue_old(item, "source");
     bool loop = strncmp(source, "loop:", strlen("loop:")) == 0;
 
-    if (item->change == RESIDUE_ADDED)
-        return arena_printf(item->arena, "umount %s", point);
-    if (item->change == RESIDUE_CHANGED && strcmp(source, residue_member(item, "source")) == 0 &&
-        strcmp(residue_old(item, "type"), residue_member(item, "type")) == 0)
-        return remount(item, point);
-    if (strcmp(residue_old(item, "root"), "/") != 0)
-        return arena_printf(item->arena, "mount %s",
-                            point); /* a bind mount: of fstab, or by hand */
+    /* only fstab knows the source of a bind mount, or of a name that may be another disk's now */
+    if (strcmp(residue_old(item, "root"), "/") != 0 || disk_name_can_change(source))
+        return arena_printf(item->arena, "mount %s", point);
     return arena_printf(item->arena, "mount -t %s -o %s%s %s %s", residue_old(item, "type"),
                         loop ? "loop," : "", quote_shell(item->arena, residue_old(item, "options")),
                         quote_shell(item->arena, source + (loop ? strlen("loop:") : 0)), point);
+}
+
+static const char *mount_remedy(const struct residue_item *item)
+{
+    const char *point = quote_shell(item->arena, unnumbered(item));
+
+    if (item->change == RESIDUE_ADDED)
+        return arena_printf(item->arena, "umount %s", point);
+    if (item->change == RESIDUE_REMOVED)
+        return mount_again(item, point);
+    if (strcmp(residue_old(item, "source"), residue_member(item, "source")) == 0 &&
+        strcmp(residue_old(item, "type"), residue_member(item, "type")) == 0)
+        return remount(item, point);
+    return arena_printf(item->arena, "umount %s && %s", point, mount_again(item, point));
 }
 
 static const char *loop_what(const struct residue_item *item)
@@ -120,9 +152,11 @@ static const char *swap_what(const struct residue_item *item)
 
 static const char *swap_remedy(const struct residue_item *item)
 {
-    const char *name = quote_shell(item->arena, unnumbered(item));
-    const char *priority = residue_old(item, "priority");
-    const char *on = strcmp(priority, "any") == 0 || priority[0] == '\0'
+    const char *link = residue_disk_link(item->after != NULL ? item->after : item->before);
+    const char *area = link != NULL ? link : unnumbered(item);
+    const char *name = quote_shell(item->arena, area), *priority = residue_old(item, "priority");
+    const char *on = disk_name_can_change(area) ? "swapon -a"
+                     : strcmp(priority, "any") == 0 || priority[0] == '\0'
                          ? arena_printf(item->arena, "swapon %s", name)
                          : arena_printf(item->arena, "swapon -p %s %s", priority, name);
 
@@ -243,6 +277,11 @@ static const char *io_remedy(const struct residue_item *item)
         value = length > 7 && strcmp(file + length - 7, "/io.max") == 0
                     ? "rbps=max wbps=max riops=max wiops=max"
                     : "0";
+    const char *link = residue_disk_link(item->after != NULL ? item->after : item->before);
+    if (link != NULL)
+        return arena_printf(item->arena, "echo \"$(mountpoint -x %s)\" %s >%s",
+                            quote_shell(item->arena, link), quote_shell(item->arena, value),
+                            quote_shell(item->arena, file));
     const char *line = arena_printf(item->arena, "%s %s", residue_member(item, "device"), value);
     return arena_printf(item->arena, "echo %s >%s", quote_shell(item->arena, line),
                         quote_shell(item->arena, file));
@@ -324,7 +363,7 @@ const struct residue_class residue_host_classes[] = {
     {"processes", RESIDUE_ADDED, false, NULL, process_ours, process_alone, process_what,
      process_remedy},
     {"device_mapper", RESIDUE_CHANGED, false, NULL, NULL, NULL, mapper_what, mapper_remedy},
-    {"mounts", RESIDUE_ANY, false, NULL, mount_ours, NULL, mount_what, mount_remedy},
+    {"mounts", RESIDUE_ANY, false, mount_natural, mount_ours, NULL, mount_what, mount_remedy},
     {"volumes", RESIDUE_CHANGED, false, NULL, NULL, NULL, volume_what, volume_remedy},
     {"loops", RESIDUE_ADDED | RESIDUE_REMOVED, false, NULL, mount_ours, NULL, loop_what,
      loop_remedy},

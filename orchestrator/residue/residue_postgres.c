@@ -140,7 +140,10 @@ static bool setting_natural(const struct residue_item *item)
     const json_t *old = json_object_get(before, item->key);
     const json_t *new = json_object_get(after, item->key);
 
-    return is_of_the_manager(item) || !residue_same(old, new);
+    /* a restart applies what was pending, and derives such values as huge_pages_status anew */
+    return is_of_the_manager(item) || !residue_same(old, new) ||
+           json_flag(item->before, "_pending", false) ||
+           strcmp(residue_member(item, "_context"), "internal") == 0;
 }
 
 static const char *setting_what(const struct residue_item *item)

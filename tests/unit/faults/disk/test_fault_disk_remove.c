@@ -208,6 +208,25 @@ START_TEST(a_disk_that_does_not_come_back_is_told)
 }
 END_TEST
 
+START_TEST(a_boot_may_move_the_controller)
+{
+    OWNED_JSON json_t *record = drive_prepare(fault, &context, "{}");
+
+    json_object_update_new(record, json_pack("{s:s, s:s}", "boot_id", "another boot", "controller",
+                                             SYSFS "/devices/pci0000:00/0000:00:1e.0"));
+    drive_undo(fault, &context, record);
+    drive_expect(fault, &context, record, EFFECT_ABSENT);
+}
+END_TEST
+
+/* An undo could take the one for the other. /dev/null stands for the second one's device. */
+START_TEST(a_serial_number_that_two_disks_share_is_none)
+{
+    sh("mkdir " SYSFS "/block/null; echo eui.1234 >" SYSFS "/block/null/wwid");
+    drive_expect_unsupported(fault, &context, "{}", "identifier of its own");
+}
+END_TEST
+
 START_TEST(what_others_need_stays)
 {
     sh("mkdir " CONTROLLER "/nvme/nvme0/nvme0n1/holders/dm-3");
@@ -305,10 +324,11 @@ END_TEST
 int main(void)
 {
     const char *why = throwaway_isolate();
-    const TTest *const tests[] = {it_is_taken_off_the_bus_and_found_again,
-                                  a_disk_that_is_back_already_is_mounted,
-                                  a_disk_that_does_not_come_back_is_told, what_others_need_stays,
-                                  a_real_one_is_pulled_and_found};
+    const TTest *const tests[] = {
+        it_is_taken_off_the_bus_and_found_again, a_disk_that_is_back_already_is_mounted,
+        a_disk_that_does_not_come_back_is_told,  what_others_need_stays,
+        a_boot_may_move_the_controller,          a_serial_number_that_two_disks_share_is_none,
+        a_real_one_is_pulled_and_found};
 
     OWNED_ARENA struct arena *arena = arena_new();
     size_t count = sizeof tests / sizeof tests[0];

@@ -203,6 +203,24 @@ static void lose_power_half_way(const char *params, struct disk_volume *volume,
     ck_assert_int_eq(access(kept, F_OK), 0);
 }
 
+/* fstab has a device name, which is the other disk's after the boot. */
+START_TEST(another_disk_at_its_path_is_left_alone)
+{
+    OWNED_FD int held = -1;
+    struct stat info;
+
+    ck_assert_int_eq(chmod(xfs.path, 0700), 0);
+    OWNED_JSON json_t *record = drive_prepare(fault, &context, "{}");
+    boot_elsewhere(&xfs, &ext4, record, &held);
+    ck_assert_int_eq(chmod(ext4.path, 0755), 0);
+    ck_assert_int_eq(mount(ext4.device, xfs.path, "ext4", 0, NULL), 0);
+    drive_undo(fault, &context, record);
+    ck_assert_int_eq(umount(xfs.path), 0);
+    ck_assert_int_eq(stat(ext4.path, &info), 0);
+    ck_assert_uint_eq(info.st_mode & 0777, 0755);
+}
+END_TEST
+
 START_TEST(a_boot_without_it_ends_with_an_empty_one)
 {
     lose_power_half_way("{}", &xfs, &ext4);
@@ -300,7 +318,8 @@ int main(void)
         the_selinux_label_and_acls_are_kept,           an_empty_volume_takes_its_place,
         before_the_new_one_the_old_one_comes_back,     a_half_made_one_is_made_again,
         a_boot_without_it_ends_with_an_empty_one,      a_boot_without_it_finds_the_old_one,
-        a_volume_that_cannot_be_mounted_is_not_erased, the_next_boot_finds_it};
+        a_volume_that_cannot_be_mounted_is_not_erased, the_next_boot_finds_it,
+        another_disk_at_its_path_is_left_alone};
 
     if (why == NULL) {
         disk_volume_make("xfs", &xfs);

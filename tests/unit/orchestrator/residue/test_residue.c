@@ -6,6 +6,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/residue/residue.h"
+#include "tests/support/faults/fault_drive.h"
 #include "tests/support/suite.h"
 
 static struct topology_node nodes[] = {{.name = "n1", .application_name = "PG.One"},
@@ -312,6 +313,86 @@ START_TEST(a_swap_area_that_is_gone)
 }
 END_TEST
 
+/* ---- after a boot ---- */
+
+static void change(const char *name, const char *key, const char *old, const char *new)
+{
+    char json[512];
+
+    for (int i = 0; i < 2; i++) {
+        if ((i == 0 ? old : new) == NULL)
+            continue;
+        drive_quotes(i == 0 ? old : new, json);
+        put(i == 0 ? before : after, name, key, json);
+    }
+}
+
+#define MOUNT(type, source) "{'root': '/', 'type': '" type "', 'source': '" source "'}"
+#define SWAP(size) "{'type': 'partition', 'size_kib': '" size "', 'priority': 'any'}"
+#define IO(device, value) "{'file': '/g/io.max', 'device': '" device "', 'value': '" value "'}"
+
+/* Without links to disks, as released agents report it. */
+static void boot(void)
+{
+    json_object_set_new(before, "boot_id", json_string("a"));
+    json_object_set_new(after, "boot_id", json_string("b"));
+    change("sysctls", "kernel/threads-max", "'47210'", "'47208'");
+    change("sysctls", "fs/fanotify/max_user_marks", "'49067'", "'49066'");
+    change("cgroup_limits", "/g/pids.max", "{'value': '7081'}", "{'value': '7080'}");
+    change("cgroup_limits", "/g/memory.high", "{'value': '1073741824'}", "{'value': 'max'}");
+    change("cgroup_io", "/g/io.max 259:0", IO("259:0", "riops=9"), IO("259:0", "riops=7"));
+    change("cgroup_io", "/g/io.max 259:1", IO("259:1", "riops=7"), IO("259:1", "riops=9"));
+    change("mounts", "/data", MOUNT("xfs", "/dev/nvme0n1"), MOUNT("xfs", "/dev/nvme1n1"));
+    change("mounts", "/home", MOUNT("autofs", "auto.home"), MOUNT("autofs", "auto.home"));
+    change("mounts", "/home/a", MOUNT("nfs", "filer:/a"), NULL);
+    change("mounts", "/sys/kernel/debug/tracing", MOUNT("tracefs", "tracefs"), NULL);
+    change("swaps", "/dev/nvme1n1", SWAP("1000"), NULL);
+    change("swaps", "/dev/nvme0n1", NULL, SWAP("1000"));
+    change("swaps", "/dev/zram0", SWAP("3012"), SWAP("3008"));
+    change("nft", "table ip f2b", "{'kind': 'table', 'table': 'ip f2b'}", NULL);
+    change("settings", "huge_pages_status", "{'value': 'off'}",
+           "{'value': 'on', '_context': 'internal'}");
+    change("settings", "shared_buffers", "{'value': '1', '_pending': true}", "{'value': '2'}");
+}
+
+START_TEST(what_a_boot_changes_is_no_leftover)
+{
+    boot();
+    expect_none();
+}
+END_TEST
+
+START_TEST(leftovers_are_found_after_a_boot)
+{
+    static const char *const leftovers[][5] = {
+        {"files", "/data/ordeal-1.fill", NULL, "{'kind': 'file'}", "rm -r -- /data/ordeal-1.fill"},
+        {"file_settings", "fsync", NULL, "{'value': 'off', 'file': '/d/postgresql.auto.conf'}",
+         "ALTER SYSTEM RESET \"fsync\""},
+        {"nft", "table inet ordeal_1", NULL, "{'kind': 'table', 'table': 'inet ordeal_1'}",
+         "nft delete table inet ordeal_1"},
+        {"cgroup_limits", "/g/memory.max", "{'value': 'max'}", "{'value': '4096'}", "echo max >"},
+        {"cgroup_limits", "/g/cpu.max", "{'value': '2000 1000'}", "{'value': '500 1000'}",
+         "echo '2000 1000' >"},
+        {"cgroup_io", "/g/io.max 8:0", NULL, IO("8:0", "wiops=5"), "echo '8:0 rbps=max"},
+        {"mounts", "/wal", MOUNT("xfs", "/dev/nvme2n1"), NULL, "mount /wal"},
+        {"swaps", "/dev/nvme3n1", SWAP("5000"), NULL, "swapon -a"},
+    };
+
+    for (size_t i = 0; i < sizeof leftovers / sizeof leftovers[0]; i++) {
+        json_object_clear(before);
+        json_object_clear(after);
+        boot();
+        change(leftovers[i][0], leftovers[i][1], leftovers[i][2], leftovers[i][3]);
+        OWNED_JSON json_t *found = found_by(before, "manual");
+        OWNED_MEMORY char *all = json_dumps(found, JSON_INDENT(1));
+        ck_assert_msg(
+            json_array_size(found) == 1 &&
+                strstr(json_text(json_array_get(found, 0), "remedy", ""), leftovers[i][4]) != NULL,
+            "%s: %s", leftovers[i][1], all);
+    }
+}
+END_TEST
+
 /* ---- of PostgreSQL ---- */
 
 START_TEST(what_patroni_rewrites_is_natural)
@@ -491,6 +572,7 @@ TEST_MAIN("residue", 20, setup, teardown, members_for_the_remedy_are_not_compare
           the_kernels_own_disciplines_are_natural, a_new_device_counts_only_if_it_is_ours,
           a_stopped_process_that_went_on_is_natural, a_traced_process_goes_on_when_its_tracer_ends,
           a_fault_that_is_open_is_recovered, limits_of_devices, a_swap_area_that_is_gone,
+          what_a_boot_changes_is_no_leftover, leftovers_are_found_after_a_boot,
           slots_of_members_move_with_the_primary,
           a_logical_slot_that_is_gone_is_made_again_in_its_database,
           patroni_may_respell_a_setting_but_not_change_it, another_manager_keeps_the_sync_set,
