@@ -3,6 +3,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/pg/setting_secrets.h"
 
 enum { ASK_MS = 15000, AGAIN_MS = 500, TRIES = 6 };
 
@@ -101,6 +102,9 @@ void residue_audit(struct residue_audit *audit)
 {
     size_t nodes = audit->topology->node_count;
 
+    /* a run directory of an earlier release has values in clear that are digests now */
+    for (size_t i = 0; i < nodes; i++)
+        setting_secrets_hide(json_object_get(audit->before, audit->topology->nodes[i].name));
     audit->clean = arena_array(audit->arena, nodes, sizeof *audit->clean);
     audit->found = arena_array(audit->arena, nodes, sizeof(json_t *));
     for (int i = 0; i < TRIES; i++)
