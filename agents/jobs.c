@@ -24,7 +24,7 @@
 #include "lib/os/program_output.h"
 
 enum { GRACE_MS = 2000, TIMEOUT_MAX_MS = 7 * 24 * 3600 * 1000, CHUNK = 16 * 1024 };
-enum { KEPT_BYTES = 256 * 1024 };
+enum { KEPT_BYTES = 256 * 1024, ENVELOPE_BYTES = 256 /* that job.done adds to a result */ };
 
 /* --- the child ------------------------------------------------------------------------------- */
 
@@ -139,7 +139,10 @@ static json_t *conclude(const struct job *job, int wait_status)
     if (job->said.length > 0 && !job->said.overflow &&
         json_parse_text(job->said.data, job->said.length, &answer, &err) == STATUS_OK)
         return answer;
-    if (WIFSIGNALED(wait_status))
+    if (job->said.overflow)
+        error_set(&err, STATUS_PROTOCOL, "the result of %s is larger than the limit of %d MiB",
+                  job->method->name, RPC_FRAME_MAX >> 20);
+    else if (WIFSIGNALED(wait_status))
         error_set(&err, STATUS_INTERNAL, "%s was terminated by signal %d", job->method->name,
                   WTERMSIG(wait_status));
     else
@@ -258,7 +261,7 @@ enum status job_start(struct agent *agent, const struct method *method, const js
                         .connection = agent->serving->id,
                         .method = method,
                         .output = -1,
-                        .said = BUFFER(RPC_FRAME_MAX)};
+                        .said = BUFFER(RPC_FRAME_MAX - ENVELOPE_BYTES)};
     enum status status = fork_job(agent, method, params, timeout_ms, job, err);
     if (status != STATUS_OK) {
         free(job);

@@ -79,6 +79,8 @@ static enum status make_backup(const struct method_call *call, const char *const
     for (;;) {
         enum status status =
             postgres_run(call->session, argv, NULL, call->deadline_ns, result, err);
+        if (status == STATUS_PROTOCOL && result->output.overflow)
+            return STATUS_OK; /* an archiver may log a line for each file */
         if (status != STATUS_FAILED || busy == 0 || result->exit_code != busy ||
             deadline_passed(call->deadline_ns))
             return status;

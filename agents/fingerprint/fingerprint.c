@@ -55,7 +55,7 @@ enum status fingerprint_ask(struct arena *arena, const char *const *argv, const 
     enum status status =
         process_run(&(struct process_spec){.argv = argv, .timeout_ms = PROGRAM_MS}, &result, err);
 
-    if (status == STATUS_TIMEOUT)
+    if (status == STATUS_TIMEOUT || result.output.overflow)
         return status;
     *ret_output = status == STATUS_OK ? arena_strdup(arena, buffer_text(&result.output)) : "";
     return STATUS_OK;

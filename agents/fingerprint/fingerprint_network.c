@@ -71,23 +71,46 @@ static void add_nft(struct arena *arena, json_t *object, const json_t *of_iptabl
     bool is_table = strcmp(kind, "table") == 0;
     const char *name = json_text(body, is_table ? "name" : "table", "");
     const char *table = arena_printf(arena, "%s %s", json_text(body, "family", "?"), name);
-    bool own = strncmp(name, own_prefix, strlen(own_prefix)) == 0;
     json_int_t handle = json_number(body, "handle", 0);
 
     if (strcmp(kind, "metainfo") == 0 || strcmp(kind, "element") == 0 ||
-        (!own && json_object_get(of_iptables, table) != NULL))
+        json_object_get(of_iptables, table) != NULL)
         return;
     drop_volatile(body);
-    if (!own) /* others' sets are filled while they work (bans, services) */
-        json_object_del(body, "elem");
     fingerprint_add(section, nft_key(arena, kind, table, body),
                     json_pack("{s:s, s:s, s:O, s:s?, s:I}", "table", table, "kind", kind, "body",
                               body, "chain", json_text(body, "chain", NULL), "_handle", handle));
 }
 
+/* With the elements of its sets. */
+static enum status add_own_table(struct arena *arena, const json_t *table, json_t *section,
+                                 struct error *err)
+{
+    const char *const argv[] = {
+        "nft", "-j", "list", "table", json_text(table, "family", ""), json_text(table, "name", ""),
+        NULL};
+    OWNED_JSON json_t *listing = NULL;
+    enum status status = ask_json(argv, &listing, err);
+    const json_t *items = json_object_get(listing, "nftables");
+
+    for (size_t i = 0; i < json_array_size(items); i++)
+        add_nft(arena, json_array_get(items, i), NULL, section);
+    return status;
+}
+
+static bool is_in_own_table(json_t *object)
+{
+    const json_t *body = json_object_iter_value(json_object_iter(object));
+    const char *table = json_text(body, "table", json_text(body, "name", ""));
+
+    return strncmp(table, own_prefix, strlen(own_prefix)) == 0;
+}
+
+/* The sets of others can be huge, and change by themselves (bans, services): --terse omits the
+ * elements. */
 enum status fingerprint_nft(const struct method_call *call, json_t *fingerprint, struct error *err)
 {
-    const char *const argv[] = {"nft", "-j", "list", "ruleset", NULL};
+    const char *const argv[] = {"nft", "-j", "--terse", "list", "ruleset", NULL};
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *ruleset = NULL, *of_iptables = NULL;
     enum status status = ask_json(argv, &ruleset, err);
@@ -99,9 +122,15 @@ enum status fingerprint_nft(const struct method_call *call, json_t *fingerprint,
         return status;
     const json_t *items = json_object_get(ruleset, "nftables");
     json_t *section = fingerprint_of(fingerprint, "nft");
-    for (size_t i = 0; i < json_array_size(items); i++)
-        add_nft(arena, json_array_get(items, i), of_iptables, section);
-    return STATUS_OK;
+    for (size_t i = 0; status == STATUS_OK && i < json_array_size(items); i++) {
+        json_t *item = json_array_get(items, i), *table = json_object_get(item, "table");
+
+        if (!is_in_own_table(item))
+            add_nft(arena, item, of_iptables, section);
+        else if (table != NULL)
+            status = add_own_table(arena, table, section, err);
+    }
+    return status;
 }
 
 /* --- tc -------------------------------------------------------------------------------------- */

@@ -33,6 +33,7 @@ static const char *const left_out[] = {
     "kernel/perf_event_max_sample_rate",
     "kernel/pty/*",
     "kernel/random/*",
+    "kernel/sched_domain*",
     "kernel/*_next_id",
     "kernel/tainted",
     "net/core/netdev_rss_key",

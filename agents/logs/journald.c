@@ -17,7 +17,7 @@ struct query {
     int output;
 };
 
-/* process_run() would keep only the first MiB, and the end of a log matters most. */
+/* process_run() would keep only the beginning, and the end of a log matters most. */
 static int run_journalctl(void *argument)
 {
     const struct query *query = argument;

@@ -23,7 +23,8 @@
 #include "lib/os/process_filter.h"
 #include "lib/os/program_output.h"
 
-enum { OUTPUT_MAX = 1024 * 1024, TERM_GRACE_MS = 1000, KILL_GRACE_MS = 2000, CHUNK = 16 * 1024 };
+enum { MIB = 1024 * 1024, OUTPUT_MAX = 16 * MIB, ERRORS_MAX = MIB };
+enum { TERM_GRACE_MS = 1000, KILL_GRACE_MS = 2000, CHUNK = 16 * 1024 };
 
 /* What the child needs after fork(), looked up before it. */
 struct child_plan {
@@ -308,10 +309,9 @@ static void drain(int *fd, struct buffer *buffer)
     char chunk[CHUNK];
     ssize_t length = read(*fd, chunk, sizeof chunk);
 
-    if (length > 0) {
-        size_t room = buffer->maximum - buffer->length;
-        buffer_append(buffer, chunk, (size_t) length < room ? (size_t) length : room);
-    } else if (length == 0 || (errno != EAGAIN && errno != EINTR))
+    if (length > 0)
+        buffer_append(buffer, chunk, (size_t) length);
+    else if (length == 0 || (errno != EAGAIN && errno != EINTR))
         close_end(fd);
 }
 
@@ -320,7 +320,7 @@ static void make_room(struct buffer *errors)
 {
     if (errors->maximum - errors->length >= CHUNK)
         return;
-    char *from = errors->data + OUTPUT_MAX / 4, *to = errors->data + OUTPUT_MAX / 2;
+    char *from = errors->data + ERRORS_MAX / 4, *to = errors->data + ERRORS_MAX / 2;
     char *first = memchr(from, '\n', CHUNK), *last = memchr(to, '\n', CHUNK);
 
     if (first != NULL && last != NULL)
@@ -452,12 +452,15 @@ static enum status run_captured(const struct process_spec *spec, struct process_
 enum status process_run(const struct process_spec *spec, struct process_result *ret_result,
                         struct error *err)
 {
-    struct process_result result = {.output = BUFFER(OUTPUT_MAX), .errors = BUFFER(OUTPUT_MAX)};
+    struct process_result result = {.output = BUFFER(OUTPUT_MAX), .errors = BUFFER(ERRORS_MAX)};
     struct sigaction ignore = {.sa_handler = SIG_IGN}, before;
 
     sigaction(SIGPIPE, &ignore, &before);
     enum status status = run_captured(spec, &result, err);
     sigaction(SIGPIPE, &before, NULL);
+    if (status == STATUS_OK && ret_result != NULL && result.output.overflow)
+        status = error_set(err, STATUS_PROTOCOL, "the output of %s was truncated at %d MiB",
+                           spec->argv[0], OUTPUT_MAX / MIB);
     if (ret_result != NULL)
         *ret_result = result;
     else

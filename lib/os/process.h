@@ -39,7 +39,7 @@ struct process_result {
     int exit_code; /* -1 when a signal ended it */
     int signal;    /* 0 when it exited */
     bool timed_out;
-    struct buffer output, errors; /* at most 1 MiB each */
+    struct buffer output, errors; /* at most 16 MiB and 1 MiB */
 };
 
 void process_result_done(struct process_result *result);
@@ -48,7 +48,8 @@ void process_result_done(struct process_result *result);
 /*
  * Run to the end. STATUS_OK says that it ran and exited 0; STATUS_FAILED that it ended otherwise
  * (message: program, exit code, last line of its stderr); STATUS_TIMEOUT that the deadline passed.
- * `ret_result` is filled in all three cases and may be NULL.
+ * `ret_result` is filled in all these cases and may be NULL. If it is not, a program that exited 0
+ * but printed more than `output` holds gives STATUS_PROTOCOL.
  */
 MUST_CHECK enum status process_run(const struct process_spec *spec,
                                    struct process_result *ret_result, struct error *err);

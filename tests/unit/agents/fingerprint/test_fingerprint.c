@@ -339,9 +339,28 @@ START_TEST(two_looks_at_a_quiet_node_are_equal)
 }
 END_TEST
 
+START_TEST(a_large_set_is_not_read_unless_it_is_ours)
+{
+    residue_sh("nft add table ip bans; nft add set ip bans s '{ type ipv4_addr; counter; }';"
+               "nft add table ip ordeal_t; nft add set ip ordeal_t s '{ type ipv4_addr; }';"
+               "for i in $(seq 0 199); do echo \"add element ip bans s { $(seq -s , -f 10.0.$i.%g "
+               "250) }\"; done >/tmp/bans;"
+               "split -l 10 --filter 'nft -f -' /tmp/bans; rm /tmp/bans");
+    OWNED_JSON json_t *before = take(NULL);
+    residue_sh(
+        "nft add element ip bans s '{ 192.0.2.1 }'; nft add element ip ordeal_t s '{ 192.0.2.1 }'");
+    OWNED_JSON json_t *after = take(NULL);
+    OWNED_JSON json_t *found = residue_compared(question, before, after);
+    residue_sh("nft delete table ip bans; nft delete table ip ordeal_t");
+    ck_assert_uint_eq(json_array_size(found), 1);
+    ck_assert_str_eq(json_text(json_array_get(found, 0), "key", ""), "set ip ordeal_t s");
+}
+END_TEST
+
 static Suite *suite(const char *why)
 {
     const TTest *const others[] = {old_tables_beside_nft,
+                                   a_large_set_is_not_read_unless_it_is_ours,
                                    a_helper_without_its_agent,
                                    groups_of_ours,
                                    a_frozen_volume,

@@ -30,6 +30,21 @@ START_TEST(captures_output_and_input)
 }
 END_TEST
 
+START_TEST(long_output_is_complete_or_an_error)
+{
+    OWNED_RESULT struct process_result complete = {0}, cut = {0};
+    struct error err;
+    struct process_spec spec = {.argv = WORDS("head", "-c", "5000000", "/dev/zero")};
+
+    ck_assert_int_eq(process_run(&spec, &complete, &err), STATUS_OK);
+    ck_assert_uint_eq(complete.output.length, 5000000);
+    spec.argv = WORDS("head", "-c", "20000000", "/dev/zero");
+    ck_assert_int_eq(process_run(&spec, &cut, &err), STATUS_PROTOCOL);
+    ck_assert_str_eq(err.message, "the output of head was truncated at 16 MiB");
+    ck_assert_int_eq(process_run(&spec, NULL, &err), STATUS_OK);
+}
+END_TEST
+
 START_TEST(failure_names_program_code_and_error)
 {
     struct error err;
@@ -179,7 +194,7 @@ START_TEST(reap_says_when_it_still_runs)
 }
 END_TEST
 
-TEST_MAIN("process", 20, NULL, NULL, captures_output_and_input,
+TEST_MAIN("process", 20, NULL, NULL, captures_output_and_input, long_output_is_complete_or_an_error,
           failure_names_program_code_and_error, missing_program_is_named_with_a_remedy,
           deadline_ends_it_and_its_children, environment_is_added_and_replaced,
           another_user_gets_its_own_home, unknown_user_is_an_error, a_zombie_counts_as_gone,
