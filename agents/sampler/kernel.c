@@ -174,8 +174,11 @@ static void put_device(struct line *line, struct kernel_devices *devices,
                        const struct device_line *device, size_t guess, const size_t *columns,
                        size_t count)
 {
-    struct device_line *kept = kept_device(devices, device->name, guess);
+    static const struct device_line unused;
 
+    if (memcmp(unused.values, device->values, sizeof device->values) == 0)
+        return;
+    struct device_line *kept = kept_device(devices, device->name, guess);
     if (kept == NULL || memcmp(kept->values, device->values, sizeof device->values) == 0)
         return;
     memcpy(kept->values, device->values, sizeof device->values);

@@ -12,7 +12,7 @@
 #include "lib/base/arena.h"
 #include "lib/os/cgroup.h"
 
-enum { KERNEL_TEXT_SIZE = 64 * 1024, KERNEL_DISKS = 256, KERNEL_NETS = 64 };
+enum { KERNEL_TEXT_SIZE = 256 * 1024, KERNEL_DISKS = 1024, KERNEL_NETS = 256 };
 
 /* A file that is read again and again. */
 struct kernel_file {

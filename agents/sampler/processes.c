@@ -16,6 +16,8 @@
 enum { SCAN_MS = 1000, LOOKS_MIN = 2, LOOKS_MAX = 20, STAT_SIZE = 1024 };
 /* Of hundreds of sessions most are idle: those are looked at by turns. */
 enum { IDLE_LOOKS = 10, TURNS = 10 };
+/* An entry for each of thousands of busy backends would fill the file within minutes. */
+enum { LISTED_MAX = 128 };
 
 void processes_open(struct processes *processes, struct arena *arena, const char *data)
 {
@@ -25,7 +27,6 @@ void processes_open(struct processes *processes, struct arena *arena, const char
         (struct processes){.arena = arena,
                            .data = data,
                            .children = {.fd = -1},
-                           .list = arena_alloc(arena, KERNEL_TEXT_SIZE),
                            .last_list = arena_alloc(arena, KERNEL_TEXT_SIZE),
                            .items = arena_array(arena, PROCESSES_MAX, sizeof(struct tracked)),
                            .pids = arena_array(arena, PROCESSES_MAX, sizeof(pid_t)),
@@ -157,7 +158,7 @@ struct sums {
 };
 
 /* A child is named like the postmaster until it says what it is. */
-static void look_at_title(struct tracked *item, struct line *line)
+static void look_at_title(struct tracked *item, size_t *listed, struct line *line)
 {
     enum pg_class class = item->class;
     bool settled = item->class == PG_POSTMASTER || item->looks >= LOOKS_MAX ||
@@ -169,6 +170,10 @@ static void look_at_title(struct tracked *item, struct line *line)
     if (item->looks++ > 0 && class == item->class)
         return;
     item->class = class;
+    if (!item->listed && *listed >= LISTED_MAX && (class == PG_BACKEND || class == PG_OTHER))
+        return;
+    *listed += !item->listed;
+    item->listed = true;
     line_open(line, '[');
     line_number(line, item->pid);
     line_string(line, pg_class_name(class));
@@ -217,6 +222,8 @@ static bool look_at_stat(struct processes *processes, struct tracked *item, stru
     processes->cpu_us[item->class] += cpu_us - item->cpu_us;
     item->cpu_us = cpu_us;
     item->rss_pages = stat.rss_pages;
+    if (!item->listed)
+        return true;
     line_open(line, '[');
     line_number(line, item->pid);
     line_number(line, item->cpu_us);
@@ -279,7 +286,8 @@ static void put_gone(struct processes *processes, struct line *line)
             processes->items[kept++] = *item;
             continue;
         }
-        line_number(line, item->pid);
+        if (item->listed)
+            line_number(line, item->pid);
     }
     if (kept < processes->count) /* a child may have the pid of one that is gone */
         processes->last_list[0] = '\0';
@@ -289,10 +297,14 @@ static void put_gone(struct processes *processes, struct line *line)
 
 static void put_new(struct processes *processes, struct line *line)
 {
+    size_t listed = 0;
+
+    for (size_t i = 0; i < processes->count; i++)
+        listed += processes->items[i].listed;
     line_key(line, "new");
     line_open(line, '[');
     for (size_t i = 0; i < processes->count; i++)
-        look_at_title(&processes->items[i], line);
+        look_at_title(&processes->items[i], &listed, line);
     line_close(line, ']');
 }
 

@@ -16,7 +16,7 @@
 #include "agents/sampler/kernel.h"
 #include "lib/pg/pg_processes.h"
 
-enum { PROCESSES_MAX = 4096 };
+enum { PROCESSES_MAX = 16384 };
 
 /* Who is there, for a thread that looks more slowly than this one. */
 struct roster_entry {
@@ -37,6 +37,7 @@ struct tracked {
     int stat, run; /* /proc/PID/stat, schedstat; run -1: the kernel has none */
     enum pg_class class;
     unsigned serial;
+    bool listed;    /* samples name it; the others are only in the sums of their class */
     unsigned looks; /* at its title, while it has none that says what it is */
     unsigned idle;  /* looks since it last ran */
     int64_t run_ns; /* time on a processor */
@@ -51,9 +52,9 @@ struct processes {
     _Atomic pid_t found;         /* by the last search; 0: no postmaster */
     _Atomic int64_t searched_ns; /* when that search began; 0: none has ended */
     int64_t scan_ns;
-    char *list, *last_list; /* of children, KERNEL_TEXT_SIZE each */
-    bool refused;           /* a process could not be followed: too many, no descriptor */
-    bool changed;           /* somebody came or went since the last sample, or nobody can tell */
+    char *last_list; /* of children, KERNEL_TEXT_SIZE */
+    bool refused;    /* a process could not be followed: too many, no descriptor */
+    bool changed;    /* somebody came or went since the last sample, or nobody can tell */
     size_t count;
     struct tracked *items; /* by pid */
     pid_t *pids;

@@ -10,7 +10,7 @@
 #include "faults/common/tcp_probe.h"
 #include "lib/data/json.h"
 
-enum { WITNESS_MS = 500 };
+enum { WITNESS_MS = 500, WRITTEN_IN_FULL = 100 };
 
 bool process_word_is_many(const char *word)
 {
@@ -226,40 +226,65 @@ enum status process_choose_on_node(struct arena *arena, const struct fault_conte
     return process_choose(arena, context->data_directory, choice, ret_chosen, err);
 }
 
+/*
+ * Thousands of backends must fit into an undo record. After the first ones, a process of the same
+ * class as the one before it is written as the differences of its pid and its start time.
+ */
 json_t *process_set_to_json(const struct pg_processes *set)
 {
     json_t *list = json_array();
 
-    for (size_t i = 0; i < set->count; i++)
-        json_array_append_new(list,
-                              json_pack("{s:i, s:I, s:s}", "pid", (int) set->items[i].id.pid,
-                                        "start_ticks", (json_int_t) set->items[i].id.start_ticks,
-                                        "class", pg_class_name(set->items[i].class)));
+    for (size_t i = 0; i < set->count; i++) {
+        const struct pg_process *process = &set->items[i];
+        json_int_t ticks = (json_int_t) process->id.start_ticks;
+
+        if (i >= WRITTEN_IN_FULL && process->class == process[-1].class)
+            json_array_append_new(list,
+                                  json_pack("[i, I]", (int) (process->id.pid - process[-1].id.pid),
+                                            ticks - (json_int_t) process[-1].id.start_ticks));
+        else
+            json_array_append_new(list, json_pack("{s:i, s:I, s:s}", "pid", (int) process->id.pid,
+                                                  "start_ticks", ticks, "class",
+                                                  pg_class_name(process->class)));
+    }
     return list;
+}
+
+/* `process` is the one before it on entry. */
+static enum status read_next_process(const json_t *json, struct pg_process *process,
+                                     struct error *err)
+{
+    static const char what[] = "record, process";
+    const char *class = pg_class_name(process->class);
+    json_int_t ticks = 0;
+    int pid = 0;
+    bool relative = json_is_array(json) && process->id.pid != 0;
+    enum status status = relative ? json_read(json, what, err, "[i, I !]", &pid, &ticks)
+                                  : json_read(json, what, err, "{s:i, s:I, s:s !}", "pid", &pid,
+                                              "start_ticks", &ticks, "class", &class);
+
+    if (!relative)
+        process->id = (struct process_id){0};
+    process->id.pid = (pid_t) ((unsigned) process->id.pid + (unsigned) pid);
+    process->id.start_ticks += (uint64_t) ticks;
+    return status == STATUS_OK ? pg_class_from_name(class, &process->class, err) : status;
 }
 
 enum status process_set_from_json(struct arena *arena, const json_t *json,
                                   struct pg_processes *ret_set, struct error *err)
 {
     struct pg_processes set = {0};
+    struct pg_process process = {.title = ""};
 
     if (!json_is_array(json))
         return error_set(err, STATUS_INVALID, "record: no list of processes");
     set.items = arena_array(arena, json_array_size(json), sizeof *set.items);
     for (size_t i = 0; i < json_array_size(json); i++) {
-        struct pg_process *process = &set.items[set.count++];
-        json_int_t ticks = 0;
-        const char *class = NULL;
-        int pid = 0;
-        enum status status =
-            json_read(json_array_get(json, i), "record, process", err, "{s:i, s:I, s:s !}", "pid",
-                      &pid, "start_ticks", &ticks, "class", &class);
-        if (status == STATUS_OK)
-            status = pg_class_from_name(class, &process->class, err);
+        enum status status = read_next_process(json_array_get(json, i), &process, err);
+
         if (status != STATUS_OK)
             return status;
-        process->id = (struct process_id){.pid = pid, .start_ticks = (uint64_t) ticks};
-        process->title = "";
+        set.items[set.count++] = process;
     }
     *ret_set = set;
     return STATUS_OK;

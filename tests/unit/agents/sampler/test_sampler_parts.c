@@ -17,6 +17,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "tests/support/commands.h"
 #include "tests/support/suite.h"
 
 static char folder[64], path[96];
@@ -216,6 +217,26 @@ START_TEST(disks)
     for (size_t i = 0; i < 8; i++)
         ck_assert_int_eq(json_integer_value(json_array_get(sda, i)), expected[i]);
     ck_assert_uint_eq(json_object_size(json_object_get(first, "disk")), 2); /* no room for more */
+}
+END_TEST
+
+/* Multipath gives a host hundreds of devices, and those of the device mapper come last. */
+START_TEST(the_last_of_many_disks_is_sampled)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct kernel kernel;
+
+    must_shell("{ seq -f '   8 0 sd%%g 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0' 2000;"
+               "echo ' 253 0 dm-0 1 2 3 4 5 6 7 8 9 10 11'; } >%s",
+               path);
+    kernel_open(&kernel, arena);
+    kernel.diskstats.path = path;
+    const char *text = kernel_read(&kernel, &kernel.diskstats);
+    close(kernel.diskstats.fd);
+    begin();
+    kernel_put_disks(&line, &kernel.disks, text);
+    OWNED_JSON json_t *sample = parsed();
+    ck_assert_ptr_nonnull(json_object_get(json_object_get(sample, "disk"), "dm-0"));
 }
 END_TEST
 
@@ -543,7 +564,8 @@ START_TEST(a_full_disk_marks_a_gap)
 END_TEST
 
 TEST_MAIN("sampler parts", 20, setup, teardown, a_line_is_json, a_line_that_does_not_fit_says_so,
-          numbers, meminfo, vmstat, pressures, disks, network, control_groups, groups_of_processes,
-          stats_of_processes, children, queries, a_late_sample_marks_a_gap,
-          a_restart_marks_a_gap_and_cuts_half_a_line_off, an_empty_file_or_rubbish_is_no_gap,
-          what_was_missed_is_said, a_full_memory_marks_a_gap, a_full_disk_marks_a_gap)
+          numbers, meminfo, vmstat, pressures, disks, the_last_of_many_disks_is_sampled, network,
+          control_groups, groups_of_processes, stats_of_processes, children, queries,
+          a_late_sample_marks_a_gap, a_restart_marks_a_gap_and_cuts_half_a_line_off,
+          an_empty_file_or_rubbish_is_no_gap, what_was_missed_is_said, a_full_memory_marks_a_gap,
+          a_full_disk_marks_a_gap)
