@@ -19,6 +19,7 @@
 #include "agents/postgres/postgres_files.h"
 #include "agents/postgres/postgres_local.h"
 #include "lib/base/clock.h"
+#include "lib/base/file.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/os/cgroup.h"
@@ -138,6 +139,30 @@ static json_t *recovering(const struct pg_processes *processes)
     return json_null();
 }
 
+/*
+ * The checkpoint at the end of crash recovery replays no WAL, and with large shared buffers it
+ * takes minutes. The file of the thread leaves out what children such as restore_command have
+ * written.
+ */
+static json_t *written_bytes(struct arena *arena, const struct pg_processes *processes)
+{
+    json_int_t bytes = 0;
+
+    for (size_t i = 0; i < processes->count; i++) {
+        const struct pg_process *process = &processes->items[i];
+        char text[512];
+
+        if (process->class != PG_STARTUP && process->class != PG_CHECKPOINTER)
+            continue;
+        file_read_text(arena_printf(arena, "/proc/%d/task/%d/io", (int) process->id.pid,
+                                    (int) process->id.pid),
+                       text, sizeof text);
+        const char *count = strstr(text, "wchar:");
+        bytes += count != NULL ? strtoll(count + strlen("wchar:"), NULL, 10) : 0;
+    }
+    return json_integer(bytes);
+}
+
 static enum status describe_processes(const struct session *session, json_t *state,
                                       bool *ret_may_answer, struct error *err)
 {
@@ -155,6 +180,7 @@ static enum status describe_processes(const struct session *session, json_t *sta
     set(state, "frozen", json_boolean(frozen));
     set(state, "orphans", json_integer(postmaster != NULL ? 0 : (json_int_t) processes.count));
     set(state, "recovering", recovering(&processes));
+    set(state, "written_bytes", written_bytes(arena, &processes));
     set(state, "restoring_ms", restoring_ms(&processes));
     set(state, "pid", postmaster != NULL ? json_integer(postmaster->id.pid) : json_null());
     set(state, "start_ticks",

@@ -18,7 +18,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 
-enum { SPARE_BYTES = 64 * 1024 * 1024, CLEAN_UP_MS = 60 * 1000 };
+enum { SPARE_BYTES = 64 * 1024 * 1024, CLEAN_UP_MS = 60 * 1000, REMOVAL_SHARE = 5 };
 
 void postgres_problem_lines(json_t *problems, const char *text, const char *word)
 {
@@ -35,7 +35,7 @@ void postgres_problem_lines(json_t *problems, const char *text, const char *word
 }
 
 struct verify {
-    const struct method_call *call;
+    int64_t deadline_ns; /* of all but the removal of the copy */
     const struct session *session;
     struct arena *arena;
     const char *folder; /* holds `data` and the copies of the tablespaces */
@@ -58,7 +58,7 @@ static const char server_query[] =
 static enum status ask_server(struct verify *verify, struct error *err)
 {
     OWNED_PG PGconn *connection = NULL;
-    int64_t deadline_ns = verify->call->deadline_ns;
+    int64_t deadline_ns = verify->deadline_ns;
     json_t *answer = NULL;
     enum status status =
         postgres_connect(verify->session, NULL, NULL, deadline_ns, &connection, err);
@@ -128,8 +128,8 @@ static enum status take_backup(struct verify *verify, struct error *err)
 {
     const char *const *argv = backup_command(verify);
     OWNED_RESULT struct process_result result = {0};
-    enum status status = postgres_run(verify->session, argv, verify->passfile,
-                                      verify->call->deadline_ns, &result, err);
+    enum status status =
+        postgres_run(verify->session, argv, verify->passfile, verify->deadline_ns, &result, err);
 
     if (status == STATUS_FAILED &&
         strstr(buffer_text(&result.errors), "checksum error occurred") != NULL) {
@@ -170,7 +170,7 @@ static enum status verify_backup(struct verify *verify, struct error *err)
     enum status status = count_files(verify, err);
 
     if (status == STATUS_OK)
-        status = postgres_run(verify->session, argv, NULL, verify->call->deadline_ns, &result, err);
+        status = postgres_run(verify->session, argv, NULL, verify->deadline_ns, &result, err);
     if (status != STATUS_FAILED || result.exit_code != 1 ||
         could_not_finish(buffer_text(&result.errors)))
         return status;
@@ -190,7 +190,7 @@ static enum status begin_verify(struct verify *verify, struct error *err)
     if (status == STATUS_OK)
         status = require_space(verify, err);
     if (status == STATUS_OK)
-        status = postgres_files_remove(session, verify->folder, verify->call->deadline_ns, err);
+        status = postgres_files_remove(session, verify->folder, verify->deadline_ns, err);
     if (status == STATUS_OK)
         status = postgres_files_create(session, verify->folder, err);
     if (status == STATUS_OK)
@@ -205,8 +205,12 @@ enum status postgres_verify(const struct method_call *call, json_t **ret_result,
 {
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *problems = json_array();
-    struct verify verify = {
-        .call = call, .session = call->session, .arena = arena, .problems = problems};
+    /* The job is killed at its deadline, and a large copy takes a while to remove. */
+    int64_t removal_ns = (call->deadline_ns - clock_boot_ns()) / REMOVAL_SHARE;
+    struct verify verify = {.deadline_ns = call->deadline_ns - removal_ns,
+                            .session = call->session,
+                            .arena = arena,
+                            .problems = problems};
     struct error removal = {0};
     enum status status = begin_verify(&verify, err);
 
@@ -217,8 +221,8 @@ enum status postgres_verify(const struct method_call *call, json_t **ret_result,
     /* whatever happened, also after the deadline */
     if (verify.passfile != NULL)
         unlink(verify.passfile);
-    enum status removed =
-        postgres_files_remove(call->session, verify.folder, deadline_in_ms(CLEAN_UP_MS), &removal);
+    enum status removed = postgres_files_remove(call->session, verify.folder,
+                                                deadline_in_ms(CLEAN_UP_MS) + removal_ns, &removal);
     if (status == STATUS_OK && removed != STATUS_OK) {
         if (err != NULL)
             *err = removal;

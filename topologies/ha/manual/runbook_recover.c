@@ -18,7 +18,8 @@ enum {
     STOP_TIMEOUT_MS = 10000,
     FENCE_TIMEOUT_MS = 5000,
     POINT_TIMEOUT_MS = 5000,
-    COMMIT_TIMEOUT_MS = 5000
+    COMMIT_TIMEOUT_MS = 5000,
+    PROGRESS_BYTES = 1024 * 1024
 };
 
 /* ---- steps for one member ---- */
@@ -152,13 +153,24 @@ static enum status (*const steps[])(const struct step *step, struct error *err) 
 
 /* ---- one member ---- */
 
+/* Lines in the server log are no progress. An agent of an earlier release does not count. */
+static bool recovery_writes(struct care *care, const struct ha_member *member)
+{
+    int64_t bytes = json_number(member->state, "written_bytes", 0);
+    bool grew = bytes >= care->written_bytes + PROGRESS_BYTES;
+
+    if (grew || bytes < care->written_bytes)
+        care->written_bytes = bytes;
+    return grew && !member->running;
+}
+
 static void note_movement(struct care *care, const struct ha_member *member)
 {
     const char *recovering = json_text(member->state, "recovering", "");
     bool replays = strcmp(recovering, care->recovering) > 0;
 
-    if (member->timeline > care->timeline || member->lsn > care->lsn || replays ||
-        care->moved_ns == 0)
+    if (recovery_writes(care, member) || member->timeline > care->timeline ||
+        member->lsn > care->lsn || replays || care->moved_ns == 0)
         care->moved_ns = clock_boot_ns();
     if (replays)
         snprintf(care->recovering, sizeof care->recovering, "%s", recovering);

@@ -9,6 +9,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "tests/support/commands.h"
 #include "tests/support/postgres/postgres_fixture.h"
 
 enum { PAGE = 8192 };
@@ -256,6 +257,40 @@ START_TEST(test_verify_of_sound_data)
 }
 END_TEST
 
+/* The agent kills a job at its deadline, and a large copy takes a while to remove. */
+START_TEST(test_verify_gives_up_in_time_to_remove_its_copy)
+{
+    enum { LIMIT_MS = 10000 };
+    const char *checkpointer =
+        query(0, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'");
+    int64_t deadline_ns = deadline_in_ms(LIMIT_MS);
+    struct error err = {0};
+
+    must_shell("kill -STOP %s", checkpointer);
+    enum status status =
+        try(0, "postgres.verify", json_pack("{s:i}", "timeout_ms", LIMIT_MS), &err);
+    bool late = deadline_passed(deadline_ns);
+    must_shell("kill -CONT %s", checkpointer);
+    ck_assert_int_eq(status, STATUS_TIMEOUT);
+    ck_assert(!late);
+    ck_assert(!left_behind(0));
+}
+END_TEST
+
+START_TEST(test_state_has_what_a_checkpoint_wrote)
+{
+    OWNED_JSON json_t *before = call(0, "postgres.state", NULL);
+
+    query(0, "CREATE TABLE public.dirty AS SELECT g, repeat('x', 1000) FROM generate_series(1, "
+             "3000) AS g");
+    query(0, "CHECKPOINT");
+    OWNED_JSON json_t *after = call(0, "postgres.state", NULL);
+    query(0, "DROP TABLE public.dirty");
+    ck_assert_int_gt(
+        json_number(after, "written_bytes", 0) - json_number(before, "written_bytes", 0), 1000000);
+}
+END_TEST
+
 /* --- a page that rotted ----------------------------------------------------------------------- */
 
 /* Flips a byte of the second page of "things" on one server; the same call flips it back. */
@@ -346,6 +381,8 @@ int main(void)
     tcase_add_test(servers, test_amcheck_of_sound_data);
     tcase_add_test(servers, test_amcheck_of_an_index_that_misses_rows);
     tcase_add_test(servers, test_verify_of_sound_data);
+    tcase_add_test(servers, test_verify_gives_up_in_time_to_remove_its_copy);
+    tcase_add_test(servers, test_state_has_what_a_checkpoint_wrote);
     tcase_add_test(servers, test_verify_finds_a_rotten_page);
     tcase_add_test(servers, test_checksums_of_a_stopped_standby);
     suite_add_tcase(suite, servers);

@@ -132,15 +132,17 @@ static inline void fake_start(struct model_node *node)
     node->ruined = node->ruined || node->half;
 }
 
-/* Crash recovery replays a segment a second. */
+/* Crash recovery replays a segment a second, and its checkpoint writes 100 MB a second. */
 static inline json_t *fake_state(struct model_node *node)
 {
     if (node->replay_until_ns > 0)
         node->accepting = node->running && fake_now_ns >= node->replay_until_ns;
     json_t *state = model_state(node);
-    if (fake_now_ns < node->replay_until_ns)
+    if (fake_now_ns < node->replay_until_ns - node->checkpoint_ns)
         json_object_set_new(state, "recovering",
                             json_sprintf("%024llX", (long long) (fake_now_ns / NS_PER_SECOND)));
+    else if (fake_now_ns < node->replay_until_ns)
+        json_object_set_new(state, "written_bytes", json_integer(fake_now_ns / 10));
     return state;
 }
 

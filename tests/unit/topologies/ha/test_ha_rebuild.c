@@ -49,6 +49,17 @@ START_TEST(a_long_crash_recovery_is_waited_for)
 }
 END_TEST
 
+START_TEST(a_long_checkpoint_at_the_end_of_recovery_is_waited_for)
+{
+    struct error err = {0};
+
+    model[2].replay_until_ns = fake_now_ns + 50 * NS_PER_SECOND;
+    model[2].checkpoint_ns = 45 * NS_PER_SECOND;
+    ck_assert_msg(recover(60000, &err) == STATUS_OK, "%s", err.message);
+    ck_assert_int_eq(called("n3 postgres.fence"), -1);
+}
+END_TEST
+
 START_TEST(a_copy_may_take_an_hour)
 {
     struct error err = {0};
@@ -63,4 +74,5 @@ END_TEST
 
 TEST_MAIN("ha rebuild", 30, setup, end_scene, a_member_that_is_stuck_after_a_rewind_is_rebuilt,
           a_standby_that_hangs_at_each_start_is_rebuilt_in_the_end,
-          a_long_crash_recovery_is_waited_for, a_copy_may_take_an_hour)
+          a_long_crash_recovery_is_waited_for,
+          a_long_checkpoint_at_the_end_of_recovery_is_waited_for, a_copy_may_take_an_hour)
