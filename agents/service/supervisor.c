@@ -23,6 +23,7 @@
 #include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 #include "lib/os/loop.h"
 #include "lib/os/own_process.h"
 #include "lib/os/process.h"
@@ -87,9 +88,11 @@ static enum status claim_state(struct supervisor *self, struct error *err)
     if (self->pid_file < 0)
         return error_system(err, "could not open %s/" PID_FILE, self->state);
     if (!lock_by(self->pid_file, LOCK_EX, deadline_in_ms(LOCK_MS))) {
+        OWNED_ARENA struct arena *arena = arena_new();
+
         error_set(err, STATUS_CONFLICT, "a supervisor is already running for %s (process %d)",
                   self->state, (int) read_pid(self->pid_file));
-        error_hint(err, "Stop it with: ordeald --stop --state %s", self->state);
+        error_hint(err, "Stop it with: ordeald --stop --state %s", quote_shell(arena, self->state));
         return STATUS_CONFLICT;
     }
     if (!write_pid(self->pid_file, getpid()))

@@ -10,6 +10,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
 #include "lib/data/json.h"
+#include "orchestrator/base/hint.h"
 #include "orchestrator/cli/files.h"
 #include "orchestrator/cli/single_fault.h"
 #include "orchestrator/scenario/owners.h"
@@ -237,6 +238,8 @@ static int run_inject(const struct invocation *invocation)
     if (status == STATUS_OK)
         status = carry_out(&inject, &err);
     cluster_free(inject.single.cluster);
+    if (inject.single.topology != NULL)
+        hint_add_topology(&err, inject.single.topology->file);
     int exit_code = status != STATUS_OK ? command_fail(&err) : EXIT_PASS;
     if (inject.single.unclean)
         return EXIT_NOT_RECOVERED;

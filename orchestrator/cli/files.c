@@ -103,7 +103,8 @@ static enum status connect_as(struct arena *arena, const struct topology *topolo
                               struct cluster **ret_cluster, struct error *err)
 {
     struct cluster *cluster = NULL;
-    enum status status = files_run_id(arena, what, &options.run, err);
+    enum status status =
+        options.run != NULL ? STATUS_OK : files_run_id(arena, what, &options.run, err);
 
     if (status == STATUS_OK)
         status = cluster_new(topology, &options, &cluster, err);

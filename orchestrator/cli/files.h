@@ -75,7 +75,7 @@ MUST_CHECK enum status files_run_id(struct arena *arena, const char *what, const
 MUST_CHECK enum status files_connect(struct arena *arena, const struct topology *topology,
                                      const char *what, bool all, struct cluster **ret_cluster,
                                      struct error *err);
-/* With every node, and what else the options say. */
+/* With every node, and what else the options say; they may name the run. */
 MUST_CHECK enum status files_connect_with(struct arena *arena, const struct topology *topology,
                                           const char *what, const struct cluster_options *options,
                                           struct cluster **ret_cluster, struct error *err);

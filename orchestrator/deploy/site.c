@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/deploy/site.h"
+#include "orchestrator/base/hint.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -79,7 +80,8 @@ static enum status report(const struct site *site, enum status status, struct er
         if (error->detail[0] != '\0')
             fprintf(stderr, "  detail: %s\n", error->detail);
         if (error->hint[0] != '\0' && strcmp(error->hint, last_hint) != 0)
-            fprintf(stderr, "  hint: %s\n", error->hint);
+            fprintf(stderr, "  hint: %s\n",
+                    hint_with_topology(site->arena, error->hint, site->topology->file));
         last_hint = error->hint;
     }
     if (status != STATUS_OK || failed == 0)
@@ -110,8 +112,8 @@ enum status site_report_unfinished(const struct site *site, enum status status, 
 static void on_interruption(int number)
 {
     static const char text[] = "\nordeal: interrupted; some hosts may be changed in part\n"
-                               "  hint: Run `ordeal deploy` to complete the deployment, or "
-                               "`ordeal undeploy` to remove it.\n";
+                               "  hint: Run the command again to finish. `ordeal undeploy` with "
+                               "the same -t removes what deploy has added.\n";
     ssize_t written = write(STDERR_FILENO, text, sizeof text - 1);
 
     (void) written;

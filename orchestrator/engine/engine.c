@@ -15,6 +15,7 @@
 #include "lib/data/json.h"
 #include "lib/os/program_output.h"
 #include "orchestrator/base/exit_code.h"
+#include "orchestrator/base/hint.h"
 #include "orchestrator/engine/engine_logs.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/record/topology_json.h"
@@ -185,6 +186,7 @@ void engine_outcome(struct engine *engine, const char *outcome, const struct err
         return;
     engine->outcome = outcome;
     engine->reason = *reason;
+    hint_add_topology(&engine->reason, engine->topology->file);
 }
 
 void engine_abort(struct engine *engine, const struct error *reason)

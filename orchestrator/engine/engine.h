@@ -57,6 +57,10 @@ MUST_CHECK enum status engine_run(const struct engine_options *options,
  */
 MUST_CHECK enum status engine_resume(const struct engine_options *options,
                                      struct engine_result *ret_result, struct error *err);
+struct record;
+/* STATUS_REFUSED if the recorded run used a node that the topology lacks. */
+MUST_CHECK enum status engine_check_topology(const struct topology *topology,
+                                             const struct record *record, struct error *err);
 /* From now on the signals that end a run wait, for the next run or for engine_take_signals(). */
 void engine_block_signals(void);
 /* Whether one was waiting. */

@@ -385,8 +385,8 @@ static void note_kept(struct engine *engine, const json_t *result)
 
     if (kept != NULL)
         journal_note(engine->journal,
-                     "run %s did not finish: its table is kept in schema %s until `ordeal recover` "
-                     "with that run's directory collects it",
+                     "run %s did not clean up: its table is kept in schema %s until you run "
+                     "`ordeal recover RUN` with that run's directory",
                      json_text(kept, "run", "?"), json_text(kept, "schema", "?"));
 }
 

@@ -9,6 +9,7 @@
 
 #include "faults/fault.h"
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 #include "lib/data/json.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/record/record.h"
@@ -74,7 +75,7 @@ static void be_that_run(struct engine *engine, const struct record *record)
         read_fingerprints(engine);
 }
 
-static enum status check_topology(const struct topology *topology, const struct record *record,
+enum status engine_check_topology(const struct topology *topology, const struct record *record,
                                   struct error *err)
 {
     EACH (recorded, record->topology->nodes) {
@@ -285,12 +286,12 @@ enum status engine_resume(const struct engine_options *options, struct engine_re
     enum status status = record_load(arena, options->folder, &record, err);
 
     if (status == STATUS_OK && (status = record_require_intact(record, err)) != STATUS_OK)
-        error_hint(err, "Run `ordeal recover` without a run directory; it undoes all faults.");
+        error_hint(err, "Run `ordeal recover`, without the run's directory; it undoes all faults.");
     if (status == STATUS_OK)
-        status = check_topology(options->topology, record, err);
+        status = engine_check_topology(options->topology, record, err);
     if (status == STATUS_OK && record->complete) {
         status = error_set(err, STATUS_REFUSED, "run %s has already finished", record->start->run);
-        error_hint(err, "See `ordeal report %s`.", options->folder);
+        error_hint(err, "See `ordeal report %s`.", quote_shell(arena, options->folder));
     }
     if (status == STATUS_OK)
         status = resume_recorded(options, record, ret_result, err);

@@ -4,6 +4,7 @@
 
 #include "lib/data/json.h"
 #include "orchestrator/base/exit_code.h"
+#include "orchestrator/base/hint.h"
 #include "orchestrator/explore/exploration.h"
 #include "orchestrator/reports/text.h"
 
@@ -84,7 +85,9 @@ void exploration_text(const struct exploration *self, struct buffer *out)
     if (self->found.check != NULL)
         put_finding(self, &text);
     if (self->unrestored)
-        text_entry(&text, "next", "run `ordeal status` and `ordeal recover`; the last run is in %s",
+        text_entry(&text, "next", "%s; the last run is in %s",
+                   hint_with_topology(self->arena, "run `ordeal status` and `ordeal recover`",
+                                      self->options->run.topology->file),
                    exploration_path(self, "runs"));
     put_left_out(self->catalog, &text);
     if (self->schedules == 0)

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 #include "lib/data/json.h"
 #include "orchestrator/base/terminal.h"
 #include "orchestrator/reports/junit.h"
@@ -40,7 +41,7 @@ static enum status write_all(const struct result *result, struct error *err)
             error_hint(err,
                        "The run itself is complete. Free space or change the permissions of %s, "
                        "then run `ordeal report %s`.",
-                       result->folder, result->folder);
+                       result->folder, quote_shell(result->arena, result->folder));
             return status;
         }
     }

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 #include "lib/base/utf8.h"
 #include "lib/data/wrap.h"
 #include "orchestrator/base/terminal.h"
@@ -286,10 +287,8 @@ void text_figures(const struct text *text)
 }
 
 /* A command is never wrapped or shortened: it will be copied. */
-static void put_command(const struct text *text, const char *node, const char *command)
+static void put_command(const struct text *text, char *words)
 {
-    char *words = arena_printf(text->arena, "on %s: %s", node, command);
-
     if (text->entry != NULL)
         text->entry(text->out, "", words);
     else
@@ -306,11 +305,13 @@ void text_leftovers(const struct text *text, size_t most)
                 continue;
             text_entry(text, "leftover", "%s: %s", node->node->name, leftover->text);
             if (leftover->difference->remedy != NULL)
-                put_command(text, node->node->name, leftover->difference->remedy);
+                put_command(text, arena_printf(text->arena, "on %s: %s", node->node->name,
+                                               leftover->difference->remedy));
         }
     }
     if (count > most)
         text_entry(text, "", "and %zu more", count - most);
     if (count > 0)
-        text_entry(text, "", "afterwards run `ordeal recover`, which compares the nodes again");
+        put_command(text, arena_printf(text->arena, "afterwards run `ordeal recover -t %s`",
+                                       quote_shell(text->arena, text->result->run->topology.file)));
 }

@@ -57,7 +57,7 @@ switched_off() {
     start_postgres "$old"
     expect 5 "$ordeal" recover -t "$topology" # the workload's table is the evidence of that run
     says "follows $old again; its replication had been disabled"
-    says 'this deletes the data that the run wrote; to collect it first, run `ordeal recover RUN`'
+    says 'this deletes the data that the run wrote; `ordeal recover RUN`'
     ! grep -q 'replication disabled (' "$work/out" || fail "$(cat "$work/out")"
     until_ok 20 healthy
     expect 3 "$ordeal" recover "$run"

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /* `ordeal recover [RUN]` */
 #include <stdio.h>
+#include <string.h>
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "orchestrator/base/hint.h"
 #include "orchestrator/cli/files.h"
 #include "orchestrator/cli/recover/recover_audit.h"
 #include "orchestrator/engine/engine.h"
@@ -33,31 +35,31 @@ static bool recover_node(struct cluster *cluster, const char *name)
 }
 
 /* A node that cannot be compared is not confirmed clean. */
-static void audit(struct arena *arena, const struct invocation *invocation,
-                  const struct topology *topology, bool *ret_clean)
+static void audit(struct arena *arena, const struct recover_request *request, bool *ret_clean)
 {
-    bool clean = false, accept = invocation_flag(invocation, "accept");
+    bool clean = false;
     struct error error = {0};
 
-    if (recover_audit(arena, topology, accept, &clean, &error) != STATUS_OK)
+    if (recover_audit(arena, request, &clean, &error) != STATUS_OK)
         printf("could NOT compare the nodes with their earlier state: %s\n", error.message);
+    if (error.hint[0] != '\0')
+        printf("  hint: %s\n", error.hint);
     *ret_clean = *ret_clean && clean;
 }
 
-static enum status recover(struct arena *arena, const struct invocation *invocation,
-                           bool *ret_clean, struct error *err)
+static enum status recover_nodes(struct arena *arena, const struct recover_request *request,
+                                 int *ret_exit_code, struct error *err)
 {
-    struct topology *topology = NULL;
+    const struct topology *topology = request->topology;
     struct cluster *cluster = NULL;
     const char *run = NULL;
-    enum status status = files_topology(arena, invocation, &topology, err);
+    bool clean = true;
+    enum status status = files_look(arena, topology, "recover", &cluster, err);
 
-    if (status == STATUS_OK)
-        status = files_look(arena, topology, "recover", &cluster, err);
     if (status != STATUS_OK)
         return status;
     for (size_t i = 0; i < topology->node_count; i++)
-        *ret_clean = recover_node(cluster, topology->nodes[i].name) && *ret_clean;
+        clean = recover_node(cluster, topology->nodes[i].name) && clean;
     status = files_find_run(cluster, topology, arena, &run, err);
     cluster_free(cluster);
     if (status != STATUS_OK)
@@ -65,47 +67,86 @@ static enum status recover(struct arena *arena, const struct invocation *invocat
     if (run != NULL)
         printf("run %s is in progress; it checks its nodes for leftovers when it ends\n", run);
     else
-        audit(arena, invocation, topology, ret_clean);
+        audit(arena, request, &clean);
+    *ret_exit_code = clean ? EXIT_PASS : EXIT_NOT_RECOVERED;
     return STATUS_OK;
 }
 
-/* The whole end of a run whose orchestrator died. */
-static enum status recover_run(struct arena *arena, const struct invocation *invocation,
-                               const char *folder, int *ret_exit_code, struct error *err)
+static enum status recover_topology(struct arena *arena, const struct invocation *invocation,
+                                    int *ret_exit_code, struct error *err)
 {
-    struct engine_options options = {.folder = folder,
-                                     .verbose = invocation_flag(invocation, "verbose")};
+    struct topology *topology = NULL;
+    enum status status = files_topology(arena, invocation, &topology, err);
+    const struct recover_request request = {.topology = topology,
+                                            .accept = invocation_flag(invocation, "accept")};
+
+    return status == STATUS_OK ? recover_nodes(arena, &request, ret_exit_code, err) : status;
+}
+
+/* The run has its verdict, so its directory stays as it is. */
+static enum status recover_finished(struct arena *arena, const struct invocation *invocation,
+                                    const struct topology *topology, const struct record *record,
+                                    int *ret_exit_code, struct error *err)
+{
+    const struct recover_request request = {.topology = topology,
+                                            .accept = invocation_flag(invocation, "accept"),
+                                            .finished = record->start};
+    enum status status = engine_check_topology(topology, record, err);
+
+    if (status != STATUS_OK)
+        return status;
+    printf("run %s has finished; removing what it left\n", record->start->run);
+    return recover_nodes(arena, &request, ret_exit_code, err);
+}
+
+static enum status recover_died(struct arena *arena, const struct invocation *invocation,
+                                const struct topology *topology, const char *directory,
+                                int *ret_exit_code, struct error *err)
+{
+    const struct engine_options options = {.topology = topology,
+                                           .folder = directory,
+                                           .verbose = invocation_flag(invocation, "verbose")};
+    const char *given = invocation_argument(invocation, 0);
     struct engine_result result = {0};
+    struct sequence sequence;
+    enum status status = engine_resume(&options, &result, err);
+
+    *ret_exit_code = result.exit_code;
+    if (status != STATUS_OK || strcmp(given, directory) == 0)
+        return status;
+    status = sequence_load(arena, given, false, &sequence, err);
+    return status == STATUS_OK ? sequence_write_reports(&sequence, err) : status;
+}
+
+static bool ended_unclean(const struct record *record)
+{
+    const struct event_run_end *end = RECORD_LAST(record, run_end);
+
+    return record->complete && end != NULL && !end->clean;
+}
+
+/* Of a profile or repeats, only the last run can be unfinished or have leftovers. */
+static enum status recover_directory(struct arena *arena, const struct invocation *invocation,
+                                     int *ret_exit_code, struct error *err)
+{
+    const char *given = invocation_argument(invocation, 0), *last = sequence_last_run(arena, given);
+    const char *directory = last != NULL ? last : given;
     struct record *record = NULL;
     struct topology *topology = NULL;
-    enum status status = record_load(arena, options.folder, &record, err);
+    enum status status = record_load(arena, directory, &record, err);
 
     if (status == STATUS_OK)
         status = files_topology_of(arena, invocation, record->topology->file, &topology, err);
     if (status == STATUS_OK)
         status = files_require_idle(arena, topology, record->start->run, err);
-    options.topology = topology;
     if (status == STATUS_OK)
-        status = engine_resume(&options, &result, err);
-    *ret_exit_code = result.exit_code;
+        status = ended_unclean(record)
+                     ? recover_finished(arena, invocation, topology, record, ret_exit_code, err)
+                     : recover_died(arena, invocation, topology, directory, ret_exit_code, err);
+    if (status != STATUS_OK && topology != NULL)
+        hint_add_topology(err, topology->file);
     record_close(record);
     return status;
-}
-
-/* Of a profile or repeats, only the last run can be unfinished. */
-static enum status recover_directory(struct arena *arena, const struct invocation *invocation,
-                                     int *ret_exit_code, struct error *err)
-{
-    const char *folder = invocation_argument(invocation, 0),
-               *last = sequence_last_run(arena, folder);
-    struct sequence sequence;
-    enum status status =
-        recover_run(arena, invocation, last != NULL ? last : folder, ret_exit_code, err);
-
-    if (status != STATUS_OK || last == NULL)
-        return status;
-    status = sequence_load(arena, folder, false, &sequence, err);
-    return status == STATUS_OK ? sequence_write_reports(&sequence, err) : status;
 }
 
 static int run_recover(const struct invocation *invocation)
@@ -113,15 +154,11 @@ static int run_recover(const struct invocation *invocation)
     OWNED_ARENA struct arena *arena = arena_new();
     struct error err = {0};
     int exit_code = EXIT_INTERNAL;
-    bool clean = true;
+    enum status status = invocation_count(invocation) == 1
+                             ? recover_directory(arena, invocation, &exit_code, &err)
+                             : recover_topology(arena, invocation, &exit_code, &err);
 
-    if (invocation_count(invocation) == 1)
-        return recover_directory(arena, invocation, &exit_code, &err) == STATUS_OK
-                   ? exit_code
-                   : command_fail(&err);
-    if (recover(arena, invocation, &clean, &err) != STATUS_OK)
-        return command_fail(&err);
-    return clean ? EXIT_PASS : EXIT_NOT_RECOVERED;
+    return status == STATUS_OK ? exit_code : command_fail(&err);
 }
 
 static const struct command_option options[] = {
@@ -150,7 +187,10 @@ const struct command command_recover = {
             "waits for the cluster to recover, stops the workload, collects the ledgers, drops the "
             "workload's tables and checks every node for leftovers. All of this is added to the "
             "run's journal and reported. The exit code is 3 if every node is confirmed clean, and "
-            "5 otherwise.",
+            "5 otherwise.\n\n"
+            "If that run has finished with exit code 5, its verdict and its directory stay as they "
+            "are. "
+            "Ordeal drops its tables and otherwise acts as without RUN.",
     .options = options,
     .run = run_recover,
 };

@@ -10,8 +10,17 @@
 #include "orchestrator/cli/recover/recover_standbys.h"
 #include "orchestrator/residue/residue_audit.h"
 
-/* What each node was before the run that nobody closed, by node. */
-static json_t *kept_before(const struct residue_audit *audit)
+enum { DROP_MS = 65000 };
+
+static void print_failure(const struct cluster_request *request)
+{
+    printf("%-12s %s\n", request->node, request->error.message);
+    if (request->error.hint[0] != '\0')
+        printf("%-12s   hint: %s\n", "", request->error.hint);
+}
+
+/* What each node was before the run that nobody closed, by node. Marks those that could not say. */
+static json_t *kept_before(const struct residue_audit *audit, bool *unread)
 {
     OWNED_JSON json_t *params = json_pack("{s:b}", "kept", 1);
     struct cluster_request *requests = residue_ask(audit, "node.fingerprint", params, NULL);
@@ -19,6 +28,9 @@ static json_t *kept_before(const struct residue_audit *audit)
 
     for (size_t i = 0; i < audit->topology->node_count; i++) {
         const json_t *kept = json_object_get(requests[i].result, "kept");
+        unread[i] = requests[i].status != STATUS_OK;
+        if (unread[i])
+            print_failure(&requests[i]);
         if (json_is_object(kept)) {
             json_object_set(before, requests[i].node, json_object_get(kept, "fingerprint"));
             printf("%-12s compared with its state before run %s\n", requests[i].node,
@@ -45,9 +57,10 @@ static void print_found(const struct residue_audit *audit, const char *node, con
         if (remedy != NULL)
             printf("%-12s   on %s: %s\n", "", node, remedy);
         if (is_evidence(difference))
-            printf("%-12s   this deletes the data that the run wrote; to collect it first, run "
-                   "`ordeal recover RUN` with that run's directory\n",
-                   "");
+            printf(
+                "%-12s   this deletes the data that the run wrote; `ordeal recover RUN` with that "
+                "run's directory does so too, but first collects the data if the run died\n",
+                "");
     }
 }
 
@@ -91,19 +104,47 @@ static bool conclude(const struct residue_audit *audit, bool accept)
     struct cluster_request *requests =
         residue_ask(audit, "node.forget", params, accept ? NULL : dirty);
     for (size_t i = 0; i < nodes; i++) {
-        if (requests[i].node != NULL && requests[i].status != STATUS_OK)
-            printf("%-12s %s\n", requests[i].node, requests[i].error.message);
+        if (requests[i].node != NULL && requests[i].status != STATUS_OK) {
+            print_failure(&requests[i]);
+            accept = clean = false;
+        }
         json_decref(requests[i].result);
     }
     print_compared(audit);
     return clean || accept;
 }
 
-enum status recover_audit(struct arena *arena, const struct topology *topology, bool accept,
+/* The run could not drop them if the cluster had no primary at its end. */
+static void drop_tables(const struct residue_audit *audit, const struct event_run_start *run)
+{
+    struct ha_state state;
+    struct error error = {0};
+    enum status status =
+        files_members(audit->arena, audit->topology, audit->cluster, &state, &error);
+
+    if (status == STATUS_OK && state.primary_count != 1)
+        status = error_set(&error, STATUS_NOT_FOUND, "there is no single primary");
+    if (status == STATUS_OK)
+        status = cluster_call(
+            audit->cluster, state.primary->name, "load.prepare",
+            json_pack("{s:s, s:b, s:s}", "run", run->run, "drop", true, "prefix", run->prefix),
+            DROP_MS, NULL, &error);
+    if (status == STATUS_OK)
+        printf("%-12s the workload's tables are dropped\n", state.primary->name);
+    else
+        printf("could NOT drop the workload's tables: %s\n", error.message);
+}
+
+enum status recover_audit(struct arena *arena, const struct recover_request *request,
                           bool *ret_clean, struct error *err)
 {
+    const struct topology *topology = request->topology;
+    const struct event_run_start *finished = request->finished;
+    /* An agent drops only the tables of the run that its session belongs to. */
+    const struct cluster_options options = {.run = finished != NULL ? finished->run : NULL,
+                                            .production = finished != NULL && finished->production};
     struct cluster *cluster = NULL;
-    enum status status = files_connect(arena, topology, "recover", true, &cluster, err);
+    enum status status = files_connect_with(arena, topology, "recover", &options, &cluster, err);
 
     if (status != STATUS_OK)
         return status;
@@ -111,11 +152,16 @@ enum status recover_audit(struct arena *arena, const struct topology *topology, 
                                   .cluster = cluster,
                                   .topology = topology,
                                   .manager = ha_of(topology, false)};
-    OWNED_JSON json_t *before = kept_before(&audit);
+    bool *unread = arena_array(arena, topology->node_count, sizeof *unread);
+    OWNED_JSON json_t *before = kept_before(&audit, unread);
     audit.before = before;
     recover_standbys(&audit);
+    if (finished != NULL)
+        drop_tables(&audit, finished);
     residue_audit(&audit);
-    *ret_clean = conclude(&audit, accept);
+    for (size_t i = 0; i < topology->node_count; i++)
+        audit.clean[i] = audit.clean[i] && !unread[i];
+    *ret_clean = conclude(&audit, request->accept);
     cluster_free(cluster);
     return STATUS_OK;
 }

@@ -2,127 +2,13 @@
 # SPDX-License-Identifier: MIT
 # tier: full
 # A whole run on real servers and agents that have host names, long node names with capitals, an
-# application name of their own and no data checksums. It has its own network, /etc/hosts,
-# /tmp and process ids, so nothing leaves it and everything ends with it.
-set -euo pipefail
-programs=$(realpath "$1")
-bin=$(pg_config --bindir)
-
-if [ "${2:-}" != inside ]; then
-    if [ "$(id -u)" -ne 0 ] || [ ! -x "$bin/initdb" ]; then
-        echo "not run: needs root and a PostgreSQL server"
-        exit 0
-    fi
-    work=$(mktemp -d /tmp/ordeal-names-XXXXXX)
-    trap 'rm -rf "$work"' EXIT
-    mkdir "$work/bin"
-    cp "$programs"/ordeal{,d,-*} scenarios/baseline.yaml "$work/bin"
-    unshare --mount --net --pid --fork --kill-child --mount-proc bash "$0" "$programs" inside "$work"
-    exit
-fi
-
-# What other tests create in /tmp meanwhile would count as residue.
-mount --bind "$3" /tmp
-work=/tmp programs=/tmp/bin scenario=/tmp/bin/baseline.yaml
+# application name of their own and no data checksums.
 long=$(printf 'x%.0s' {1..56})
 primary=PG_1.a-$long standby=PG_2.a-$long client=_C.1.a-$long
-as_postgres=(setpriv --reuid postgres --regid postgres --init-groups)
-cd "$work"
+. tests/support/loopback_cluster.sh "$@"
 
-expect() { # CODE TEXT ARGUMENT...: exit code of ordeal and a text in its output
-    local code=$1 text=$2 status=0
-    shift 2
-    "$programs/ordeal" "$@" >out 2>&1 || status=$?
-    if [ "$status" -ne "$code" ]; then
-        cat out ./*.log
-        echo "ordeal $*: exit $status, expected $code"
-        exit 1
-    fi
-    says "$text"
-}
-
-says() { # TEXT: wherever the output is wrapped
-    [[ $(tr -s ' \n' ' ' <out) == *"$1"* ]] || { cat out; echo "the output lacks: $1"; exit 1; }
-}
-
-set_up_host() {
-    ip link set lo up
-    ip address add 192.0.2.1/32 dev lo
-    echo 'hosts: files' >nsswitch.conf
-    printf '%s\n' '127.0.0.1 localhost' '127.0.0.11 db1.test' '::1 db2.test' '127.0.0.12 db2.test' \
-        '127.0.0.13 app.test' >hosts
-    mount --bind nsswitch.conf /etc/nsswitch.conf
-    mount --bind hosts /etc/hosts
-    chmod 755 .
-    mkdir volume node
-    mount -t tmpfs -o mode=755 tmpfs volume
-    install -d -o postgres volume/{db1,db2,app}
-    install -o postgres -m 600 <(echo secret) password
-}
-
-# A node's processes see its own directory as $work/node: the data directory has one path everywhere.
-on_node() { # HOST COMMAND...
-    # shellcheck disable=SC2016
-    unshare --mount sh -c 'mount --bind "volume/$0" node && exec "$@"' "$@"
-}
-
-start_server() { # HOST ADDRESS
-    on_node "$1" "${as_postgres[@]}" "$bin/pg_ctl" -sw -D "$work/node/data" -l "$work/node/log" \
-        -o "-c listen_addresses=$2 -c unix_socket_directories=" start
-}
-
-start_servers() {
-    local options=()
-    if "$bin/initdb" --help | grep -q no-data-checksums; then options=(--no-data-checksums); fi
-    "${as_postgres[@]}" "$bin/initdb" -N -A trust "${options[@]}" -D volume/db1/data >/dev/null
-    printf '%s\n' 'host all all 127.0.0.0/8 trust' 'host replication all 127.0.0.0/8 trust' \
-        >volume/db1/data/pg_hba.conf
-    start_server db1 127.0.0.11
-    sql 'CREATE ROLE load LOGIN' 'CREATE DATABASE app OWNER load'
-    "${as_postgres[@]}" "$bin/pg_basebackup" -c fast -N -R -C -S replica_b -D volume/db2/data \
-        -d 'host=db1.test application_name=REPLICA.b'
-    start_server db2 127.0.0.12
-    sql "ALTER SYSTEM SET synchronous_standby_names = '\"Replica.B\"'" 'SELECT pg_reload_conf()'
-}
-
-sql() {
-    printf '%s;\n' "$@" | "$bin/psql" -qX -v ON_ERROR_STOP=1 -h db1.test -U postgres >/dev/null
-}
-
-start_agent() { # NODE HOST
-    mkdir "state-$2"
-    printf 'schema: ordeal/policy-1\ntarget: yes\n' >"state-$2/policy.yaml"
-    on_node "$2" "$programs/ordeald" --node "$1" --listen "$2.test:7432" --ca pki/ca.crt \
-        --certificate "pki/$1.crt" --key "pki/$1.key" --state "$work/state-$2" 2>"$2.log" &
-}
-
-cat >topology.yaml <<YAML
-schema: ordeal/topology-1
-name: names
-kind: external
-promise: { durability: quorum }
-ha: { manager: observe }
-control: { ca: pki/ca.crt, certificate: pki/orchestrator.crt, key: pki/orchestrator.key }
-database:
-  version: $("$bin/postgres" -V | grep -o '[0-9]\+' | head -1)
-  data: $work/node/data
-  superuser: { user: postgres, password-file: $work/password }
-  workload: { user: load, password-file: $work/password, database: app }
-endpoint: { hosts: [$primary, $standby] }
-nodes:
-  - { name: $primary, address: db1.test, zone: a, roles: [database] }
-  - { name: $standby, address: db2.test, zone: b, roles: [database], application-name: Replica.B }
-  - { name: $client, address: app.test, zone: a, roles: [client] }
-YAML
 sed 's/db1.test/typo.test/' topology.yaml >typo.yaml
 sed 's/app.test/192.0.2.1/' topology.yaml >mixed.yaml
-
-set_up_host
-start_servers
-expect 0 "pki/$client.crt" pki init pki -t topology.yaml
-start_agent "$primary" db1
-start_agent "$standby" db2
-start_agent "$client" app
 
 expect 0 'agent answers' status -t topology.yaml
 expect 0 "not checked: checksums on $primary" run "$scenario" -t topology.yaml -o run

@@ -91,7 +91,6 @@ static enum status heed_primary(struct runbook *runbook, const struct ha_state *
                   "both nodes are left unchanged",
                   primary->node->name, primary->timeline, runbook->memory.primary->name,
                   runbook->memory.timeline);
-        error_hint(err, "Stop the node that must not be primary, then recover the run again.");
         return STATUS_REFUSED;
     }
     if (runbook->stage == STAGE_PROMOTING && primary->node != runbook->chosen) {

@@ -271,9 +271,10 @@ static enum status dial(const char *lab, int *ret_fd, struct error *err)
         return error_system(err, "could not create a socket");
     if (connect(fd, (struct sockaddr *) &address, sizeof(address)) < 0) {
         error_set(err, STATUS_NOT_FOUND, "lab %s is not up", lab);
-        error_hint(
-            err,
-            "Start a lab with \"ordeal lab up\", or remove a broken one with \"ordeal lab down\".");
+        error_hint(err,
+                   "Start a lab with \"ordeal lab up\", or remove a broken one with \"ordeal lab "
+                   "down --name %s\".",
+                   lab);
         return STATUS_NOT_FOUND;
     }
     *ret_fd = take_fd(&fd);

@@ -29,8 +29,10 @@ static enum status read_up(const char *name, struct lab_state *ret_state, struct
         status =
             error_set(err, STATUS_NOT_FOUND, "the supervisor of lab %s is no longer running", name);
     if (status == STATUS_NOT_FOUND)
-        error_hint(err, "Start the lab with \"ordeal lab up\", or remove its leftovers with "
-                        "\"ordeal lab down\".");
+        error_hint(err,
+                   "Start the lab with \"ordeal lab up\", or remove its leftovers with \"ordeal "
+                   "lab down --name %s\".",
+                   name);
     return status;
 }
 

@@ -63,7 +63,9 @@ static enum status want_absent(const struct question *question, struct error *er
     if (state_read(name, &state, NULL) == STATUS_OK && state.up) {
         error_set(err, STATUS_EXISTS, "lab %s is already up, nothing was changed", name);
         error_hint(err,
-                   "Show it with \"ordeal lab status\", or remove it with \"ordeal lab down\".");
+                   "Show it with \"ordeal lab status --name %s\", or remove it with \"ordeal lab "
+                   "down --name %s\".",
+                   name, name);
         return STATUS_EXISTS;
     }
     if (access(lab_path(arena, name, ""), F_OK) < 0)

@@ -43,6 +43,7 @@ listens || fail "it returned before the agent listened"
 [ "$(ps -o sid= -p "$(supervisor)")" -eq "$(supervisor)" ] || fail "it has no session of its own"
 expect 70 supervise
 says "already running .*process $(supervisor)"
+stop=$(sed -n 's/.*Stop it with: //p' "$work/err")
 
 killed=$(guardian)
 kill -KILL "$killed"
@@ -53,7 +54,7 @@ until_ok 5 is_rotated
 [ "$(stat -c %s "$state/ordeald.log.1")" -eq 1048576 ] || fail "the old log is not bounded"
 grep -aq newest "$state/ordeald.log.1" || fail "the newest lines were dropped"
 
-expect 0 "$ordeald" --stop --state "$state"
+PATH=${ordeald%/*}:$PATH expect 0 sh -c "$stop"
 nothing_runs || fail "--stop returned before the processes had ended"
 expect 0 "$ordeald" --stop --state "$state"
 

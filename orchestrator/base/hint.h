@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Hints name commands such as `ordeal recover`. Without -t, such a command fails, or acts on a lab
+ * that happens to be up. Agents and rules do not know the topology file, so it is added here.
+ */
+#ifndef ORDEAL_ORCHESTRATOR_BASE_HINT_H
+#define ORDEAL_ORCHESTRATOR_BASE_HINT_H
+
+#include "lib/base/arena.h"
+
+/* Adds "-t FILE" to each such command in backquotes. Returns `text` if it or `file` is NULL. */
+const char *hint_with_topology(struct arena *arena, const char *text, const char *file);
+/* The same for the hint of an error. */
+void hint_add_topology(struct error *err, const char *file);
+
+#endif
