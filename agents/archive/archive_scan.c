@@ -184,6 +184,30 @@ static enum status scan_all(struct scan *scan, json_t **ret_result, struct error
     return STATUS_OK;
 }
 
+/* A name becomes part of a path and of a shell command. */
+static enum status check_name(const json_t *name, struct error *err)
+{
+    const char *text = json_is_string(name) ? json_string_value(name) : "";
+    size_t digits = strspn(text, "0123456789ABCDEF");
+
+    if (digits > 0 && (text[digits] == '\0' || strcmp(text + digits, ".history") == 0))
+        return STATUS_OK;
+    return error_set(err, STATUS_INVALID,
+                     "archive.scan: \"%.64s\" is not the name of a WAL segment or history file",
+                     text);
+}
+
+static enum status check_names(const json_t *params, struct error *err)
+{
+    const json_t *names = json_object_get(params, "names");
+    const json_t *stranger = json_object_get(params, "stranger");
+    enum status status = json_is_string(stranger) ? check_name(stranger, err) : STATUS_OK;
+
+    for (size_t i = 0; status == STATUS_OK && i < json_array_size(names); i++)
+        status = check_name(json_array_get(names, i), err);
+    return status;
+}
+
 enum status archive_scan(const struct method_call *call, json_t **ret_result, struct error *err)
 {
     struct scan scan = {.call = call,
@@ -193,8 +217,10 @@ enum status archive_scan(const struct method_call *call, json_t **ret_result, st
                         .fetched = json_object_get(call->params, "fetch") != NULL,
                         .segment_bytes = (size_t) json_number(call->params, "segment_bytes", 0)};
     bool copied = scan.fetched || json_object_get(call->params, "store") != NULL;
-    enum status status = STATUS_OK;
+    enum status status = check_names(call->params, err);
 
+    if (status != STATUS_OK)
+        return status;
     if (strlen(scan.first) != WAL_NAME_SIZE - 1 || scan.segment_bytes < SCAN_HISTORY_MAX)
         return error_set(err, STATUS_INVALID, "archive.scan: \"%s\" is not a WAL segment name",
                          scan.first);

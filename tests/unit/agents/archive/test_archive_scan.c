@@ -236,6 +236,24 @@ static enum status fetch(struct error *err)
     return ask(params, err);
 }
 
+START_TEST(a_name_is_neither_a_path_nor_a_command)
+{
+    static const char *const names[] = {"../kept", "0; rm /tmp/kept", ""};
+
+    must_shell("install -o postgres /dev/null /tmp/kept");
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        struct error err = {0};
+        OWNED_JSON json_t *params = json_pack(
+            "{s:s, s:i, s:s, s:s, s:[s]}", "folder", "/tmp/fetched", "segment_bytes", (int) SEGMENT,
+            "first", "000000010000000000000001", "fetch", "false %f", "names", names[i]);
+        enum status status = ask(params, &err);
+
+        ck_assert_int_eq(access("/tmp/kept", F_OK), 0);
+        ck_assert_int_eq(status, STATUS_INVALID);
+    }
+}
+END_TEST
+
 START_TEST(what_is_encrypted_comes_through_its_archiver)
 {
     struct error err = {0};
@@ -280,6 +298,7 @@ int main(void)
                                   no_child_outlives_the_scan,
                                   an_object_that_the_archiver_alone_cannot_fetch_is_damaged,
                                   histories_are_read,
+                                  a_name_is_neither_a_path_nor_a_command,
                                   what_is_encrypted_comes_through_its_archiver};
 
     return run_suite_unless(throwaway_isolate(), "archive.scan", 60, setup, teardown, tests,
