@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "agents/core/agent.h"
+#include "agents/core/policy.h"
 #include "agents/core/power.h"
 #include "agents/core/spool.h"
 #include "agents/fingerprint/fingerprint.h"
@@ -42,6 +43,7 @@ static enum status hello(const struct method_call *call, json_t **ret_result, st
         json_pack("{s:s, s:s, s:i, s:s, s:I, s:I}", "node", agent->options->node, "version",
                   ORDEAL_VERSION, "protocol", RPC_PROTOCOL, "boot_id", agent->boot_id, "boot_ns",
                   (json_int_t) clock_boot_ns(), "wall_ns", (json_int_t) clock_wall_ns());
+    json_object_set_new(*ret_result, "policy", policy_summary(call->state_folder));
     if (pem_days_left(SSL_CTX_get0_certificate(agent->tls), &days))
         json_object_set_new(*ret_result, "certificate_days", json_integer(days));
     return STATUS_OK;

@@ -60,7 +60,9 @@ static enum status node_permits(const struct method_call *call, json_t **ret_res
     if (status != STATUS_OK)
         return status;
     if (permission_of_run(call->state_folder, call->session, change ? USE_CHANGE : USE_SERVE,
-                          &refusal) != STATUS_OK)
+                          &refusal) != STATUS_OK ||
+        permission_of_entries(call->state_folder, call->session, "node.permits", call->params,
+                              &refusal) != STATUS_OK)
         add_refusal(refusals, -1, &refusal);
     else
         for (size_t i = 0; i < json_array_size(faults); i++)

@@ -4,13 +4,15 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "faults/allow_list.h"
 #include "faults/fault.h"
+#include "lib/data/json.h"
 
 enum { LONGEST_MS = 3600 * 1000, WORDS_MAX = 256 };
 
 struct policy_file {
     const char *schema;
-    const struct yaml_node *commands;
+    const struct yaml_node *commands, *allow;
     struct policy policy;
 };
 
@@ -29,6 +31,7 @@ const struct yaml_field policy_file_fields[] = {
     KEY("load-user", YAML_TEXT, policy.load_user),
     KEY("load-shell", YAML_BOOLEAN, policy.load_shell),
     KEY("load-commands", YAML_NODE, commands),
+    KEY("allow", YAML_NODE, allow),
     {.type = YAML_END},
 };
 
@@ -127,6 +130,10 @@ static void check_values(const struct yaml_node *root, const struct policy_file 
     want_value(root, "faults",
                "has no entries: write faults: [] to allow none, or remove the key to allow all",
                errors);
+    want_value(root, "allow",
+               "has no entries: write allow: [] to allow nothing, or remove the key to allow any "
+               "command",
+               errors);
     want_value(root, "production", "has no value: write yes or no", errors);
     for (size_t i = 0; policy->faults != NULL && policy->faults[i] != NULL; i++)
         check_fault(errors, yaml_get(root, "faults"), policy->faults[i]);
@@ -184,5 +191,9 @@ void policy_file_read(const struct yaml_node *root, struct policy *policy,
     yaml_read(root, policy_file_fields, &file, errors);
     check_values(root, &file, errors);
     read_commands(file.commands, &file.policy, errors);
+    if (file.allow != NULL)
+        file.policy.allow = allow_list_read(file.allow, errors);
+    else if (yaml_get(root, "target") != NULL && !file.policy.target)
+        file.policy.allow = json_own(errors->arena, json_array());
     *policy = file.policy;
 }

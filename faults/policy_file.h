@@ -18,6 +18,7 @@ struct policy {
     const char *load_user;                   /* the operating system user that runs user loads */
     bool load_shell;                         /* pgbench scripts may run shell commands */
     const char *const *const *load_commands; /* patterns for their argv; NULL: none */
+    const json_t *allow;                     /* see allow_list.h; NULL: any command and file */
 };
 
 extern const struct yaml_field policy_file_fields[];

@@ -5,21 +5,47 @@
 
 #include "agents/core/halt_file.h"
 #include "agents/core/policy.h"
+#include "faults/allow_list.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 
 /* --- what a method does to the node; one that is not listed changes it ------------------------ */
 
-/* To see, to ask, to undo, to fetch, to leave; and the lever itself. */
+/*
+ * To ask, to undo, to fetch, to leave; and the lever itself. They run no command and read no file
+ * that the session names. An undo has what it needs in its record.
+ */
 static const char *const always[] = {
-    "hello",          "session.open",     "session.close",      "session.tunnels",
-    "heartbeat",      "node.permits",     "node.halt",          "node.resume",
-    "node.facts",     "node.fingerprint", "node.forget",        "fault.supported",
-    "fault.observe",  "fault.undo",       "fault.witness",      "fault.list",
-    "recover",        "file.list",        "file.read",          "load.stop",
-    "user-load.stop", "sample.start",     "sample.stop",        "sample.memory",
-    "postgres.state", "postgres.tokens",  "postgres.preflight", "ha.request",
-    "ha.watchdog",    "logs.mark",        "logs.collect",       NULL,
+    "hello",
+    "session.open",
+    "session.close",
+    "session.tunnels",
+    "heartbeat",
+    "node.permits",
+    "node.halt",
+    "node.resume",
+    "node.forget",
+    "fault.observe",
+    "fault.undo",
+    "fault.list",
+    "recover",
+    "file.list",
+    "file.read",
+    "load.stop",
+    "user-load.stop",
+    "sample.stop",
+    NULL,
+};
+
+/* They change nothing, but use the session's programs and files. */
+static const char *const reads[] = {
+    "node.facts",         "node.fingerprint",
+    "fault.supported",    "fault.witness",
+    "sample.start",       "sample.memory",
+    "postgres.state",     "postgres.tokens",
+    "postgres.preflight", "ha.request",
+    "ha.watchdog",        "logs.mark",
+    "logs.collect",       NULL,
 };
 
 /* They bring service back, or keep a deposed primary from writing. */
@@ -108,16 +134,35 @@ enum status permission_of_run(const char *state_folder, const struct session *se
     return status == STATUS_OK ? check_use(state_folder, session, use, err) : status;
 }
 
+/* A session is checked as a whole, because nearly every method uses several of its members. */
+enum status permission_of_entries(const char *state_folder, const struct session *session,
+                                  const char *method, const json_t *params, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_JSON json_t *needed = session != NULL ? json_deep_copy(session->entries) : json_array();
+    struct policy policy;
+
+    allow_list_add(needed, method, params);
+    if (json_array_size(needed) == 0)
+        return STATUS_OK;
+    enum status status = policy_load(arena, state_folder, &policy, err);
+    return status == STATUS_OK ? policy_allows_entries(&policy, needed, err) : status;
+}
+
 enum status permission_of_method(const char *state_folder, const struct session *session,
                                  const char *method, const json_t *params, struct error *err)
 {
     enum permission_use use = use_of(method, params);
+    enum status status = STATUS_OK;
 
     if (is_in(always, method))
         return STATUS_OK;
     if (is_repair(method, params))
-        return check_use(state_folder, session, use, err);
-    return permission_of_run(state_folder, session, use, err);
+        status = check_use(state_folder, session, use, err);
+    else if (!is_in(reads, method))
+        status = permission_of_run(state_folder, session, use, err);
+    return status == STATUS_OK ? permission_of_entries(state_folder, session, method, params, err)
+                               : status;
 }
 
 enum status permission_of_fault(const char *state_folder, const struct fault *fault,

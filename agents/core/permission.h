@@ -3,8 +3,9 @@
  * May this be done to this node now? The owner's policy file and the lever answer, as they are at
  * that moment.
  *
- * To look, to undo and to leave is always allowed. What brings service back is allowed on a halted
- * node, too: the lever ends tests, not their repair.
+ * To undo and to leave is always allowed, and to look needs only the entries of the list `allow`.
+ * What brings service back is allowed on a halted node, too: the lever ends tests, not their
+ * repair.
  */
 #ifndef ORDEAL_AGENTS_PERMISSION_H
 #define ORDEAL_AGENTS_PERMISSION_H
@@ -16,6 +17,11 @@
 MUST_CHECK enum status permission_of_method(const char *state_folder, const struct session *session,
                                             const char *method, const json_t *params,
                                             struct error *err);
+
+/* A part of that: does the policy list all that the request and its session name? */
+MUST_CHECK enum status permission_of_entries(const char *state_folder,
+                                             const struct session *session, const char *method,
+                                             const json_t *params, struct error *err);
 
 /* What a run wants of a node beside faults. */
 enum permission_use {

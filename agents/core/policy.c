@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "faults/allow_list.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 #include "lib/base/units.h"
@@ -72,6 +73,18 @@ enum status policy_load(struct arena *arena, const char *state_folder, struct po
         return refuse_all(err);
     *ret_policy = policy;
     return STATUS_OK;
+}
+
+json_t *policy_summary(const char *state_folder)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct policy policy;
+    struct error err = {0};
+
+    if (policy_load(arena, state_folder, &policy, &err) != STATUS_OK)
+        return json_pack("{s:o}", "error", json_lossy_string(err.message));
+    return json_pack("{s:o, s:b, s:O?}", "path", json_lossy_string(policy.path), "target",
+                     policy.target, "allow", policy.allow);
 }
 
 /* --- the rules ------------------------------------------------------------------------------- */
@@ -142,6 +155,25 @@ enum status policy_allows_fault(const struct policy *policy, const char *fault, 
             return status;
     }
     return STATUS_OK;
+}
+
+enum status policy_allows_entries(const struct policy *policy, const json_t *needed,
+                                  struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_JSON json_t *missing = allow_list_missing(policy->allow, needed);
+
+    if (policy->allow == NULL || json_array_size(missing) == 0)
+        return STATUS_OK;
+    error_set(err, STATUS_REFUSED, "%s does not list %s",
+              policy->target ? "the policy of this node"
+                             : "this node is not marked as a target, and its policy",
+              allow_entry_name(arena, json_array_get(missing, 0)));
+    error_hint(err,
+               "The node's administrator can add the entry to 'allow' in %s. `ordeal doctor` "
+               "prints all that the topology needs.",
+               policy->path);
+    return STATUS_REFUSED;
 }
 
 /* "*" is one argument that is not an option; a final "..." is any further arguments. */

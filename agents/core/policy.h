@@ -23,6 +23,8 @@
  */
 MUST_CHECK enum status policy_load(struct arena *arena, const char *state_folder,
                                    struct policy *ret_policy, struct error *err);
+/* The member `policy` of the result of `hello` (docs/protocol.md). */
+json_t *policy_summary(const char *state_folder);
 /*
  * The rules, one by one; STATUS_REFUSED names the one that forbids it and what to do.
  * `has_key`: the run was started with --production.
@@ -33,6 +35,9 @@ MUST_CHECK enum status policy_allows_change(const struct policy *policy, struct 
 /* `paths`: what the fault touches, absolute; NULL: nothing. */
 MUST_CHECK enum status policy_allows_fault(const struct policy *policy, const char *fault,
                                            int64_t hold_ms, const json_t *paths, struct error *err);
+/* `needed`: the entries of a request and of its session (faults/allow_list.h). */
+MUST_CHECK enum status policy_allows_entries(const struct policy *policy, const json_t *needed,
+                                             struct error *err);
 /* Of user loads: a command, and \shell or \setshell in a pgbench script. */
 MUST_CHECK enum status policy_allows_command(const struct policy *policy, const char *const *argv,
                                              struct error *err);

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include "agents/core/fault_cluster.h"
+#include "faults/allow_list.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/rpc/rpc.h"
@@ -349,6 +350,9 @@ enum status session_new(const char *state_folder, const json_t *params,
     enum status status = read_parts(copy, &parts, err);
     if (status != STATUS_OK)
         return status;
+    json_t *entries = json_own(arena, json_array());
+    allow_list_add(entries, "session.open", copy);
+    session->entries = entries;
     session->run = parts.run;
     session->lease_ms = parts.lease_ms;
     session->production = parts.production != 0;

@@ -55,6 +55,7 @@ struct session {
     const char *control_address; /* the orchestrator's end of the connection */
     int control_port;            /* the agent's listening port */
     const json_t *tunnels;       /* as session.tunnels has them; NULL: none */
+    const json_t *entries;       /* what it needs in the policy's list `allow` */
 };
 
 /* Parse and check; STATUS_INVALID names the member. Creates the spool below state_folder. */

@@ -72,6 +72,15 @@ void audit_found_with(const struct audit *audit, const struct topology_node *nod
     va_end(args);
 }
 
+void audit_found_lines(const struct audit *audit, const char *lines, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    add(audit, (struct audit_finding){.checked = true, .lines = lines}, format, args);
+    va_end(args);
+}
+
 void audit_unchecked(const struct audit *audit, const char *format, ...)
 {
     va_list args;

@@ -34,6 +34,7 @@ struct audit_finding {
     bool checked;     /* false: `text` says why the rule could not be applied */
     const char *node; /* NULL: the whole cluster */
     const char *text, *fix;
+    const char *lines; /* to copy into a file; not for a journal, as they may be secret; or NULL */
 };
 
 struct audit_findings {
@@ -69,6 +70,8 @@ void audit_found(const struct audit *audit, const char *format, ...) PRINTF_LIKE
 /* About another node than the fact's, or with another fix than the rule's; NULL keeps either. */
 void audit_found_with(const struct audit *audit, const struct topology_node *node, const char *fix,
                       const char *format, ...) PRINTF_LIKE(4, 5);
+void audit_found_lines(const struct audit *audit, const char *lines, const char *format, ...)
+    PRINTF_LIKE(3, 4);
 void audit_unchecked(const struct audit *audit, const char *format, ...) PRINTF_LIKE(2, 3);
 /* A `check` that reports the failure of the fact, with its hint. */
 void audit_failure(const struct audit *audit);

@@ -3,11 +3,13 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "faults/allow_list.h"
 #include "lib/base/version.h"
 #include "lib/data/json.h"
 #include "lib/rpc/tls.h"
 #include "orchestrator/audit/audit.h"
 #include "orchestrator/audit/promise.h"
+#include "topologies/file/topology_policy.h"
 
 /* ---- the topology ---- */
 
@@ -105,6 +107,35 @@ static void agent_version(const struct audit *audit)
     if (strcmp(version, ORDEAL_VERSION) != 0)
         audit_found(audit, "the agent has version %s, and the orchestrator %s", version,
                     ORDEAL_VERSION);
+}
+
+/* Agents of earlier releases know no list, and do not report their policy. */
+static void no_allow_list(const struct audit *audit)
+{
+    const json_t *policy = json_object_get(audit->fact->json, "policy");
+
+    if (json_object_get(policy, "error") == NULL &&
+        !json_is_array(json_object_get(policy, "allow")))
+        audit_found(audit, "the orchestrator's key is root on this node");
+}
+
+/* No entry would help a database node that is not a target; `not-permitted` reports that. */
+static void not_listed(const struct audit *audit)
+{
+    struct arena *arena = audit->facts->arena;
+    const json_t *policy = json_object_get(audit->fact->json, "policy");
+    const json_t *allowed = json_object_get(policy, "allow");
+
+    if (!json_is_array(allowed) ||
+        ((audit->node->roles & ROLE_DATABASE) != 0 && !json_flag(policy, "target", false)))
+        return;
+    const json_t *missing = topology_unlisted(arena, audit->topology, audit->node, allowed);
+    size_t count = json_array_size(missing);
+    if (count > 0)
+        audit_found_lines(audit, allow_list_lines(arena, missing),
+                          "the policy %s does not list %s%s", json_text(policy, "path", "?"),
+                          allow_entry_name(arena, json_array_get(missing, 0)),
+                          count > 1 ? arena_printf(arena, " and %zu more", count - 1) : "");
 }
 
 static void run_in_progress(const struct audit *audit)
@@ -207,6 +238,19 @@ const struct audit_rule cluster_rules[] = {
      .why = "The two may know different faults, parameters and requests.",
      .fix = "Run `ordeal deploy`, which installs the orchestrator's version.",
      .check = agent_version},
+    {.id = "no-allow-list",
+     .source = FACT_GREETING,
+     .why = "Without the list `allow` in its policy, an agent runs any command and reads any file.",
+     .fix =
+         "Add the list that `ordeal deploy` prints, or `allow: []` and ask `ordeal doctor` again.",
+     .check = no_allow_list},
+    {.id = "not-listed",
+     .source = FACT_GREETING,
+     .severity = AUDIT_REFUSAL,
+     .preflight = true,
+     .why = "The agent runs only the commands and reads only the files that its policy lists.",
+     .fix = "The node's administrator can add the missing lines below `allow:` in that file.",
+     .check = not_listed},
     {.id = "run-in-progress",
      .source = FACT_FAULTS,
      .severity = AUDIT_REFUSAL,

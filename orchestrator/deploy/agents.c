@@ -8,7 +8,9 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/embed.h"
+#include "lib/data/json.h"
 #include "lib/os/host_lookup.h"
+#include "lib/rpc/rpc.h"
 #include "orchestrator/deploy/certificates.h"
 #include "topologies/cluster/cluster.h"
 
@@ -252,7 +254,19 @@ void agents_start(struct site *site, const struct inspection *inspections,
     site_run(site, records, "could not record the agent's version");
 }
 
-enum status agents_confirm(struct site *site, struct error *err)
+static const json_t *ask_policy(struct arena *arena, struct cluster *cluster,
+                                struct site_host *host)
+{
+    json_t *hello = NULL;
+
+    if (cluster_call(cluster, host->node->name, "hello",
+                     json_pack("{s:i}", "protocol", RPC_PROTOCOL), CONFIRM_MS, &hello,
+                     &host->error) != STATUS_OK)
+        return NULL;
+    return json_object_get(json_own(arena, hello), "policy");
+}
+
+enum status agents_confirm(struct site *site, const json_t **policies, struct error *err)
 {
     const struct cluster_options options = {.run = "deploy", .no_session = true};
     struct cluster *cluster;
@@ -267,6 +281,8 @@ enum status agents_confirm(struct site *site, struct error *err)
         if (site_host_ok(host) && cluster_wait_connected(cluster, host->node->name, deadline_ns,
                                                          &host->error) != STATUS_OK)
             error_context(&host->error, "the agent is running, but cannot be reached");
+        if (site_host_ok(host))
+            policies[i] = ask_policy(site->arena, cluster, host);
     }
     cluster_free(cluster);
     return STATUS_OK;

@@ -24,7 +24,11 @@ void agents_copy(struct site *site, const struct inspection *inspections,
                  const struct payloads *files);
 void agents_start(struct site *site, const struct inspection *inspections,
                   const struct payloads *files);
-/* Connects to each agent as a run would. */
-MUST_CHECK enum status agents_confirm(struct site *site, struct error *err);
+/*
+ * Connects to each agent as a run would. `policies` gets the member `policy` of each host's
+ * `hello`, in the site's arena, or NULL.
+ */
+MUST_CHECK enum status agents_confirm(struct site *site, const json_t **policies,
+                                      struct error *err);
 
 #endif

@@ -9,6 +9,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "faults/allow_list.h"
+
 struct change {
     const char *where, *what;
 };
@@ -93,18 +95,20 @@ static const char *who(struct arena *arena)
     return text;
 }
 
-const char *consent_policy(struct arena *arena, bool yes)
+const char *consent_policy(struct arena *arena, bool yes, bool target, const json_t *allow)
 {
     time_t now = time(NULL);
     struct tm utc;
     char when[32];
+    const char *key = json_array_size(allow) > 0 ? "allow:\n" : "allow: []\n";
 
     strftime(when, sizeof when, "%F %R UTC", gmtime_r(&now, &utc));
-    return arena_printf(arena,
-                        "# Consent given by %s on %s, %s.\n"
-                        "# `ordeal deploy` never changes this file. Edit it to restrict faults.\n"
-                        "schema: ordeal/policy-1\n"
-                        "target: yes\n",
-                        who(arena), when,
-                        yes ? "with `ordeal deploy --yes`" : "at the prompt of `ordeal deploy`");
+    return arena_printf(
+        arena,
+        "# Consent given by %s on %s, %s.\n"
+        "# `ordeal deploy` never changes this file. Edit it to restrict faults.\n"
+        "schema: ordeal/policy-1\n"
+        "target: %s\n%s%s",
+        who(arena), when, yes ? "with `ordeal deploy --yes`" : "at the prompt of `ordeal deploy`",
+        target ? "yes" : "no", allow != NULL ? key : "", allow_list_lines(arena, allow));
 }

@@ -19,7 +19,7 @@ void changes_print(const struct changes *changes);
 
 /* STATUS_REFUSED unless `yes` is set or the answer on stdin is yes. */
 MUST_CHECK enum status consent_ask(const char *question, bool yes, struct error *err);
-/* The policy file that records this user's consent. */
-const char *consent_policy(struct arena *arena, bool yes);
+/* The policy file that records this user's consent. `allow`: the entries of its list, or NULL. */
+const char *consent_policy(struct arena *arena, bool yes, bool target, const json_t *allow);
 
 #endif

@@ -6,13 +6,19 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "faults/allow_list.h"
 #include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "orchestrator/base/terminal.h"
 #include "orchestrator/deploy/agents.h"
 #include "orchestrator/deploy/certificates.h"
 #include "orchestrator/deploy/consent.h"
 #include "orchestrator/deploy/database.h"
+#include "topologies/file/topology_policy.h"
 
 enum { KIB = 1024, MIB = 1024 * KIB, TEXT_MAX = 64 * KIB, SPARE_BYTES = 2 * MIB };
+
+#define POLICY SITE_STATE "/policy.yaml"
 
 struct deployment {
     const struct deploy_options *options;
@@ -20,6 +26,7 @@ struct deployment {
     struct bundle bundle;
     struct inspection *inspections; /* for each host */
     struct payloads *files;         /* for each host */
+    const json_t **policies;        /* for each host, as its agent reports it in the end */
     struct certificate_plan certificates;
     struct database_plan *database;
     bool agreed; /* by --yes, or to a plan that is not empty */
@@ -133,9 +140,57 @@ static enum status list_files(struct deployment *deployment, struct error *err)
 }
 
 /* No fault acts on a node that only drives the others' power. */
-static bool needs_policy(const struct topology_node *node, const struct inspection *inspection)
+static bool is_target(const struct topology_node *node)
 {
-    return node->roles != ROLE_POWER && !inspection_has(inspection, "policy");
+    return node->roles != ROLE_POWER;
+}
+
+/* For a new policy. NULL if --agent names an earlier release, which would reject the list. */
+static const json_t *new_list(const struct deployment *deployment, size_t index)
+{
+    const struct site *site = deployment->site;
+    const struct payload *agent =
+        payloads_find(&deployment->bundle.files, SITE_PROGRAMS "/ordeald");
+
+    if (agent == NULL ||
+        memmem(agent->data, agent->size, ALLOW_LIST_MARK, strlen(ALLOW_LIST_MARK)) == NULL)
+        return NULL;
+    return topology_unlisted(site->arena, site->topology, site->hosts[index].node, NULL);
+}
+
+/* Earlier releases gave a power node no policy, and an upgrade leaves it so. */
+static bool needs_policy(const struct deployment *deployment, size_t index)
+{
+    const struct inspection *inspection = &deployment->inspections[index];
+
+    return !inspection_has(inspection, "policy") &&
+           (is_target(deployment->site->hosts[index].node) ||
+            !inspection_has(inspection, "started"));
+}
+
+/* A change of several lines; changes_print() ends the last one. */
+static void add_with_list(struct arena *arena, struct changes *changes, const char *node,
+                          const char *text, const json_t *entries)
+{
+    char *what = arena_printf(arena, "%s\n%s", text, allow_list_lines(arena, entries));
+
+    what[strlen(what) - 1] = '\0';
+    changes_add(arena, changes, node, what);
+}
+
+static void plan_policy(const struct deployment *deployment, size_t index, struct changes *changes)
+{
+    struct arena *arena = deployment->site->arena;
+    const struct topology_node *node = deployment->site->hosts[index].node;
+    const json_t *list = new_list(deployment, index);
+
+    if (is_target(node))
+        changes_add(arena, changes, node->name,
+                    "allow ALL FAULTS, including reboots and erasing volumes, in " POLICY);
+    add_with_list(arena, changes, node->name,
+                  list != NULL ? "let the agent run and read only this, as listed in " POLICY ":"
+                               : "let the orchestrator's key run ANY COMMAND as root",
+                  list);
 }
 
 static void plan_host(const struct deployment *deployment, size_t index, struct changes *changes)
@@ -165,10 +220,8 @@ static void plan_host(const struct deployment *deployment, size_t index, struct 
             arena_printf(arena, "%s it as root on port %" PRId64 ", %s",
                          inspection->running ? "restart" : "start", node->agent_port,
                          inspection->systemd ? "as ordeald.service" : "under its own supervisor"));
-    if (needs_policy(node, inspection))
-        changes_add(arena, changes, node->name,
-                    "allow ALL FAULTS, including reboots and erasing volumes, in " SITE_STATE
-                    "/policy.yaml");
+    if (needs_policy(deployment, index))
+        plan_policy(deployment, index, changes);
 }
 
 static enum status plan(struct deployment *deployment, struct changes *changes, struct error *err)
@@ -221,11 +274,13 @@ static void record_consent(const struct deployment *deployment)
 {
     struct site *site = deployment->site;
     struct remote_command *commands = site_commands(site);
-    const char *policy = consent_policy(site->arena, deployment->options->yes);
 
     for (size_t i = 0; i < site->count; i++) {
-        if (!needs_policy(site->hosts[i].node, &deployment->inspections[i]))
+        if (!needs_policy(deployment, i))
             continue;
+        const char *policy =
+            consent_policy(site->arena, deployment->options->yes, is_target(site->hosts[i].node),
+                           new_list(deployment, i));
         commands[i] = NODE_COMMAND(site->arena, "consent");
         commands[i].input = policy;
         commands[i].input_size = strlen(policy);
@@ -243,27 +298,55 @@ static enum status apply(struct deployment *deployment, struct error *err)
         status = list_files(deployment, err);
     if (status != STATUS_OK)
         return status;
+    deployment->policies = arena_array(site->arena, site->count, sizeof(json_t *));
     agents_copy(site, deployment->inspections, deployment->files);
     record_consent(deployment);
     agents_start(site, deployment->inspections, deployment->files);
     fputs("preparing PostgreSQL and testing logins\n", stderr);
     status = database_deploy(site, deployment->database, deployment->agreed, err);
-    return status == STATUS_OK ? agents_confirm(site, err) : status;
+    return status == STATUS_OK ? agents_confirm(site, deployment->policies, err) : status;
+}
+
+/* Only the node's administrator extends a policy. Returns whether it lets the topology run. */
+static bool advise(const struct site *site, const struct topology_node *node, const json_t *policy,
+                   struct changes *advice)
+{
+    const json_t *allowed = json_object_get(policy, "allow");
+    const json_t *missing = topology_unlisted(site->arena, site->topology, node, allowed);
+    const char *error = json_text(policy, "error", NULL);
+
+    if (error != NULL) {
+        changes_add(site->arena, advice, node->name,
+                    terminal_plain(arena_strdup(site->arena, error)));
+        return false;
+    }
+    if (policy == NULL || json_array_size(missing) == 0)
+        return true;
+    add_with_list(site->arena, advice, node->name,
+                  json_is_array(allowed)
+                      ? "Runs are refused until these lines are below `allow:` in " POLICY ":"
+                      : "The orchestrator's key is root here. To restrict it, add to " POLICY
+                        ":\nallow:",
+                  missing);
+    return !json_is_array(allowed);
 }
 
 static void print_outcome(const struct deployment *deployment)
 {
     const struct site *site = deployment->site;
+    struct changes advice = {0};
 
     for (size_t i = 0; i < site->count; i++) {
         const char *policy =
             inspection_fact(site->arena, &deployment->inspections[i], "policy", "");
 
-        if (site_host_ok(&site->hosts[i]))
-            printf("%s: ready%s\n", site->hosts[i].node->name,
-                   strcmp(policy, "other") == 0 ? "; its own policy was kept" : "");
+        if (!site_host_ok(&site->hosts[i]))
+            continue;
+        bool ready = advise(site, site->hosts[i].node, deployment->policies[i], &advice);
+        printf("%s: %s%s\n", site->hosts[i].node->name, ready ? "ready" : "deployed, but not ready",
+               strcmp(policy, "other") == 0 ? "; its own policy was kept" : "");
     }
-    fflush(stdout);
+    changes_print(&advice);
 }
 
 enum status deploy(struct arena *arena, const struct topology *topology,

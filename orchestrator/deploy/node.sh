@@ -120,7 +120,7 @@ activate() { # PATH...: all files of the new version
 # Writes stdin as the policy unless the node has one.
 consent() {
     ! exists "$policy" || return 0
-    cat >"$records/policy.new"
+    (umask 077 && cat >"$records/policy.new") # a listed command may contain a password
     sha256sum <"$records/policy.new" >"$records/policy.sha256"
     sync "$records/policy.new" "$records/policy.sha256"
     mv -nT "$records/policy.new" "$policy"

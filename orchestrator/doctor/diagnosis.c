@@ -94,10 +94,10 @@ static json_t *finding_json(const struct audit_finding *finding)
     if (!finding->checked)
         return json_pack("{s:s, s:s?, s:s}", "id", rule->id, "node", finding->node, "reason",
                          finding->text);
-    return json_pack("{s:s, s:s, s:b, s:s?, s:s, s:s, s:o}", "id", rule->id, "severity",
+    return json_pack("{s:s, s:s, s:b, s:s?, s:s, s:s, s:o, s:s*}", "id", rule->id, "severity",
                      diagnosis_severity(rule), "refuses_run", rule->severity == AUDIT_REFUSAL,
                      "node", finding->node, "what", finding->text, "why", rule->why, "fix",
-                     text_or_null(finding->fix));
+                     text_or_null(finding->fix), "lines", finding->lines);
 }
 
 static json_t *findings_json(const struct diagnosis *diagnosis, bool checked)

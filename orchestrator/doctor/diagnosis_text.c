@@ -262,7 +262,8 @@ static void put_faults(const struct page *page)
 
 /* ---- findings ---- */
 
-/* The findings of one rule, by text. An agent's errors begin with the node's name. */
+/* The findings of one rule, by text and with their lines as the key. An agent's errors begin with
+ * the node's name. */
 static struct groups findings_of(const struct page *page, const struct audit_rule *rule,
                                  bool checked)
 {
@@ -277,7 +278,8 @@ static struct groups findings_of(const struct page *page, const struct audit_rul
         if (node != NULL && strncmp(text, node, strlen(node)) == 0 &&
             strncmp(text + strlen(node), ": ", 2) == 0)
             text += strlen(node) + 2;
-        join(page->arena, &groups, (struct group){.key = "", .text = text, .hint = finding->fix},
+        const char *lines = finding->lines != NULL ? finding->lines : "";
+        join(page->arena, &groups, (struct group){.key = lines, .text = text, .hint = finding->fix},
              node);
     }
     return groups;
@@ -295,6 +297,7 @@ static void put_rule(const struct page *page, const struct audit_rule *rule)
         put(page, arena_printf(page->arena, "%s ", diagnosis_severity(rule)), 7,
             arena_printf(page->arena, "[%s]%s: %s", rule->id, on_nodes(page, &groups.items[i]),
                          groups.items[i].text));
+        buffer_puts(page->out, groups.items[i].key);
         join(page->arena, &fixes, (struct group){.key = "", .text = groups.items[i].hint}, NULL);
     }
     put(page, "  why: ", 7, rule->why);

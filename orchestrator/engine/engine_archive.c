@@ -14,7 +14,7 @@
 #include "lib/pg/wal_segment.h"
 #include "orchestrator/engine/engine_archive_inside.h"
 #include "orchestrator/engine/engine_state.h"
-#include "topologies/archive/archiver.h"
+#include "topologies/archive/requests.h"
 
 enum { LIST_MS = 30000, BACKLOG_MS = 10000, CLEAN_MS = 20000 };
 enum { RESTORE_END_MS = 30000 /* to stop the restored server, and to remove its data */ };
@@ -44,9 +44,7 @@ void archive_name_at(const struct ha_member *primary, uint64_t lsn, char name[WA
 
 const struct topology_node *archive_reader(const struct engine *engine)
 {
-    const struct topology_node *node = topology_first(engine->topology, ROLE_ARCHIVE);
-
-    return node != NULL ? node : topology_first(engine->topology, ROLE_CLIENT);
+    return archiver_reader(engine->topology);
 }
 
 void archive_journal(struct engine *engine, enum event_kind event, const char *node,
@@ -293,11 +291,6 @@ void archive_look(struct engine *engine, const struct ha_state *state, size_t fa
 
 /* ---- after ---- */
 
-const char *archive_scratch(const struct topology *topology)
-{
-    return topology->archive.scratch != NULL ? topology->archive.scratch : "/var/tmp";
-}
-
 static const char *restored_to(const struct engine *engine)
 {
     return json_text(params_of(engine, "restore"), "at", "end");
@@ -386,41 +379,33 @@ static enum status ask_reader(void *argument, json_t *argv, json_t **ret_result,
                        engine->topology->archive.restore_ms, ret_result, err);
 }
 
-/* All but those that say how to fetch. */
+/* All but `places`. */
 static json_t *restore_params(const struct engine *engine, const struct archive_use *use,
                               json_t *target, int64_t timeout_ms)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
     const struct topology *topology = engine->topology;
     const json_t *check = params_of(engine, "restore");
+    json_t *params = archiver_restore(topology, use);
 
-    return json_pack("{s:s, s:I, s:I, s:s, s:s, s:b, s:O*, s:O*, s:o*}", "run", engine->run,
-                     "within_ms", (json_int_t) topology->archive.restore_ms, "timeout_ms",
-                     (json_int_t) timeout_ms, "data", use->data, "restore_command",
-                     archiver_command(arena, use->archiver->restore_command, use), "examine",
-                     json_flag(check, "examine", true), "target", target, "rate",
-                     json_object_get(check, "rate"), "libraries",
-                     topology->archive.restore_libraries != NULL
-                         ? json_from_argv(topology->archive.restore_libraries)
-                         : NULL);
+    json_object_update_new(params, json_pack("{s:s, s:I, s:I, s:b, s:O*, s:O*}", "run", engine->run,
+                                             "within_ms", (json_int_t) topology->archive.restore_ms,
+                                             "timeout_ms", (json_int_t) timeout_ms, "examine",
+                                             json_flag(check, "examine", true), "target", target,
+                                             "rate", json_object_get(check, "rate")));
+    return params;
 }
 
 /* False, and nothing is journaled, if `may_repeat` and it may have overtaken the archiver. */
-static bool try_restore(struct engine *engine, const struct archiver *archiver,
-                        const struct ha_member *primary, bool may_repeat)
+static bool try_restore(struct engine *engine, const struct ha_member *primary, bool may_repeat)
 {
     const struct topology *topology = engine->topology;
     const struct topology_node *node = archive_reader(engine);
     OWNED_ARENA struct arena *arena = arena_new();
     struct error error = {0};
     json_t *result = NULL;
-    const char *data = arena_printf(arena, "%s/ordeal-restored", archive_scratch(topology));
     int64_t timeout_ms = topology->archive.restore_ms + RESTORE_END_MS;
     OWNED_JSON json_t *target = NULL, *server = server_before(engine, primary);
-    struct archive_use use = archiver_use(topology);
-    use.data = data;
-    use.backup = engine->archive.backup;
-    use = archiver_latest(archiver, use);
+    const struct archive_use use = archiver_use_aside(arena, topology, engine->archive.backup);
     enum status status = find_target(engine, primary, &target, &error);
 
     archive_announce(engine, "restoring a backup on", node->name, topology->archive.restore_ms);
@@ -432,7 +417,7 @@ static bool try_restore(struct engine *engine, const struct archiver *archiver,
         status = cluster_call(engine->cluster, node->name, "archive.restore", json_incref(params),
                               timeout_ms + ARCHIVE_ANSWER_MS, &result, &error);
     if (status != STATUS_OK)
-        archive_clean(engine, node->name, data);
+        archive_clean(engine, node->name, use.data);
     if (may_repeat && met_partial_file(status, &error))
         return false;
     /* STATUS_FAILED would say that the restore failed, not the copy of its result */
@@ -448,18 +433,17 @@ static bool try_restore(struct engine *engine, const struct archiver *archiver,
     return true;
 }
 
-static void restore(struct engine *engine, const struct archiver *archiver,
-                    const struct ha_member *primary)
+static void restore(struct engine *engine, const struct ha_member *primary)
 {
     char last[WAL_NAME_SIZE];
 
-    if (try_restore(engine, archiver, primary, true))
+    if (try_restore(engine, primary, true))
         return;
     journal_note(engine->journal, "the restore met an incomplete WAL file; repeating it once the "
                                   "server has archived its backlog");
     archive_name_at(primary, primary->lsn, last);
     archive_await(engine, primary, last);
-    try_restore(engine, archiver, primary, false);
+    try_restore(engine, primary, false);
 }
 
 /* The owner's retention goes on during a run: what it has removed by right is no hole. */
@@ -490,10 +474,10 @@ void archive_collect(struct engine *engine, const struct ha_member *primary)
     bool to_a_point = names(engine, "restore") && !to_the_end(engine);
     /* To its end: as it is at that moment. What the archive lacks then is what a disaster costs. */
     if (names(engine, "restore") && !to_a_point)
-        restore(engine, archiver, primary);
+        restore(engine, primary);
     if (names(engine, "archive") || to_a_point)
         archive_read(engine, archiver, primary);
     /* To a point: once all that was finished has had its time to come. */
     if (to_a_point)
-        restore(engine, archiver, primary);
+        restore(engine, primary);
 }

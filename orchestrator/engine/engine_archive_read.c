@@ -11,6 +11,7 @@
 #include "lib/pg/pg.h"
 #include "orchestrator/engine/engine_archive_inside.h"
 #include "orchestrator/engine/engine_state.h"
+#include "topologies/archive/requests.h"
 
 enum {
     SWITCH_MS = 10000,
@@ -85,22 +86,6 @@ static json_t *sums_of(struct engine *engine, const struct range *range)
 
 /* ---- two ways to its content ---- */
 
-/* Its files: in a folder that the reading node sees, or copied there from a bucket. */
-static json_t *by_itself(const struct engine *engine, const struct archiver *archiver)
-{
-    const struct topology *topology = engine->topology;
-    OWNED_ARENA struct arena *arena = arena_new();
-    const struct archive_use use = archiver_use(topology);
-    const char *below = archiver_text(arena, archiver->wal_folder, &use);
-
-    if (topology->archive.files != NULL)
-        return json_pack("{s:s}", "folder",
-                         arena_printf(arena, "%s/%s", topology->archive.files, below));
-    return json_pack("{s:s, s:[s, s, s]}", "folder",
-                     arena_printf(arena, "%s/ordeal-archived", archive_scratch(topology)), "store",
-                     archiver->name, topology->archive.config, below);
-}
-
 static json_t *names_of(const struct range *range)
 {
     const json_t *history = json_object_get(range->primary->state, "history"), *entry;
@@ -128,20 +113,13 @@ static json_t *names_of(const struct range *range)
 }
 
 /* Encrypted, or in a store that only its archiver knows: as a server gets it that is restored. */
-static json_t *through_archiver(const struct engine *engine, const struct archiver *archiver,
-                                const struct range *range)
+static json_t *through_archiver(const struct engine *engine, const struct range *range)
 {
-    const struct topology *topology = engine->topology;
-    OWNED_ARENA struct arena *arena = arena_new();
-    const struct archive_use use = archiver_use(topology);
+    json_t *params = archiver_scan_fetched(engine->topology);
 
-    return json_pack("{s:s, s:s, s:i, s:s}", "folder",
-                     arena_printf(arena, "%s/ordeal-archived", archive_scratch(topology)), "fetch",
-                     arena_printf(arena, "%s%s",
-                                  archiver->no_prefetch != NULL ? archiver->no_prefetch : "",
-                                  archiver_command(arena, archiver->restore_command, &use)),
-                     "missing", archiver->missing, "stranger",
-                     arena_printf(arena, "%08X.history", range->primary->timeline + 1));
+    json_object_set_new(params, "stranger",
+                        json_sprintf("%08X.history", range->primary->timeline + 1));
+    return params;
 }
 
 /* One scan of the archive. */
@@ -212,7 +190,7 @@ static enum status ask_archiver(struct engine *engine, const struct archiver *ar
                                 struct error *err)
 {
     archive_announce(engine, "reading the archive through the archiver on", node, range->within_ms);
-    struct reading other = scan(engine, node, range, through_archiver(engine, archiver, range));
+    struct reading other = scan(engine, node, range, through_archiver(engine, range));
 
     if (other.status != STATUS_OK) {
         *err = other.error;
@@ -285,7 +263,7 @@ static void journal_archive(struct engine *engine, const struct archiver *archiv
                             const struct range *range)
 {
     struct reading best =
-        scan(engine, archive_reader(engine)->name, range, by_itself(engine, archiver));
+        scan(engine, archive_reader(engine)->name, range, archiver_scan_files(engine->topology));
 
     collect(engine, &best);
     if (!is_complete(&best, range) && !(is_trusted(&best) && count(&best, "damaged") > 0))

@@ -95,6 +95,8 @@ static void apply_rules(const struct looking *looking, enum fact_source source)
                              found->text);
         else
             preflight_warn(looking->engine, found->rule->id, found->node, found->text, NULL);
+        if (found->lines != NULL)
+            progress_quote(looking->engine->progress, found->lines);
     }
 }
 
@@ -348,6 +350,16 @@ static void look_at_rebuild(struct looking *looking)
         preflight_refuse(engine, found.id, found.node, found.hint, "%s", found.text);
 }
 
+/* A node whose policy lacks an entry would refuse nearly every further question. */
+static enum status look_at_policies(const struct looking *looking, struct error *err)
+{
+    size_t before = looking->engine->refusals;
+
+    facts_ask_nodes(looking->facts, FACT_GREETING, "hello");
+    apply_rules(looking, FACT_GREETING);
+    return looking->engine->refusals > before ? preflight_outcome(looking->engine, err) : STATUS_OK;
+}
+
 enum status preflight_run(struct engine *engine, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -359,7 +371,9 @@ enum status preflight_run(struct engine *engine, struct error *err)
     look_at_power(&looking);
     look_at_archive(&looking);
     look_at_restore(&looking);
-    enum status status = inspect_manager(&looking, err);
+    enum status status = look_at_policies(&looking, err);
+    if (status == STATUS_OK)
+        status = inspect_manager(&looking, err);
     if (status != STATUS_OK)
         return status;
     facts_ask_nodes(looking.facts, FACT_FAULTS, "fault.list");

@@ -191,6 +191,13 @@ void progress_say(struct progress *progress, const char *text)
     print_event(progress, text, NULL);
 }
 
+void progress_quote(struct progress *progress, const char *lines)
+{
+    erase(progress);
+    fputs(lines, progress->stream);
+    fflush(progress->stream);
+}
+
 static enum event_level least_level(const struct progress *progress)
 {
     bool eventful =

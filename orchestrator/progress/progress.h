@@ -33,6 +33,8 @@ void progress_free(struct progress *progress); /* ends it; NULL is allowed */
 void progress_event(void *argument, const json_t *event);
 /* A line that is no event. */
 void progress_say(struct progress *progress, const char *text);
+/* Whole lines as they are, so that they can be copied. */
+void progress_quote(struct progress *progress, const char *lines);
 /* A note counts as a problem, unless this is called just before it is written. */
 void progress_next_is_routine(struct progress *progress);
 

@@ -137,16 +137,25 @@ json_t *archiver_argv(const char *const *argv, const struct archive_use *use)
     return array;
 }
 
-enum status archiver_fetch_aside(const struct archive_use *use, const struct archiver_asker *asker,
-                                 json_t *params, struct error *err)
+json_t *archiver_argv_aside(const struct archive_use *use)
 {
     const struct archiver *archiver = use->archiver;
-    json_t *argv = archiver_argv(archiver->fetch, use), *places = json_array();
+    json_t *argv = archiver_argv(archiver->fetch, use);
     OWNED_JSON json_t *aside =
         archiver->aside != NULL ? archiver_argv(archiver->aside, use) : json_array();
 
     json_array_extend(argv, aside);
-    json_object_update_new(params, json_pack("{s:o, s:o}", "argv", argv, "places", places));
+    return argv;
+}
+
+enum status archiver_fetch_aside(const struct archive_use *use, const struct archiver_asker *asker,
+                                 json_t *params, struct error *err)
+{
+    const struct archiver *archiver = use->archiver;
+    json_t *places = json_array();
+
+    json_object_update_new(
+        params, json_pack("{s:o, s:o}", "argv", archiver_argv_aside(use), "places", places));
     return archiver->find_places != NULL ? archiver->find_places(use, asker, places, err)
                                          : STATUS_OK;
 }

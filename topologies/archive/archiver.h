@@ -97,6 +97,7 @@ struct archiver {
      */
     enum status (*find_places)(const struct archive_use *use, const struct archiver_asker *asker,
                                json_t *places, struct error *err);
+    const char *const *const *describe; /* each argv that find_places() may run; or NULL */
     bool stages_tablespaces; /* `fetch` puts their files below {data}, not in their locations */
     bool ignores_pgoptions;  /* but it reads a connection service file */
     const char *latest;      /* how `fetch` calls the last one; NULL: not at all */
@@ -145,6 +146,8 @@ struct archive_use archiver_latest(const struct archiver *archiver, struct archi
 /* The same of an argv, as an array; an empty word, or one for a backup without a name, is left out.
  */
 json_t *archiver_argv(const char *const *argv, const struct archive_use *use);
+/* `fetch` for a copy in {data}. */
+json_t *archiver_argv_aside(const struct archive_use *use);
 /* The `argv` and `places` of archive.restore, set in `params`, for a copy in {data}. */
 MUST_CHECK enum status archiver_fetch_aside(const struct archive_use *use,
                                             const struct archiver_asker *asker, json_t *params,

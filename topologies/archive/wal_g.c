@@ -24,20 +24,22 @@ static const char *const show[] = {"{program}", "--config", "{config}", "st", "c
 
 enum { DELTAS_MAX = 1000, SENTINEL_MAX = 1000000 };
 
+static const char sentinel_name[] = "basebackups_005/{backup}_backup_stop_sentinel.json";
+static const char *const in_first[] = {"{program}", "--config",    "{config}", "st",
+                                       "cat",       sentinel_name, NULL};
+static const char *const in_any[] = {"{program}", "--config",    "{config}",     "st",
+                                     "cat",       sentinel_name, "--target=all", NULL};
+static const char *const *const describe[] = {in_first, in_any, NULL};
+
 /* `st` reads only the first storage, unless it is given an option that WAL-G 2 lacks. */
 static enum status print_sentinel(const struct archive_use *use, const struct archiver_asker *asker,
                                   json_t **ret_result, struct error *err)
 {
-    static const char object[] = "basebackups_005/{backup}_backup_stop_sentinel.json";
-    static const char *const first[] = {"{program}", "--config", "{config}", "st",
-                                        "cat",       object,     NULL};
-    static const char *const any[] = {"{program}", "--config", "{config}",     "st",
-                                      "cat",       object,     "--target=all", NULL};
     struct error second = {0};
-    enum status status = asker->ask(asker->argument, archiver_argv(first, use), ret_result, err);
+    enum status status = asker->ask(asker->argument, archiver_argv(in_first, use), ret_result, err);
 
     if (status != STATUS_FAILED ||
-        asker->ask(asker->argument, archiver_argv(any, use), ret_result, &second) != STATUS_OK)
+        asker->ask(asker->argument, archiver_argv(in_any, use), ret_result, &second) != STATUS_OK)
         return status;
     error_clear(err);
     return STATUS_OK;
@@ -218,6 +220,7 @@ const struct archiver archiver_wal_g = {
     .retain = retain,
     .fetch = fetch,
     .find_places = find_places,
+    .describe = describe,
     .stages_tablespaces = true,
     .ignores_pgoptions = true,
     .latest = "LATEST",

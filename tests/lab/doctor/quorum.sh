@@ -58,6 +58,10 @@ consent() {
     shows 'fault("n3", "process.kill") == "works: " and "policy" in fault("n3", "disk.fill")'
     shows '"policy" in fault("n3", "node.crash") and fault("n2", "node.crash") == "works: "'
     shows '"nft" in fault("n2", "node.isolate") and fault("n1", "node.isolate") == "works: "'
+    shows '{"n1", "n2", "n3", "c1"} <= set(found("no-allow-list"))'
+    policy 'allow: []'
+    diagnose 4
+    shows 'found("not-listed") == ["n3"] and "n3" not in found("no-allow-list")'
     policy 'production: yes'
     diagnose 4
     shows 'found("not-permitted") == ["n3"]'

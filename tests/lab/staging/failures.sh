@@ -99,7 +99,20 @@ interrupt KILL has_file pg-01 /etc/ordeal/admin.pass
 expect 0 site deploy --yes -i .ssh/id_rsa
 says 'pg-03: ready; its own policy was kept'
 cmp "$work/policy" "$root/pg-03/changes$policy" || fail "an existing policy was changed"
+says '^pg-03:$'
+says "The orchestrator's key is root here"
 expect 0 site doctor
+says 'no-allow-list.* pg-03: '
+
+# --- a list is never extended ---
+staging runner sh -c '{ cat site/topology.yaml; echo "logs: { postgresql: /var/log/other.log }"; } >site/logs.yaml'
+staging on pg-01 cat $policy >"$work/listed"
+expect 0 user deploy --yes -t site/logs.yaml
+says '^pg-01: deployed, but not ready'
+says '^  - log: "/var/log/other.log"'
+cmp "$work/listed" "$root/pg-01/changes$policy" || fail "a list was changed"
+expect 4 user run baseline -t site/logs.yaml
+says 'pg-01: the policy .* does not list log: "/var/log/other.log"'
 
 # --- again, upgrade, renew ---
 first=$(agent_of pg-01)

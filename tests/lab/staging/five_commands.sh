@@ -18,7 +18,9 @@ started=$SECONDS
 init_site && keep
 expect 0 site deploy <<<yes && keep
 says 'app-01: ready'
+says '^  - password-file: "/etc/ordeal/admin.pass"'
 expect 0 site doctor && keep
+! grep no-allow-list "$work/out" || fail "deploy wrote no list"
 echo "table: init, deploy and doctor took $((SECONDS - started)) s"
 [ $((SECONDS - started)) -lt 60 ] || fail "the first three commands took a minute or more"
 staging on pg-02 grep -q '^# Consent given by runner@.* at the prompt' /var/lib/ordeal/policy.yaml || fail "no consent"

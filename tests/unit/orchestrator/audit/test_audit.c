@@ -96,7 +96,9 @@ static void add_node(size_t i)
     facts->nodes[i].clock.known = true;
     facts->nodes[i].facts[FACT_CONSENT].state = FACT_KNOWN;
     answer(i, FACT_FAULTS, "{'faults': [], 'run': null}");
-    answer(i, FACT_GREETING, "{'version': '" ORDEAL_VERSION "', 'certificate_days': 800}");
+    answer(i, FACT_GREETING,
+           "{'version': '" ORDEAL_VERSION
+           "', 'certificate_days': 800, 'policy': {'allow': [{'ha-process': 'patroni'}]}}");
     answer(i, FACT_HOST, "{'mounts': [], 'dcs': {'program': 'etcd'}, 'boot': {'starts': true}}");
     if (i != CLIENT)
         add_member(i);
@@ -224,6 +226,11 @@ static void certificate_expiring(bool bad)
 static void unreachable(bool bad)
 {
     spoil_if(bad, &facts->nodes[CLIENT].facts[FACT_FAULTS]);
+}
+
+static void not_listed(bool bad)
+{
+    topology.logs.postgresql = bad ? "/a.log" : NULL;
 }
 
 static void not_permitted(bool bad)
@@ -380,6 +387,11 @@ static const struct example {
      "{'certificate_days': 29}", "{'certificate_days': 30}"},
     {"unreachable", "it went wrong", .change = unreachable},
     {"agent-version", "version 0.0.1", NULL, CLIENT, FACT_GREETING, "{'version': '0.0.1'}", "{}"},
+    {"no-allow-list", "key is root", NULL, CLIENT, FACT_GREETING, "{'policy': {'allow': null}}",
+     "{'policy': {'allow': []}}"},
+    {"no-allow-list", "key is root", NULL, CLIENT, FACT_GREETING, "{'policy': null}",
+     "{'policy': {'error': 'invalid'}}"},
+    {"not-listed", "does not list log: \"/a.log\"", .change = not_listed},
     {"run-in-progress", "run r-1", NULL, CLIENT, FACT_FAULTS, "{'run': 'r-1'}", "{'run': null}"},
     {"open-fault", "fault disk.fill (u) of run r-1", NULL, STANDBY, FACT_FAULTS,
      "{'faults': [{'fault': 'disk.fill', 'uid': 'u', 'run': 'r-1'}]}", "{'faults': []}"},

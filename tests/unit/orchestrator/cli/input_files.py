@@ -40,6 +40,8 @@ ACCEPTED = [
     POLICY.replace("yes", "True"),
     POLICY.replace("/srv/archive", "/srv/my archive, '/srv/a,b'"),
     POLICY + "faults: []\n",
+    POLICY + "allow: []\n",
+    POLICY + "allow:\n  - log: /a.log\n  - service: [/bin/a, start]\n",
     POLICY + "faults: null\n",
     LAB.replace("768MiB", "768MB").replace("max_connections:", "TimeZone: UTC\n    max_connections:"),
     LAB.replace("name: n1, zone: a", "name: PG_1.db, zone: DC_1"),
@@ -56,6 +58,11 @@ REFUSED = [
     (POLICY.replace("archive", "archive" + character), "invisible character")
     for character in ("\u00a0", "\u200b", "\u202f", "\u2060")
 ] + [
+    (POLICY + "allow:\n#  - log: /a.log\n", "allow has no entries"),
+    (POLICY + "allow: yes\n", "allow must be a list"),
+    (POLICY + "allow: [/bin/a]\n", "an entry has one key"),
+    (POLICY + "allow: [pasword-file: /a]\n", "password-file"),
+    (POLICY + "allow: [service: [[a]]]\n", "a text or a list of texts"),
     (POLICY + "production:\n", "production has no value"),
     (TOPOLOGY + "protected:\n", "unknown key protected"),
     (SCENARIO.replace("process: ", "process:"), "put a space after the colon"),

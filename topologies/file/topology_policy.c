@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: MIT */
+/* The entries come from the requests that a run can make, as they do in the agent. */
+#include "topologies/file/topology_policy.h"
+
+#include "faults/allow_list.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "topologies/archive/requests.h"
+
+/* Takes `params`. */
+static void add(json_t *list, const char *method, json_t *params)
+{
+    allow_list_add(list, method, params);
+    json_decref(params);
+}
+
+static void add_question(json_t *list, const char *const *argv, const struct archive_use *use)
+{
+    add(list, "archive.ask", json_pack("{s:o}", "argv", archiver_argv(argv, use)));
+}
+
+static void add_for_member(struct arena *arena, json_t *list, const struct topology *topology)
+{
+    const struct archive_use own = archiver_use(topology);
+    const struct archive_use use = archiver_latest(own.archiver, own);
+
+    add_question(list, use.archiver->verify, &use);
+    add(list, "archive.scan", archiver_scan_fetched(topology));
+    add(list, "postgres.restore",
+        json_pack("{s:o, s:s}", "argv", archiver_argv(use.archiver->fetch, &use), "restore_command",
+                  archiver_command(arena, use.archiver->restore_command, &use)));
+}
+
+static void add_for_reader(struct arena *arena, json_t *list, const struct topology *topology)
+{
+    const struct archive_use named = archiver_use_aside(arena, topology, ALLOW_ANY_BACKUP);
+    const struct archive_use latest = archiver_use_aside(arena, topology, NULL);
+    const struct archiver *archiver = named.archiver;
+
+    add_question(list, archiver->version, &named);
+    add_question(list, archiver->list, &named);
+    for (size_t i = 0; archiver->describe != NULL && archiver->describe[i] != NULL; i++)
+        add_question(list, archiver->describe[i], &named);
+    add(list, "archive.scan", archiver_scan_files(topology));
+    add(list, "archive.scan", archiver_scan_fetched(topology));
+    add(list, "archive.restore", archiver_restore(topology, &named));
+    add(list, "archive.restore", archiver_restore(topology, &latest));
+}
+
+const json_t *topology_unlisted(struct arena *arena, const struct topology *topology,
+                                const struct topology_node *node, const json_t *allowed)
+{
+    OWNED_JSON json_t *needed = json_array();
+    bool has_archive = archiver_use(topology).archiver != NULL;
+
+    add(needed, "session.open", topology_session(topology, node, "", 0));
+    if (has_archive && (node->roles & ROLE_DATABASE) != 0)
+        add_for_member(arena, needed, topology);
+    if (has_archive && node == archiver_reader(topology))
+        add_for_reader(arena, needed, topology);
+    return json_own(arena, allow_list_missing(allowed, needed));
+}
