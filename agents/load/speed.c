@@ -8,7 +8,8 @@
 #include "lib/data/json.h"
 #include "lib/pg/pg.h"
 
-enum { ROUNDS = 3, STATEMENTS = 100 };
+/* Under a CPU quota, fewer statements could all fit into the time that is left of one period. */
+enum { ROUNDS = 3, STATEMENTS = 1000 };
 
 struct speed {
     int64_t login_ns, statements_ns;

@@ -37,6 +37,16 @@ static enum status want_steady(const struct engine *engine, enum steady_when whe
                                const struct ha_state *state, const struct probe_view *view,
                                struct error *err)
 {
+    if (when == STEADY_BEFORE && ha_awaits_answer(state)) {
+        const struct ha_member *late = state->members;
+
+        while (!ha_late(late))
+            late++;
+        error_set(err, STATUS_FAILED, "%s does not answer in time under Ordeal's load",
+                  late->node->name);
+        error_hint(err, "It answered before the load began. Try a lower workload.rate.");
+        return STATUS_FAILED;
+    }
     if (when == STEADY_BEFORE && !ha_healthy(state, err))
         return STATUS_FAILED;
     for (size_t i = 0; i < engine->scenario->steady_count; i++) {
