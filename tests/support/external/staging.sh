@@ -21,6 +21,8 @@
 #   firewall bastion      The same, but the runner reaches only the host bastion, which this starts.
 #                         ROOT/runner/jump.config is an ssh_config with the ProxyJump.
 #   firewall off
+#   firmware SECONDS DRIVE DRIVE   From the machine's next boot on: how long its firmware takes, and
+#                         the order of its NVMe drives, which is data swap at first.
 #
 # pg-01 to pg-03 (10.92.0.1 to 3) run etcd, Patroni (/etc/patroni/patroni.yml, port 8008) and
 # PostgreSQL (port 5432), with ttl 20 and strict synchronous_mode. Their root is an overlay of this
@@ -37,6 +39,9 @@
 #   STAGING_API=open|password         whether Patroni's REST API needs a password for changes
 #   STAGING_RESTART=always|no         whether the service manager restarts Patroni
 #   STAGING_INIT=plain|systemd        PID 1 of the database hosts
+#   STAGING_MACHINE=no|yes            whether pg-03 is an emulated machine. If so, only pg-01 runs
+#                                     etcd, there is no firewall, and app-01 has the command
+#                                     `/usr/local/bin/power off|on pg-03`.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 root=$(cd "$1" && pwd)
@@ -52,6 +57,8 @@ umask 022
 . "$here/patroni_parts.sh"
 # shellcheck source=tests/support/external/staging_files.sh
 . "$here/staging_files.sh"
+# shellcheck source=tests/support/external/staging_machine.sh
+. "$here/staging_machine.sh"
 
 die() { echo "staging.sh: $*" >&2; exit 1; }
 is_database() { [[ $1 == pg-* ]]; }
@@ -142,7 +149,9 @@ make_volume() { # HOST
 make_host() {
     mkdir -p "$root/$1"/{root,changes,work}
     echo "$(cat "$root/cgroup")/$1" >"$root/$1/cgroup"
-    if is_database "$1"; then
+    if is_machine "$1"; then
+        make_machine
+    elif is_database "$1"; then
         make_volume "$1"
         make_database_root "$1"
     else
@@ -163,11 +172,16 @@ at_boot() {
 }
 
 has_sshd() { [ -n "$(nsenter -t "$(pid_of "$1")" -n ss -Hltn 'sport = 22')" ]; }
-await_sshd() { wait_seconds 60 "sshd on $1" has_sshd "$1"; }
 
 start_host() {
-    mkdir "$(cat "$root/$1/cgroup")"
-    boot "$1"
+    if is_machine "$1"; then
+        machine_on
+        wait_seconds 900 "sshd on $1" on_machine true
+    else
+        mkdir "$(cat "$root/$1/cgroup")"
+        boot "$1"
+        wait_seconds 60 "sshd on $1" has_sshd "$1"
+    fi
 }
 
 end_process() { # PID_FILE
@@ -176,6 +190,7 @@ end_process() { # PID_FILE
 }
 
 power_off() {
+    ! is_machine "$1" || machine_off
     off "$1"
     in_switch ip link del "v-$1" 2>/dev/null || true
     end_process "$root/$1/haproxy"
@@ -187,10 +202,10 @@ power_on() {
     alive "$1" && return
     power_off "$1" # it may have shut down by itself
     start_host "$1"
-    await_sshd "$1"
 }
 
 on_host() { # HOST COMMAND...
+    ! is_machine "$1" || { on_machine "${@:2}"; return; }
     alive "$1" || die "$1 is not running"
     local group
     group=$(cat "$root/$1/cgroup")/console
@@ -268,7 +283,11 @@ sql_on() { # HOST STATEMENT [DATABASE]
 }
 
 api() { # HOST PATH
-    alive "$1" && nsenter -t "$(pid_of "$1")" -n curl -fs --noproxy '*' -m 5 "http://127.0.0.1:8008/$2"
+    if is_machine "$1"; then
+        in_switch curl -fs --noproxy '*' -m 5 "http://$(address_of "$1"):8008/$2"
+    else
+        alive "$1" && nsenter -t "$(pid_of "$1")" -n curl -fs --noproxy '*' -m 5 "http://127.0.0.1:8008/$2"
+    fi
 }
 
 do_primary() {
@@ -293,7 +312,7 @@ is_healthy() {
             -h 127.0.0.1 -p 5000 -U postgres -c 'SELECT count(*) FROM pg_stat_replication')" = 2 ]
 }
 
-do_healthy() { wait_seconds 120 "a healthy cluster" is_healthy; }
+do_healthy() { wait_seconds "$(is_machine "$machine" && echo 600 || echo 120)" "a healthy cluster" is_healthy; }
 
 # --- snapshots ------------------------------------------------------------------------------------
 
@@ -340,6 +359,7 @@ database_state() { # HOST
 
 do_snapshot() {
     export LC_ALL=C
+    ! is_machine "$1" || { machine_snapshot; return; }
     changed_files "$1"
     on_host "$1" find /run /dev/shm /sys/fs/cgroup -iname '*ordeal*' -printf 'file %p\n' | sort
     on_host "$1" findmnt -rno TARGET | sed '\|^/run/credentials|d; s/^/mount /' | sort
@@ -363,6 +383,7 @@ do_up() {
     keep_option API open password
     keep_option RESTART always no
     keep_option INIT plain systemd
+    keep_option MACHINE no yes
     echo off >"$root/options/firewall"
     for host in "${databases[@]}" "${clients[@]}"; do names+=("$(address_of "$host") $host"); done
     make_cgroup
@@ -370,7 +391,7 @@ do_up() {
     name_hosts "${names[@]}" "$gateway runner"
     make_runner
     for host in "${databases[@]}" app-01; do
-        { make_host "$host"; start_host "$host"; await_sshd "$host"; } &
+        { make_host "$host"; start_host "$host"; } &
         started+=($!)
     done
     for host in "${started[@]}"; do wait "$host"; done

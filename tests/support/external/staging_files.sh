@@ -80,6 +80,7 @@ make_bare_root() {
     mount_root "$1" "$lower"
     add_logins "$1"
     add_plain_init "$1" </dev/null
+    if is_machine "$machine"; then add_power_command "$1"; fi
 }
 
 hba_rules() {
@@ -120,7 +121,7 @@ restapi:
   connect_address: $(address_of "$1"):8008
 $([ "$(option API)" = open ] || printf '  authentication:\n    username: operator\n    password: api-secret')
 etcd3:
-  hosts: 10.92.0.1:2379,10.92.0.2:2379,10.92.0.3:2379
+  hosts: 10.92.0.1:2379$(is_machine "$machine" || echo ,10.92.0.2:2379,10.92.0.3:2379)
 watchdog:
   mode: "off"
 $([ "$1" != pg-01 ] || bootstrap_yml)
@@ -203,6 +204,9 @@ make_database_root() {
     add_logins "$1"
     add_patroni "$1"
     etcd="/usr/bin/etcd --data-dir /var/lib/etcd $(etcd_options "${1#pg-0}")"
+    if is_machine "$machine"; then
+        [ "$1" = pg-01 ] && etcd=${etcd%%,*} || etcd='/usr/bin/sleep infinity'
+    fi
     if has_systemd "$1"; then
         add_systemd "$1" "$etcd" "$patroni"
         in_root "$1" ln -sf /usr/lib/systemd/systemd /usr/sbin/init

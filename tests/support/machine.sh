@@ -1,0 +1,50 @@
+# SPDX-License-Identifier: MIT
+# shellcheck shell=bash disable=SC2154
+# For tests on the staging cluster whose member pg-03 is an emulated machine; sourced after staging.sh.
+machine() { staging on pg-03 "$@"; }
+patronictl() { staging on pg-01 patronictl -c /etc/patroni/patroni.yml "$@"; }
+is_member() { patronictl list -f tsv | grep -qE "pg-03.*$1"; } # PATTERN of its role and state
+
+# Emulation is slow: the shipped scenarios get a lower rate, and the topology a longer promise.
+machine_up() {
+    PACKAGES=qemu-system-x86 tests/install-packages
+    STAGING_MACHINE=yes staging_up
+    snapshot before
+    init_site
+    sed -i -E 's/^( *failover:).*/\1 90s/; s/roles: \[client/roles: [power, client/' "$root/runner/site/topology.yaml"
+    cat >>"$root/runner/site/topology.yaml" <<'YAML'
+power:
+  "off": [/usr/local/bin/power, "off", "{node}"]
+  "cut": [/usr/local/bin/power, "off", "{node}"]
+  "on": [/usr/local/bin/power, "on", "{node}"]
+YAML
+    expect 0 site deploy --yes
+    cp -r scenarios "$root/runner/slow"
+    sed -i -E 's/^(workload:.*)clients: [0-9]+, rate: [0-9]+\/s/\1clients: 2, rate: 20\/s/' "$root"/runner/slow/*.yaml
+}
+
+# Only a synchronous standby can be the candidate.
+make_machine_primary() {
+    staging healthy
+    [ "$(staging primary)" != pg-03 ] || return 0
+    if ! is_member Sync; then
+        expect 0 patronictl edit-config --force -q -s synchronous_node_count=2
+        until_ok 60 is_member Sync
+    fi
+    expect 0 patronictl switchover --force --candidate pg-03
+    until_ok 60 is_member Leader
+    staging healthy
+}
+
+run_on_machine() { # EXIT_CODE SCENARIO
+    make_machine_primary
+    expect "$1" site run "slow/$2.yaml" -o "results/$2-$SECONDS"
+    echo "table: $2: $(head -n 1 "$work/out")"
+}
+
+set_unit() { # SETTING...; none removes the drop-in
+    local directory=/etc/systemd/system/patroni.service.d
+    machine rm -rf "$directory"
+    [ $# -eq 0 ] || printf '%s\n' '[Service]' "$@" | machine install -D -m 644 /dev/stdin "$directory/test.conf"
+    machine systemctl daemon-reload
+}
