@@ -64,6 +64,7 @@ enum fault_condition {
     CAUSES_OOM_KILL = 1 << 1,
     CAUSES_MULTIXACT_CONTENTION = 1 << 2,
     CAUSES_CONNECTION_STORM = 1 << 3,
+    CAUSES_OOM_WITHOUT_SWAP = 1 << 4, /* a ramp through the page cache, on a host without swap */
 };
 
 struct fault {
@@ -104,6 +105,9 @@ struct fault {
      */
     enum status (*touches)(const struct fault_context *context, const json_t *params, json_t *paths,
                            struct error *err);
+    /* Optional, without side effect: adds what it would do on this particular host. */
+    void (*forecast)(const struct fault_context *context, const json_t *params,
+                     struct forecast *forecast);
     enum status (*prepare)(const struct fault_context *context, const json_t *params,
                            json_t **ret_record, struct error *err);
     enum status (*inject)(const struct fault_context *context, const json_t *record,

@@ -1,5 +1,40 @@
 /* SPDX-License-Identifier: MIT */
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
 #include "faults/fault.h"
+#include "lib/data/json.h"
+
+void forecast_add(struct forecast *forecast, const char *format, ...)
+{
+    char clause[sizeof forecast->text];
+    size_t length = strlen(forecast->text);
+    va_list arguments;
+
+    va_start(arguments, format);
+    vsnprintf(clause, sizeof clause, format, arguments);
+    va_end(arguments);
+    snprintf(forecast->text + length, sizeof forecast->text - length, "%s%.400s",
+             length > 0 ? "; " : "", clause);
+}
+
+json_t *forecast_json(const struct forecast *forecast)
+{
+    return json_pack("{s:o, s:i, s:I, s:b}", "text", json_lossy_string(forecast->text), "impact",
+                     (int) forecast->impact, "preparation_ms",
+                     (json_int_t) forecast->preparation_ms, "lacks_swap", forecast->lacks_swap);
+}
+
+struct forecast forecast_from_json(const json_t *json)
+{
+    struct forecast forecast = {.impact = (unsigned) json_number(json, "impact", 0),
+                                .preparation_ms = json_number(json, "preparation_ms", 0),
+                                .lacks_swap = json_flag(json, "lacks_swap", false)};
+
+    snprintf(forecast.text, sizeof forecast.text, "%s", json_text(json, "text", ""));
+    return forecast;
+}
 
 unsigned fault_impact(const struct fault *fault, const json_t *params)
 {

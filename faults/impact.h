@@ -4,6 +4,10 @@
 #define ORDEAL_FAULTS_IMPACT_H
 
 #include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/base/error.h"
 
 struct fault;
 
@@ -17,9 +21,23 @@ enum fault_impact {
     IMPACT_LINKS = 1 << 5,    /* to `peers`, on `port`; without these parameters, all of them */
     IMPACT_DCS_LINK = 1 << 6, /* only its connections to the DCS */
     IMPACT_DATA = 1 << 7,
-    IMPACT_BRIEF = 1 << 8, /* with another: PostgreSQL itself restarts what has ended */
+    IMPACT_BRIEF = 1 << 8,   /* with another: PostgreSQL itself restarts what has ended */
+    IMPACT_LASTING = 1 << 9, /* with another: systemd does not restart what has ended */
     IMPACT_NODE = IMPACT_SERVER | IMPACT_MANAGER | IMPACT_DCS | IMPACT_PROXY
 };
+
+/* What a fault would do on one particular host, beyond what its parameters say. */
+struct forecast {
+    char text[512];         /* clauses for people; "": nothing to say */
+    unsigned impact;        /* enum fault_impact, or-ed */
+    int64_t preparation_ms; /* by which its injection may take longer */
+    bool lacks_swap;        /* it needs swap, and the host has none */
+};
+
+void forecast_add(struct forecast *forecast, const char *format, ...) PRINTF_LIKE(2, 3);
+/* The answer to fault.forecast, and back. NULL reads as nothing to say. */
+json_t *forecast_json(const struct forecast *forecast);
+struct forecast forecast_from_json(const json_t *json);
 
 /* One way in which `ordeal explore` may use a fault. A list ends with a zeroed item. */
 struct fault_variant {

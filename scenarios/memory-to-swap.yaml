@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 # Memory pressure on the primary rises under load. A control loop keeps its cgroup swapping in 10
-# MiB per second. The server slows down but must remain primary.
+# MiB per second. The server slows down but must remain primary. On a host without swap, the ramp
+# goes through the page cache to an OOM kill, after which writes must resume.
 schema: ordeal/scenario-1
 title: Make the primary swap; no failover may follow
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
@@ -13,6 +14,7 @@ method:
     fault: memory.pressure
     target: { role: primary }
     with: { swap-in: 10MiB/s, ramp: 8s }
+    without-swap: { until: oom, ramp: 8s }
     for: 30s # the last 10 s are measured, when the control loop has settled
     expect: { failover: no }
 recovery: { timeout: recovery-limit, settle: 2s }

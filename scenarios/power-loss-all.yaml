@@ -17,7 +17,7 @@ method:
 recovery: { timeout: recovery-limit + 30s, settle: 3s }
 stop-conditions:
   - probe: writes.available
-    false-for: failover-limit + 60s
+    false-for: boot-time + 2m
 checks:
   durability: {}
   single-writer: {}

@@ -15,6 +15,7 @@ method:
     target: { role: standby }
     with: { swap-in: 10MiB/s, ramp: 3s }
     for: 14s
+    optional: yes # needs swap
     expect: { failover: no, writes: auto }
   - name: receiver
     fault: memory.oom

@@ -61,10 +61,13 @@ struct topology_ssh {
     const char *jump; /* as for ssh -J */
 };
 
+enum { TOPOLOGY_BOOT_MS = 600000 }; /* the default of boot-time */
+
 struct topology {
     const char *file, *name;
     /* Who made the cluster and takes it down: "lab", or "external". For people; decides nothing. */
     const char *kind;
+    int64_t boot_ms; /* boot-time: from power on until a node's agent answers, at most */
     struct {
         const char *durability; /* quorum | no-loss | local | none */
         int64_t failover_ms;    /* 0: no promise */

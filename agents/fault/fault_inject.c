@@ -11,6 +11,7 @@
 #include "agents/core/permission.h"
 #include "agents/fault/fault_record.h"
 #include "agents/guardian/journal.h"
+#include "agents/host/host_units.h"
 #include "agents/sampler/sampler.h"
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
@@ -287,6 +288,9 @@ static enum status inject_new(const struct fault_order *order, const json_t *giv
         status = open_record(order, json, guardian, err);
     if (status == STATUS_OK)
         status = inject_and_look(order, &record, guardian, ret_result, err);
+    if (order->fault->failure != NULL && given != NULL &&
+        order->fault->failure(given) == FAILURE_MANAGER_EXIT)
+        host_units_keep_managed(order->session);
     if (status != STATUS_OK)
         return status;
     /* for the caller that asks again; without it a repeat is refused, which is safe */

@@ -85,6 +85,29 @@ static enum status fault_supported(const struct method_call *call, json_t **ret_
     return STATUS_OK;
 }
 
+static enum status fault_forecast(const struct method_call *call, json_t **ret_result,
+                                  struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_JSON json_t *params = NULL;
+    const struct fault *fault = NULL;
+    struct forecast forecast = {0};
+    struct fault_context context;
+    struct power power;
+    enum status status = find_fault(json_text(call->params, "fault", ""), &fault, err);
+
+    if (status == STATUS_OK)
+        status = fault_take_params(fault, json_object_get(call->params, "params"), &params, err);
+    if (status == STATUS_OK)
+        status = current_context(arena, call, "probe", &power, &context, err);
+    if (status != STATUS_OK)
+        return status;
+    if (fault->forecast != NULL)
+        fault->forecast(&context, params, &forecast);
+    *ret_result = forecast_json(&forecast);
+    return STATUS_OK;
+}
+
 static enum status fault_witness(const struct method_call *call, json_t **ret_result,
                                  struct error *err)
 {
@@ -253,6 +276,11 @@ const struct method fault_methods[] = {
      .timeout_ms = LOOK_MS,
      .params = (const struct method_param[]){{"fault", 's', true}, {"params", 'o', false}, {0}},
      .call = fault_supported},
+    {.name = "fault.forecast",
+     .job = true,
+     .timeout_ms = LOOK_MS,
+     .params = (const struct method_param[]){{"fault", 's', true}, {"params", 'o', false}, {0}},
+     .call = fault_forecast},
     {.name = "fault.inject",
      .job = true,
      .timeout_ms = INJECT_MS,

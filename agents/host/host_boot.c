@@ -5,41 +5,15 @@
 
 #include "agents/host/host_facts.h"
 #include "agents/service/supervisor.h"
-#include "lib/base/file.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-
-enum { CGROUPS_SIZE = 8192 };
+#include "lib/os/unit.h"
 
 #define CRONTAB "/etc/cron.d/ordeald" /* orchestrator/deploy/service.sh writes it */
 
 static json_t *answer(json_t *starts, const char *reason)
 {
     return json_pack("{s:o, s:o}", "starts", starts, "reason", json_lossy_string(reason));
-}
-
-/* The cgroup that systemd tracks the process in: its own hierarchy, or the unified one. */
-static char *systemd_cgroup(struct arena *arena, const char *root, pid_t pid)
-{
-    char text[CGROUPS_SIZE] = "\n";
-
-    file_read_text(arena_printf(arena, "%s/proc/%d/cgroup", root, pid), text + 1, sizeof text - 1);
-    const char *line = strstr(text, ":name=systemd:");
-    line = line != NULL ? line : strstr(text, "\n0::");
-    const char *path = line != NULL ? strchr(line, '/') : NULL;
-    return arena_strndup(arena, path != NULL ? path : "", path != NULL ? strcspn(path, "\n") : 0);
-}
-
-/* The innermost service or scope on that path; a unit may have cgroups below its own. */
-static const char *unit_of(char *cgroup)
-{
-    for (char *slash; (slash = strrchr(cgroup, '/')) != NULL; *slash = '\0') {
-        const char *type = strrchr(slash, '.');
-
-        if (type != NULL && (strcmp(type, ".service") == 0 || strcmp(type, ".scope") == 0))
-            return slash + 1;
-    }
-    return "";
 }
 
 /* `systemctl enable` makes such a link. One below /run does not survive a reboot. */
@@ -62,8 +36,7 @@ static bool exists(struct arena *arena, const char *root, const char *path)
 json_t *host_boot_facts(const char *root, const char *state, pid_t pid)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    bool systemd = exists(arena, root, "/run/systemd/system");
-    const char *unit = systemd ? unit_of(systemd_cgroup(arena, root, pid)) : "";
+    const char *unit = unit_name_of(arena, root, pid);
 
     if (strstr(unit, "ordeal") != NULL)
         return is_enabled(arena, root, unit)

@@ -5,6 +5,7 @@
 
 #include "agents/core/method.h"
 #include "agents/host/host_facts.h"
+#include "agents/host/host_units.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 
@@ -49,9 +50,10 @@ static enum status node_facts(const struct method_call *call, json_t **ret_resul
     json_t *facts = json_array();
     for (size_t i = 0; i < count; i++)
         json_array_append_new(facts, host_mount_facts("", &mounts[i]));
-    *ret_result = json_pack("{s:o, s:o, s:o, s:o}", "kernel", kernel_facts(arena), "mounts", facts,
-                            "dcs", host_dcs_facts(mounts, count), "boot",
-                            host_boot_facts("", call->state_folder, getpid()));
+    *ret_result =
+        json_pack("{s:o, s:o, s:o, s:o, s:o}", "units", host_unit_facts(call->session), "kernel",
+                  kernel_facts(arena), "mounts", facts, "dcs", host_dcs_facts(mounts, count),
+                  "boot", host_boot_facts("", call->state_folder, getpid()));
     return STATUS_OK;
 }
 

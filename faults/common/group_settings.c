@@ -3,9 +3,11 @@
 
 #include <string.h>
 
+#include "faults/common/group_unit.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/os/cgroup.h"
 #include "lib/os/cgroup_values.h"
 
 /* A record, read. */
@@ -25,6 +27,16 @@ static enum status read_changed(const json_t *json, struct changed *changed, str
     return STATUS_OK;
 }
 
+enum status group_settings_get(struct arena *arena, const char *controller, const char *group,
+                               const char *file, const char **ret_text, struct error *err)
+{
+    if (cgroup_has_in(controller, group) || strcmp(controller, "memory") == 0)
+        return cgroup_get(arena, controller, group, file, ret_text, err);
+    enum status status = cgroup_get(arena, controller, group, "cgroup.type", ret_text, err);
+    *ret_text = strcmp(file, "cpu.max") == 0 ? "max 100000" : "";
+    return status;
+}
+
 enum status group_settings_record(const char *controller, const char *group,
                                   const struct group_setting *settings, size_t count,
                                   json_t **ret_json, struct error *err)
@@ -35,7 +47,7 @@ enum status group_settings_record(const char *controller, const char *group,
 
     for (size_t i = 0; i < count && status == STATUS_OK; i++) {
         const char *prior = "";
-        status = cgroup_get(arena, controller, group, settings[i].file, &prior, err);
+        status = group_settings_get(arena, controller, group, settings[i].file, &prior, err);
         json_array_append_new(list, json_pack("{s:s, s:s, s:s}", "file", settings[i].file, "value",
                                               settings[i].value, "prior", prior));
     }
@@ -59,6 +71,8 @@ enum status group_settings_apply(const json_t *json, struct error *err)
     struct changed changed;
     enum status status = read_changed(json, &changed, err);
 
+    if (status == STATUS_OK)
+        status = group_unit_apply(json, err);
     for (size_t i = 0; status == STATUS_OK && i < json_array_size(changed.settings); i++) {
         status = set_to(&changed, i, "value", err);
         KILL_POINT("inside-inject");
@@ -75,10 +89,10 @@ enum status group_settings_restore(const json_t *json, struct error *err)
         status = set_to(&changed, i - 1, "prior", err);
         KILL_POINT("inside-undo");
     }
-    if (status != STATUS_NOT_FOUND)
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND)
         return status;
     error_clear(err);
-    return STATUS_OK;
+    return group_unit_restore(json, err);
 }
 
 enum status group_settings_look(const json_t *json, struct group_settings_seen *ret_seen,
@@ -92,8 +106,8 @@ enum status group_settings_look(const json_t *json, struct group_settings_seen *
     for (size_t i = 0; status == STATUS_OK && i < seen.count; i++) {
         const json_t *setting = json_array_get(changed.settings, i);
         const char *now = "";
-        status = cgroup_get(arena, changed.controller, changed.group,
-                            json_text(setting, "file", ""), &now, err);
+        status = group_settings_get(arena, changed.controller, changed.group,
+                                    json_text(setting, "file", ""), &now, err);
         seen.in_force += status == STATUS_OK && strcmp(now, json_text(setting, "value", "")) == 0;
     }
     if (status == STATUS_NOT_FOUND) {

@@ -13,6 +13,7 @@
 #include "lib/base/path.h"
 #include "lib/data/json.h"
 #include "lib/os/cgroup.h"
+#include "lib/os/unit.h"
 #include "lib/pg/pg_processes.h"
 
 enum status needs_database(const struct fault_context *context, struct error *err)
@@ -99,27 +100,18 @@ static enum status complain_of_group(const char *what, const char *controller, c
     return STATUS_UNSUPPORTED;
 }
 
-/* What makes systemd pass a controller down to a unit; each is the default or changes nothing. */
-static const struct {
-    const char *controller, *setting;
-} switches[] = {
-    {"memory", "MemoryAccounting=yes"}, {"cpu", "CPUWeight=100"}, {"blkio", "IOAccounting=yes"}};
-
+/* A service gets the cpu or io controller with the fault's limit (group_unit.h). */
 static enum status needs_controller_in(const char *group, const char *what, const char *controller,
                                        struct error *err)
 {
-    const char *slash = strrchr(group, '/'), *unit = slash == NULL ? group : slash + 1;
-    const char *setting = "";
+    bool service = unit_name_of_group(group) != NULL, memory = strcmp(controller, "memory") == 0;
 
-    if (cgroup_has_in(controller, group))
+    if (cgroup_has_in(controller, group) || (service && !memory && cgroup_has(controller)))
         return STATUS_OK;
-    for (size_t i = 0; i < sizeof switches / sizeof switches[0]; i++)
-        if (strcmp(switches[i].controller, controller) == 0)
-            setting = switches[i].setting;
     error_set(err, STATUS_UNSUPPORTED, "the cgroup of %s (%s) does not have the controller \"%s\"",
               what, group, strcmp(controller, "blkio") == 0 ? "io" : controller);
-    if (strchr(unit, '.') != NULL)
-        error_hint(err, "Run: systemctl set-property %s %s", unit, setting);
+    if (service && memory)
+        error_hint(err, "Run: systemctl set-property %s MemoryAccounting=yes", path_base(group));
     else
         error_hint(err, "Enable the controller in cgroup.subtree_control of all parent cgroups.");
     return STATUS_UNSUPPORTED;

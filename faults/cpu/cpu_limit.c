@@ -52,8 +52,8 @@ static enum status read_quota(struct arena *arena, const char *group, struct quo
 {
     bool first = cgroup_version() == CGROUP_V1;
     const char *quota = "", *period = "";
-    enum status status =
-        cgroup_get(arena, "cpu", group, first ? "cpu.cfs_quota_us" : "cpu.max", &quota, err);
+    enum status status = group_settings_get(arena, "cpu", group,
+                                            first ? "cpu.cfs_quota_us" : "cpu.max", &quota, err);
 
     if (status == STATUS_OK && first)
         status = cgroup_get(arena, "cpu", group, "cpu.cfs_period_us", &period, err);
@@ -103,7 +103,7 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     json_t *quota = NULL;
     enum status status = needs_own_group(arena, context, "cpu", &group, err);
 
-    if (status == STATUS_OK)
+    if (status == STATUS_OK && cgroup_has_in("cpu", group))
         status = cgroup_cpu(group, &before, err);
     if (status == STATUS_OK)
         status = record_quota(arena, group, percent, &quota, err);

@@ -14,7 +14,6 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/os/cgroup.h"
-#include "lib/os/cgroup_values.h"
 
 enum { DEVICE_SIZE = 32 };
 
@@ -92,8 +91,8 @@ static enum status count(struct arena *arena, const char *group, enum disk_limit
                          const char *disk, int64_t *ret_done, struct error *err)
 {
     const char *text = "";
-    enum status status = cgroup_get(arena, "blkio", group,
-                                    is_first() ? limits[limit].counts : "io.stat", &text, err);
+    enum status status = group_settings_get(
+        arena, "blkio", group, is_first() ? limits[limit].counts : "io.stat", &text, err);
     int64_t done =
         number_behind(text, disk, is_first() ? limits[limit].word : limits[limit].counted);
 
@@ -106,8 +105,8 @@ static enum status read_limit(struct arena *arena, const char *group, enum disk_
                               const char *disk, int64_t *ret_now, struct error *err)
 {
     const char *text = "";
-    enum status status =
-        cgroup_get(arena, "blkio", group, is_first() ? limits[limit].file : "io.max", &text, err);
+    enum status status = group_settings_get(arena, "blkio", group,
+                                            is_first() ? limits[limit].file : "io.max", &text, err);
     int64_t now = number_behind(text, disk, is_first() ? " " : limits[limit].key);
 
     *ret_now = now < 0 ? 0 : now; /* "max" reads as 0 */

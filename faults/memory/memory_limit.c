@@ -14,6 +14,7 @@
 
 #include "faults/common/group_settings.h"
 #include "faults/common/needs.h"
+#include "faults/common/services.h"
 #include "faults/disk/disk_limits.h"
 #include "faults/fault.h"
 #include "faults/memory/swap_reads.h"
@@ -390,6 +391,14 @@ static const struct fault_plot plots[] = {
     {0},
 };
 
+static void forecast(const struct fault_context *context, const json_t *values,
+                     struct forecast *ret_forecast)
+{
+    (void) values;
+    service_forecast(context, "backend", UNIT_OUT_OF_MEMORY, ret_forecast);
+    ret_forecast->impact = 0; /* an OOM kill is only a risk */
+}
+
 static unsigned causes(const json_t *values, const json_t *numbers)
 {
     (void) values;
@@ -416,6 +425,7 @@ const struct fault fault_memory_limit = {
               .minimal = "memory=16MiB swap-reads=1000/s"},
     .validate = validate,
     .supported = supported,
+    .forecast = forecast,
     .prepare = prepare,
     .inject = inject,
     .observe = observe,

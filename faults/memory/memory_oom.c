@@ -2,13 +2,14 @@
 /*
  * memory.oom: a control group runs out of memory, and the kernel kills the chosen process.
  *
- * For the moment of the fault the group's limit is just above what it uses, and it may not swap
- * more, so that a host of any size comes to its end at once. The chosen process has the highest
- * score, and a hog of ours takes what is left; should the kernel need more than one, the hog is the
- * next. All that was changed is put back as soon as the kernel has counted a kill.
+ * For the moment of the fault the group's limit is just above what it uses without page cache, and
+ * it may not swap more. The chosen process has the highest score, and a hog of ours takes what is
+ * left; should the kernel need more than one, the hog is the next. All that was changed is put back
+ * as soon as the kernel has counted a kill.
  */
 #include <ctype.h>
 #include <dirent.h>
+#include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
@@ -20,6 +21,8 @@
 #include "faults/common/group_settings.h"
 #include "faults/common/needs.h"
 #include "faults/common/process_set.h"
+#include "faults/common/services.h"
+#include "faults/memory/headroom.h"
 #include "faults/memory/oom_hog.h"
 #include "faults/memory/oom_log.h"
 #include "faults/memory/oom_scores.h"
@@ -30,7 +33,11 @@
 #include "lib/os/cgroup_values.h"
 
 #define MIB (INT64_C(1024) * 1024)
-#define ROOM_BYTES (16 * MIB) /* above what the group uses: PostgreSQL works on until the end */
+/*
+ * PostgreSQL works on until the end. And a score is a share of the limit, which must therefore
+ * outweigh the programs and libraries that a process maps but that are charged to other cgroups.
+ */
+#define ROOM_BYTES (64 * MIB)
 #define NAMED "named"
 
 enum { PACE_MS = 1, REACTION_MS = 1000, COMM_SIZE = 32 };
@@ -144,28 +151,6 @@ static enum status kills_one(struct arena *arena, const char *group, struct erro
     return STATUS_UNSUPPORTED;
 }
 
-/* Else each child that is born in that moment is as good a victim as the postmaster. */
-static enum status children_have_own_scores(struct arena *arena, pid_t postmaster,
-                                            struct error *err)
-{
-    static const char wanted[] = "PG_OOM_ADJUST_FILE=";
-    const char *path = arena_printf(arena, "/proc/%d/environ", (int) postmaster);
-    OWNED_FILE FILE *file = fopen(path, "re");
-    char *variable = NULL;
-    size_t size = 0;
-    bool found = false;
-
-    while (file != NULL && !found && getdelim(&variable, &size, '\0', file) > 0)
-        found = strncmp(variable, wanted, sizeof wanted - 1) == 0;
-    free(variable);
-    if (found)
-        return STATUS_OK;
-    error_set(err, STATUS_UNSUPPORTED, "child processes inherit the postmaster's OOM score");
-    error_hint(err, "Start PostgreSQL with PG_OOM_ADJUST_FILE=/proc/self/oom_score_adj and "
-                    "PG_OOM_ADJUST_VALUE=0 in its environment.");
-    return STATUS_UNSUPPORTED;
-}
-
 /* A node without such a process cannot do it: an optional step goes on without. */
 static enum status there_is_one(struct arena *arena, const struct fault_context *context,
                                 const json_t *values, struct process_id *ret_id, struct error *err)
@@ -200,46 +185,46 @@ static enum status supported(const struct fault_context *context, const json_t *
                                 "memory", &group, err);
     if (status == STATUS_OK)
         status = kills_one(arena, group, err);
-    if (status == STATUS_OK && strcmp(json_text(values, "process", ""), "postmaster") == 0)
-        status = children_have_own_scores(arena, chosen.pid, err);
     return status;
 }
 
 /* --- prepare --------------------------------------------------------------------------------- */
 
-/* Just above what it uses, whole pages; and no more in swap than now. */
-static enum status record_limits(struct arena *arena, const char *group, json_t *record,
-                                 struct error *err)
+static enum status record_limits(const char *group, json_t *record, struct error *err)
 {
     json_t *limits = NULL;
     struct cgroup_memory now = {0};
     enum status status = cgroup_memory(group, &now, err);
 
-    if (status != STATUS_OK)
-        return status;
-    int64_t page = sysconf(_SC_PAGESIZE);
-    int64_t wanted = (now.usage_bytes + ROOM_BYTES) / page * page;
-    int64_t memory = wanted < now.limit_bytes ? wanted : now.limit_bytes;
-    int64_t swap = now.swap_bytes > 0 ? now.swap_bytes / page * page : 0;
-    bool first = cgroup_version() == CGROUP_V1;
-    const char *both = arena_printf(arena, "%" PRId64, memory + swap);
-    const char *alone = arena_printf(arena, "%" PRId64, memory);
-    struct group_setting settings[] = {
-        {.file = first ? "memory.limit_in_bytes" : "memory.swap.max",
-         .value = first ? alone : arena_printf(arena, "%" PRId64, swap)},
-        {.file = first ? "memory.memsw.limit_in_bytes" : "memory.max",
-         .value = first ? both : alone},
-    };
-    status = group_settings_record("memory", group, settings, 2, &limits, err);
+    if (status == STATUS_OK)
+        status = headroom_record(group, ROOM_BYTES, 0, &limits, err);
     json_object_set_new(record, "limits", limits);
-    json_object_set_new(record, "total_bytes", json_integer(memory + swap));
     json_object_set_new(record, "oom_kills", json_integer(now.oom_kills));
-    if (status == STATUS_NOT_FOUND) {
-        error_set(err, STATUS_UNSUPPORTED, "this kernel cannot limit the swap of a cgroup");
-        error_hint(err, "Boot with swapaccount=1.");
-        return STATUS_UNSUPPORTED;
-    }
     return status;
+}
+
+/* "walwriter", or the name of a named one. Of parameters and of a record alike. */
+static const char *process_word(const json_t *values)
+{
+    return json_text(values, is_named(values) ? "name" : "process", "");
+}
+
+static void forecast_service(const struct fault_context *context, const json_t *values,
+                             struct forecast *forecast)
+{
+    if (!is_named(values) || process_word_is_daemon(process_word(values)))
+        service_forecast(context, process_word(values), UNIT_OUT_OF_MEMORY, forecast);
+}
+
+static void forecast(const struct fault_context *context, const json_t *values,
+                     struct forecast *ret_forecast)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *group = NULL;
+
+    forecast_service(context, values, ret_forecast);
+    if (needs_own_group(arena, context, "memory", &group, NULL) == STATUS_OK && !is_named(values))
+        headroom_forecast(group, ROOM_BYTES, ret_forecast);
 }
 
 /* Who tells what the server does about it: all but its sessions, of which there may be thousands.
@@ -269,6 +254,7 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     struct process_id chosen = {0};
     const char *group = NULL;
     json_t *scores = NULL, *burden = NULL;
+    struct forecast service = {0};
     int64_t position = 0;
     enum status status = find_chosen(arena, context, values, &chosen, err);
 
@@ -279,12 +265,14 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     record = process_record(context, json_text(values, "process", ""), without_sessions(&all));
     json_object_set_new(record, "name", json_string(json_text(values, "name", "")));
     json_object_set_new(record, "chosen", id_json(chosen));
+    forecast_service(context, values, &service);
+    json_object_set_new(record, "unit_stops", json_boolean((service.impact & IMPACT_SERVER) != 0));
     status = oom_log_position(&position, err);
     json_object_set_new(record, "log_position", json_integer(position));
     if (status == STATUS_OK)
         status = needs_group_of(arena, chosen.pid, "it", "memory", &group, err);
     if (status == STATUS_OK)
-        status = record_limits(arena, group, record, err);
+        status = record_limits(group, record, err);
     if (status == STATUS_OK)
         status = oom_scores_record(group, chosen, &scores, err);
     json_object_set_new(record, "scores", scores);
@@ -299,12 +287,6 @@ static enum status prepare(const struct fault_context *context, const json_t *va
 static struct process_id chosen_of(const json_t *record)
 {
     return process_id_from_json(json_object_get(record, "chosen"));
-}
-
-/* "walwriter", or the name of a named one. */
-static const char *what_is_chosen(const json_t *record)
-{
-    return json_text(record, is_named(record) ? "name" : "process", "");
 }
 
 /* --- inject and undo ------------------------------------------------------------------------- */
@@ -340,32 +322,64 @@ static bool was_somebody_killed(const struct fault_context *context, const json_
     return false;
 }
 
-/* Until then, or until the hog has ended by itself. */
-static enum status await_kill(const struct fault_context *context, const json_t *record,
-                              struct error *err)
+static enum status check_hog(const struct fault_context *context, const json_t *burden,
+                             bool *ret_ended, struct error *err)
 {
-    const json_t *burden = json_object_get(record, "burden");
+    int64_t board[BURDEN_NUMBERS] = {0};
+    enum status status = burden_look(burden, board, err);
 
-    while (!was_somebody_killed(context, record)) {
-        OWNED_ARENA struct arena *arena = arena_new();
-        int64_t board[BURDEN_NUMBERS] = {0};
-        pid_t *pids = NULL;
-        size_t count = 0;
-        enum status status = burden_members(arena, burden, &pids, &count, err);
-
-        if (status != STATUS_OK || count == 0)
-            return status;
-        if (deadline_passed(context->deadline_ns)) {
-            if (burden_look(burden, board, NULL) != STATUS_OK)
-                board[OOM_HOG_HELD_BYTES] = 0;
-            return error_set(err, STATUS_TIMEOUT,
-                             "the cgroup did not run out of memory after %" PRId64
-                             " MiB were allocated",
-                             board[OOM_HOG_HELD_BYTES] / MIB);
-        }
-        poll(NULL, 0, PACE_MS);
+    *ret_ended = status == STATUS_NOT_FOUND;
+    errno = (int) board[OOM_HOG_ERRNO];
+    if (errno != 0) {
+        error_system(err, "the helper process failed after it had allocated %" PRId64 " MiB",
+                     board[OOM_HOG_HELD_BYTES] / MIB);
+        if (board[OOM_HOG_ERRNO] == ENOMEM)
+            error_hint(err, "Compare Committed_AS with CommitLimit in /proc/meminfo.");
+        return STATUS_SYSTEM;
     }
-    return STATUS_OK;
+    if (status == STATUS_OK && deadline_passed(context->deadline_ns))
+        return error_set(err, STATUS_TIMEOUT,
+                         "the cgroup did not run out of memory after %" PRId64
+                         " MiB were allocated",
+                         board[OOM_HOG_HELD_BYTES] / MIB);
+    return *ret_ended ? STATUS_OK : status;
+}
+
+static enum status start_hog(const struct fault_context *context, const json_t *record,
+                             struct error *err)
+{
+    struct cgroup_memory now = {0};
+    enum status status = cgroup_memory(group_of(record), &now, err);
+    struct oom_hog hog = {.group = group_of(record),
+                          .total_bytes =
+                              now.limit_bytes + (now.swap_bytes > 0 ? now.swap_bytes : 0)};
+
+    return status == STATUS_OK ? burden_start(json_object_get(record, "burden"), OOM_HOG_TITLE,
+                                              oom_hog_run, &hog, context->deadline_ns, err)
+                               : status;
+}
+
+/* The lower limit alone may be enough for the kill. */
+static enum status exhaust_memory(const struct fault_context *context, const json_t *record,
+                                  struct error *err)
+{
+    bool limited = false, started = false, ended = false;
+    enum status status = STATUS_OK;
+
+    while (status == STATUS_OK && !ended && !was_somebody_killed(context, record)) {
+        if (!limited) {
+            status = headroom_step(json_object_get(record, "limits"), context->deadline_ns,
+                                   &limited, err);
+        } else if (!started) {
+            status = start_hog(context, record, err);
+            started = true;
+        } else {
+            status = check_hog(context, json_object_get(record, "burden"), &ended, err);
+            poll(NULL, 0, PACE_MS);
+        }
+        oom_scores_spare_children(json_object_get(record, "scores"));
+    }
+    return status;
 }
 
 struct reaction {
@@ -413,17 +427,10 @@ static enum status await_reaction(const json_t *record, struct error *err)
 static enum status inject(const struct fault_context *context, const json_t *record,
                           struct error *err)
 {
-    const json_t *burden = json_object_get(record, "burden");
-    struct oom_hog hog = {.group = group_of(record),
-                          .total_bytes = json_number(record, "total_bytes", 0)};
     enum status status = oom_scores_apply(json_object_get(record, "scores"), err);
 
     if (status == STATUS_OK)
-        status = group_settings_apply(json_object_get(record, "limits"), err);
-    if (status == STATUS_OK)
-        status = burden_start(burden, OOM_HOG_TITLE, oom_hog_run, &hog, context->deadline_ns, err);
-    if (status == STATUS_OK)
-        status = await_kill(context, record, err);
+        status = exhaust_memory(context, record, err);
     /* the kill of another program is the whole effect, and the server may never react to it */
     if (context->ret_effect_ns != NULL && is_named(record))
         *context->ret_effect_ns = clock_boot_ns();
@@ -434,11 +441,12 @@ static enum status inject(const struct fault_context *context, const json_t *rec
 
 /* --- observe --------------------------------------------------------------------------------- */
 
-static const char *reaction_text(const struct reaction *reaction)
+static const char *reaction_text(const json_t *record, const struct reaction *reaction)
 {
-    return reaction->postmaster_gone ? "the postmaster has exited"
-           : reaction->recovering    ? "PostgreSQL ended all sessions and is recovering"
-                                     : "PostgreSQL is still running";
+    return reaction->postmaster_gone                ? "the postmaster has exited"
+           : json_flag(record, "unit_stops", false) ? "systemd is stopping PostgreSQL's unit"
+           : reaction->recovering ? "PostgreSQL ended all sessions and is recovering"
+                                  : "PostgreSQL is still running";
 }
 
 /* The first was the chosen one, and any other the hog. */
@@ -457,7 +465,7 @@ static bool is_as_chosen(const struct oom_kill *kills, size_t count,
 static void describe(const json_t *record, const struct oom_kill *kills, size_t count,
                      const struct reaction *reaction, struct observation *observation)
 {
-    const char *chosen = what_is_chosen(record);
+    const char *chosen = process_word(record);
     const struct oom_kill *wrong = NULL;
     json_t *numbers = json_pack("{s:I, s:b, s:b}", "oom_kills", (json_int_t) count,
                                 "postmaster_gone", reaction->postmaster_gone, "sessions_ended",
@@ -468,13 +476,13 @@ static void describe(const json_t *record, const struct oom_kill *kills, size_t 
     else if (is_as_chosen(kills, count, &wrong) && !process_alive(chosen_of(record)))
         observation_set(observation, EFFECT_ACTIVE, numbers, "the OOM killer killed %s%s; %s",
                         chosen, count > 1 ? ", then the fault's helper process" : "",
-                        reaction_text(reaction));
+                        reaction_text(record, reaction));
     else if (wrong != NULL)
         observation_set(observation, EFFECT_PARTIAL, numbers,
                         "the OOM killer killed %s (host pid %d, score %d), but the only intended "
                         "victim was %s; %s",
                         wrong->task, (int) wrong->host_pid, wrong->score, chosen,
-                        reaction_text(reaction));
+                        reaction_text(record, reaction));
     else
         observation_set(observation, EFFECT_PARTIAL, numbers,
                         "the OOM killer chose %s, but the process is still running", chosen);
@@ -505,7 +513,7 @@ static enum status observe(const struct fault_context *context, const json_t *re
 static enum status witness(const struct fault_context *context, const json_t *record,
                            struct observation *ret_observation, struct error *err)
 {
-    return process_witness_death(context, record, what_is_chosen(record), ret_observation, err);
+    return process_witness_death(context, record, process_word(record), ret_observation, err);
 }
 
 static enum fault_failure failure(const json_t *values)
@@ -551,6 +559,7 @@ const struct fault fault_memory_oom = {
     .tests = {.single_server = "process=postmaster"},
     .validate = validate,
     .supported = supported,
+    .forecast = forecast,
     .prepare = prepare,
     .inject = inject,
     .observe = observe,

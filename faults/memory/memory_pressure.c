@@ -14,8 +14,11 @@
 #include <string.h>
 
 #include "faults/common/burden.h"
+#include "faults/common/group_settings.h"
 #include "faults/common/needs.h"
+#include "faults/common/services.h"
 #include "faults/fault.h"
+#include "faults/memory/headroom.h"
 #include "faults/memory/oom_log.h"
 #include "faults/memory/pressure_process.h"
 #include "lib/base/clock.h"
@@ -23,6 +26,7 @@
 #include "lib/base/units.h"
 #include "lib/data/json.h"
 #include "lib/os/cgroup.h"
+#include "lib/os/cgroup_values.h"
 #include "lib/pg/pg_processes.h"
 
 enum {
@@ -32,6 +36,10 @@ enum {
     GLIMPSE_MS = 5000, /* what was measured for less is not known to be held */
     LEVEL_MS = 1000    /* after the ramp, where memory in use is what counts */
 };
+
+#define HEADROOM_BYTES (INT64_C(256) << 20)
+#define SMALL_BYTES 0x1p31             /* any ramp can allocate this much */
+#define ALLOCATION_RATE (200 * 0x1p20) /* bytes a second, on a busy host */
 
 static const struct param params[] = {
     {.name = "swap-in",
@@ -150,6 +158,13 @@ static int64_t settles_ms(const json_t *values)
     return json_number(values, "ramp", 0) + (level ? LEVEL_MS : WINDOW_MS + NOTE_MS);
 }
 
+/* The cgroup as the fault will find it, or leave it. */
+struct host {
+    struct pressure_group group;
+    struct pressure_limits limits;
+    int64_t headroom; /* 0: the fault sets no limit */
+};
+
 /* --- supported ------------------------------------------------------------------------------- */
 
 /*
@@ -169,31 +184,36 @@ static enum status find_group(struct arena *arena, const struct fault_context *c
     return status;
 }
 
-static enum status needs_limit(const struct fault_context *context,
-                               const struct pressure_limits *limits, struct error *err)
+/*
+ * The memory that the fault's own limit leaves to be taken; 0 where the cgroup's limit will do. For
+ * an OOM kill that must be its own, else the kernel chooses among all who share it.
+ */
+static enum status choose_headroom(const struct set_point *point, const json_t *values,
+                                   struct host *host, struct error *err)
 {
-    if (limits->memory_bytes != INT64_MAX)
-        return STATUS_OK;
-    error_set(
-        err, STATUS_UNSUPPORTED,
-        "PostgreSQL's cgroup on %s has no memory limit, so pressure would affect the whole host",
-        context->node);
-    error_hint(err, "Set a limit (systemd: MemoryMax=, lab: memory:), or use available.");
-    return STATUS_UNSUPPORTED;
-}
+    struct pressure_limits *limits = &host->limits;
+    bool oom = point->measure == MEASURE_OOM_KILLS, usage = point->measure == MEASURE_USAGE;
+    double used = 0, in_ramp = (double) json_number(values, "ramp", 0) / 1000 * ALLOCATION_RATE;
+    int64_t above = 0;
+    enum status status = pressure_gauge_once(MEASURE_USAGE, &host->group, &used, err);
 
-/* Else the kernel chooses among all who share the limit. */
-static enum status needs_own_limit(const struct fault_context *context,
-                                   const struct pressure_limits *limits, struct error *err)
-{
-    if (limits->own_bytes <= limits->memory_bytes)
-        return STATUS_OK;
-    error_set(err, STATUS_UNSUPPORTED,
-              "the memory limit of PostgreSQL on %s belongs to a parent cgroup, so the OOM killer "
-              "could kill other processes in it",
-              context->node);
-    error_hint(err, "Set a lower limit for PostgreSQL alone (systemd: MemoryMax= of its unit).");
-    return STATUS_UNSUPPORTED;
+    if (status == STATUS_OK)
+        status = pressure_room_above(&host->group, &above, err);
+    double needed = (double) limits->memory_bytes - used + (oom ? (double) limits->swap_bytes : 0);
+    if (status != STATUS_OK ||
+        (limits->memory_bytes != INT64_MAX && (!oom || limits->own_bytes <= limits->memory_bytes) &&
+         (usage || needed <= SMALL_BYTES || needed <= in_ramp)))
+        return status;
+    host->headroom = usage                        ? above / 10 * 9
+                     : above / 2 < HEADROOM_BYTES ? above / 2
+                                                  : HEADROOM_BYTES;
+    if (host->headroom <= 0)
+        return error_set(err, STATUS_REFUSED, "the host or a parent cgroup has no memory left");
+    if ((int64_t) used + host->headroom < limits->memory_bytes)
+        limits->memory_bytes = (int64_t) used + host->headroom;
+    if (oom && limits->swap_bytes > host->headroom)
+        limits->swap_bytes = host->headroom;
+    return STATUS_OK;
 }
 
 static enum status needs_swap(const struct fault_context *context, const struct set_point *point,
@@ -210,26 +230,24 @@ static enum status needs_swap(const struct fault_context *context, const struct 
 
 /* All that must be there; fills what prepare() goes on with. The host itself needs nothing. */
 static enum status examine(struct arena *arena, const struct fault_context *context,
-                           const struct set_point *point, struct pressure_group *ret_group,
-                           struct pressure_limits *ret_limits, struct error *err)
+                           const json_t *values, struct host *host, struct error *err)
 {
     OWNED_GAUGE struct pressure_gauge gauge = {.files = {-1, -1}};
+    const struct set_point *point = given_set_point(values);
 
-    *ret_group = (struct pressure_group){.memory = "", .pressure = ""};
-    *ret_limits = (struct pressure_limits){INT64_MAX, INT64_MAX, INT64_MAX};
+    *host = (struct host){.group = {.memory = "", .pressure = ""},
+                          .limits = {INT64_MAX, INT64_MAX, INT64_MAX}};
     if (point->measure == MEASURE_AVAILABLE)
         return STATUS_OK;
-    enum status status = find_group(arena, context, ret_group, err);
+    enum status status = find_group(arena, context, &host->group, err);
     if (status == STATUS_OK)
-        status = pressure_limits_read(ret_group, ret_limits, err);
+        status = pressure_limits_read(&host->group, &host->limits, err);
     if (status == STATUS_OK)
-        status = needs_limit(context, ret_limits, err);
-    if (status == STATUS_OK && point->measure == MEASURE_OOM_KILLS)
-        status = needs_own_limit(context, ret_limits, err);
+        status = needs_swap(context, point, &host->limits, err);
     if (status == STATUS_OK)
-        status = needs_swap(context, point, ret_limits, err);
+        status = choose_headroom(point, values, host, err);
     if (status == STATUS_OK)
-        status = pressure_gauge_open(&gauge, point->measure, ret_group, err);
+        status = pressure_gauge_open(&gauge, point->measure, &host->group, err);
     return status;
 }
 
@@ -237,10 +255,9 @@ static enum status supported(const struct fault_context *context, const json_t *
                              struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    struct pressure_group group = {0};
-    struct pressure_limits limits = {0};
+    struct host host;
 
-    return examine(arena, context, given_set_point(values), &group, &limits, err);
+    return examine(arena, context, values, &host, err);
 }
 
 /* --- measuring ------------------------------------------------------------------------------- */
@@ -279,6 +296,7 @@ static const char *words(const struct set_point *point, double value, char text[
 
 struct pressure {
     const json_t *burden;
+    const json_t *limits; /* NULL: the fault sets none */
     const struct set_point *point;
     struct pressure_plan plan;
 };
@@ -286,7 +304,7 @@ struct pressure {
 static enum status read_record(const json_t *record, struct pressure *ret_pressure,
                                struct error *err)
 {
-    struct pressure pressure = {0};
+    struct pressure pressure = {.limits = json_object_get(record, "limits")};
     const char *name = "";
     json_int_t ramp_ms = 0, limit = 0, room = 0, most = 0, log_place = 0;
     enum status status = json_read(
@@ -411,30 +429,73 @@ static enum status prepare(const struct fault_context *context, const json_t *va
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const struct set_point *point = given_set_point(values);
-    OWNED_JSON json_t *burden = NULL;
-    struct pressure_group group = {0};
-    struct pressure_limits limits = {0};
+    bool oom = point->measure == MEASURE_OOM_KILLS;
+    OWNED_JSON json_t *burden = NULL, *limits = NULL;
+    struct host host;
     struct pressure_goal goal = {0};
     int64_t log_place = 0;
-    enum status status = examine(arena, context, point, &group, &limits, err);
+    enum status status = examine(arena, context, values, &host, err);
 
     if (status == STATUS_OK)
         status = burden_record(context,
                                point->measure == MEASURE_AVAILABLE ? BURDEN_NODE : BURDEN_SERVER,
                                &burden, err);
     if (status == STATUS_OK)
-        status = find_goal(context, point, values, &group, &limits, &goal, err);
-    if (status == STATUS_OK && point->measure == MEASURE_OOM_KILLS)
+        status = find_goal(context, point, values, &host.group, &host.limits, &goal, err);
+    if (status == STATUS_OK && oom)
         status = oom_log_position(&log_place, err);
+    if (status == STATUS_OK && host.headroom > 0)
+        status = headroom_record(host.group.memory, host.headroom,
+                                 oom ? host.limits.swap_bytes : HEADROOM_ANY_SWAP, &limits, err);
     if (status != STATUS_OK)
         return status;
-    *ret_record = json_pack(
-        "{s:O, s:s, s:s, s:s, s:f, s:f, s:I, s:I, s:I, s:I, s:I}", "burden", burden, "set_point",
-        point->name, "memory", group.memory, "pressure", group.pressure, "target", goal.target,
-        "base", goal.base, "ramp_ms", (json_int_t) json_number(values, "ramp", 0), "limit_bytes",
-        (json_int_t) goal.limit_bytes, "room_bytes", (json_int_t) goal.room_bytes, "most_bytes",
-        (json_int_t) goal.most_bytes, "log_place", (json_int_t) log_place);
+    *ret_record =
+        json_pack("{s:O, s:O*, s:s, s:s, s:s, s:f, s:f, s:I, s:I, s:I, s:I, s:I}", "burden", burden,
+                  "limits", limits, "set_point", point->name, "memory", host.group.memory,
+                  "pressure", host.group.pressure, "target", goal.target, "base", goal.base,
+                  "ramp_ms", (json_int_t) json_number(values, "ramp", 0), "limit_bytes",
+                  (json_int_t) goal.limit_bytes, "room_bytes", (json_int_t) goal.room_bytes,
+                  "most_bytes", (json_int_t) goal.most_bytes, "log_place", (json_int_t) log_place);
     return STATUS_OK;
+}
+
+/* A level is reached by allocating all of the way to it; the others begin at the limit. */
+static void forecast_ramp(const struct set_point *point, const json_t *values,
+                          const struct host *host, struct forecast *forecast)
+{
+    bool level = point->law == PRESSURE_LEVEL && point->measure != MEASURE_OOM_KILLS;
+    double used = 0, target = (double) host->limits.memory_bytes;
+
+    if (pressure_gauge_once(level ? point->measure : MEASURE_USAGE, &host->group, &used, NULL) !=
+            STATUS_OK ||
+        (level && read_target(point, values, &host->limits, &target, NULL) != STATUS_OK) ||
+        target <= used)
+        return;
+    double bytes = target - used +
+                   (point->measure == MEASURE_OOM_KILLS ? (double) host->limits.swap_bytes : 0);
+    double seconds = ceil(bytes / ALLOCATION_RATE);
+    forecast_add(
+        forecast, "the ramp allocates %.0f MiB, which needs about %.0f s%s", bytes / 0x1p20,
+        seconds,
+        seconds * 1000 > (double) settles_ms(values) ? ", so `for` must be longer than that" : "");
+}
+
+static void forecast(const struct fault_context *context, const json_t *values,
+                     struct forecast *ret_forecast)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct set_point *point = given_set_point(values);
+    struct host host;
+
+    if (examine(arena, context, values, &host, NULL) != STATUS_OK) {
+        ret_forecast->lacks_swap = point->law == PRESSURE_FLOW && host.limits.swap_bytes <= 0;
+        return;
+    }
+    if (host.headroom > 0)
+        headroom_forecast(host.group.memory, host.headroom, ret_forecast);
+    forecast_ramp(point, values, &host, ret_forecast);
+    if (point->measure == MEASURE_OOM_KILLS)
+        service_forecast(context, "backend", UNIT_OUT_OF_MEMORY, ret_forecast);
 }
 
 /* --- inject and undo ------------------------------------------------------------------------- */
@@ -446,12 +507,33 @@ static int press(void *argument, struct burden_board *board)
     return pressure_press(plan, board->numbers);
 }
 
+/* What is dirty stays in memory, so the limit can end up above the one that was planned. */
+static enum status set_limit(const json_t *limits, int64_t deadline_ns, struct pressure_plan *plan,
+                             struct error *err)
+{
+    struct cgroup_memory now = {0};
+    enum status status = STATUS_OK;
+
+    for (bool done = false; !done && status == STATUS_OK;)
+        status = headroom_step(limits, deadline_ns, &done, err);
+    if (status == STATUS_OK)
+        status = cgroup_memory(plan->group.memory, &now, err);
+    if (status != STATUS_OK)
+        return status;
+    plan->goal.room_bytes += now.limit_bytes - plan->goal.limit_bytes;
+    plan->goal.most_bytes += now.limit_bytes - plan->goal.limit_bytes;
+    plan->goal.limit_bytes = now.limit_bytes;
+    return STATUS_OK;
+}
+
 static enum status inject(const struct fault_context *context, const json_t *record,
                           struct error *err)
 {
     struct pressure pressure = {0};
     enum status status = read_record(record, &pressure, err);
 
+    if (status == STATUS_OK && pressure.limits != NULL)
+        status = set_limit(pressure.limits, context->deadline_ns, &pressure.plan, err);
     return status == STATUS_OK ? burden_start(pressure.burden, "memory.pressure", press,
                                               &pressure.plan, context->deadline_ns, err)
                                : status;
@@ -463,6 +545,8 @@ static enum status undo(const struct fault_context *context, const json_t *recor
     struct pressure pressure = {0};
     enum status status = read_record(record, &pressure, err);
 
+    if (status == STATUS_OK && pressure.limits != NULL)
+        status = group_settings_restore(pressure.limits, err);
     return status == STATUS_OK ? burden_end(pressure.burden, context->deadline_ns, err) : status;
 }
 
@@ -569,7 +653,8 @@ static enum status observe_kills(const struct fault_context *context,
         kills - pressure->plan.goal.base > struck)
         struck = (int) (kills - pressure->plan.goal.base);
     json_t *numbers =
-        json_pack("{s:i, s:I}", "kills", struck, "held_bytes", (json_int_t) held_bytes);
+        json_pack("{s:i, s:I, s:b}", "kills", struck, "held_bytes", (json_int_t) held_bytes,
+                  "without_swap", pressure->plan.goal.most_bytes == pressure->plan.goal.room_bytes);
     if (struck > 0)
         observation_set(ret_observation, EFFECT_ACTIVE, numbers, "the OOM killer killed %s%s%s%s",
                         names.length > 0 ? buffer_text(&names)
@@ -622,10 +707,16 @@ static enum status observe(const struct fault_context *context, const json_t *re
         return observe_end(context, &pressure, ret_observation, err);
     if (status != STATUS_OK)
         return status;
-    if (pressure.point->measure == MEASURE_OOM_KILLS)
-        return observe_kills(context, &pressure, numbers[PRESSURE_HELD_BYTES], ret_observation,
-                             err);
-    return observe_set_point(&pressure, numbers, ret_observation, err);
+    status =
+        pressure.point->measure == MEASURE_OOM_KILLS
+            ? observe_kills(context, &pressure, numbers[PRESSURE_HELD_BYTES], ret_observation, err)
+            : observe_set_point(&pressure, numbers, ret_observation, err);
+    size_t length = status == STATUS_OK ? strlen(ret_observation->text) : 0;
+    if (status == STATUS_OK && pressure.limits != NULL)
+        snprintf(ret_observation->text + length, sizeof ret_observation->text - length,
+                 "; it has limited the cgroup to %" PRId64 " MiB",
+                 pressure.plan.goal.limit_bytes >> 20);
+    return status;
 }
 
 static const struct fault_plot plots[] = {
@@ -641,7 +732,8 @@ static unsigned causes(const json_t *values, const json_t *numbers)
 {
     enum pressure_measure measure = given_set_point(values)->measure;
 
-    (void) numbers;
+    if (json_flag(numbers, "without_swap", false))
+        return CAUSES_OOM_KILL | CAUSES_OOM_WITHOUT_SWAP;
     if (measure == MEASURE_SWAP_IN || measure == MEASURE_HOST_SWAP_IN)
         return CAUSES_SWAPPING;
     return measure == MEASURE_OOM_KILLS ? CAUSES_OOM_KILL : 0;
@@ -666,6 +758,7 @@ const struct fault fault_memory_pressure = {
               .minimal = "usage=320MiB ramp=0s"},
     .validate = validate,
     .supported = supported,
+    .forecast = forecast,
     .prepare = prepare,
     .inject = inject,
     .observe = observe,

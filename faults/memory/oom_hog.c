@@ -18,6 +18,7 @@
 
 enum {
     TEXT_SIZE = 1024,
+    COMMIT_BYTES = 1024 * 1024,
     STEPS = 200,      /* of the whole: so often the score is set anew */
     BEHIND = 10,      /* thousandths of the whole that it stays behind the chosen process */
     TABLE_SHARE = 512 /* pages that one page of its tables is for */
@@ -47,10 +48,12 @@ static int64_t read_count(int fd)
     return line == NULL ? -1 : strtoll(line + sizeof key - 1, NULL, 10);
 }
 
-static int give_up(struct burden_board *board)
+/* The board lives as long as the process, which the undo kills. */
+static _Noreturn void give_up(struct burden_board *board)
 {
     atomic_store(&board->numbers[OOM_HOG_ERRNO], errno != 0 ? errno : EIO);
-    return 1;
+    for (;;)
+        pause();
 }
 
 /* What this process has without the memory that it is to take. proc(5), statm. */
@@ -77,21 +80,25 @@ int oom_hog_run(void *argument, struct burden_board *board)
     int64_t step = total / STEPS / page * page + page;
     OWNED_FD int count = open_count(hog->group);
     int64_t before = count < 0 ? -1 : read_count(count);
-    char *memory = mmap(NULL, (size_t) total, PROT_READ | PROT_WRITE,
+    /* under strict overcommit, only what is writable counts */
+    char *memory = mmap(NULL, (size_t) total + COMMIT_BYTES, PROT_NONE,
                         MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
 
     if (before < 0 || memory == MAP_FAILED)
-        return give_up(board);
-    madvise(memory, (size_t) total, MADV_NOHUGEPAGE); /* page by page; a kernel without has none */
+        give_up(board);
+    madvise(memory, (size_t) total + COMMIT_BYTES,
+            MADV_NOHUGEPAGE); /* page by page; a kernel without has none */
     for (int64_t held = 0; held + page <= total && read_count(count) == before; held += page) {
-        if (held % step == 0 && !stay_behind(total, own + held))
-            return give_up(board);
+        if ((held % step == 0 && !stay_behind(total, own + held)) ||
+            (held % COMMIT_BYTES == 0 &&
+             mprotect(memory + held, COMMIT_BYTES, PROT_READ | PROT_WRITE) != 0))
+            give_up(board);
         memory[held] = 1;
         atomic_store(&board->numbers[OOM_HOG_HELD_BYTES], held + page);
     }
     /* While it gives back, its pages are counted for the group still, and for it no more: it has to
        stay the next by its score alone. All is back before it ends and is no candidate any more. */
-    if (!own_oom_score_set(OOM_SCORE_CHOSEN - BEHIND))
-        return give_up(board);
-    return munmap(memory, (size_t) total) == 0 ? 0 : give_up(board);
+    if (!own_oom_score_set(OOM_SCORE_CHOSEN - BEHIND) || munmap(memory, (size_t) total) != 0)
+        give_up(board);
+    return 0;
 }

@@ -138,7 +138,7 @@ static enum status write_listed(const json_t *scores, const char *which, struct 
 
 /* --- whom the kernel is not to take at all --------------------------------------------------- */
 
-/* It had the score before, by the record. */
+/* By the record, it had the score before, or is the chosen one and has that one's. */
 static bool had(const json_t *scores, struct process_id id, int score)
 {
     const json_t *one;
@@ -148,7 +148,7 @@ static bool had(const json_t *scores, struct process_id id, int score)
     {
         if (process_id_from_json(one).pid == id.pid &&
             process_id_from_json(one).start_ticks == id.start_ticks)
-            return json_number(one, "prior", 0) == score;
+            return json_number(one, "prior", 0) == score || score == OOM_SCORE_CHOSEN;
     }
     return false;
 }
@@ -168,10 +168,18 @@ static size_t change_members(const json_t *scores, int from, int to)
         int score = 0;
         if (process_identify(pids[i], &id, NULL) == STATUS_OK &&
             read_score(id, &score, NULL) == STATUS_OK && score == from &&
-            !(to == 0 && had(scores, id, from)) && write_score(id, to, NULL) == STATUS_OK)
+            !(to != NEVER && had(scores, id, from)) && write_score(id, to, NULL) == STATUS_OK)
             changed++;
     }
     return changed;
+}
+
+void oom_scores_spare_children(const json_t *scores)
+{
+    const json_t *listed = json_object_get(scores, "processes");
+    const json_t *chosen = json_array_get(listed, json_array_size(listed) - 1);
+
+    change_members(scores, OOM_SCORE_CHOSEN, (int) json_number(chosen, "prior", 0));
 }
 
 /* A child that was born meanwhile has its parent's score. Nobody of another boot lives. */
@@ -180,6 +188,8 @@ static enum status release(const json_t *scores, struct error *err)
     bool same_boot = false;
     enum status status = clock_is_this_boot(json_text(scores, "boot_id", ""), &same_boot, err);
 
+    if (same_boot)
+        oom_scores_spare_children(scores);
     for (int passes = 0; same_boot && passes <= PASSES; passes++) {
         if (change_members(scores, NEVER, 0) == 0)
             break;

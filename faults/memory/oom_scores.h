@@ -25,6 +25,11 @@ enum { OOM_SCORE_CHOSEN = 1000 };
 MUST_CHECK enum status oom_scores_record(const char *group, struct process_id chosen,
                                          json_t **ret_scores, struct error *err);
 MUST_CHECK enum status oom_scores_apply(const json_t *scores, struct error *err);
+/*
+ * Children that the chosen process has forked since have its score, and get its prior one. Until
+ * then the kernel prefers their parent, which is larger.
+ */
+void oom_scores_spare_children(const json_t *scores);
 /* Of those who live; idempotent. */
 MUST_CHECK enum status oom_scores_restore(const json_t *scores, struct error *err);
 

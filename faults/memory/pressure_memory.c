@@ -22,7 +22,8 @@ enum status pressure_memory_open(struct pressure_memory *memory, enum pressure_k
         return memory->file >= 0 ? STATUS_OK
                                  : error_system(err, "could not create an in-memory file");
     }
-    void *start = mmap(NULL, (size_t) memory->most, PROT_READ | PROT_WRITE,
+    /* under strict overcommit, only what is writable counts */
+    void *start = mmap(NULL, (size_t) memory->most, PROT_NONE,
                        MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     if (start == MAP_FAILED)
         return error_system(err, "could not reserve %lld bytes of address space",
@@ -46,6 +47,9 @@ static bool grow(struct pressure_memory *memory)
 {
     int64_t page[PAGE / sizeof(int64_t)] = {0};
 
+    if (memory->start != NULL && memory->size % LOCK_STEP == 0 &&
+        mprotect(memory->start + memory->size, LOCK_STEP, PROT_READ | PROT_WRITE) != 0)
+        return false;
     switch (memory->kind) {
     case PRESSURE_LOCKED:
         if (mlock(memory->start + memory->size, LOCK_STEP) != 0)

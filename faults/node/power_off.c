@@ -177,9 +177,8 @@ enum status power_off_undo(const struct fault_context *context, const json_t *re
         status = call_node(&loss, &outcome, err);
     while (status == STATUS_OK && !is_alive(outcome)) {
         if (deadline_passed(context->deadline_ns))
-            return error_set(err, STATUS_TIMEOUT,
-                             "node %s is powered on but does not answer at %s (%s)", loss.node,
-                             loss.address, tcp_outcome_name(outcome));
+            return error_set(err, STATUS_TIMEOUT, "node %s " POWER_OFF_SILENT " at %s (%s)",
+                             loss.node, loss.address, tcp_outcome_name(outcome));
         status = call_node(&loss, &outcome, err);
     }
     return status;

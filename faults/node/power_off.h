@@ -12,6 +12,9 @@
 
 #include "faults/fault.h"
 
+/* Part of the error of an undo after which the node has not booted yet. */
+#define POWER_OFF_SILENT "is powered on but does not answer"
+
 extern const struct param power_off_params[]; /* node */
 
 /* Functions of a descriptor; prepare() is the fault's own and adds its word: "off" or "cut". */

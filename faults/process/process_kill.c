@@ -16,6 +16,7 @@
 #include "faults/common/daemons.h"
 #include "faults/common/needs.h"
 #include "faults/common/process_set.h"
+#include "faults/common/services.h"
 #include "faults/fault.h"
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
@@ -337,10 +338,16 @@ static enum status witness(const struct fault_context *context, const json_t *re
 }
 
 /* SIGTERM and SIGINT ask for a shutdown, which takes as long as it takes. */
-static enum fault_failure failure(const json_t *values)
+static bool is_crash(const json_t *values)
 {
     const char *signal = json_text(values, "signal", "kill");
-    bool crash = strcmp(signal, "term") != 0 && strcmp(signal, "int") != 0;
+
+    return strcmp(signal, "term") != 0 && strcmp(signal, "int") != 0;
+}
+
+static enum fault_failure failure(const json_t *values)
+{
+    bool crash = is_crash(values);
 
     if (crash && process_word_is_manager(json_text(values, "process", "")))
         return FAILURE_MANAGER_EXIT;
@@ -348,11 +355,19 @@ static enum fault_failure failure(const json_t *values)
                                                                                   : FAILURE_OTHER;
 }
 
+static void forecast(const struct fault_context *context, const json_t *values,
+                     struct forecast *ret_forecast)
+{
+    bool crash = is_crash(values);
+
+    service_forecast(context, json_text(values, "process", ""), crash ? UNIT_KILLED : UNIT_EXITS,
+                     ret_forecast);
+}
+
 static unsigned impact(const json_t *values)
 {
     const char *process = json_text(values, "process", "");
-    const char *signal = json_text(values, "signal", "kill");
-    bool crash = strcmp(signal, "term") != 0 && strcmp(signal, "int") != 0;
+    bool crash = is_crash(values);
 
     /* A child that is asked to end is replaced, and the others go on. */
     return crash || process_word_has_postmaster(process) || process_word_is_daemon(process)
@@ -379,6 +394,7 @@ const struct fault fault_process_kill = {
     .tests = {.quick = "process=everything", .representative = true},
     .validate = validate,
     .supported = process_can_signal,
+    .forecast = forecast,
     .prepare = prepare,
     .inject = inject,
     .observe = observe,

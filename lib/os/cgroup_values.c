@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/owned.h"
 #include "lib/os/cgroup_hierarchy.h"
@@ -112,6 +113,23 @@ static int64_t number_after(const char *text, const char *key)
 }
 
 /* Before Linux 5.9 only pages of files are counted as refaults. */
+static int64_t sum_of(struct arena *arena, const char *stat, const char *prefix, const char *one,
+                      const char *other)
+{
+    return number_after(stat, arena_printf(arena, "%s%s", prefix, one)) +
+           number_after(stat, arena_printf(arena, "%s%s", prefix, other));
+}
+
+/* memory.stat can lag behind the usage, and may still count pages that have been dropped. */
+static int64_t droppable(struct arena *arena, const char *stat, const char *prefix, int64_t usage,
+                         int64_t unwritten)
+{
+    int64_t clean = sum_of(arena, stat, prefix, "active_file", "inactive_file") - unwritten;
+    int64_t rest = usage - sum_of(arena, stat, prefix, "active_anon", "inactive_anon");
+
+    return MAX(MIN(clean, rest), 0);
+}
+
 static void memory_v1(struct arena *arena, const char *path, struct cgroup_memory *memory)
 {
     const char *stat = text_of(arena, "memory", path, "memory.stat");
@@ -127,6 +145,8 @@ static void memory_v1(struct arena *arena, const char *path, struct cgroup_memor
                       : both < usage ? 0
                                      : both - usage,
         .anonymous_bytes = number_after(stat, "total_rss"),
+        .droppable_bytes = droppable(arena, stat, "total_", usage,
+                                     sum_of(arena, stat, "total_", "dirty", "writeback")),
         .refaults = number_after(stat, "total_workingset_refault_anon"),
         .at_limit = number_from(text_of(arena, "memory", path, "memory.failcnt")),
         .at_high = -1,
@@ -139,12 +159,15 @@ static void memory_v2(struct arena *arena, const char *path, struct cgroup_memor
     const char *stat = text_of(arena, "memory", path, "memory.stat");
     const char *events = text_of(arena, "memory", path, "memory.events");
     const char *own_events = text_of(arena, "memory", path, "memory.events.local");
+    int64_t usage = number_from(text_of(arena, "memory", path, "memory.current"));
 
     *memory = (struct cgroup_memory){
-        .usage_bytes = number_from(text_of(arena, "memory", path, "memory.current")),
+        .usage_bytes = usage,
         .limit_bytes = number_from(text_of(arena, "memory", path, "memory.max")),
         .swap_bytes = number_from(text_of(arena, "memory", path, "memory.swap.current")),
         .anonymous_bytes = number_after(stat, "anon"),
+        .droppable_bytes =
+            droppable(arena, stat, "", usage, sum_of(arena, stat, "file_", "dirty", "writeback")),
         .refaults = number_after(stat, "workingset_refault_anon"),
         .at_limit = number_after(events, "max"),
         .at_high = number_after(events, "high"),

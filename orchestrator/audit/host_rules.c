@@ -4,6 +4,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
+#include "lib/os/unit.h"
 #include "orchestrator/audit/audit.h"
 
 /* etcd warns of the same offset. */
@@ -145,6 +146,49 @@ static void agent_at_boot(const struct audit *audit)
         audit_unchecked(audit, "%s", reason);
 }
 
+/* ---- systemd ---- */
+
+static const char *consequence_of(struct arena *arena, const json_t *unit)
+{
+    const char *advice = json_text(unit, "advice", ""), *program = json_text(unit, "program", "?");
+    const char *killed =
+        arena_printf(arena, "stays down after %s is killed (Restart=%s)%s", program,
+                     json_text(unit, "restart", "?"),
+                     json_flag(unit, "has_postgres", false) &&
+                             strcmp(json_text(unit, "kill_mode", ""), "process") == 0
+                         ? ", while PostgreSQL runs on (KillMode=process)"
+                         : "");
+    const char *oom =
+        arena_printf(arena, "is stopped by an OOM kill of any of its processes (OOMPolicy=%s)",
+                     json_text(unit, "oom_policy", "?"));
+
+    if (strstr(advice, "OOMPolicy=") == NULL)
+        return killed;
+    return strstr(advice, "Restart=") == NULL ? oom
+                                              : arena_printf(arena, "%s, and %s", oom, killed);
+}
+
+static void systemd_unit(const struct audit *audit)
+{
+    const json_t *units = json_object_get(audit->fact->json, "units");
+    struct arena *arena = audit->facts->arena;
+
+    if (units == NULL || json_is_null(units))
+        audit_unchecked(audit, "the agent did not report the units");
+    for (size_t i = 0; i < json_array_size(units); i++) {
+        const json_t *unit = json_array_get(units, i);
+        const char *name = json_text(unit, "name", "?"), *advice = json_text(unit, "advice", "");
+
+        if (advice[0] != '\0')
+            audit_found_with(audit, NULL,
+                             arena_printf(arena,
+                                          "Add this to " UNIT_DROP_IN
+                                          ", and run `systemctl daemon-reload`:\n[Service]\n%.*s",
+                                          name, (int) strlen(advice) - 1, advice),
+                             "%s %s", name, consequence_of(arena, unit));
+    }
+}
+
 const struct audit_rule host_rules[] = {
     {.id = "clock-offset",
      .source = FACT_CLOCKS,
@@ -163,6 +207,11 @@ const struct audit_rule host_rules[] = {
      .fix = "Move the DCS's data directory to a volume of its own.",
      .check = dcs_volume,
      .applies = uses_dcs},
+    {.id = "systemd-unit",
+     .source = FACT_HOST,
+     .why = "One killed process takes a member down, or leaves a primary without its HA manager.",
+     .fix = "Add Restart=on-failure and OOMPolicy=continue to the unit.",
+     .check = systemd_unit},
     {.id = "agent-at-boot",
      .source = FACT_HOST,
      .why = "A run that reboots the node or cuts its power cannot finish.",

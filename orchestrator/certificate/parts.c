@@ -108,6 +108,8 @@ static unsigned tested_by_fault(const struct result *result, const struct inject
     if (fault == NULL || !injected->effective)
         return 0;
     unsigned conditions = conditions_of(fault, injected->params.json, numbers);
+    if ((conditions & CAUSES_OOM_WITHOUT_SWAP) != 0) /* pressure can go no further there */
+        conditions |= CAUSES_SWAPPING;
     return hit_primary(result, injected) && has_decided(result, "failover-time")
                ? conditions
                : conditions & ~(unsigned) TESTS_NODE_LOSS;

@@ -71,12 +71,26 @@ static bool is_waived(const struct entries *entries, const struct certificate_pa
     return (entries->without & part->conditions) != 0;
 }
 
+static const char *title_of(const struct entries *entries, const struct certificate_part *part)
+{
+    bool swapped = false, without_swap = false;
+
+    EACH (entry, *entries) {
+        without_swap = without_swap || (entry->tested & CAUSES_OOM_WITHOUT_SWAP) != 0;
+        swapped = swapped ||
+                  (entry->tested & (CAUSES_SWAPPING | CAUSES_OOM_WITHOUT_SWAP)) == CAUSES_SWAPPING;
+    }
+    return part->conditions == CAUSES_SWAPPING && without_swap && !swapped
+               ? "Memory pressure until an OOM kill (the host has no swap)"
+               : part->title;
+}
+
 static json_t *part_verdict_json(const struct entries *entries, const struct certificate_part *part)
 {
     const char *verdict = first_failure(entries, part->conditions) != NULL ? "fail" : "pass";
 
-    return json_pack("{s:s, s:s, s:s, s:o}", "name", part->name, "title", part->title, "verdict",
-                     is_tested(entries, part) ? verdict : "not-tested", "scenarios",
+    return json_pack("{s:s, s:s, s:s, s:o}", "name", part->name, "title", title_of(entries, part),
+                     "verdict", is_tested(entries, part) ? verdict : "not-tested", "scenarios",
                      testers_json(entries, part));
 }
 

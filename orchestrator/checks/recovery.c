@@ -171,12 +171,19 @@ static enum status evaluate(struct analysis *analysis, struct values params,
     const struct event_recovered *recovered = RECORD_LAST(analysis->record, recovered);
     const struct event_recovery_timeout *timeout = RECORD_LAST(analysis->record, recovery_timeout);
     int64_t max_ms = values_int(params, "max").value;
+    struct reasons started = {.arena = analysis->arena};
 
     (void) err;
     result->bound = json_integer(max_ms);
     result->unit = "ms";
     result->evidence = "journal.ndjson";
-    if (timeout != NULL)
+    RECORD_EACH (analysis->record, unit_started, event)
+        reasons_add(&started, "%s", event->text);
+    if (started.count > 0)
+        check_conclude(result, VERDICT_FAIL, "%s%s%s", reasons_text(&started),
+                       timeout != NULL ? "; still not recovered: " : "",
+                       timeout != NULL ? missing_text(timeout, analysis->arena) : "");
+    else if (timeout != NULL)
         check_conclude(
             result, VERDICT_FAIL, "not recovered in time: %s%s%s",
             missing_text(timeout, analysis->arena),

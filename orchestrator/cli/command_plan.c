@@ -5,6 +5,7 @@
 #include "lib/base/owned.h"
 #include "orchestrator/cli/files.h"
 #include "orchestrator/scenario/plan.h"
+#include "orchestrator/scenario/step_outlook.h"
 #include "topologies/ha/ha.h"
 
 /* A plan has no journal. */
@@ -30,7 +31,9 @@ static enum status print_plan(struct arena *arena, const struct scenario *writte
 {
     OWNED_BUFFER struct buffer text = BUFFER(1024 * 1024);
     struct ha ha = *inspected;
-    const struct scenario *scenario = scenario_resolve(arena, written, ha.topology, &ha.settings);
+    struct scenario *scenario = scenario_resolve(arena, written, ha.topology, &ha.settings);
+
+    outlook_ask_hosts(arena, ha.cluster, ha.topology, scenario);
     enum status status = plan_text(arena, scenario, ha.topology, state, seed, &text, err);
 
     ha.driver = ha_of(ha.topology, scenario->manager_must);

@@ -9,14 +9,17 @@
 #include "lib/data/json.h"
 #include "orchestrator/cli/command.h"
 #include "orchestrator/scenario/owners.h"
+#include "topologies/cluster/boots.h"
 #include "topologies/cluster/together.h"
+#include "topologies/ha/ha.h"
 
 enum {
     SUPPORTED_MS = 5000,
     INJECT_MS = 60000,
     IN_FLIGHT_MS = 15000,
     UNDO_MS = 60000,
-    BOOT_MS = 300000
+    UNIT_STOP_MS = 120000, /* systemd's default TimeoutStopSec= is 90 s */
+    UNIT_POLL_MS = 500
 };
 enum { LOOK_PATIENCE_MS = 1000 }; /* for the last look, when the time is over */
 
@@ -26,6 +29,8 @@ struct single_node {
     const char *agent, *uid; /* who does it; no uid: nothing was sent */
     enum status status;      /* of the injection */
     struct error error;
+    struct forecast forecast;
+    bool has_units; /* of systemd, which its agent watches */
     json_t *effect; /* NULL: not known (yet) */
     bool bit;       /* it was active, when it was looked at last */
 };
@@ -91,6 +96,29 @@ static enum status check_supported(const struct single_node *on, struct error *e
     return error_context(err, "%s", on->agent);
 }
 
+/* An older agent knows neither method. */
+static void ask_host(struct single_node *on)
+{
+    const struct single_fault *single = on->single;
+    const struct ha_driver *driver = ha_of(single->topology, false);
+    OWNED_JSON json_t *forecast = NULL, *units = NULL;
+    struct error ignored;
+
+    if (single->fault->forecast != NULL &&
+        cluster_call(
+            single->cluster, on->agent, "fault.forecast",
+            json_pack("{s:s, s:o}", "fault", single->fault->name, "params", params_for(on)),
+            INJECT_MS, &forecast, &ignored) == STATUS_OK)
+        on->forecast = forecast_from_json(forecast);
+    if (on->forecast.text[0] != '\0')
+        fprintf(stderr, "%s: %s\n", on->node->name, on->forecast.text);
+    on->has_units = cluster_call(single->cluster, on->node->name, "units.watch",
+                                 json_pack("{s:s, s:b}", "run", cluster_run(single->cluster),
+                                           "postgres", ha_leaves_postgres_to_systemd(driver)),
+                                 INJECT_MS, &units, &ignored) == STATUS_OK &&
+                    json_array_size(json_object_get(units, "units")) > 0;
+}
+
 static enum status ask_all(struct single_fault *single, struct error *err)
 {
     const struct topology_node *power = topology_first(single->topology, ROLE_POWER);
@@ -108,6 +136,8 @@ static enum status ask_all(struct single_fault *single, struct error *err)
         status = check_permitted(on, err);
         if (status == STATUS_OK)
             status = check_supported(on, err);
+        if (status == STATUS_OK)
+            ask_host(on);
     }
     return status;
 }
@@ -140,9 +170,12 @@ static void begin_all(struct single_fault *single)
         json_t *params = json_pack("{s:s, s:s, s:s, s:o, s:I}", "run", run, "uid", on->uid, "fault",
                                    single->fault->name, "params", params_for(on), "hold_ms",
                                    (json_int_t) single->hold_ms);
+        int64_t timeout_ms = INJECT_MS + on->forecast.preparation_ms;
+        if (timeout_ms > INJECT_MS)
+            json_object_set_new(params, "timeout_ms", json_integer(timeout_ms));
         together_begin(single->cluster, on->agent, at_ns, params);
         single->waiting++;
-        cluster_post(single->cluster, on->agent, "fault.inject", params, INJECT_MS, on_injected,
+        cluster_post(single->cluster, on->agent, "fault.inject", params, timeout_ms, on_injected,
                      on);
     }
 }
@@ -151,7 +184,7 @@ static void begin_all(struct single_fault *single)
 static enum status ask_next_boot(struct single_node *on, struct error *err)
 {
     struct cluster *cluster = on->single->cluster;
-    enum status status = cluster_wait_connected(cluster, on->agent, deadline_in_ms(BOOT_MS), err);
+    enum status status = boots_await(on->single->boots, on->node, err);
 
     return status == STATUS_OK
                ? cluster_call(cluster, on->agent, "fault.observe",
@@ -249,6 +282,11 @@ static void take_undo(struct single_node *on, const struct cluster_request *requ
         on->single->unclean = true;
 }
 
+static json_t *undo_params(const struct single_node *on)
+{
+    return json_pack("{s:s, s:s}", "run", cluster_run(on->single->cluster), "uid", on->uid);
+}
+
 /* An injection whose answer is not there yet may still begin: its undo must come after. */
 static void undo_all(struct single_fault *single)
 {
@@ -261,22 +299,63 @@ static void undo_all(struct single_fault *single)
     for (size_t i = 0; i < count; i++)
         requests[i] = (struct cluster_request){.node = single->on[i].agent,
                                                .method = "fault.undo",
-                                               .params = json_pack("{s:s, s:s}", "run",
-                                                                   cluster_run(single->cluster),
-                                                                   "uid", single->on[i].uid),
+                                               .params = undo_params(&single->on[i]),
                                                .timeout_ms = UNDO_MS};
+    for (size_t i = 0; i < count && single->fault->executor == EXECUTE_POWER; i++)
+        boots_begin(single->boots, single->on[i].node);
     cluster_call_all(single->cluster, requests, count);
     for (size_t i = 0; i < count; i++) {
+        while (boots_delay_undo(single->boots, single->on[i].node, requests[i].status,
+                                &requests[i].error))
+            requests[i].status = cluster_call(single->cluster, requests[i].node, "fault.undo",
+                                              undo_params(&single->on[i]), UNDO_MS,
+                                              &requests[i].result, &requests[i].error);
         take_undo(&single->on[i], &requests[i]);
         json_decref(requests[i].result);
     }
 }
 
+/* A unit that is known to stay down may still be stopping. */
+static void start_units(const struct single_node *on)
+{
+    struct cluster *cluster = on->single->cluster;
+    bool lasting = on->bit && (on->forecast.impact & IMPACT_LASTING) != 0;
+    int64_t deadline_ns = deadline_in_ms(lasting ? UNIT_STOP_MS : 0);
+    struct error error = {0};
+
+    for (bool waiting = on->has_units && cluster_connected(cluster, on->node->name); waiting;) {
+        OWNED_JSON json_t *result = NULL;
+
+        if (cluster_call(cluster, on->node->name, "units.start",
+                         json_pack("{s:s, s:b, s:b}", "run", cluster_run(cluster), "all", true,
+                                   "faulted", true),
+                         UNDO_MS, &result, &error) != STATUS_OK) {
+            on->single->unclean = true;
+            command_fail(&error);
+            return;
+        }
+        const json_t *started = json_object_get(result, "started");
+        for (size_t i = 0; i < json_array_size(started); i++)
+            printf("%s: started %s, %s\n", on->node->name,
+                   json_text(json_array_get(started, i), "unit", "?"),
+                   json_text(json_array_get(started, i), "why", "?"));
+        waiting = json_array_size(started) == 0 && !deadline_passed(deadline_ns) &&
+                  cluster_pause(cluster, UNIT_POLL_MS, &error) == STATUS_OK;
+    }
+}
+
 /* ---- all of it ---- */
+
+static void say(void *argument, const char *line)
+{
+    (void) argument;
+    fprintf(stderr, "%s\n", line);
+}
 
 enum status single_fault_carry_out(struct single_fault *single, struct error *err)
 {
     single->on = arena_array(single->arena, single->nodes.count, sizeof *single->on);
+    single->boots = boots_new(single->arena, single->cluster, single->topology, say, NULL);
     enum status status = ask_all(single, err);
 
     if (status != STATUS_OK)
@@ -291,8 +370,10 @@ enum status single_fault_carry_out(struct single_fault *single, struct error *er
     cluster_shield(single->cluster);
     if (single->fault->holds || status != STATUS_OK)
         undo_all(single);
-    for (size_t i = 0; i < single->nodes.count; i++)
+    for (size_t i = 0; i < single->nodes.count; i++) {
+        start_units(&single->on[i]);
         json_decref(single->on[i].effect);
+    }
     return status;
 }
 

@@ -15,6 +15,7 @@
 #include "topologies/cluster/cluster.h"
 
 struct single_fault {
+    struct boots *boots; /* set by single_fault_carry_out() */
     struct arena *arena; /* outlives the cluster */
     struct cluster *cluster;
     const struct topology *topology;

@@ -14,7 +14,9 @@
 
 struct engine;
 struct exercise;
+struct node_units;
 struct query_watch;
+struct topology_node;
 
 /* ---- control/steady_state.c ---- */
 enum { STEADY_MS = 10000 }; /* a node that answers late on a busy host gets a while */
@@ -36,6 +38,13 @@ void stop_queries_begin(struct engine *engine);
 void stop_queries_end(struct engine *engine);
 /* Takes `value`. */
 void stop_run(struct engine *engine, const char *probe, json_t *value, const struct error *reason);
+
+/* ---- control/units.c: systemd's units ---- */
+/* Before the first fault. From then on, an HA manager is started if its server runs without it. */
+void units_watch(struct engine *engine);
+/* From now on any unit is started that stays down on that node (NULL: on all nodes). */
+void units_release(struct engine *engine, const struct topology_node *node);
+void units_end(struct engine *engine);
 
 /* ---- control/exercise.c: a game day, in the order of the calls ---- */
 MUST_CHECK enum status exercise_new(struct engine *engine, struct error *err);

@@ -154,8 +154,10 @@ enum status fit_settings(struct engine *engine, struct error *err)
     const struct scenario *before = engine->scenario;
 
     engine->limits = limits_of(engine->topology, &engine->ha.settings);
-    engine->scenario = scenario_resolve(engine->arena, engine->options->scenario, engine->topology,
-                                        &engine->ha.settings);
+    struct scenario *scenario = scenario_resolve(engine->arena, engine->options->scenario,
+                                                 engine->topology, &engine->ha.settings);
+    outlook_ask_hosts(engine->arena, engine->cluster, engine->topology, scenario);
+    engine->scenario = scenario;
     enum status status = record_limits(engine, before, err);
     if (status != STATUS_OK)
         return status;

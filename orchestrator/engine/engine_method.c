@@ -290,8 +290,10 @@ static enum status hold_back(struct engine *engine, struct error *err)
 
     if (status != STATUS_FAILED)
         return status;
-    error_hint(
-        err, "The cluster was healthy when the run started. Find out what has changed since then.");
+    if (err->hint[0] == '\0')
+        error_hint(
+            err,
+            "The cluster was healthy when the run started. Find out what has changed since then.");
     return error_context(err, "no fault was injected");
 }
 
@@ -340,6 +342,7 @@ static enum status start_steps(struct engine *engine, struct error *err)
 enum status method_run(struct engine *engine, struct error *err)
 {
     make_steps(engine);
+    units_watch(engine);
     enum status status = engine->exercise != NULL ? await_operator(engine, err) : STATUS_OK;
 
     if (status == STATUS_OK)

@@ -13,10 +13,23 @@
 
 /* A brownout is over after 10 s of ordinary service: whoever sets it a bound has to see them. */
 enum { AFTER_LOAD_MS = 3000, BROWNOUT_LOAD_MS = 11000 };
-enum { CONNECT_MS = 60000, LOOK_MS = 200 };
+enum { LOOK_MS = 200 };
 enum { LATE_BEFORE_STOP_MS = 5000 };
 
 /* ---- nodes ---- */
+
+static void say(void *argument, const char *line)
+{
+    progress_say(argument, line);
+}
+
+struct boots *engine_boots(struct engine *engine)
+{
+    if (engine->boots == NULL)
+        engine->boots =
+            boots_new(engine->arena, engine->cluster, engine->topology, say, engine->progress);
+    return engine->boots;
+}
 
 /*
  * A node that this run took away is back with its fault's undo. One that is silent for another
@@ -41,6 +54,7 @@ static void power_on_silent(struct engine *engine)
         if (cluster_call(engine->cluster, power->name, "power", params, POWER_MS, NULL, &error) !=
             STATUS_OK)
             journal_note(engine->journal, "could not power on %s: %s", node->name, error.message);
+        boots_begin(engine_boots(engine), node);
     }
 }
 
@@ -232,22 +246,39 @@ void recovery_reach_nodes(struct engine *engine)
 
     power_on_silent(engine);
     engine_leavable(engine, true);
-    if (cluster_wait_connected(engine->cluster, NULL, deadline_in_ms(CONNECT_MS), &error) !=
-        STATUS_OK)
+    if (boots_await(engine_boots(engine), NULL, &error) != STATUS_OK)
         journal_note(engine->journal, "%s", error.message);
     engine_leavable(engine, false);
 }
 
-static void undo_everything(struct engine *engine)
+static bool all_connected(const struct engine *engine)
 {
+    for (size_t i = 0; i < engine->topology->node_count; i++)
+        if (!cluster_connected(engine->cluster, engine->topology->nodes[i].name))
+            return false;
+    return true;
+}
+
+/* Returns when the recovery began: now, or when the last node had booted. */
+static int64_t undo_everything(struct engine *engine)
+{
+    int64_t began_ns = clock_boot_ns();
+    bool booting = !all_connected(engine);
     struct error error = {0};
 
     if (injections_undo_all(engine, &error) != STATUS_OK)
         engine->clean = false;
     switchovers_end(engine);
+    booting = booting || !all_connected(engine);
+    if (engine->resumed)
+        units_watch(engine);
+    units_release(engine, NULL);
     recovery_reach_nodes(engine);
+    if (booting && all_connected(engine))
+        began_ns = clock_boot_ns();
     settings_end(engine);
     recover_nodes(engine);
+    return began_ns;
 }
 
 int64_t recovery_load_ms(const struct scenario *scenario)
@@ -288,14 +319,14 @@ static enum status come_back(struct engine *engine, int64_t began_ns, struct err
 
 enum status recovery_run(struct engine *engine, struct error *err)
 {
-    int64_t began_ns = clock_boot_ns();
     struct error error = {0};
 
     engine_phase(engine, "recovery");
-    undo_everything(engine);
+    int64_t began_ns = undo_everything(engine);
     if (!engine_completed(engine)) /* nothing more is measured, and they may slow the recovery */
         user_loads_end(engine);
     enum status status = come_back(engine, began_ns, err);
+    units_end(engine);
     injections_end_boots(engine);
     user_loads_end(engine);
     if (load_end(engine, &error) != STATUS_OK)

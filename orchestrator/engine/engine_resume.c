@@ -155,13 +155,20 @@ static void ask_about(struct engine *engine, const struct record *record,
 {
     const char *uid = event->uid;
     const char *agent = agent_of(engine, event);
-    json_t *params = engine_params(engine);
-    OWNED_JSON json_t *result = NULL;
+    OWNED_JSON json_t *params = engine_params(engine), *result = NULL;
     struct error error = {0};
 
     json_object_set_new(params, "uid", json_string(uid));
-    enum status status =
-        cluster_call(engine->cluster, agent, "fault.undo", params, UNDO_MS, &result, &error);
+    const struct topology_node *node = topology_node(engine->topology, event->node);
+    bool by_power = node != NULL && strcmp(agent, node->name) != 0;
+    enum status status;
+    if (by_power)
+        boots_begin(engine_boots(engine), node);
+    do
+        status = cluster_call(engine->cluster, agent, "fault.undo", json_incref(params), UNDO_MS,
+                              &result, &error);
+    while (by_power && !engine_hurried(engine) &&
+           boots_delay_undo(engine_boots(engine), node, status, &error));
     if (status == STATUS_OK) {
         journal_undone(engine, event, agent, result);
     } else if (status == STATUS_NOT_FOUND) {

@@ -16,7 +16,7 @@
 #include "orchestrator/record/journal.h"
 #include "orchestrator/scenario/owners.h"
 #include "orchestrator/scenario/survey.h"
-#include "topologies/cluster/cluster.h"
+#include "topologies/cluster/boots.h"
 #include "topologies/ha/ha.h"
 
 struct facts;
@@ -57,6 +57,10 @@ struct engine {
         int64_t late_ns; /* how long late answers have held it up */
         bool load_stopped;
     } recovery;
+
+    struct boots *boots;      /* see engine_boots() */
+    struct node_units *units; /* for each node; NULL before units_watch() */
+    loop_handle units_timer;
 
     struct step_run *steps;
     struct injection *injections;
@@ -150,6 +154,7 @@ void steps_ha_event(struct engine *engine, enum event_kind event); /* starts tho
 MUST_CHECK enum status recovery_run(struct engine *engine, struct error *err);
 /* How long the workload goes on after the cluster has recovered. */
 int64_t recovery_load_ms(const struct scenario *scenario);
+struct boots *engine_boots(struct engine *engine);
 void recovery_reach_nodes(struct engine *engine); /* powered on where they are silent */
 
 /* ---- engine_collect.c, engine_integrity.c ---- */

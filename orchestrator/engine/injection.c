@@ -18,7 +18,7 @@
 #include "topologies/cluster/together.h"
 
 enum { SUPPORTED_MS = 5000, INJECT_MS = 60000, WITNESS_MS = 5000, IN_FLIGHT_MS = 15000 };
-enum { OBSERVE_MS = 15000, BOOT_MS = 300000 };
+enum { OBSERVE_MS = 15000 };
 
 /* ---- the end of one ---- */
 
@@ -119,11 +119,41 @@ static bool never_recorded(const struct injection *injection, enum status status
     return status == STATUS_NOT_FOUND && injection->result == NULL;
 }
 
+static bool is_by_power(const struct injection *injection)
+{
+    return injection->agent != injection->node;
+}
+
+static bool still_boots(const struct injection *injection, enum status status,
+                        const struct error *error)
+{
+    return is_by_power(injection) && !engine_hurried(injection->run->engine) &&
+           boots_delay_undo(engine_boots(injection->run->engine), injection->node, status, error);
+}
+
+/* Its boot-time counts from the first request. */
+static void begin_undo(struct injection *injection)
+{
+    struct engine *engine = injection->run->engine;
+
+    journal_event(engine->journal, EVENT_fault_undo, injection_json(injection));
+    if (is_by_power(injection) && !injection->powered_on)
+        boots_begin(engine_boots(engine), injection->node);
+    injection->powered_on = true;
+}
+
+static void post_undo(struct injection *injection);
+
 static void on_undone(void *argument, enum status status, const json_t *result,
                       const struct error *error)
 {
     struct injection *injection = argument;
 
+    if (!injection->undone && injection->run->state == STEP_RUNNING &&
+        still_boots(injection, status, error)) {
+        post_undo(injection);
+        return;
+    }
     injection->undoing = false;
     injection->undone = injection->undone || never_recorded(injection, status);
     if (injection->undone) {
@@ -143,6 +173,12 @@ static json_t *undo_params(const struct injection *injection)
     return json_pack("{s:s, s:s}", "run", injection->run->engine->run, "uid", injection->uid);
 }
 
+static void post_undo(struct injection *injection)
+{
+    cluster_post(injection->run->engine->cluster, injection->agent->name, "fault.undo",
+                 undo_params(injection), UNDO_MS, on_undone, injection);
+}
+
 void injection_undo(struct injection *injection)
 {
     struct engine *engine = injection->run->engine;
@@ -152,9 +188,8 @@ void injection_undo(struct injection *injection)
     injection->undoing = true;
     loop_remove(cluster_loop(engine->cluster), injection->timer);
     injection->timer = 0;
-    journal_event(engine->journal, EVENT_fault_undo, injection_json(injection));
-    cluster_post(engine->cluster, injection->agent->name, "fault.undo", undo_params(injection),
-                 UNDO_MS, on_undone, injection);
+    begin_undo(injection);
+    post_undo(injection);
 }
 
 void injection_notified(struct engine *engine, const struct topology_node *node,
@@ -293,6 +328,7 @@ static bool await_boot(struct injection *injection)
         cluster_clock(cluster, injection->agent->name, &offset_ns, &error_ns, NULL) != STATUS_OK)
         return false;
     injection->booting = true;
+    boots_begin(engine_boots(injection->run->engine), injection->node);
     injection->gone_ns = clock_boot_ns() + offset_ns;
     finish(injection);
     return true;
@@ -417,11 +453,16 @@ static void send_inject(struct injection *injection, int64_t at_ns)
                                injection->uid, "fault", run->step->fault->name, "params",
                                injection->params, "hold_ms", (json_int_t) run->step->hold_ms);
 
+    int64_t timeout_ms =
+        INJECT_MS + outlook_on(run->step, engine->topology, injection->node)->preparation_ms;
+
+    if (timeout_ms > INJECT_MS)
+        json_object_set_new(params, "timeout_ms", json_integer(timeout_ms));
     together_begin(engine->cluster, injection->agent->name, at_ns, params);
     injection->sent = true;
     if (strcmp(run->step->expect_failover, "yes") == 0)
         load_expect_move(engine, &run->writer);
-    cluster_post(engine->cluster, injection->agent->name, "fault.inject", params, INJECT_MS,
+    cluster_post(engine->cluster, injection->agent->name, "fault.inject", params, timeout_ms,
                  on_injected, injection);
 }
 
@@ -597,11 +638,13 @@ static bool must_undo(const struct injection *injection)
 static enum status call_undo(struct engine *engine, const struct injection *injection,
                              json_t **ret_result, struct error *err)
 {
-    int64_t patience_ms =
-        outlook_resets(injection->run->step, &engine->ha.settings) ? BOOT_MS : UNDO_MS;
-    enum status status = cluster_wait_connected(engine->cluster, injection->agent->name,
-                                                deadline_in_ms(patience_ms), err);
+    enum status status = STATUS_OK;
 
+    if (!cluster_connected(engine->cluster, injection->agent->name)) {
+        engine_leavable(engine, true);
+        status = boots_await(engine_boots(engine), injection->agent, err);
+        engine_leavable(engine, false);
+    }
     if (status != STATUS_OK)
         return status;
     return cluster_call(engine->cluster, injection->agent->name, "fault.undo",
@@ -613,11 +656,13 @@ static enum status undo_one(struct engine *engine, struct injection *injection, 
     bool connected = cluster_connected(engine->cluster, injection->agent->name);
     json_t *result = NULL;
 
-    journal_event(engine->journal, EVENT_fault_undo, injection_json(injection));
+    begin_undo(injection);
     enum status status = call_undo(engine, injection, &result, err);
 
     /* a reset closes no connection: its loss may show only now */
     if (status == STATUS_UNREACHABLE && connected)
+        status = call_undo(engine, injection, &result, err);
+    while (!injection->undone && still_boots(injection, status, err))
         status = call_undo(engine, injection, &result, err);
     if (never_recorded(injection, status)) {
         injection->undone = true;

@@ -50,8 +50,9 @@ struct injection {
     int64_t gone_ns;    /* since then, on the clock of the boot that ended */
     bool looking, held; /* the last look is under way; its time is over meanwhile */
     bool undoing, undone;
-    bool heard; /* fault.heartbeats: no further one counts */
-    bool over;  /* counts no longer for its step */
+    bool powered_on; /* its undo has been asked for */
+    bool heard;      /* fault.heartbeats: no further one counts */
+    bool over;       /* counts no longer for its step */
 };
 
 enum step_state { STEP_IDLE, STEP_SCHEDULED, STEP_RUNNING, STEP_ENDED };

@@ -119,17 +119,26 @@ static json_t *blast_radius_json(const struct step_run *run, const struct target
     size_t count = 0;
 
     for (; count < nodes->count; count++)
-        faults[count] =
-            (struct active_fault){nodes->nodes[count], outlook_impact(run->step), params};
+        faults[count] = (struct active_fault){
+            nodes->nodes[count],
+            outlook_impact_on(run->step, engine->topology, nodes->nodes[count]), params};
     for (const struct injection *other = engine->injections; other != NULL; other = other->next) {
         if (other->over)
             continue;
         faults = arena_grow(arena, faults, count, count + 1, sizeof *faults);
-        faults[count++] =
-            (struct active_fault){other->node, outlook_impact(other->run->step), other->params};
+        faults[count++] = (struct active_fault){
+            other->node, outlook_impact_on(other->run->step, engine->topology, other->node),
+            other->params};
     }
     copy_settings(engine->at_start, state->members, state->count);
     struct blast_radius radius = blast_radius_of(arena, &engine->ha, state, faults, count);
+    for (size_t i = 0; i < nodes->count; i++) {
+        const struct forecast *forecast = outlook_on(run->step, engine->topology, nodes->nodes[i]);
+
+        if (forecast->impact != 0)
+            radius.reason = arena_printf(arena, "%s; on %s, %s", radius.reason,
+                                         nodes->nodes[i]->name, forecast->text);
+    }
     return json_pack("{s:s, s:o*, s:s}", "writes", blast_writes_name(radius.writes), "data_at_risk",
                      radius.writes != BLAST_UNKNOWN ? json_boolean(radius.data_at_risk) : NULL,
                      "reason", radius.reason);
@@ -399,6 +408,15 @@ static void on_pause_over(void *argument)
     step_ended(argument);
 }
 
+/* Else one fault after the other would take every member down. */
+static void release_earlier_units(const struct step_run *run)
+{
+    for (const struct injection *other = run->engine->injections; other != NULL;
+         other = other->next)
+        if (other->over && run->step->timing != STEP_AT_STEP)
+            units_release(run->engine, other->node);
+}
+
 void step_begin(void *argument)
 {
     struct step_run *run = argument;
@@ -422,6 +440,7 @@ void step_begin(void *argument)
     } else if (lack != NULL) {
         skip_whole(run, lack);
     } else {
+        release_earlier_units(run);
         survey_start(engine->cluster, engine->topology, SURVEY_MS, on_survey, run);
     }
     steps_advance(engine);

@@ -248,6 +248,7 @@ static const struct {
     {"preflight", write_preflight},
     {"baseline", write_baseline},
     {"load.reduced", write_problem},
+    {"unit.started", write_problem},
     {"user-load.start", write_load_start},
     {"user-load.end", write_load_end},
     {"settings", write_settings},

@@ -240,6 +240,23 @@ static void write_target(struct writing *writing, const struct step *step,
     write_names(writing->text, nodes);
 }
 
+static void write_forecasts(struct writing *writing, const struct step *step,
+                            const struct target_nodes *nodes)
+{
+    for (size_t i = 0; i < nodes->count; i++) {
+        const char *text = outlook_on(step, writing->topology, nodes->nodes[i])->text;
+
+        if (text[0] == '\0')
+            continue;
+        buffer_puts(writing->text, "  host     ");
+        wrap_text(writing->text,
+                  arena_printf(writing->arena, "%s: %s%s", nodes->nodes[i]->name,
+                               step->params == step->without_swap ? "there is no swap; " : "",
+                               text),
+                  VALUE_COLUMN, LINE_WIDTH);
+    }
+}
+
 static void write_fault(struct writing *writing, const struct step *step,
                         const struct target_nodes *nodes)
 {
@@ -299,22 +316,25 @@ static void write_action(struct writing *writing, const struct step *step,
         write_switchover(writing, step, nodes);
     } else {
         write_fault(writing, step, nodes);
+        write_forecasts(writing, step, nodes);
     }
 }
 
 /* Without an HA manager's daemon, nothing starts PostgreSQL again before the recovery phase. */
 static bool lasts_until(const struct writing *writing, const struct ha *ha, size_t index,
-                        int64_t at_ms)
+                        unsigned impact, int64_t at_ms)
 {
     const struct step *step = &writing->scenario->steps[index];
     const struct plan_span *span = &writing->spans[index];
 
     if (step->kind != STEP_FAULT || writing->params[index] == NULL || span->start_ms > at_ms)
         return false;
+    if ((impact & IMPACT_LASTING) != 0)
+        return true;
     if (step->fault->reversible)
         return at_ms < span->end_ms || at_ms == span->start_ms;
     return at_ms < span->end_ms + RESTART_MS ||
-           (ha->driver->process == NULL && (outlook_impact(step) & IMPACT_BRIEF) == 0);
+           (ha->driver->process == NULL && (impact & IMPACT_BRIEF) == 0);
 }
 
 static void write_blast_radius(struct writing *writing, int64_t at_ms)
@@ -326,11 +346,13 @@ static void write_blast_radius(struct writing *writing, int64_t at_ms)
     size_t count = 0;
 
     for (size_t i = 0; i < scenario->step_count; i++)
-        for (size_t j = 0; j < writing->targets[i].count && lasts_until(writing, &ha, i, at_ms);
-             j++)
-            faults[count++] =
-                (struct active_fault){writing->targets[i].nodes[j],
-                                      outlook_impact(&scenario->steps[i]), writing->params[i]};
+        for (size_t j = 0; j < writing->targets[i].count; j++) {
+            const struct topology_node *node = writing->targets[i].nodes[j];
+            unsigned impact = outlook_impact_on(&scenario->steps[i], writing->topology, node);
+
+            if (lasts_until(writing, &ha, i, impact, at_ms))
+                faults[count++] = (struct active_fault){node, impact, writing->params[i]};
+        }
     const struct blast_radius radius =
         blast_radius_of(writing->arena, &ha, writing->state, faults, count);
     buffer_puts(writing->text, "  cluster  ");

@@ -40,7 +40,9 @@ struct step {
     const struct fault *fault;
     const struct yaml_node *at;
     struct target target;
-    json_t *params; /* without those that name nodes */
+    json_t *params;                   /* without those that name nodes */
+    json_t *without_swap;             /* the parameters for hosts without swap, or NULL */
+    const struct forecast *forecasts; /* for each node of the topology; NULL: not asked */
     size_t node_count;
     struct step_nodes *nodes;
     int64_t hold_ms;         /* for: */

@@ -14,8 +14,8 @@ enum {
     RECOVERY_MS = 60000, /* beside the time that the manager takes to notice a member */
 };
 
-static const char *const names[] = {"promise", "failover-limit", "recovery-limit", "manager-cycle",
-                                    NULL};
+static const char *const names[] = {"promise",       "failover-limit", "recovery-limit",
+                                    "manager-cycle", "boot-time",      NULL};
 
 static int64_t failover_ms(const struct topology *topology, const struct ha_settings *settings,
                            int64_t promise_ms)
@@ -38,6 +38,7 @@ struct limits limits_of(const struct topology *topology, const struct ha_setting
         .failover_ms = failover_ms(topology, settings, promise_ms) + MARGIN_MS,
         .recovery_ms = RECOVERY_MS + (settings != NULL ? settings->rejoin_ms : 0) +
                        (topology != NULL ? topology->ha.rebuild_ms : 0),
+        .boot_ms = topology != NULL ? topology->boot_ms : TOPOLOGY_BOOT_MS,
         .cycle_ms = settings != NULL && settings->cycle_ms > 0 ? settings->cycle_ms : CYCLE_MS};
 }
 
@@ -46,7 +47,8 @@ int64_t limit_ms(const struct limits *limits, struct limit_use use, int64_t writ
     const int64_t values[] = {[LIMIT_PROMISE] = limits->promise_ms,
                               [LIMIT_FAILOVER] = limits->failover_ms,
                               [LIMIT_RECOVERY] = limits->recovery_ms,
-                              [LIMIT_CYCLE] = limits->cycle_ms};
+                              [LIMIT_CYCLE] = limits->cycle_ms,
+                              [LIMIT_BOOT] = limits->boot_ms};
 
     return use.name == LIMIT_NONE ? written_ms : values[use.name] + use.plus_ms;
 }
@@ -64,7 +66,7 @@ static enum status parse_named(struct arena *arena, const char *text, struct lim
     if (use->name == LIMIT_NONE)
         return error_set(err, STATUS_INVALID,
                          "%s is neither a duration such as 30s nor one of promise, "
-                         "failover-limit, recovery-limit and manager-cycle",
+                         "failover-limit, recovery-limit, manager-cycle and boot-time",
                          name);
     rest += strspn(rest, " ");
     if (*rest == '\0')

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Named durations: `promise`, `failover-limit`, `recovery-limit` and `manager-cycle`, each
- * optionally `+ DURATION`. They follow from the topology's promise and the HA manager's settings,
- * so that one scenario fits any manager (docs/scenarios.md).
+ * Named durations: `promise`, `failover-limit`, `recovery-limit`, `manager-cycle` and `boot-time`,
+ * each optionally `+ DURATION`. They follow from the topology's promise and the HA manager's
+ * settings, so that one scenario fits any manager (docs/scenarios.md).
  */
 #ifndef ORDEAL_ORCHESTRATOR_SCENARIO_LIMITS_H
 #define ORDEAL_ORCHESTRATOR_SCENARIO_LIMITS_H
@@ -12,10 +12,17 @@
 #include "lib/data/yaml.h"
 #include "topologies/ha/ha.h"
 
-enum limit_name { LIMIT_NONE, LIMIT_PROMISE, LIMIT_FAILOVER, LIMIT_RECOVERY, LIMIT_CYCLE };
+enum limit_name {
+    LIMIT_NONE,
+    LIMIT_PROMISE,
+    LIMIT_FAILOVER,
+    LIMIT_RECOVERY,
+    LIMIT_CYCLE,
+    LIMIT_BOOT
+};
 
 struct limits {
-    int64_t promise_ms, failover_ms, recovery_ms, cycle_ms;
+    int64_t promise_ms, failover_ms, recovery_ms, cycle_ms, boot_ms;
 };
 
 /* Where a duration came from. LIMIT_NONE: it was written as a number. */

@@ -24,7 +24,7 @@ enum { STEPS_MAX = 200, NODES_PARAMS_MAX = 4, WORDS_MAX = 200 };
 
 struct step_fields {
     const char *name, *fault, *power, *at, *after, *with_step, *or_at, *only_if;
-    const struct yaml_node *pause, *hold, *switchover, *target, *with, *expect;
+    const struct yaml_node *pause, *hold, *switchover, *target, *with, *without_swap, *expect;
     bool optional;
 };
 
@@ -41,6 +41,7 @@ const struct yaml_field scenario_step_fields[] = {
     FIELD("switchover", YAML_NODE, switchover),
     FIELD("target", YAML_NODE, target, .schema = scenario_schema_target),
     FIELD("with", YAML_NODE, with),
+    FIELD("without-swap", YAML_NODE, without_swap),
     FIELD("for", YAML_NODE, hold),
     FIELD("at", YAML_TEXT, at),
     FIELD("after", YAML_TEXT, after),
@@ -231,6 +232,14 @@ static void read_fault_step(struct scenario_reading *reading, struct step *step,
     check_hold(reading, step);
     if (reading->errors->count == before)
         validate_fault(reading, step);
+    if (fields->without_swap == NULL)
+        return;
+    struct step instead = *step;
+    instead.params = step->without_swap =
+        scenario_own(reading->arena,
+                     yaml_read_params(fields->without_swap, step->fault->params, reading->errors));
+    if (reading->errors->count == before)
+        validate_fault(reading, &instead);
 }
 
 /* ---- power, pause and switchover ---- */
@@ -432,6 +441,8 @@ static void read_step(struct scenario_reading *reading, struct step *step,
                       "step %s needs one of fault, power, pause and switchover", step->name);
         return;
     }
+    if (fields->fault == NULL)
+        refuse_extra(reading, step, "without-swap");
     step->optional = fields->optional;
     step->needs_manager = fields->only_if != NULL;
     step->expect_failover = fields->switchover != NULL ? "yes" : "any";

@@ -22,6 +22,18 @@ const char *outlook_unrecoverable(struct arena *arena, const struct scenario *sc
                                   const struct topology *topology, const struct ha_driver *driver);
 /* What the step takes away from its nodes: enum fault_impact, or-ed. */
 unsigned outlook_impact(const struct step *step);
+/*
+ * Asks the hosts what each step of a resolved scenario would do there. If one lacks the swap that a
+ * step needs, the step gets its parameters `without-swap`, and expects nothing.
+ */
+void outlook_ask_hosts(struct arena *arena, struct cluster *cluster,
+                       const struct topology *topology, struct scenario *scenario);
+/* That answer; an empty one if there is none. */
+const struct forecast *outlook_on(const struct step *step, const struct topology *topology,
+                                  const struct topology_node *node);
+/* outlook_impact(), and what that host adds to it. */
+unsigned outlook_impact_on(const struct step *step, const struct topology *topology,
+                           const struct topology_node *node);
 /* May the step make the watchdog reset the primary's host? */
 bool outlook_resets(const struct step *step, const struct ha_settings *settings);
 

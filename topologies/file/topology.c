@@ -17,6 +17,7 @@ static const char *const schema_name = "ordeal/topology-1";
 /* The file as its tables see it; sub-sections are read afterwards. */
 struct sections {
     const char *schema, *name, *kind;
+    int64_t boot_ms;
     const struct yaml_node *promise, *ha, *control, *database, *endpoint, *power, *archive, *logs,
         *ssh, *nodes;
 };
@@ -391,6 +392,11 @@ const struct yaml_field topology_file_fields[] = {
     SECTION(schema, YAML_TEXT, .required = true),
     SECTION(name, YAML_TEXT, .required = true),
     SECTION(kind, YAML_CHOICE, .choices = "external|lab"),
+    {.name = "boot-time",
+     .type = YAML_DURATION,
+     .offset = offsetof(struct sections, boot_ms),
+     .minimum = 1000,
+     .maximum = 120 * MINUTE_MS},
     SECTION(promise, YAML_NODE, .fields = promise_fields),
     SECTION(ha, YAML_NODE, .fields = topology_ha_fields),
     SECTION(control, YAML_NODE, .fields = control_fields, .required = true),
@@ -414,6 +420,7 @@ static void read_root(struct loading *loading, const struct yaml_node *root)
     topology_want_name(loading, yaml_get(root, "name"), sections.name, "topology name");
     loading->topology->name = sections.name;
     loading->topology->kind = sections.kind;
+    loading->topology->boot_ms = sections.boot_ms != 0 ? sections.boot_ms : TOPOLOGY_BOOT_MS;
     read_promise(loading, sections.promise);
     topology_read_ha(loading, sections.ha);
     read_control(loading, sections.control);

@@ -50,6 +50,11 @@ bool ha_may(const struct ha_driver *driver, enum ha_permission permission)
     return (driver->ordeal_may & (unsigned) permission) != 0;
 }
 
+bool ha_leaves_postgres_to_systemd(const struct ha_driver *driver)
+{
+    return !ha_may(driver, HA_STOP_SERVER) && driver->process == NULL;
+}
+
 bool ha_owns_setting(const struct ha_driver *driver, const char *name)
 {
     for (const char *const *owned = driver->owned_settings; owned != NULL && *owned != NULL;

@@ -151,6 +151,8 @@ const struct ha_driver *ha_find(const char *name);
 /* The topology's driver; with `observe_only` one under which Ordeal does nothing itself. */
 const struct ha_driver *ha_of(const struct topology *topology, bool observe_only);
 bool ha_may(const struct ha_driver *driver, enum ha_permission permission);
+/* Neither Ordeal nor a daemon that it knows starts PostgreSQL. */
+bool ha_leaves_postgres_to_systemd(const struct ha_driver *driver);
 /* Does the manager rewrite this setting of PostgreSQL? */
 bool ha_owns_setting(const struct ha_driver *driver, const char *name);
 /* The driver's inspect(), where it has one. */

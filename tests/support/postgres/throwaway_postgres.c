@@ -244,8 +244,7 @@ void throwaway_restart(struct throwaway *server)
     snprintf(log, sizeof log, "%s/log", server->folder);
     const char *argv[] = {pg_ctl,       "start", "--wait", "--silent", "--pgdata",
                           server->data, "--log", log,      NULL};
-    const char *env[] = {PG_OWN_OOM_SCORES, NULL};
-    struct process_spec spec = {.argv = argv, .env = env, .user = "postgres", .timeout_ms = 60000};
+    struct process_spec spec = {.argv = argv, .user = "postgres", .timeout_ms = 60000};
     struct error err = {0};
     if (process_run(&spec, NULL, &err) == STATUS_OK)
         return;

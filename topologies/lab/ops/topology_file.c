@@ -157,7 +157,8 @@ void topology_file_text(const struct lab_spec *spec, const struct lab_programs *
                   "# Written by `ordeal lab up`; removed by `ordeal lab down`.\n"
                   "schema: ordeal/topology-1\n"
                   "name: %s\n"
-                  "kind: lab\n",
+                  "kind: lab\n"
+                  "boot-time: 60s\n",
                   spec->name);
     put_promise(text, spec);
     put_control(text, spec, supervisor);

@@ -7,6 +7,7 @@
 #include <check.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -101,14 +102,48 @@ START_TEST(a_chosen_child_dies_and_the_server_recovers)
 }
 END_TEST
 
+static int connect_forever(void *argument)
+{
+    (void) argument;
+    for (; !deadline_passed(context.deadline_ns); usleep(2000))
+        PQfinish(PQsetdbLogin(PQhost(session), PQport(session), NULL, NULL, PQdb(session),
+                              PQuser(session), NULL));
+    return 0;
+}
+
+/* The server has no PG_OOM_ADJUST_FILE, as under Patroni, so new backends inherit its score. */
 START_TEST(the_postmaster_dies_and_none_of_its_children_for_it)
 {
     OWNED_JSON json_t *record = drive_prepare(fault, &context, "{'process': 'postmaster'}");
+    struct process client = {.pidfd = -1};
 
+    ck_assert_int_eq(process_fork(connect_forever, NULL, &client, NULL), STATUS_OK);
     drive_inject(fault, &context, record);
+    process_kill(&client);
     drive_expect(fault, &context, record, EFFECT_ACTIVE);
     ck_assert_int_eq(drive_number("postmaster_gone"), 1);
     ck_assert(!throwaway_wait_ready(&server, 0));
+}
+END_TEST
+
+/* The kernel drops it; the helper process does not have to replace it page by page. */
+START_TEST(a_full_page_cache_does_not_hold_the_kill_up)
+{
+    int cache_mib =
+        getenv("CACHE_MIB") != NULL ? (int) strtol(getenv("CACHE_MIB"), NULL, 10) : 1024;
+    struct cgroup_memory now = {0};
+
+    group = throwaway_own_group(&server, cache_mib);
+    ck_assert_int_eq(cgroup_memory(group, &now, NULL), STATUS_OK);
+    ck_assert_int_ge(now.usage_bytes, (int64_t) cache_mib * MIB / 2);
+    context.deadline_ns = deadline_in_ms(10000);
+    OWNED_JSON json_t *record = drive_prepare(fault, &context, "{'process': 'walwriter'}");
+    drive_inject(fault, &context, record);
+    printf("table: an OOM kill with %d MiB of page cache took %d ms\n",
+           (int) (now.usage_bytes / MIB), 10000 - deadline_left_ms(context.deadline_ns));
+    drive_expect(fault, &context, record, EFFECT_ACTIVE);
+    ck_assert(throwaway_wait_ready(&server, READY_MS));
+    expect_as_before();
 }
 END_TEST
 
@@ -169,7 +204,7 @@ START_TEST(an_injection_that_was_cut_short_is_undone)
     struct fault_context late = context;
     struct error err = {0};
 
-    late.deadline_ns = 0; /* limits and scores are set, the hog is on its way */
+    late.deadline_ns = 0; /* the scores are set */
     ck_assert_int_ne(fault->inject(&late, record, &err), STATUS_OK);
     drive_undo(fault, &context, record);
     expect_as_before();
@@ -189,6 +224,7 @@ int main(void)
         tcase_add_loop_test(real, a_chosen_child_dies_and_the_server_recovers, 0,
                             sizeof children / sizeof children[0]);
         tcase_add_test(real, the_postmaster_dies_and_none_of_its_children_for_it);
+        tcase_add_test(real, a_full_page_cache_does_not_hold_the_kill_up);
         tcase_add_test(real, a_named_process_dies_and_the_server_runs_on);
         tcase_add_test(real, who_was_killed_instead_is_named);
         tcase_add_test(real, a_node_without_the_victim_cannot_do_it);

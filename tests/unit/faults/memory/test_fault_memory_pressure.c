@@ -359,9 +359,45 @@ START_TEST(what_cannot_be_held_is_refused_with_the_reason)
                                   NULL),
                      STATUS_OK);
     expect_refused("{'swap-in': 1048576}", STATUS_UNSUPPORTED, "no free swap");
-    ck_assert_int_eq(cgroup_limit(group, &(struct cgroup_limits){.cpu_percent = 100}, NULL),
-                     STATUS_OK);
-    expect_refused("{'usage': '80MiB'}", STATUS_UNSUPPORTED, "no memory limit");
+    OWNED_JSON json_t *values = drive_params(fault, "{'swap-in': 1048576}");
+    struct forecast forecast = {0};
+    fault->forecast(&context, values, &forecast);
+    ck_assert(forecast.lacks_swap);
+}
+END_TEST
+
+static int64_t limit_bytes(void)
+{
+    struct cgroup_memory memory = {0};
+
+    ck_assert_int_eq(cgroup_memory(group, &memory, NULL), STATUS_OK);
+    return memory.limit_bytes;
+}
+
+static const char *const ramps[] = {"{'until': 'oom', 'ramp': 500}",
+                                    "{'usage': '80MiB', 'ramp': 0}"};
+
+START_TEST(a_cgroup_without_a_limit_gets_one_for_the_fault)
+{
+    OWNED_JSON json_t *values = drive_params(fault, ramps[_i]);
+    struct forecast forecast = {0};
+
+    ck_assert_int_eq(cgroup_limit(group, &(struct cgroup_limits){0}, NULL), STATUS_OK);
+    fault->forecast(&context, values, &forecast);
+    ck_assert_msg(strstr(forecast.text, "limits the cgroup to") != NULL &&
+                      strstr(forecast.text, "which needs about") != NULL,
+                  "%s", forecast.text);
+    OWNED_JSON json_t *record = drive_prepare(fault, &context, ramps[_i]);
+    ck_assert_int_eq(limit_bytes(), INT64_MAX);
+    drive_inject(fault, &context, record);
+    ck_assert_int_lt(limit_bytes(), INT64_MAX);
+    for (int64_t end_ns = deadline_in_ms(WAIT_MS);
+         look(record) != EFFECT_ACTIVE && !deadline_passed(end_ns);)
+        poll(NULL, 0, 10);
+    drive_expect(fault, &context, record, EFFECT_ACTIVE);
+    ck_assert_msg(strstr(drive_text(), "has limited the cgroup") != NULL, "%s", drive_text());
+    drive_undo(fault, &context, record);
+    ck_assert_int_eq(limit_bytes(), INT64_MAX);
 }
 END_TEST
 
@@ -373,7 +409,11 @@ START_TEST(nobody_else_may_die_for_it)
     throwaway_limit(group_above(arena), (LIMIT_MIB + 4) * MIB);
     expect_refused("{'until': 'oom'}", STATUS_REFUSED, "a parent cgroup has only");
     throwaway_limit(group, (LIMIT_MIB + 8) * MIB);
-    expect_refused("{'until': 'oom'}", STATUS_UNSUPPORTED, "belongs to a parent cgroup");
+    OWNED_JSON json_t *record = drive_prepare(fault, &context, "{'until': 'oom', 'ramp': 0}");
+    drive_inject(fault, &context, record);
+    ck_assert_int_lt(limit_bytes(),
+                     (LIMIT_MIB - NEIGHBOUR_MIB) * MIB); /* below the parent's room */
+    drive_undo(fault, &context, record);
     process_kill(&neighbour);
 }
 END_TEST
@@ -427,6 +467,7 @@ static Suite *suite(const char *skip_reason)
     tcase_add_test(real, what_the_fault_waits_for_is_not_the_servers);
     tcase_add_test(real, the_killer_takes_the_server_and_not_the_fault);
     tcase_add_test(real, a_neighbour_that_dies_for_it_is_the_last_and_named);
+    tcase_add_loop_test(real, a_cgroup_without_a_limit_gets_one_for_the_fault, 0, 2);
     tcase_add_test(real, nobody_else_may_die_for_it);
     tcase_add_test(real, what_cannot_be_held_is_refused_with_the_reason);
     return result;

@@ -99,7 +99,8 @@ static void add_node(size_t i)
     answer(i, FACT_GREETING,
            "{'version': '" ORDEAL_VERSION
            "', 'certificate_days': 800, 'policy': {'allow': [{'ha-process': 'patroni'}]}}");
-    answer(i, FACT_HOST, "{'mounts': [], 'dcs': {'program': 'etcd'}, 'boot': {'starts': true}}");
+    answer(i, FACT_HOST,
+           "{'mounts': [], 'dcs': {'program': 'etcd'}, 'boot': {'starts': true}, 'units': []}");
     if (i != CLIENT)
         add_member(i);
 }
@@ -463,6 +464,9 @@ static const struct example {
      MOUNT("rw", "'volatile_cache': false, 'write_through': 'dm-0'")},
     {"dcs-volume", "etcd keeps its data on /data", NULL, STANDBY, FACT_HOST,
      "{'dcs': {'shared_mount': '/data'}}", "{'dcs': {'program': 'etcd'}}"},
+    {"systemd-unit", "patroni.service is stopped by an OOM kill", NULL, STANDBY, FACT_HOST,
+     "{'units': [{'name': 'patroni.service', 'advice': 'OOMPolicy=continue\\n'}]}",
+     "{'units': [{'name': 'patroni.service', 'advice': ''}]}"},
     {"agent-at-boot", "reboot: it is not enabled", NULL, CLIENT, FACT_HOST,
      "{'boot': {'starts': false, 'reason': 'it is not enabled'}}", "{'boot': {'starts': true}}"},
 };

@@ -56,6 +56,17 @@ START_TEST(whose_work_it_was)
 }
 END_TEST
 
+START_TEST(a_unit_that_ordeal_had_to_start)
+{
+    struct run_builder *run = standard();
+
+    run_event(run, 11850, "unit.started",
+              json_pack("{s:s, s:s, s:s}", "node", "n1", "unit", "patroni.service", "text",
+                        "set Restart=on-failure"));
+    expect(run, 60000, VERDICT_FAIL, "set Restart=on-failure");
+}
+END_TEST
+
 START_TEST(not_recorded)
 {
     struct run_builder *run = standard();
@@ -75,4 +86,4 @@ START_TEST(time_not_recorded)
 END_TEST
 
 TEST_MAIN("check recovery", 30, NULL, NULL, in_time, too_late, a_member_does_not_come_back,
-          whose_work_it_was, not_recorded, time_not_recorded)
+          whose_work_it_was, a_unit_that_ordeal_had_to_start, not_recorded, time_not_recorded)

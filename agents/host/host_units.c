@@ -1,0 +1,235 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * units.watch lists the services that run before the first fault, in a file of the run's spool.
+ * units.start starts those of them that are down, and adds each start to that file.
+ */
+#include "agents/host/host_units.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <string.h>
+#include <sys/file.h>
+
+#include "faults/common/services.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/pg/pg_processes.h"
+
+enum { UNITS_MS = 60000, DECIDED_MS = 10000, POLL_MS = 20, AGAIN_MS = 10000 };
+
+static const char *data_of(const struct session *session)
+{
+    return session->is_database ? session->database.data : NULL;
+}
+
+static const char *path_of(struct arena *arena, const struct session *session)
+{
+    return arena_printf(arena, "%s/units.json", session->spool);
+}
+
+static json_t *service_json(struct arena *arena, const struct service *service)
+{
+    const struct unit *unit = &service->unit;
+
+    return json_pack("{s:s, s:s, s:b, s:s, s:s, s:s, s:s, s:s, s:s}", "name", unit->name, "program",
+                     service->program, "has_postgres", service->has_postgres, "restart",
+                     unit->restart, "oom_policy", unit->oom_policy, "kill_mode", unit->kill_mode,
+                     "start_limit_burst", unit->start_limit_burst, "start_limit_interval",
+                     unit->start_limit_interval, "advice", service_advice(arena, service));
+}
+
+static enum status list_units(const struct session *session, bool with_postgres, json_t *units,
+                              struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct services services = {0};
+    enum status status = services_find(arena, data_of(session), &services, err);
+
+    for (size_t i = 0; i < services.count; i++)
+        if (with_postgres || strcmp(services.items[i].program, SERVICE_POSTGRES) != 0)
+            json_array_append_new(units, service_json(arena, &services.items[i]));
+    return status;
+}
+
+json_t *host_unit_facts(const struct session *session)
+{
+    OWNED_JSON json_t *units = json_array();
+
+    return list_units(session, true, units, NULL) == STATUS_OK ? json_incref(units) : json_null();
+}
+
+static enum status units_watch(const struct method_call *call, json_t **ret_result,
+                               struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_JSON json_t *state = json_pack("{s:[], s:[]}", "units", "started");
+    json_t *units = json_object_get(state, "units");
+
+    if (access(path_of(arena, call->session), F_OK) == 0) /* the run is being resumed */
+        return json_read_file(path_of(arena, call->session), ret_result, err);
+    enum status status =
+        list_units(call->session, json_flag(call->params, "postgres", false), units, err);
+
+    if (status == STATUS_OK && json_array_size(units) > 0)
+        status = json_write_file(path_of(arena, call->session), state, err);
+    if (status == STATUS_OK)
+        *ret_result = json_incref(state);
+    return status;
+}
+
+/* --- starting -------------------------------------------------------------------------------- */
+
+struct starting {
+    struct arena *arena;
+    const char *data_directory;
+    bool all;     /* else only an HA manager whose server runs without it */
+    bool faulted; /* else a unit that was stopped in good order was not stopped by the run */
+};
+
+static bool is_due(const struct starting *starting, const json_t *watched)
+{
+    const char *data = starting->data_directory;
+
+    if (strcmp(json_text(watched, "program", ""), SERVICE_POSTGRES) == 0) /* never a primary */
+        return starting->all && data != NULL &&
+               access(arena_printf(starting->arena, "%s/standby.signal", data), F_OK) == 0;
+    return starting->all ||
+           (json_flag(watched, "has_postgres", false) && data != NULL && pg_postmaster(data) != 0);
+}
+
+/* What would have made systemd start it. */
+static const char *remedy_for(struct arena *arena, const struct unit *unit)
+{
+    bool clean = strcmp(unit->result, "success") == 0;
+    const char *setting = strcmp(unit->result, "start-limit-hit") == 0
+                              ? "StartLimitIntervalSec=0 under [Unit]"
+                          : clean ? "Restart=always under [Service]"
+                                  : "Restart=on-failure under [Service]";
+
+    if (clean && strcmp(unit->unit_file_state, "disabled") == 0)
+        return arena_printf(arena, "run `systemctl enable %s`", unit->name);
+    if (clean && unit_restarts(unit, UNIT_EXITS))
+        return "see in its journal what stopped it";
+    return arena_printf(arena, "set %s in " UNIT_DROP_IN, setting, unit->name);
+}
+
+/* One that fails at once is not started at every poll. */
+static bool was_just_started(const json_t *watched)
+{
+    int64_t age_ns = clock_boot_ns() - json_number(watched, "started_ns", INT64_MIN / 2);
+
+    return age_ns >= 0 && age_ns < AGAIN_MS * NS_PER_MS;
+}
+
+static enum status start_one(const struct starting *starting, json_t *watched, json_t *started,
+                             struct error *err)
+{
+    const char *name = json_text(watched, "name", "");
+    struct unit unit;
+
+    if (unit_surely_runs(name) || !is_due(starting, watched))
+        return STATUS_OK;
+    enum status status = unit_show(starting->arena, name, &unit, err);
+    if (status != STATUS_OK || !unit_stays_down(&unit) ||
+        (!starting->faulted && strcmp(unit.result, "success") == 0) ||
+        (strcmp(unit.result, "exit-code") == 0 && was_just_started(watched)))
+        return status;
+    log_line(LOG_WARNING, "starting %s, which systemd has not restarted", name);
+    status = unit_start(name, err);
+    if (status != STATUS_OK)
+        return status;
+    json_object_set_new(watched, "started_ns", json_integer(clock_boot_ns()));
+    json_array_append_new(
+        started,
+        json_pack("{s:s, s:o}", "unit", name, "why",
+                  json_sprintf("which systemd left down (Result=%s, Restart=%s); %s", unit.result,
+                               unit.restart, remedy_for(starting->arena, &unit))));
+    return STATUS_OK;
+}
+
+static enum status start_units(const struct session *session, bool all, bool faulted,
+                               json_t **ret_state, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct starting starting = {arena, data_of(session), all, faulted};
+    const char *path = path_of(arena, session);
+    OWNED_FD int lock = open(session->spool, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    OWNED_JSON json_t *state = NULL;
+
+    if (lock < 0 || access(path, F_OK) != 0) {
+        *ret_state = json_pack("{s:[], s:[]}", "units", "started");
+        return STATUS_OK;
+    }
+    if (flock(lock, LOCK_EX) != 0)
+        return error_system(err, "could not lock %s", session->spool);
+    enum status status = json_read_file(path, &state, err);
+    json_t *units = json_object_get(state, "units"), *started = json_object_get(state, "started");
+    size_t before = json_array_size(started);
+    for (size_t i = 0; i < json_array_size(units); i++) { /* one that fails holds up no other */
+        enum status its = start_one(&starting, json_array_get(units, i), started, err);
+
+        status = its != STATUS_OK ? its : status;
+    }
+    if (json_array_size(started) > before && json_write_file(path, state, err) != STATUS_OK)
+        return STATUS_SYSTEM;
+    if (status == STATUS_OK)
+        *ret_state = json_incref(state);
+    return status;
+}
+
+static enum status units_start(const struct method_call *call, json_t **ret_result,
+                               struct error *err)
+{
+    return start_units(call->session, json_flag(call->params, "all", false),
+                       json_flag(call->params, "faulted", false), ret_result, err);
+}
+
+/* systemd has seen the end of the main process, and the unit is not on its way down. */
+static bool is_decided(const char *name)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct process_id main;
+    struct unit unit;
+
+    return unit_show(arena, name, &unit, NULL) != STATUS_OK ||
+           (strcmp(unit.active_state, "deactivating") != 0 &&
+            (unit.main_pid == 0 ||
+             (process_identify(unit.main_pid, &main, NULL) == STATUS_OK && process_alive(main))));
+}
+
+void host_units_keep_managed(const struct session *session)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_JSON json_t *before = NULL, *after = NULL;
+    int64_t deadline_ns = deadline_in_ms(DECIDED_MS);
+    struct error error = {0};
+
+    if (json_read_file(path_of(arena, session), &before, NULL) != STATUS_OK)
+        return;
+    const json_t *units = json_object_get(before, "units");
+    for (size_t i = 0; i < json_array_size(units); i++)
+        while (json_flag(json_array_get(units, i), "has_postgres", false) &&
+               !is_decided(json_text(json_array_get(units, i), "name", "")) &&
+               !deadline_passed(deadline_ns))
+            poll(NULL, 0, POLL_MS);
+    if (start_units(session, false, true, &after, &error) != STATUS_OK)
+        log_line(LOG_WARNING, "%s", error.message);
+}
+
+const struct method unit_methods[] = {
+    {.name = "units.watch",
+     .job = true,
+     .timeout_ms = UNITS_MS,
+     .params = (const struct method_param[]){{"run", 's', true}, {"postgres", 'b', true}, {0}},
+     .call = units_watch},
+    {.name = "units.start",
+     .job = true,
+     .timeout_ms = UNITS_MS,
+     .params =
+         (const struct method_param[]){
+             {"run", 's', true}, {"all", 'b', true}, {"faulted", 'b', true}, {0}},
+     .call = units_start},
+    {0},
+};

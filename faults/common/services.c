@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: MIT */
+#include "faults/common/services.h"
+
+#include <string.h>
+
+#include "faults/common/daemons.h"
+#include "faults/common/process_set.h"
+#include "lib/base/owned.h"
+#include "lib/os/cgroup.h"
+
+static enum status add_service(struct arena *arena, const char *program, pid_t pid,
+                               pid_t postmaster, struct services *services, struct error *err)
+{
+    struct service service = {.program = program};
+    enum status status = unit_of(arena, pid, &service.unit, err);
+
+    if (status != STATUS_OK)
+        return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    service.main = service.unit.main_pid == pid;
+    service.has_postgres =
+        postmaster != 0 && strcmp(unit_name_of(arena, "", postmaster), service.unit.name) == 0;
+    if (pid == postmaster && !service.main)
+        return STATUS_OK;
+    services->items =
+        arena_grow(arena, services->items, services->count, services->count + 1, sizeof service);
+    services->items[services->count++] = service;
+    return STATUS_OK;
+}
+
+enum status services_find(struct arena *arena, const char *data_directory,
+                          struct services *ret_services, struct error *err)
+{
+    char *names = arena_strdup(arena, unit_manager_runs("") ? PROCESS_DAEMONS : ""), *rest = NULL;
+    pid_t postmaster = data_directory != NULL ? pg_postmaster(data_directory) : 0;
+    enum status status = STATUS_OK;
+
+    *ret_services = (struct services){0};
+    for (const char *name = strtok_r(names, "|", &rest); name != NULL && status == STATUS_OK;
+         name = strtok_r(NULL, "|", &rest)) {
+        struct daemon_processes found = {0};
+
+        if (strcmp(name, PROCESS_MANAGER) != 0 &&
+            daemon_find_manager(arena, name, data_directory, &found, NULL) == STATUS_OK)
+            status = add_service(arena, name, found.items[0].pid, postmaster, ret_services, err);
+    }
+    if (status != STATUS_OK || postmaster == 0)
+        return status;
+    return add_service(arena, SERVICE_POSTGRES, postmaster, postmaster, ret_services, err);
+}
+
+/* On cgroup v1 systemd does not learn of OOM kills. */
+bool service_stops_on_oom(const struct service *service)
+{
+    const char *policy = service->unit.oom_policy;
+
+    return cgroup_version() == CGROUP_V2 &&
+           (strcmp(policy, "stop") == 0 || strcmp(policy, "kill") == 0);
+}
+
+static bool is_postgres(const struct service *service)
+{
+    return strcmp(service->program, SERVICE_POSTGRES) == 0;
+}
+
+const char *service_advice(struct arena *arena, const struct service *service)
+{
+    bool stays_down = service->main && !is_postgres(service) &&
+                      !(unit_restarts(&service->unit, UNIT_KILLED) &&
+                        unit_restarts(&service->unit, UNIT_OUT_OF_MEMORY));
+
+    return arena_printf(
+        arena, "%s%s", stays_down ? "Restart=on-failure\n" : "",
+        service->has_postgres && service_stops_on_oom(service) ? "OOMPolicy=continue\n" : "");
+}
+
+static void forecast_stop(const struct service *service, enum unit_end end,
+                          struct forecast *forecast)
+{
+    const struct unit *unit = &service->unit;
+    bool spared = strcmp(unit->kill_mode, "process") == 0 || strcmp(unit->kill_mode, "none") == 0;
+
+    if (service->has_postgres && !is_postgres(service) && end == UNIT_KILLED)
+        forecast_add(forecast, "PostgreSQL %s %s (KillMode=%s)",
+                     spared ? "keeps running without" : "is stopped together with",
+                     service->program, unit->kill_mode);
+    if (service->has_postgres && !(spared && end == UNIT_KILLED && !is_postgres(service)))
+        forecast->impact |= IMPACT_SERVER;
+    if (!is_postgres(service))
+        forecast->impact |= process_word_impact(service->program, true);
+    if (!unit_restarts(unit, end)) {
+        forecast->impact |= IMPACT_LASTING;
+        forecast_add(forecast, "systemd does not restart %s (Restart=%s)%s", unit->name,
+                     unit->restart,
+                     is_postgres(service) ? "" : ", so Ordeal starts it and the run fails");
+    } else if (strcmp(unit->start_limit_interval, "0") == 0) {
+        forecast_add(forecast, "systemd restarts %s", unit->name);
+    } else {
+        forecast_add(forecast, "systemd restarts %s, at most %s times in %s", unit->name,
+                     unit->start_limit_burst, unit->start_limit_interval);
+    }
+}
+
+void service_forecast(const struct fault_context *context, const char *process, enum unit_end end,
+                      struct forecast *forecast)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *program = strcmp(process, PROCESS_MANAGER) == 0 ? context->ha.process : process;
+    struct services services = {0};
+    struct error error = {0};
+
+    if (services_find(arena, context->data_directory, &services, &error) != STATUS_OK)
+        forecast_add(forecast, "what systemd does is unknown: %s", error.message);
+    for (size_t i = 0; program != NULL && i < services.count; i++) {
+        const struct service *service = &services.items[i];
+        bool daemon = process_word_is_daemon(program);
+        bool named = daemon ? strcmp(program, service->program) == 0
+                            : is_postgres(service) && process_word_has_postmaster(program);
+        bool stopped = end == UNIT_OUT_OF_MEMORY && service_stops_on_oom(service) &&
+                       (daemon ? named : service->has_postgres);
+
+        if (named && service->main) {
+            forecast_stop(service, end == UNIT_OUT_OF_MEMORY && !stopped ? UNIT_KILLED : end,
+                          forecast);
+        } else if (stopped) {
+            forecast_add(forecast, "an OOM kill makes systemd stop %s (OOMPolicy=%s)",
+                         service->unit.name, service->unit.oom_policy);
+            forecast_stop(service, end, forecast);
+        }
+    }
+}

@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: MIT */
+#include "faults/memory/headroom.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <unistd.h>
+
+#include "faults/common/group_settings.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/os/cgroup.h"
+#include "lib/os/cgroup_values.h"
+
+#define MIB (INT64_C(1024) * 1024)
+#define STEP_BYTES (256 * MIB)
+#define DROPPED_BYTES_PER_SECOND (512 * MIB) /* by a slow host */
+
+enum { WRITEBACK_MS = 5 };
+
+static int64_t whole_pages(int64_t bytes)
+{
+    int64_t page = sysconf(_SC_PAGESIZE);
+
+    return bytes / page * page;
+}
+
+static int64_t lowest_limit(const struct cgroup_memory *now, int64_t bytes)
+{
+    int64_t limit = whole_pages(now->usage_bytes - now->droppable_bytes + bytes);
+
+    return limit < now->limit_bytes ? limit : now->limit_bytes;
+}
+
+/* Version 1 limits memory and swap together, and wants that above the memory at every moment. */
+static enum status settings_for(const char *group, const struct cgroup_memory *now, int64_t limit,
+                                int64_t swap_bytes, json_t **ret_limits, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    bool first = cgroup_version() == CGROUP_V1;
+    int64_t swap = whole_pages((now->swap_bytes > 0 ? now->swap_bytes : 0) + swap_bytes);
+    const struct group_setting memory = {first ? "memory.limit_in_bytes" : "memory.max",
+                                         arena_printf(arena, "%" PRId64, limit)};
+    const struct group_setting in_swap = {
+        first ? "memory.memsw.limit_in_bytes" : "memory.swap.max",
+        arena_printf(arena, "%" PRId64, first ? limit + swap : swap)};
+    const struct group_setting both[] = {first ? memory : in_swap, first ? in_swap : memory};
+    enum status status = swap_bytes == HEADROOM_ANY_SWAP
+                             ? group_settings_record("memory", group, &memory, 1, ret_limits, err)
+                             : group_settings_record("memory", group, both, 2, ret_limits, err);
+
+    if (status != STATUS_NOT_FOUND)
+        return status;
+    error_set(err, STATUS_UNSUPPORTED, "this kernel cannot limit the swap of a cgroup");
+    error_hint(err, "Boot with swapaccount=1.");
+    return STATUS_UNSUPPORTED;
+}
+
+enum status headroom_record(const char *group, int64_t bytes, int64_t swap_bytes,
+                            json_t **ret_limits, struct error *err)
+{
+    struct cgroup_memory now = {0};
+    enum status status = cgroup_memory(group, &now, err);
+
+    if (status == STATUS_OK)
+        status = settings_for(group, &now, lowest_limit(&now, bytes), swap_bytes, ret_limits, err);
+    if (status != STATUS_OK)
+        return status;
+    json_object_set_new(*ret_limits, "headroom_bytes", json_integer(bytes));
+    json_object_set_new(*ret_limits, "swap_headroom_bytes", json_integer(swap_bytes));
+    return STATUS_OK;
+}
+
+enum status headroom_step(const json_t *limits, int64_t deadline_ns, bool *ret_done,
+                          struct error *err)
+{
+    const char *group = json_text(limits, "group", "");
+    OWNED_JSON json_t *step = NULL;
+    struct cgroup_memory now = {0};
+    struct error cause = {0};
+    enum status status = cgroup_memory(group, &now, err);
+
+    *ret_done = false;
+    if (status != STATUS_OK)
+        return status;
+    if (deadline_passed(deadline_ns))
+        return error_set(err, STATUS_TIMEOUT,
+                         "cgroup %s did not drop its page cache in time: %" PRId64 " MiB are left",
+                         group, now.droppable_bytes / MIB);
+    int64_t lowest = lowest_limit(&now, json_number(limits, "headroom_bytes", 0));
+    int64_t next = whole_pages(now.usage_bytes - STEP_BYTES);
+    status = settings_for(group, &now, next > lowest ? next : lowest,
+                          json_number(limits, "swap_headroom_bytes", 0), &step, &cause);
+    if (status == STATUS_OK)
+        status = group_settings_apply(step, &cause);
+    *ret_done = status == STATUS_OK && next <= lowest;
+    if (status != STATUS_OK && cause.errnum == EBUSY) { /* version 1 waits for no writeback */
+        poll(NULL, 0, WRITEBACK_MS);
+        return STATUS_OK;
+    }
+    if (status != STATUS_OK && err != NULL)
+        *err = cause;
+    return status;
+}
+
+void headroom_forecast(const char *group, int64_t bytes, struct forecast *forecast)
+{
+    struct cgroup_memory now = {0};
+
+    if (cgroup_memory(group, &now, NULL) != STATUS_OK)
+        return;
+    int64_t limit = lowest_limit(&now, bytes), dropped = now.usage_bytes - limit;
+    forecast_add(forecast, "the fault limits the cgroup to %" PRId64 " MiB while it lasts",
+                 limit / MIB);
+    if (dropped < DROPPED_BYTES_PER_SECOND)
+        return;
+    forecast->preparation_ms = dropped / DROPPED_BYTES_PER_SECOND * 1000;
+    forecast_add(forecast,
+                 "before it takes effect, the kernel drops %" PRId64
+                 " MiB of page cache, in up to %" PRId64 " s",
+                 dropped / MIB, forecast->preparation_ms / 1000);
+}

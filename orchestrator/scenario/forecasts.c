@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: MIT */
+/* What the steps of a scenario would do on each host that they may hit: fault.forecast. */
+#include <stdio.h>
+
+#include "lib/data/json.h"
+#include "orchestrator/scenario/step_outlook.h"
+
+enum { ASK_MS = 30000 };
+
+/* An agent that does not know the method, or does not answer, has nothing to add. */
+static bool ask(struct arena *arena, struct cluster *cluster, const struct topology *topology,
+                struct step *step)
+{
+    struct cluster_request *requests = arena_array(arena, topology->node_count, sizeof *requests);
+    struct forecast *forecasts = arena_array(arena, topology->node_count, sizeof *forecasts);
+    bool lacks_swap = false;
+    size_t count = 0;
+
+    for (size_t i = 0; i < topology->node_count; i++)
+        if (target_may_be(&step->target, &topology->nodes[i]))
+            requests[count++] = (struct cluster_request){
+                .node = topology->nodes[i].name,
+                .method = "fault.forecast",
+                .params =
+                    json_pack("{s:s, s:O}", "fault", step->fault->name, "params", step->params),
+                .timeout_ms = ASK_MS};
+    cluster_call_all(cluster, requests, count);
+    for (size_t i = 0; i < count; i++) {
+        struct forecast *forecast =
+            &forecasts[topology_node(topology, requests[i].node) - topology->nodes];
+
+        *forecast = forecast_from_json(requests[i].result);
+        lacks_swap = lacks_swap || forecast->lacks_swap;
+        json_decref(requests[i].result);
+    }
+    step->forecasts = forecasts;
+    return lacks_swap;
+}
+
+void outlook_ask_hosts(struct arena *arena, struct cluster *cluster,
+                       const struct topology *topology, struct scenario *scenario)
+{
+    for (struct step *step = scenario->steps; step < scenario->steps + scenario->step_count;
+         step++) {
+        if (step->kind != STEP_FAULT || step->fault->forecast == NULL ||
+            !ask(arena, cluster, topology, step) || step->without_swap == NULL)
+            continue;
+        step->params = step->without_swap;
+        step->expect_failover = step->expect_writes = "any";
+        ask(arena, cluster, topology, step);
+    }
+}
+
+const struct forecast *outlook_on(const struct step *step, const struct topology *topology,
+                                  const struct topology_node *node)
+{
+    static const struct forecast none;
+
+    return step->forecasts != NULL ? &step->forecasts[node - topology->nodes] : &none;
+}
+
+unsigned outlook_impact_on(const struct step *step, const struct topology *topology,
+                           const struct topology_node *node)
+{
+    unsigned more = outlook_on(step, topology, node)->impact;
+
+    return more == 0 ? outlook_impact(step)
+                     : (outlook_impact(step) & ~(unsigned) IMPACT_BRIEF) | more;
+}
