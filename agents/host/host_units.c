@@ -17,7 +17,7 @@
 #include "lib/data/json.h"
 #include "lib/pg/pg_processes.h"
 
-enum { UNITS_MS = 60000, DECIDED_MS = 10000, POLL_MS = 20, AGAIN_MS = 10000 };
+enum { UNITS_MS = 180000, DECIDED_MS = 10000, POLL_MS = 100, AGAIN_MS = 10000 };
 
 static const char *data_of(const struct session *session)
 {
@@ -179,13 +179,6 @@ static enum status start_units(const struct session *session, bool all, bool fau
     return status;
 }
 
-static enum status units_start(const struct method_call *call, json_t **ret_result,
-                               struct error *err)
-{
-    return start_units(call->session, json_flag(call->params, "all", false),
-                       json_flag(call->params, "faulted", false), ret_result, err);
-}
-
 /* systemd has seen the end of the main process, and the unit is not on its way down. */
 static bool is_decided(const char *name)
 {
@@ -199,22 +192,35 @@ static bool is_decided(const char *name)
              (process_identify(unit.main_pid, &main, NULL) == STATUS_OK && process_alive(main))));
 }
 
-void host_units_keep_managed(const struct session *session)
+static void await_decided(const struct session *session, int64_t deadline_ns)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_JSON json_t *before = NULL, *after = NULL;
-    int64_t deadline_ns = deadline_in_ms(DECIDED_MS);
+    OWNED_JSON json_t *state = NULL;
+
+    if (json_read_file(path_of(arena, session), &state, NULL) != STATUS_OK)
+        return;
+    const json_t *units = json_object_get(state, "units");
+    for (size_t i = 0; i < json_array_size(units); i++)
+        while (!deadline_passed(deadline_ns) &&
+               !is_decided(json_text(json_array_get(units, i), "name", "")))
+            poll(NULL, 0, POLL_MS);
+}
+
+static enum status units_start(const struct method_call *call, json_t **ret_result,
+                               struct error *err)
+{
+    await_decided(call->session, deadline_in_ms(json_number(call->params, "wait_ms", 0)));
+    return start_units(call->session, json_flag(call->params, "all", false),
+                       json_flag(call->params, "faulted", false), ret_result, err);
+}
+
+void host_units_keep_managed(const struct session *session)
+{
+    OWNED_JSON json_t *state = NULL;
     struct error error = {0};
 
-    if (json_read_file(path_of(arena, session), &before, NULL) != STATUS_OK)
-        return;
-    const json_t *units = json_object_get(before, "units");
-    for (size_t i = 0; i < json_array_size(units); i++)
-        while (json_flag(json_array_get(units, i), "has_postgres", false) &&
-               !is_decided(json_text(json_array_get(units, i), "name", "")) &&
-               !deadline_passed(deadline_ns))
-            poll(NULL, 0, POLL_MS);
-    if (start_units(session, false, true, &after, &error) != STATUS_OK)
+    await_decided(session, deadline_in_ms(DECIDED_MS));
+    if (start_units(session, false, true, &state, &error) != STATUS_OK)
         log_line(LOG_WARNING, "%s", error.message);
 }
 
@@ -227,9 +233,11 @@ const struct method unit_methods[] = {
     {.name = "units.start",
      .job = true,
      .timeout_ms = UNITS_MS,
-     .params =
-         (const struct method_param[]){
-             {"run", 's', true}, {"all", 'b', true}, {"faulted", 'b', true}, {0}},
+     .params = (const struct method_param[]){{"run", 's', true},
+                                             {"all", 'b', true},
+                                             {"faulted", 'b', true},
+                                             {"wait_ms", 'i', false},
+                                             {0}},
      .call = units_start},
     {0},
 };

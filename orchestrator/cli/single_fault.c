@@ -18,8 +18,7 @@ enum {
     INJECT_MS = 60000,
     IN_FLIGHT_MS = 15000,
     UNDO_MS = 60000,
-    UNIT_STOP_MS = 120000, /* systemd's default TimeoutStopSec= is 90 s */
-    UNIT_POLL_MS = 500
+    UNIT_STOP_MS = 120000 /* systemd's default TimeoutStopSec= is 90 s */
 };
 enum { LOOK_PATIENCE_MS = 1000 }; /* for the last look, when the time is over */
 
@@ -315,33 +314,26 @@ static void undo_all(struct single_fault *single)
     }
 }
 
-/* A unit that is known to stay down may still be stopping. */
 static void start_units(const struct single_node *on)
 {
     struct cluster *cluster = on->single->cluster;
-    bool lasting = on->bit && (on->forecast.impact & IMPACT_LASTING) != 0;
-    int64_t deadline_ns = deadline_in_ms(lasting ? UNIT_STOP_MS : 0);
+    OWNED_JSON json_t *result = NULL;
     struct error error = {0};
 
-    for (bool waiting = on->has_units && cluster_connected(cluster, on->node->name); waiting;) {
-        OWNED_JSON json_t *result = NULL;
-
-        if (cluster_call(cluster, on->node->name, "units.start",
-                         json_pack("{s:s, s:b, s:b}", "run", cluster_run(cluster), "all", true,
-                                   "faulted", true),
-                         UNDO_MS, &result, &error) != STATUS_OK) {
-            on->single->unclean = true;
-            command_fail(&error);
-            return;
-        }
-        const json_t *started = json_object_get(result, "started");
-        for (size_t i = 0; i < json_array_size(started); i++)
-            printf("%s: started %s, %s\n", on->node->name,
-                   json_text(json_array_get(started, i), "unit", "?"),
-                   json_text(json_array_get(started, i), "why", "?"));
-        waiting = json_array_size(started) == 0 && !deadline_passed(deadline_ns) &&
-                  cluster_pause(cluster, UNIT_POLL_MS, &error) == STATUS_OK;
+    if (!on->has_units || !cluster_connected(cluster, on->node->name))
+        return;
+    if (cluster_call(cluster, on->node->name, "units.start",
+                     json_pack("{s:s, s:b, s:b, s:i}", "run", cluster_run(cluster), "all", true,
+                               "faulted", true, "wait_ms", UNIT_STOP_MS),
+                     UNIT_STOP_MS + UNDO_MS, &result, &error) != STATUS_OK) {
+        on->single->unclean = true;
+        command_fail(&error);
     }
+    const json_t *started = json_object_get(result, "started");
+    for (size_t i = 0; i < json_array_size(started); i++)
+        printf("%s: started %s, %s\n", on->node->name,
+               json_text(json_array_get(started, i), "unit", "?"),
+               json_text(json_array_get(started, i), "why", "?"));
 }
 
 /* ---- all of it ---- */

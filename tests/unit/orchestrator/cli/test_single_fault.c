@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "faults/node/power_off.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
@@ -28,7 +29,7 @@ static struct topology_node nodes[] = {{.name = "n1", .roles = ROLE_DATABASE},
                                        {.name = "n2", .roles = ROLE_DATABASE},
                                        {.name = "p1", .roles = ROLE_POWER}};
 static const struct topology_node *targets[] = {&nodes[0], &nodes[1]};
-static const struct topology topology = {.node_count = 3, .nodes = nodes};
+static struct topology topology = {.node_count = 3, .nodes = nodes, .ha.manager = "observe"};
 static const int64_t offsets_ns[NODES] = {INT64_C(7000000000), INT64_C(-3000000000)};
 
 static struct post posts[POSTS_MAX];
@@ -37,7 +38,7 @@ static int64_t at_ns[NODES];
 static char log_text[1024]; /* "inject n1, inject n2, undo n1, " */
 static const char *failing_node, *failing_method;
 static bool interrupted, shielded, everybody_idle;
-static int complaints;
+static int complaints, undos_while_booting;
 
 /* ---- cluster.h and command.h ---- */
 
@@ -64,6 +65,8 @@ static enum status answer(const char *node, const char *method, json_t **ret_res
     if (failing_node != NULL && strcmp(node, failing_node) == 0 &&
         strcmp(method, failing_method) == 0)
         return error_set(err, STATUS_FAILED, "%s fails on %s", method, node);
+    if (strcmp(method, "fault.undo") == 0 && undos_while_booting-- > 0)
+        return error_set(err, STATUS_FAILED, "node n1 " POWER_OFF_SILENT);
     *ret_result = result_of(method);
     return STATUS_OK;
 }
@@ -168,17 +171,20 @@ enum status cluster_wait_connected(struct cluster *cluster, const char *node, in
     return may_block(err);
 }
 
-/* Only an HA driver that has begun asks for it. */
 struct loop *cluster_loop(struct cluster *cluster)
 {
+    static struct loop *loop;
+
     (void) cluster;
-    ck_abort_msg("a single fault starts no HA driver");
+    if (loop == NULL)
+        ck_assert_int_eq(loop_new(&loop, NULL), STATUS_OK);
+    return loop;
 }
 
 bool cluster_connected(const struct cluster *cluster, const char *node)
 {
     (void) cluster;
-    ck_abort_msg("a single fault asks no HA driver about %s", node);
+    return node != NULL;
 }
 
 const char *cluster_address(const struct cluster *cluster, const char *node)
@@ -230,6 +236,21 @@ START_TEST(all_begin_at_one_instant)
     ck_assert_int_gt(at_ns[0] - offsets_ns[0], before_ns);
     ck_assert_str_eq(log_text, "inject n1, inject n2, observe n1, observe n2, undo n1, undo n2, ");
     ck_assert(!single.unclean);
+}
+END_TEST
+
+START_TEST(a_node_has_its_boot_time_to_return)
+{
+    struct error err = {0};
+
+    topology.boot_ms = TOPOLOGY_BOOT_MS;
+    undos_while_booting = 3;
+    ck_assert_int_eq(carry_out("node.crash", 1, &err), STATUS_OK);
+    ck_assert(!single.unclean);
+    topology.boot_ms = 0;
+    undos_while_booting = 3;
+    ck_assert_int_eq(carry_out("node.crash", 1, &err), STATUS_OK);
+    ck_assert(single.unclean);
 }
 END_TEST
 
@@ -321,7 +342,8 @@ START_TEST(one_that_does_not_bite)
 }
 END_TEST
 
-TEST_MAIN("single fault", 10, NULL, NULL, all_begin_at_one_instant, one_alone_does_not_wait,
+TEST_MAIN("single fault", 10, NULL, NULL, all_begin_at_one_instant,
+          a_node_has_its_boot_time_to_return, one_alone_does_not_wait,
           nothing_begins_when_one_cannot, an_agent_whose_fault_does_harm_is_refused,
           one_that_fails_ends_all, undone_after_what_is_on_its_way, one_that_cannot_be_undone,
           one_that_does_not_bite)
