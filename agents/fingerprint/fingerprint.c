@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "agents/core/guardian_client.h"
@@ -126,6 +127,8 @@ void fingerprint_tidy(const char *state_folder)
     OWNED_ARENA struct arena *arena = arena_new();
 
     unlink(arena_printf(arena, "%s/before.json.tmp", state_folder));
+    /* earlier releases left it for all to read, with secrets in it */
+    (void) chmod(arena_printf(arena, "%s/before.json", state_folder), 0600);
 }
 
 /* NULL when there is none. */
@@ -155,7 +158,10 @@ static enum status keep(const struct method_call *call, json_t *fingerprint, str
         return STATUS_OK;
     }
     OWNED_JSON json_t *ours = json_pack("{s:s, s:O}", "run", run, "fingerprint", fingerprint);
-    return json_write_file(path, ours, err);
+    mode_t mask = umask(0077); /* this is a job, in a process of its own */
+    status = json_write_file(path, ours, err);
+    umask(mask);
+    return status;
 }
 
 /* {run, fingerprint} of the run that no audit has closed, or null. */

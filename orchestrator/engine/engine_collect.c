@@ -16,6 +16,7 @@
 #include "lib/data/json.h"
 #include "lib/pg/pg.h"
 #include "orchestrator/checks/check.h"
+#include "orchestrator/engine/engine_collect.h"
 #include "orchestrator/engine/engine_state.h"
 #include "topologies/ha/layout.h"
 
@@ -49,8 +50,8 @@ static enum status write_chunk(int fd, const char *text, const char *path, size_
     return STATUS_OK;
 }
 
-static enum status fetch_into(struct engine *engine, const char *node, const char *name, int fd,
-                              const char *path, struct error *err)
+enum status collect_into(struct engine *engine, const char *node, const char *name, int fd,
+                         const char *path, struct error *err)
 {
     int64_t offset = 0;
 
@@ -83,7 +84,7 @@ enum status collect_file(struct engine *engine, const char *node, const char *na
     OWNED_FD int fd = open(buffer_text(&path), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
     if (fd < 0)
         return error_system(err, "could not create %s", buffer_text(&path));
-    return fetch_into(engine, node, name, fd, buffer_text(&path), err);
+    return collect_into(engine, node, name, fd, buffer_text(&path), err);
 }
 
 static bool is_ledger(const char *name)

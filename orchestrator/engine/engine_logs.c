@@ -4,13 +4,15 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <time.h>
 
-#include "lib/base/file.h"
 #include "lib/base/owned.h"
+#include "lib/base/redact.h"
 #include "lib/data/json.h"
 #include "lib/os/program_output.h"
+#include "orchestrator/engine/engine_collect.h"
 #include "orchestrator/engine/engine_state.h"
 
 enum { MARK_MS = 4000, COLLECT_MS = 12000, FETCH_MS = 30000, OUTPUT_BYTES = 16 * 1024 * 1024 };
@@ -65,6 +67,39 @@ void logs_begin(struct engine *engine)
         json_decref(requests[i].result);
 }
 
+/* Agents redact their logs, but those of earlier releases know fewer secrets. */
+static enum status write_redacted(const char *path, int flags, const char *text, size_t length,
+                                  struct error *err)
+{
+    OWNED_FD int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | flags, 0644);
+    OWNED_FILE FILE *file = fd < 0 ? NULL : fdopen(fd, "w");
+
+    if (file == NULL)
+        return error_system(err, "could not create %s", path);
+    fd = -1; /* the stream has it */
+    redact_write(text, length, (const char *const[]){NULL}, file);
+    return fflush(file) == 0 && !ferror(file) ? STATUS_OK
+                                              : error_system(err, "could not write %s", path);
+}
+
+/* Through memory, so that the run directory never holds the text as it came. */
+static enum status collect_log(struct engine *engine, const char *node, const char *name,
+                               const char *path, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_FD int fd = memfd_create("log", MFD_CLOEXEC);
+    enum status status = fd < 0 ? error_system(err, "could not buffer %s", name)
+                                : collect_into(engine, node, name, fd, path, err);
+
+    if (status != STATUS_OK)
+        return status;
+    off_t length = lseek(fd, 0, SEEK_CUR);
+    char *text = arena_alloc(arena, (size_t) length + 1);
+    if (length < 0 || pread(fd, text, (size_t) length, 0) != length)
+        return error_system(err, "could not buffer %s", name);
+    return write_redacted(path, O_TRUNC, text, (size_t) length, err);
+}
+
 /* The name is built here: an agent does not choose what is written into the run directory. */
 static enum status fetch(struct engine *engine, const char *node, const char *source,
                          int64_t deadline_ns, struct error *err)
@@ -76,8 +111,8 @@ static enum status fetch(struct engine *engine, const char *node, const char *so
                          "fetching logs was interrupted or took more than %d s", FETCH_MS / 1000);
     if (mkdir(folder, 0755) != 0 && errno != EEXIST)
         return error_system(err, "could not create %s", folder);
-    return collect_file(engine, node, arena_printf(engine->arena, "%s-%s.log", node, source),
-                        "logs", err);
+    const char *name = arena_printf(engine->arena, "%s-%s.log", node, source);
+    return collect_log(engine, node, name, arena_printf(engine->arena, "%s/%s", folder, name), err);
 }
 
 void logs_fetch(struct engine *engine)
@@ -131,10 +166,10 @@ void logs_keep_output(struct engine *engine, const char *node, const char *text)
     if (stat(path, &info) == 0 && info.st_size >= OUTPUT_BYTES)
         return;
     (void) mkdir(folder, 0755);
-    OWNED_FD int fd = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
+    struct error error = {0};
     text = with_time(arena, text);
-    if (fd < 0 || !file_write_all(fd, text, strlen(text)))
-        journal_missing(engine, node != NULL ? node : "orchestrator", "programs", strerror(errno));
+    if (write_redacted(path, O_APPEND, text, strlen(text), &error) != STATUS_OK)
+        journal_missing(engine, node != NULL ? node : "orchestrator", "programs", error.message);
 }
 
 static void keep_own(void *engine, const char *text)

@@ -235,6 +235,33 @@ START_TEST(a_start_removes_what_was_half_written)
 }
 END_TEST
 
+static mode_t mode_of_kept_fingerprint(void)
+{
+    char path[256];
+    struct stat info;
+
+    snprintf(path, sizeof path, "%s/before.json", agent_fixture_state());
+    ck_assert_int_eq(stat(path, &info), 0);
+    return info.st_mode & 0777;
+}
+
+START_TEST(only_root_reads_the_kept_fingerprint)
+{
+    char path[256];
+
+    json_decref(agent_call(peer, "session.open", agent_session("run-1", 5000, NULL)));
+    json_decref(
+        agent_call(peer, "node.fingerprint", json_pack("{s:s, s:b}", "run", "run-1", "keep", 1)));
+    ck_assert_uint_eq(mode_of_kept_fingerprint(), 0600);
+    snprintf(path, sizeof path, "%s/before.json", agent_fixture_state());
+    ck_assert_int_eq(chmod(path, 0644), 0); /* as an earlier release left it */
+    agent_fixture_restart();
+    agent_peer_free(peer);
+    peer = agent_peer_new("control");
+    ck_assert_uint_eq(mode_of_kept_fingerprint(), 0600);
+}
+END_TEST
+
 /* --- the spool ------------------------------------------------------------------------------- */
 
 static void put(const char *name, const char *text)
@@ -512,10 +539,11 @@ END_TEST
 TEST_MAIN("agent server", 60, setup, teardown, the_service_manager_is_told_when_the_agent_is_ready,
           hello_says_who_answers, unknown_things_are_refused, strangers_are_refused_told_and_logged,
           methods_need_a_session, one_run_at_a_time, a_session_without_an_orchestrator_ends,
-          a_start_removes_what_was_half_written, a_session_for_another_node_is_refused,
-          a_state_folder_under_test_is_refused, files_of_the_spool_are_read,
-          a_session_that_wrote_nothing_leaves_nothing, a_large_file_comes_in_parts,
-          nothing_outside_the_spool_is_read, faults_are_refused_before_anything_is_recorded,
-          a_node_without_power_driver_says_so, power_tells_the_instant,
-          power_runs_the_drivers_programs, a_dead_agent_comes_back, a_dead_guardian_ends_the_agent,
-          a_fingerprint_has_all_sections, what_was_before_is_kept_until_it_is_forgotten)
+          a_start_removes_what_was_half_written, only_root_reads_the_kept_fingerprint,
+          a_session_for_another_node_is_refused, a_state_folder_under_test_is_refused,
+          files_of_the_spool_are_read, a_session_that_wrote_nothing_leaves_nothing,
+          a_large_file_comes_in_parts, nothing_outside_the_spool_is_read,
+          faults_are_refused_before_anything_is_recorded, a_node_without_power_driver_says_so,
+          power_tells_the_instant, power_runs_the_drivers_programs, a_dead_agent_comes_back,
+          a_dead_guardian_ends_the_agent, a_fingerprint_has_all_sections,
+          what_was_before_is_kept_until_it_is_forgotten)

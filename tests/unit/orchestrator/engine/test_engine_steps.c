@@ -14,12 +14,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/base/file.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/os/process.h"
 #include "lib/rpc/rpc.h"
 #include "lib/rpc/tls.h"
 #include "orchestrator/analysis/analysis.h"
+#include "orchestrator/engine/engine_logs.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/replay/replay.h"
 #include "tests/support/runs/run_parts.h"
@@ -123,6 +125,10 @@ static json_t *result_of(struct agent *agent, const char *method, const json_t *
     if (strcmp(method, "fault.undo") == 0)
         return json_pack("{s:s, s:s, s:I}", "state", "absent", "by",
                          agent->rebooted ? "boot" : "agent", "undone_ns", now_ns);
+    if (strcmp(method, "logs.collect") == 0)
+        return json_pack("{s:s}", "file", "log");
+    if (strcmp(method, "file.read") == 0) /* SET a.b = 'sesame' */
+        return json_pack("{s:s, s:b}", "data", "U0VUIGEuYiA9ICdzZXNhbWUn", "end", true);
     if (strcmp(method, "fault.supported") == 0)
         return json_pack("{s:b}", "supported", true);
     return json_pack("{s:s, s:s}", "state", scene.fault_ended ? "absent" : "active", "text", "");
@@ -742,7 +748,18 @@ START_TEST(a_baseline_without_writes_tells_weak_commits_from_failures)
 }
 END_TEST
 
-TEST_MAIN("engine-steps", 30, setup, teardown,
+START_TEST(logs_are_redacted_whatever_the_agent_sends)
+{
+    char text[64];
+
+    begin(UNTIL_FAILOVER);
+    logs_fetch(engine);
+    ck_assert_int_gt(file_read_text(in_folder("run/logs/n1-postgresql.log"), text, sizeof text), 0);
+    ck_assert_str_eq(text, "SET a.b [redacted]");
+}
+END_TEST
+
+TEST_MAIN("engine-steps", 30, setup, teardown, logs_are_redacted_whatever_the_agent_sends,
           a_baseline_without_writes_tells_weak_commits_from_failures,
           a_fault_is_held_until_another_node_takes_writes,
           a_fault_is_held_until_it_has_taken_effect, the_method_goes_on_until_writes_return,
