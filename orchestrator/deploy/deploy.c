@@ -158,14 +158,15 @@ static const json_t *new_list(const struct deployment *deployment, size_t index)
     return topology_unlisted(site->arena, site->topology, site->hosts[index].node, NULL);
 }
 
-/* Earlier releases gave a power node no policy, and an upgrade leaves it so. */
+/* A power node's policy is only its list. Earlier releases wrote none, and an upgrade adds none. */
 static bool needs_policy(const struct deployment *deployment, size_t index)
 {
     const struct inspection *inspection = &deployment->inspections[index];
 
-    return !inspection_has(inspection, "policy") &&
-           (is_target(deployment->site->hosts[index].node) ||
-            !inspection_has(inspection, "started"));
+    if (inspection_has(inspection, "policy"))
+        return false;
+    return is_target(deployment->site->hosts[index].node) ||
+           (!inspection_has(inspection, "started") && new_list(deployment, index) != NULL);
 }
 
 /* A change of several lines; changes_print() ends the last one. */
