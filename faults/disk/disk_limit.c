@@ -118,7 +118,7 @@ static enum status undo(const struct fault_context *context, const json_t *recor
                         struct error *err)
 {
     (void) context;
-    return group_settings_restore(record, err);
+    return disk_limits_restore(record, err);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "faults/common/group_unit.h"
 #include "lib/base/arena.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -167,6 +168,29 @@ enum status disk_limits_record(const char *group, const json_t *disks,
         *ret_json = json_pack("{s:s, s:s, s:O, s:I}", "controller", "blkio", "group", group,
                               "settings", settings, "since_ns", (json_int_t) clock_boot_ns());
     return status;
+}
+
+enum status disk_limits_restore(const json_t *json, struct error *err)
+{
+    OWNED_JSON json_t *copy = json_deep_copy(json), *in_force = json_array();
+    json_t *setting;
+    size_t i;
+
+    if (json_array_size(json_object_get(json, "settings")) == 0)
+        return error_set(err, STATUS_INVALID, "record: no limits");
+    json_array_foreach(json_object_get(json, "settings"), i, setting)
+    {
+        struct group_settings_seen seen = {0};
+        json_object_set_new(copy, "settings", json_pack("[O]", setting));
+        enum status status = disk_limits_look(copy, &seen, err);
+        if (status != STATUS_OK)
+            return status;
+        if (seen.in_force > 0)
+            json_array_append(in_force, setting);
+    }
+    json_object_set(copy, "settings", in_force);
+    return json_array_size(in_force) > 0 ? group_settings_restore(copy, err)
+                                         : group_unit_restore(json, err);
 }
 
 /* --- what came of it ------------------------------------------------------------------------- */

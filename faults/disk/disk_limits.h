@@ -36,6 +36,11 @@ MUST_CHECK enum status disk_limits_record(const char *group, const json_t *disks
                                           const int64_t per_second[DISK_LIMITS], json_t **ret_json,
                                           struct error *err);
 /*
+ * Restores only the limits that are still in force. After a boot there are none, and a number may
+ * be another disk's, or no disk's.
+ */
+MUST_CHECK enum status disk_limits_restore(const json_t *json, struct error *err);
+/*
  * How much a limit was felt: what a disk did for the group since the record, and what it might have
  * done. Of several disks that which did most. A group that waits for it all the time comes to as
  * much as it may have; one for which it is not the right disk, to nothing.

@@ -254,6 +254,21 @@ START_TEST(a_disk_with_a_rate)
 }
 END_TEST
 
+/* As after a boot: the limit is gone, and the disk has another number. */
+START_TEST(the_undo_of_a_disk_limit_does_not_need_the_old_number)
+{
+    bool first = cgroup_version() == CGROUP_V1;
+    OWNED_JSON json_t *record = json_pack(
+        "{s:s, s:s, s:[{s:s, s:s, s:s, s:i, s:s, s:i}]}", "controller", "blkio", "group", group,
+        "settings", "file", first ? "blkio.throttle.read_iops_device" : "io.max", "prior",
+        first ? "259:999 0" : "259:999 riops=max", "value",
+        first ? "259:999 77" : "259:999 riops=77", "limit", 0, "disk", "259:999", "per_second", 77);
+
+    drive_undo(fault_find("disk.limit"), &context, record);
+    drive_expect(fault_find("disk.limit"), &context, record, EFFECT_ABSENT);
+}
+END_TEST
+
 START_TEST(a_limit_of_a_disk_is_one_at_least)
 {
     drive_expect_invalid(fault_find("disk.limit"), "{}", "read-iops");
@@ -354,6 +369,7 @@ int main(void)
                                   a_controller_that_the_group_lacks_is_named,
                                   swap_of_a_slow_disk,
                                   a_disk_with_a_rate,
+                                  the_undo_of_a_disk_limit_does_not_need_the_old_number,
                                   a_limit_of_a_disk_is_one_at_least,
                                   a_group_that_is_gone_took_its_limits_with_it,
                                   a_quota_that_somebody_overwrote_is_absent,
