@@ -11,6 +11,7 @@
 #include <errno.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/syscall.h>
 
 #include "faults/common/daemons.h"
@@ -23,7 +24,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 
-enum { WAIT_GONE_MS = 5000 };
+enum { WAIT_GONE_MS = 5000, WAIT_ALL_MS = 40000 };
 
 static const struct param params[] = {
     {.name = "process",
@@ -137,6 +138,8 @@ static enum status open_victim(struct process_id id, int *ret_pidfd, struct erro
     if (status != STATUS_OK)
         return status;
     OWNED_FD int pidfd = (int) syscall(SYS_pidfd_open, id.pid, 0U);
+    if (pidfd < 0 && errno == EMFILE)
+        return error_system(err, "could not open a pidfd for process %d", (int) id.pid);
     if (pidfd >= 0 && process_alive(id))
         *ret_pidfd = take_fd(&pidfd);
     return STATUS_OK;
@@ -145,8 +148,11 @@ static enum status open_victim(struct process_id id, int *ret_pidfd, struct erro
 static enum status open_victims(struct arena *arena, const struct pg_processes *set,
                                 struct victims *victims, struct error *err)
 {
+    struct rlimit files;
     size_t open = 0;
 
+    if (getrlimit(RLIMIT_NOFILE, &files) == 0) /* a descriptor for each process */
+        setrlimit(RLIMIT_NOFILE, &(struct rlimit){files.rlim_max, files.rlim_max});
     victims->pidfds = arena_array(arena, set->count, sizeof *victims->pidfds);
     for (; victims->count < set->count; victims->count++) {
         int *pidfd = &victims->pidfds[victims->count];
@@ -177,21 +183,38 @@ static enum status signal_all(const struct victims *victims, int number, struct 
     return status;
 }
 
-static enum status wait_gone(const struct pg_processes *set, int64_t deadline_ns, struct error *err)
+static int64_t earlier(int64_t one_ns, int64_t other_ns)
+{
+    return one_ns < other_ns ? one_ns : other_ns;
+}
+
+/* Thousands of backends take long to free their page tables, so each exit renews the wait. */
+struct patience {
+    int64_t deadline_ns, latest_ns;
+};
+
+static void renew(struct patience *patience)
+{
+    patience->deadline_ns = earlier(deadline_in_ms(WAIT_GONE_MS), patience->latest_ns);
+}
+
+static enum status wait_gone(const struct pg_processes *set, struct patience *patience,
+                             struct error *err)
 {
     for (size_t i = 0; i < set->count; i++) {
-        enum status status = process_wait_gone(set->items[i].id, deadline_ns, err);
+        enum status status = process_wait_gone(set->items[i].id, patience->deadline_ns, err);
         if (status == STATUS_TIMEOUT)
             return STATUS_OK; /* observe() tells who is left */
         if (status != STATUS_OK)
             return status;
+        renew(patience);
     }
     return STATUS_OK;
 }
 
 /* Children that were born between the look and the signals, until none is left. */
 static enum status sweep(const char *data_directory, int signal, uint64_t dead_ticks,
-                         int64_t deadline_ns, int64_t *silenced_ns, struct error *err)
+                         struct patience *patience, int64_t *silenced_ns, struct error *err)
 {
     for (;;) {
         OWNED_ARENA struct arena *arena = arena_new();
@@ -201,20 +224,17 @@ static enum status sweep(const char *data_directory, int signal, uint64_t dead_t
         for (size_t i = 0; i < all.count && status == STATUS_OK; i++) {
             if (all.items[i].id.start_ticks > dead_ticks)
                 continue;
-            left++;
+            all.items[left++] = all.items[i];
             status = process_signal(all.items[i].id, signal, err);
             *silenced_ns = clock_boot_ns();
-            if (status == STATUS_OK || status == STATUS_NOT_FOUND)
-                status = process_wait_gone(all.items[i].id, deadline_ns, err);
+            status = status == STATUS_NOT_FOUND ? STATUS_OK : status;
         }
-        if (status != STATUS_OK || left == 0)
+        all.count = left;
+        if (status == STATUS_OK)
+            status = wait_gone(&all, patience, err);
+        if (status != STATUS_OK || left == 0 || deadline_passed(patience->deadline_ns))
             return status;
     }
-}
-
-static int64_t earlier(int64_t one_ns, int64_t other_ns)
-{
-    return one_ns < other_ns ? one_ns : other_ns;
 }
 
 static enum status inject(const struct fault_context *context, const json_t *record,
@@ -238,17 +258,19 @@ static enum status inject(const struct fault_context *context, const json_t *rec
     int64_t silenced_ns = clock_boot_ns();
     if (status != STATUS_OK)
         return status;
-    int64_t deadline_ns = earlier(deadline_in_ms(WAIT_GONE_MS), context->deadline_ns);
+    struct patience patience = {.latest_ns =
+                                    earlier(deadline_in_ms(WAIT_ALL_MS), context->deadline_ns)};
+    renew(&patience);
     /* a manager may restart the server while the old children are still exiting */
-    status = wait_gone(&(struct pg_processes){.count = 1, .items = set.items}, deadline_ns, err);
+    status = wait_gone(&(struct pg_processes){.count = 1, .items = set.items}, &patience, err);
     uint64_t dead_ticks = process_ticks_now();
     if (status == STATUS_OK)
-        status = wait_gone(&set, deadline_ns, err);
+        status = wait_gone(&set, &patience, err);
     if (status != STATUS_OK || !signals[signal].fatal ||
         strcmp(json_text(record, "process", ""), PROCESS_EVERYTHING) != 0)
         return status;
     status = sweep(json_text(record, "data_directory", ""), signals[signal].number, dead_ticks,
-                   deadline_ns, &silenced_ns, err);
+                   &patience, &silenced_ns, err);
     if (context->ret_silenced_ns != NULL)
         *context->ret_silenced_ns = silenced_ns;
     return status;

@@ -127,6 +127,23 @@ START_TEST(all_backends_are_frozen_and_thawed)
     must_shell("! pgrep -g %d -r T", (int) postmaster);
 }
 
+START_TEST(all_children_are_killed)
+{
+    start_server(BACKENDS);
+    ck_assert_int_eq(inject("process.kill", json_pack("{s:s}", "process", "children"), "gone"),
+                     BACKENDS);
+}
+
+/* The kernel may need minutes to free the page tables of thousands of backends. */
+START_TEST(a_kill_waits_as_long_as_processes_keep_exiting)
+{
+    start_server(3);
+    ck_assert_int_eq(inject("process.kill",
+                            json_pack("{s:s, s:s}", "process", "children", "signal", "term"),
+                            "gone"),
+                     3);
+}
+
 static json_t *first_sample_with_backends(size_t *ret_bytes)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -162,7 +179,8 @@ START_TEST(a_sample_counts_all_backends_and_stays_small)
 
 int main(void)
 {
-    const TTest *const tests[] = {all_backends_are_frozen_and_thawed,
+    const TTest *const tests[] = {all_backends_are_frozen_and_thawed, all_children_are_killed,
+                                  a_kill_waits_as_long_as_processes_keep_exiting,
                                   a_sample_counts_all_backends_and_stays_small};
 
     return run_suite_unless(throwaway_isolate_small(), "many connections", 120, setup, teardown,
