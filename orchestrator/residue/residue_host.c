@@ -351,15 +351,10 @@ static const char *record_what(const struct residue_item *item)
                         item->key);
 }
 
-static const char *record_remedy(const struct residue_item *item)
-{
-    return arena_strdup(item->arena, "ordeal recover");
-}
-
 /* ---- the table: thaw before the group goes, unmount before its device ---- */
 
 const struct residue_class residue_host_classes[] = {
-    {"open_records", RESIDUE_ADDED, false, NULL, always, always, record_what, record_remedy},
+    {"open_records", RESIDUE_ADDED, false, NULL, always, always, record_what, NULL},
     {"processes", RESIDUE_ADDED, false, NULL, process_ours, process_alone, process_what,
      process_remedy},
     {"device_mapper", RESIDUE_CHANGED, false, NULL, NULL, NULL, mapper_what, mapper_remedy},

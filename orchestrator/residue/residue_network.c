@@ -68,10 +68,17 @@ static void nft_command(json_t *commands, const char *verb, const json_t *value)
                           json_pack("{s:{s:O}}", verb, kind, json_object_get(value, "body")));
 }
 
+enum { NFT_PASSES = 3 };
+
+/* Rules refer to chains, sets, counters and other objects, which are all in a table. */
+static int nft_pass(const char *kind)
+{
+    return strcmp(kind, "table") == 0 ? 0 : strcmp(kind, "rule") == 0 ? 2 : 1;
+}
+
 /* The item, and when it is a table or chain everything that was in it. */
 static json_t *nft_restore(const struct residue_item *item)
 {
-    static const char *const order[] = {"table", "set", "map", "chain", "rule"};
     const char *kind = residue_old(item, "kind");
     const char *name = json_text(json_object_get(item->before, "body"), "name", "");
     json_t *commands = json_array(), *value;
@@ -83,15 +90,14 @@ static json_t *nft_restore(const struct residue_item *item)
         nft_command(commands, "add", item->before);
         return commands;
     }
-    for (size_t i = 0; i < sizeof order / sizeof order[0]; i++)
+    for (int pass = 0; pass < NFT_PASSES; pass++)
         json_object_foreach((json_t *) (uintptr_t) item->all_before, key, value)
         {
             bool inside =
                 strcmp(json_text(value, "table", ""), nft_table(item)) == 0 &&
                 (strcmp(kind, "table") == 0 ||
                  (strcmp(kind, "chain") == 0 && strcmp(json_text(value, "chain", ""), name) == 0));
-            if (strcmp(json_text(value, "kind", ""), order[i]) == 0 &&
-                (value == item->before || inside))
+            if (nft_pass(json_text(value, "kind", "")) == pass && (value == item->before || inside))
                 nft_command(commands, "add", value);
         }
     return commands;

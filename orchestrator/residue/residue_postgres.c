@@ -159,6 +159,10 @@ static const char *setting_remedy(const struct residue_item *item)
         return residue_psql(item, NULL, reload, NULL);
     if (residue_is_under_patroni(item->question))
         return residue_patronictl(item, "restart");
+    if (topology->database.stop != NULL && topology->database.start != NULL)
+        return arena_printf(item->arena, "%s && %s",
+                            quote_shell_words(item->arena, topology->database.stop),
+                            quote_shell_words(item->arena, topology->database.start));
     return arena_printf(item->arena, "runuser -u $(stat -c %%U %s) -- %s/pg_ctl -D %s restart",
                         quote_shell(item->arena, topology->database.data),
                         quote_shell(item->arena, topology->database.bin),
@@ -265,12 +269,6 @@ static bool receiver_ours(const struct residue_item *item)
 static const char *receiver_what(const struct residue_item *item)
 {
     return arena_strdup(item->arena, "replication disabled (primary_conninfo is empty)");
-}
-
-/* Whom it should follow is not known here, and that one needs a slot for it. */
-static const char *receiver_remedy(const struct residue_item *item)
-{
-    return receiver_ours(item) ? arena_strdup(item->arena, "ordeal recover") : NULL;
 }
 
 /* ---- roles, their settings, databases ---- */
@@ -466,8 +464,7 @@ const struct residue_class residue_postgres_classes[] = {
     {"settings", RESIDUE_CHANGED, false, setting_natural, NULL, NULL, setting_what, setting_remedy},
     {"slots", RESIDUE_ANY, false, slot_natural, key_ours, NULL, slot_what, slot_remedy},
     {"replay", RESIDUE_ADDED, false, NULL, NULL, NULL, replay_what, replay_remedy},
-    {"receiver", RESIDUE_ADDED, false, receiver_natural, receiver_ours, NULL, receiver_what,
-     receiver_remedy},
+    {"receiver", RESIDUE_ADDED, false, receiver_natural, receiver_ours, NULL, receiver_what, NULL},
     {"role_settings", RESIDUE_ANY, true, NULL, NULL, NULL, role_setting_what, role_setting_remedy},
     {"prepared", RESIDUE_ADDED, true, NULL, key_ours, NULL, prepared_what, prepared_remedy},
     {"subscriptions", RESIDUE_ANY, true, NULL, name_ours, NULL, subscription_what,

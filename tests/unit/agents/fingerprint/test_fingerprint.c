@@ -77,6 +77,7 @@ static int remove_group(void)
 #define A_TABLE                                                                                    \
     "nft add table ip admin; nft add chain ip admin c '{ type filter hook input priority 0; }';"   \
     "nft add rule ip admin c ip saddr 192.0.2.1 counter drop"
+#define DETACH "losetup -d $(losetup -nO NAME -j /tmp/state/x.img)"
 #define A_SWAP                                                                                     \
     "truncate -s 1M /tmp/swap.img; losetup -f --show /tmp/swap.img >/tmp/swap.device;"             \
     "mkswap -q $(cat /tmp/swap.device) " QUIETLY
@@ -86,6 +87,38 @@ static const struct residue_case cases[] = {
      "setsid sleep 300 " QUIETLY " & until [ $(cat /proc/$!/comm) = sleep ]; do :; done;"
      "kill -STOP $!; until grep -q '^State:.T' /proc/$!/status; do :; done; echo $! >/tmp/pid",
      "processes", "stopped process sleep, pid ", "kill -CONT ", 0, "kill $(cat /tmp/pid)"},
+    {"a traced process", "setsid sleep 300 " QUIETLY " & echo $! >/tmp/pid",
+     "setsid python3 -c 'import ctypes, sys, time\n"
+     "for seize_and_interrupt in 0x4206, 0x4207:\n"
+     "    ctypes.CDLL(None).ptrace(seize_and_interrupt, int(sys.argv[1]), None, None)\n"
+     "time.sleep(300)' $(cat /tmp/pid) " QUIETLY " &"
+     "until grep -q '^State:.t' /proc/$(cat /tmp/pid)/status; do sleep 0.1; done",
+     "processes", "traced process ", "kill ", 0, "kill $(cat /tmp/pid)"},
+    {"a mount of another file system", "mkdir -p /tmp/m; mount -t tmpfs none /tmp/m",
+     "umount /tmp/m; mount -t ramfs none /tmp/m", "mounts", "mount /tmp/m",
+     "umount /tmp/m && mount ", 0, "umount /tmp/m"},
+    {"a loop device that is gone", "truncate -s 1M /tmp/state/x.img; losetup -f /tmp/state/x.img",
+     DETACH, "loops", "removed (was ", "losetup -f /tmp/state/x.img", 0,
+     DETACH "; rm /tmp/state/x.img"},
+    {"a swap area that is gone", A_SWAP "; swapon -p 0 $(cat /tmp/swap.device)",
+     "swapoff $(cat /tmp/swap.device)", "swaps", "removed (was ", "swapon -p 0 ", 0,
+     "swapoff $(cat /tmp/swap.device); losetup -d $(cat /tmp/swap.device); rm /tmp/swap.*"},
+    {"a set of somebody else", A_TABLE,
+     "nft add set ip admin s '{ type ipv4_addr; }'; nft add rule ip admin c ip saddr @s drop",
+     "nft", "nft set ip admin s", "nft delete set ip admin s", 2, "nft delete table ip admin"},
+    {"a chain that is gone", A_TABLE, "nft flush chain ip admin c; nft delete chain ip admin c",
+     "nft", "nft chain ip admin c: removed (was ", "printf %s ", 0, "nft delete table ip admin"},
+    {"a table with a named counter and a set that is gone",
+     A_TABLE "; nft add counter ip admin n; nft add set ip admin s '{ type ipv4_addr; }';"
+             "nft add rule ip admin c ip saddr @s counter name n",
+     "nft delete table ip admin", "nft", "nft table ip admin: removed (was ", "printf %s ", 0,
+     "nft delete table ip admin"},
+    {"a chain of iptables that is gone", "iptables-nft -N admin; iptables-nft -A admin -j DROP",
+     "iptables-nft -F admin; iptables-nft -X admin", "iptables", "filter chain admin: removed",
+     "iptables-nft -t filter -N admin", 2, "nft delete table ip filter"},
+    {"a queueing discipline that is gone", "tc qdisc add dev lo root pfifo",
+     "tc qdisc del dev lo root", "tc", "at root of lo", "tc qdisc replace dev lo root pfifo", 0,
+     "tc qdisc del dev lo root"},
     {"a mount", "mkdir -p /tmp/m", "mount -t tmpfs none /tmp/m", "mounts",
      "mount /tmp/m (tmpfs of none): new since the start of the run, origin unknown",
      "umount /tmp/m", 0, NULL},

@@ -134,6 +134,11 @@ static const struct residue_case cases[] = {
      PSQL("SET client_min_messages = error; CREATE SUBSCRIPTION ordeal_s CONNECTION 'host=/none'"
           " PUBLICATION p WITH (connect = false, slot_name = NONE)"),
      "subscriptions", "subscription ordeal_s in postgres: left by Ordeal", "psql -X ", 0, NULL},
+    {"a role that is gone", PSQL("CREATE ROLE missed LOGIN CONNECTION LIMIT 2"),
+     PSQL("DROP ROLE missed"), "roles", "role missed: removed (was ", "psql -X ", 0,
+     PSQL("DROP ROLE missed")},
+    {"a database", NULL, PSQL("CREATE DATABASE \\\"ordeal d\\\""), "databases",
+     "database ordeal d: left by Ordeal", "psql -X ", 0, NULL},
     /* the last, since a reload ends it */
     {"a setting in force that no file has", NULL,
      PSQL("ALTER SYSTEM SET hash_mem_multiplier = 3") RELOAD UNTIL("hash_mem_multiplier", "3")
@@ -146,6 +151,28 @@ START_TEST(planted_named_removed)
     size_t primary = 0;
 
     residue_cases_run(cases, sizeof cases / sizeof cases[0], take, &primary, question);
+}
+END_TEST
+
+#define PG_CTL "runuser -u postgres -- $BIN/pg_ctl -s -D $DATA -l $DATA/../restart.log "
+
+START_TEST(a_setting_that_needs_a_restart)
+{
+    static const char *const stop[] = {"sh", "-c", PG_CTL "stop", NULL};
+    static const char *const start[] = {"sh", "-c", PG_CTL "restart", NULL};
+    const struct residue_case restarted = {
+        .name = "a setting that only a restart changes",
+        .plant = PSQL("ALTER SYSTEM SET max_files_per_process = 500") PG_CTL
+        "restart;" PSQL("ALTER SYSTEM RESET max_files_per_process"),
+        .class = "settings",
+        .text = "setting max_files_per_process in effect",
+        .remedy = _i == 0 ? "runuser " : "sh -c "};
+    size_t primary = 0;
+
+    setenv("BIN", fixture->bin, 1);
+    topology.database.stop = _i == 0 ? NULL : stop;
+    topology.database.start = _i == 0 ? NULL : start;
+    residue_case_run(&restarted, take, &primary, question);
 }
 END_TEST
 
@@ -311,6 +338,7 @@ int main(void)
         tcase_set_timeout(cases_of_all, 120);
         tcase_add_unchecked_fixture(cases_of_all, up, down);
         tcase_add_test(cases_of_all, planted_named_removed);
+        tcase_add_loop_test(cases_of_all, a_setting_that_needs_a_restart, 0, 2);
         tcase_add_test(cases_of_all, a_replay_that_is_paused);
         tcase_add_test(cases_of_all, a_standby_that_follows_nobody);
         tcase_add_test(cases_of_all, a_key_in_a_command_is_not_told);

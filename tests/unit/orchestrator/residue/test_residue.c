@@ -290,7 +290,7 @@ END_TEST
 START_TEST(a_fault_that_is_open_is_recovered)
 {
     put(after, "open_records", "u1", "{\"fault\": \"process.freeze\"}");
-    expect_one("fault process.freeze (u1) not undone: left by Ordeal", "ordeal recover");
+    expect_one("fault process.freeze (u1) not undone: left by Ordeal", NULL);
 }
 END_TEST
 
@@ -552,8 +552,7 @@ END_TEST
 START_TEST(a_standby_that_follows_nobody_any_more)
 {
     put(after, "receiver", "source", "{\"value\": \"none\"}");
-    expect_one("replication disabled (primary_conninfo is empty): left by Ordeal",
-               "ordeal recover");
+    expect_one("replication disabled (primary_conninfo is empty): left by Ordeal", NULL);
     OWNED_JSON json_t *others = found_by(before, "observe");
     ck_assert_uint_eq(json_array_size(others), 1);
     ck_assert(!json_flag(json_array_get(others, 0), "ours", true));
