@@ -12,7 +12,7 @@ enum { MIB_PER_SECOND = 100 }; /* about what gigabit Ethernet carries */
 
 #define MIB INT64_C(1048576)
 
-static int64_t largest_mib(const struct facts *facts)
+int64_t rebuild_largest_mib(const struct facts *facts)
 {
     int64_t most = 0;
 
@@ -26,7 +26,7 @@ static int64_t largest_mib(const struct facts *facts)
 
 static struct rebuild_obstacle lack_of_time(const struct facts *facts, int64_t recovery_ms)
 {
-    int64_t given_ms = facts->topology->ha.rebuild_ms, mib = largest_mib(facts);
+    int64_t given_ms = facts->topology->ha.rebuild_ms, mib = rebuild_largest_mib(facts);
     int64_t copy_ms = given_ms > 0 ? given_ms : mib / MIB_PER_SECOND * 1000;
     char copy[32], recovery[32];
 

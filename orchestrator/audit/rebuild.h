@@ -11,6 +11,8 @@ struct rebuild_obstacle {
     const char *node;             /* NULL: the whole cluster */
 };
 
+/* The size of all databases on the member that has the most. */
+int64_t rebuild_largest_mib(const struct facts *facts);
 /* The scenario's named durations must be resolved. */
 struct rebuild_obstacle rebuild_obstacle(const struct facts *facts,
                                          const struct scenario *scenario);

@@ -134,10 +134,10 @@ static const struct param params[] = {
      .help = "database for amcheck; by default that of the workload"},
     {.name = "budget",
      .type = PARAM_DURATION,
-     .fallback = "120s",
      .minimum = 1000,
      .maximum = INT64_C(604800000),
-     .help = "time limit for each integrity check; exceeding it is inconclusive"},
+     .help = "time limit for each integrity check, by default 120s plus 100s for each GiB of data; "
+             "exceeding it is inconclusive"},
     {.name = NULL},
 };
 

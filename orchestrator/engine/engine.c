@@ -49,6 +49,15 @@ json_t *engine_params(const struct engine *engine)
     return json_pack("{s:s}", "run", engine->run);
 }
 
+/* About 10 MiB/s, so that only work that hangs reaches it. An agent gives a job at most a week. */
+int64_t engine_data_limit_ms(const struct engine *engine, int64_t base_ms)
+{
+    enum { MS_PER_GIB = 100000, LONGEST_MS = 6 * 24 * 3600 * 1000 };
+    int64_t limit_ms = base_ms + engine->data_mib / 1024 * MS_PER_GIB;
+
+    return limit_ms < LONGEST_MS ? limit_ms : LONGEST_MS;
+}
+
 void engine_fail(struct engine *engine, const struct error *reason)
 {
     if (engine->failed.code == STATUS_OK)

@@ -17,7 +17,8 @@
 #include "topologies/archive/requests.h"
 
 enum { LIST_MS = 30000, BACKLOG_MS = 10000, CLEAN_MS = 20000 };
-enum { RESTORE_END_MS = 30000 /* to stop the restored server, and to remove its data */ };
+enum { RESTORE_END_MS = 10000 /* to stop the restored server */ };
+enum { BACKUP_MS = 10 * 60000, RESTORE_MS = 30 * 60000 };
 
 static const json_t *params_of(const struct engine *engine, const char *check)
 {
@@ -32,6 +33,26 @@ static bool names(const struct engine *engine, const char *check)
 static bool is_asked(const struct engine *engine)
 {
     return names(engine, "archive") || names(engine, "restore");
+}
+
+static int64_t backup_ms(const struct engine *engine)
+{
+    int64_t given_ms = engine->topology->archive.backup_ms;
+
+    return given_ms > 0 ? given_ms : engine_data_limit_ms(engine, BACKUP_MS);
+}
+
+int64_t archive_restore_ms(const struct engine *engine)
+{
+    int64_t given_ms = engine->topology->archive.restore_ms;
+
+    return given_ms > 0 ? given_ms : engine_data_limit_ms(engine, RESTORE_MS);
+}
+
+/* Of a restored copy: about a second more for each GiB. */
+static int64_t removal_ms(const struct engine *engine)
+{
+    return CLEAN_MS + engine->data_mib;
 }
 
 void archive_name_at(const struct ha_member *primary, uint64_t lsn, char name[WAL_NAME_SIZE])
@@ -84,9 +105,9 @@ void archive_clean(struct engine *engine, const char *node, const char *folder)
     struct error error = {0};
 
     if (cluster_call(engine->cluster, node, "archive.clean",
-                     json_pack("{s:s, s:s, s:i}", "run", engine->run, "folder", folder,
-                               "timeout_ms", (int) CLEAN_MS),
-                     CLEAN_MS + ARCHIVE_ANSWER_MS, &result, &error) != STATUS_OK)
+                     json_pack("{s:s, s:s, s:I}", "run", engine->run, "folder", folder,
+                               "timeout_ms", (json_int_t) removal_ms(engine)),
+                     removal_ms(engine) + ARCHIVE_ANSWER_MS, &result, &error) != STATUS_OK)
         journal_note(engine->journal, "could not remove %s on %s: %s", folder, node, error.message);
 }
 
@@ -99,8 +120,7 @@ static enum status ask_backups(struct engine *engine, const struct archiver *arc
     const struct archive_use use = archiver_use(engine->topology);
     const char *node = archive_reader(engine)->name;
     OWNED_JSON json_t *result = NULL, *answer = NULL;
-    int64_t backup_ms = engine->topology->archive.backup_ms;
-    int64_t within_ms = backup_ms < LIST_MS ? backup_ms : LIST_MS;
+    int64_t within_ms = backup_ms(engine) < LIST_MS ? backup_ms(engine) : LIST_MS;
 
     archive_announce(engine, "listing base backups on", node, within_ms);
     enum status status =
@@ -224,13 +244,12 @@ static enum status back_up(struct engine *engine, const struct archiver *archive
     const struct archive_use use = archiver_use(topology);
     json_t *result = NULL;
     json_t *params = json_pack("{s:s, s:I, s:i, s:o}", "run", engine->run, "timeout_ms",
-                               (json_int_t) topology->archive.backup_ms, "busy", archiver->busy,
-                               "argv", archiver_argv(archiver->backup, &use));
+                               (json_int_t) backup_ms(engine), "busy", archiver->busy, "argv",
+                               archiver_argv(archiver->backup, &use));
 
-    archive_announce(engine, "taking a base backup of", node, topology->archive.backup_ms);
-    enum status status =
-        cluster_call(engine->cluster, node, "archive.backup", params,
-                     topology->archive.backup_ms + ARCHIVE_ANSWER_MS, &result, err);
+    archive_announce(engine, "taking a base backup of", node, backup_ms(engine));
+    enum status status = cluster_call(engine->cluster, node, "archive.backup", params,
+                                      backup_ms(engine) + ARCHIVE_ANSWER_MS, &result, err);
     if (status == STATUS_FAILED && archiver->advise != NULL)
         archiver->advise(err);
     if (status == STATUS_OK && names(engine, "restore") && restores_from(engine, "own"))
@@ -375,8 +394,8 @@ static enum status ask_reader(void *argument, json_t *argv, json_t **ret_result,
 {
     struct engine *engine = argument;
 
-    return archive_ask(engine, archive_reader(engine)->name, argv,
-                       engine->topology->archive.restore_ms, ret_result, err);
+    return archive_ask(engine, archive_reader(engine)->name, argv, archive_restore_ms(engine),
+                       ret_result, err);
 }
 
 /* All but `places`. */
@@ -388,7 +407,7 @@ static json_t *restore_params(const struct engine *engine, const struct archive_
     json_t *params = archiver_restore(topology, use);
 
     json_object_update_new(params, json_pack("{s:s, s:I, s:I, s:b, s:O*, s:O*}", "run", engine->run,
-                                             "within_ms", (json_int_t) topology->archive.restore_ms,
+                                             "within_ms", (json_int_t) archive_restore_ms(engine),
                                              "timeout_ms", (json_int_t) timeout_ms, "examine",
                                              json_flag(check, "examine", true), "target", target,
                                              "rate", json_object_get(check, "rate")));
@@ -403,12 +422,12 @@ static bool try_restore(struct engine *engine, const struct ha_member *primary, 
     OWNED_ARENA struct arena *arena = arena_new();
     struct error error = {0};
     json_t *result = NULL;
-    int64_t timeout_ms = topology->archive.restore_ms + RESTORE_END_MS;
+    int64_t timeout_ms = archive_restore_ms(engine) + RESTORE_END_MS + removal_ms(engine);
     OWNED_JSON json_t *target = NULL, *server = server_before(engine, primary);
     const struct archive_use use = archiver_use_aside(arena, topology, engine->archive.backup);
     enum status status = find_target(engine, primary, &target, &error);
 
-    archive_announce(engine, "restoring a backup on", node->name, topology->archive.restore_ms);
+    archive_announce(engine, "restoring a backup on", node->name, archive_restore_ms(engine));
     OWNED_JSON json_t *params = restore_params(engine, &use, target, timeout_ms);
     if (status == STATUS_OK)
         status = archiver_fetch_aside(&use, &(struct archiver_asker){ask_reader, engine}, params,

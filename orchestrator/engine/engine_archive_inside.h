@@ -11,6 +11,8 @@ enum { ARCHIVE_ANSWER_MS = 5000 /* beside what the agent itself is given */ };
 
 /* Who reads the repository: a node of its own, or one that takes no part in the database. */
 const struct topology_node *archive_reader(const struct engine *engine);
+/* restore-within, or its default for the size of the data. */
+int64_t archive_restore_ms(const struct engine *engine);
 /* The segment in which the primary has that position. */
 void archive_name_at(const struct ha_member *primary, uint64_t lsn, char name[WAL_NAME_SIZE]);
 /* What the archiver on that node prints when it is called so; json_decref() it. */

@@ -50,7 +50,7 @@ static uint64_t finish_segment(struct engine *engine, const struct ha_member *pr
 /* What never comes must leave the time to read the others. */
 static int64_t drain_ms(const struct engine *engine)
 {
-    int64_t half_ms = engine->topology->archive.restore_ms / 2;
+    int64_t half_ms = archive_restore_ms(engine) / 2;
 
     return half_ms < DRAIN_MS ? half_ms : DRAIN_MS;
 }
@@ -299,7 +299,7 @@ void archive_read(struct engine *engine, const struct archiver *archiver,
 {
     struct range range = {.primary = primary,
                           .first = engine->archive.first,
-                          .within_ms = engine->topology->archive.restore_ms,
+                          .within_ms = archive_restore_ms(engine),
                           .segment_bytes =
                               json_number(primary->state, "segment_bytes", WAL_SEGMENT_LEAST)};
     uint64_t finished = finish_segment(engine, primary);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+/* The evidence at the end of a run: engine_collect.c and engine_integrity.c. */
 #ifndef ORDEAL_ORCHESTRATOR_ENGINE_COLLECT_H
 #define ORDEAL_ORCHESTRATOR_ENGINE_COLLECT_H
 
@@ -9,5 +10,14 @@ struct engine;
 /* Copies a file of a node's spool into an open file, which errors call `path`. */
 MUST_CHECK enum status collect_into(struct engine *engine, const char *node, const char *name,
                                     int fd, const char *path, struct error *err);
+void collect_ledgers(struct engine *engine);
+/* A file of a node's spool into a folder of the run directory. */
+MUST_CHECK enum status collect_file(struct engine *engine, const char *node, const char *name,
+                                    const char *folder, struct error *err);
+/* Before the run, so that the checks can tell which slots it left behind. */
+MUST_CHECK enum status collect_slots(struct engine *engine, struct error *err);
+void collect_run(struct engine *engine);
+void collect_integrity(struct engine *engine);
+void integrity_run(struct engine *engine, const char *primary);
 
 #endif

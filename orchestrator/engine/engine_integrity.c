@@ -11,7 +11,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/engine/engine_state.h"
 
-enum { SERVICE_MS = 60000, MARGIN_MS = 5000, STREAM_MS = 60000, LOOK_MS = 200 };
+enum { BUDGET_MS = 120000, SERVICE_MS = 60000, MARGIN_MS = 5000, STREAM_MS = 60000, LOOK_MS = 200 };
 
 struct examination {
     struct engine *engine;
@@ -53,15 +53,17 @@ static enum status examine(struct examination *all, const char *node, const char
 
 /* ---- standbys ---- */
 
+/* A clean shutdown writes all dirty shared buffers. */
 static enum status service(struct examination *all, const char *node, bool start, struct error *err)
 {
+    int64_t limit_ms = engine_data_limit_ms(all->engine, SERVICE_MS);
     json_t *params =
-        json_pack("{s:s, s:i}", "run", all->engine->run, "timeout_ms", (int) SERVICE_MS);
+        json_pack("{s:s, s:I}", "run", all->engine->run, "timeout_ms", (json_int_t) limit_ms);
 
     if (!start)
         json_object_set_new(params, "mode", json_string("fast"));
     return cluster_call(all->engine->cluster, node, start ? "postgres.start" : "postgres.stop",
-                        params, SERVICE_MS + MARGIN_MS, NULL, err);
+                        params, limit_ms + MARGIN_MS, NULL, err);
 }
 
 static bool streams(const struct ha_state *state, const char *node)
@@ -208,10 +210,11 @@ static void check_pages(struct examination *all, const char *primary)
 void integrity_run(struct engine *engine, const char *primary)
 {
     const json_t *params = json_object_get(engine->scenario->checks, "integrity");
-    struct examination all = {.engine = engine,
-                              .params = params,
-                              .budget_ms = json_number(params, "budget", 120000),
-                              .scope = json_text(params, "scope", "all")};
+    struct examination all = {
+        .engine = engine,
+        .params = params,
+        .budget_ms = json_number(params, "budget", engine_data_limit_ms(engine, BUDGET_MS)),
+        .scope = json_text(params, "scope", "all")};
 
     if (json_flag(params, "amcheck", true))
         amcheck(&all, primary);

@@ -9,6 +9,7 @@
 #include "lib/base/clock.h"
 #include "orchestrator/engine/engine.h"
 #include "orchestrator/engine/engine_archive.h"
+#include "orchestrator/engine/engine_collect.h"
 #include "orchestrator/engine/engine_control.h"
 #include "orchestrator/engine/engine_load.h"
 #include "orchestrator/engine/injection.h"
@@ -33,6 +34,7 @@ struct engine {
     const struct topology *topology;
     const struct scenario *scenario; /* resolved; again after the preflight */
     struct limits limits;
+    int64_t data_mib; /* of the largest member, from the preflight */
     struct arena *arena;
     char run[80], prefix[16];
     uint64_t random;
@@ -116,6 +118,8 @@ bool engine_unsupported(const struct engine *engine, int exit_code);
 void engine_phase(struct engine *engine, const char *phase);
 /* A note that reports no problem, so that only --verbose shows it. */
 void engine_routine_note(struct engine *engine, const char *format, ...) PRINTF_LIKE(2, 3);
+/* The time limit of work that reads or writes all data: `base_ms`, and more for each GiB. */
+int64_t engine_data_limit_ms(const struct engine *engine, int64_t base_ms);
 /* {"run": ...}, for methods that change a node. */
 json_t *engine_params(const struct engine *engine);
 bool engine_hurried(const struct engine *engine);   /* by a second signal: undo, and nothing else */
@@ -156,17 +160,6 @@ MUST_CHECK enum status recovery_run(struct engine *engine, struct error *err);
 int64_t recovery_load_ms(const struct scenario *scenario);
 struct boots *engine_boots(struct engine *engine);
 void recovery_reach_nodes(struct engine *engine); /* powered on where they are silent */
-
-/* ---- engine_collect.c, engine_integrity.c ---- */
-void collect_ledgers(struct engine *engine);
-/* A file of a node's spool into a folder of the run directory. */
-MUST_CHECK enum status collect_file(struct engine *engine, const char *node, const char *name,
-                                    const char *folder, struct error *err);
-/* Before the run, so that the checks can tell which slots it left behind. */
-MUST_CHECK enum status collect_slots(struct engine *engine, struct error *err);
-void collect_run(struct engine *engine);
-void collect_integrity(struct engine *engine);
-void integrity_run(struct engine *engine, const char *primary);
 
 /* ---- engine_settings.c: what options->settings asks for, if anything ---- */
 MUST_CHECK enum status settings_check(struct engine *engine,

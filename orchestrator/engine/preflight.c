@@ -14,6 +14,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/audit/audit.h"
 #include "orchestrator/audit/rebuild.h"
+#include "orchestrator/base/hint.h"
 #include "orchestrator/checks/check.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/scenario/plan.h"
@@ -33,7 +34,9 @@ static void journal_finding(struct engine *engine, const char *level, const char
     json_t *event = json_pack("{s:s, s:s, s:s}", "level", level, "finding", finding, "text", text);
 
     if (hint != NULL && hint[0] != '\0')
-        json_object_set_new(event, "hint", json_string(hint));
+        json_object_set_new(
+            event, "hint",
+            json_string(hint_with_topology(engine->arena, hint, engine->topology->file)));
     if (node != NULL)
         json_object_set_new(event, "node", json_string(node));
     journal_event(engine->journal, EVENT_preflight, event);
@@ -390,6 +393,7 @@ enum status preflight_run(struct engine *engine, struct error *err)
     look_at_replication(&looking);
     apply_rules(&looking, FACT_SERVER);
     look_at_rebuild(&looking);
+    engine->data_mib = rebuild_largest_mib(looking.facts);
     if (engine->refusals == 0)
         return journal_failure(engine->journal, err);
     engine->refused_lack = engine->refusals == looking.refusals_lack;

@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: MIT
+# shellcheck shell=bash
 # A primary, a synchronous standby and a client node with real agents, without a lab. Sourced:
 #
 #     . tests/support/loopback_cluster.sh "$@"
@@ -25,7 +26,7 @@ fi
 
 # What other tests create in /tmp meanwhile would count as residue.
 mount --bind "$3" /tmp
-work=/tmp programs=/tmp/bin scenario=/tmp/bin/baseline.yaml
+work=/tmp programs=/tmp/bin
 primary=${primary:-db1} standby=${standby:-db2} client=${client:-app}
 as_postgres=(setpriv --reuid postgres --regid postgres --init-groups)
 cd "$work"

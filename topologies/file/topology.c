@@ -9,8 +9,7 @@
 #include "topologies/archive/archiver.h"
 #include "topologies/file/topology_reading.h"
 
-enum { MINUTE_MS = 60000, BACKUP_MS = 10 * MINUTE_MS, RESTORE_MS = 30 * MINUTE_MS };
-enum { DAY_MS = 24 * 60 * MINUTE_MS };
+enum { MINUTE_MS = 60000, DAY_MS = 24 * 60 * MINUTE_MS };
 
 static const char *const schema_name = "ordeal/topology-1";
 
@@ -350,8 +349,6 @@ static void read_archive(struct loading *loading, const struct yaml_node *sectio
     struct topology *topology = loading->topology;
 
     topology->archive.stanza = "main";
-    topology->archive.backup_ms = BACKUP_MS;
-    topology->archive.restore_ms = RESTORE_MS;
     yaml_read(section, archive_fields, topology, loading->errors);
     check_libraries(loading, section);
     if (topology->archive.tool == NULL)

@@ -6,6 +6,7 @@
 long=$(printf 'x%.0s' {1..56})
 primary=PG_1.a-$long standby=PG_2.a-$long client=_C.1.a-$long
 . tests/support/loopback_cluster.sh "$@"
+scenario=$programs/baseline.yaml
 
 sed 's/db1.test/typo.test/' topology.yaml >typo.yaml
 sed 's/app.test/192.0.2.1/' topology.yaml >mixed.yaml

@@ -1,0 +1,30 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: MIT
+# tier: fast
+# The time limits of work that reads all data follow its size, unless they are given. A sparse file makes the size.
+. tests/support/loopback_cluster.sh "$@"
+
+limit_is() { # CODE TEXT TOPOLOGY CHECKS: the journal of a run with these checks has that text
+    cat >scenario.yaml <<YAML
+schema: ordeal/scenario-1
+title: Wait
+workload: { kind: ledger, clients: 1, rate: 20/s }
+baseline: { for: 1s }
+method: [{ name: wait, pause: 100ms }]
+checks: { $4 }
+YAML
+    rm -rf run
+    expect "$1" '' run scenario.yaml -t "$3" -o run
+    grep -qF "$2" run/journal.ndjson || { cat out; echo "the journal lacks: $2"; exit 1; }
+}
+
+"${as_postgres[@]}" truncate -s 360G volume/db1/data/base/1/999999
+limit_is 0 '"budget_ms":36120000' topology.yaml 'integrity: { verify: no, checksums: no }'
+limit_is 0 '"budget_ms":300000' topology.yaml 'integrity: { verify: no, checksums: no, budget: 5m }'
+
+# This archiver fails at once, after the limit was announced.
+touch wal-g.yaml
+{ cat topology.yaml; echo "archive: { tool: wal-g, program: /bin/false, config: $work/wal-g.yaml }"; } >archive.yaml
+limit_is 3 'taking a base backup of db1, within 610m' archive.yaml 'restore: {}'
+sed -i 's/tool: wal-g/&, backup-within: 5m/' archive.yaml
+limit_is 3 'taking a base backup of db1, within 5m' archive.yaml 'restore: {}'
