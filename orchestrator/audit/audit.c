@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/base/utf8.h"
+#include "orchestrator/base/hint.h"
 
 enum { TEXT_SIZE = 1024 };
 
@@ -47,6 +48,7 @@ static void add(const struct audit *audit, struct audit_finding finding, const c
         finding.node = audit->node->name;
     if (finding.fix == NULL)
         finding.fix = audit->rule->fix;
+    finding.fix = hint_with_topology(arena, finding.fix, audit->facts->topology->file);
     findings->items =
         arena_grow(arena, findings->items, findings->count, findings->count + 1, sizeof finding);
     findings->items[findings->count++] = finding;

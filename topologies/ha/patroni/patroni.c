@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 #include "lib/data/json.h"
 #include "topologies/ha/patroni/patroni_calls.h"
 #include "topologies/ha/patroni/patroni_cluster.h"
@@ -67,15 +68,18 @@ static enum status refuse_paused(const struct patroni_config *config,
 }
 
 /* It would look like a failover that no step has caused. */
-static enum status refuse_scheduled(const json_t *cluster, struct error *err)
+static enum status refuse_scheduled(const json_t *cluster, const json_t *member, struct error *err)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *scope = json_text(json_object_get(member, "patroni"), "scope", "CLUSTER");
     const json_t *scheduled = json_object_get(cluster, "scheduled_switchover");
 
     if (scheduled == NULL)
         return STATUS_OK;
     error_set(err, STATUS_REFUSED, "Patroni has a switchover scheduled for %s",
               json_text(scheduled, "at", "an unknown time"));
-    error_hint(err, "Wait for it, or cancel it with `patronictl flush CLUSTER switchover`.");
+    error_hint(err, "Wait for it, or cancel it with `patronictl flush %s switchover`.",
+               quote_shell(arena, scope));
     return STATUS_REFUSED;
 }
 
@@ -145,7 +149,7 @@ static enum status refuse_unready(const struct ha *ha, const struct inspection *
     if (status == STATUS_OK)
         status = refuse_paused(config, &seen->members, err);
     if (status == STATUS_OK)
-        status = refuse_scheduled(cluster, err);
+        status = refuse_scheduled(cluster, first_body(&seen->members), err);
     return status == STATUS_OK ? patroni_match_members(cluster, ha->topology, err) : status;
 }
 
