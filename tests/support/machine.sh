@@ -5,11 +5,16 @@ machine() { staging on pg-03 "$@"; }
 patronictl() { staging on pg-01 patronictl -c /etc/patroni/patroni.yml "$@"; }
 is_member() { patronictl list -f tsv | grep -qE "pg-03.*$1"; } # PATTERN of its role and state
 
-# Emulation is slow: the shipped scenarios get a lower rate, and the topology a longer promise.
+# Patroni gets its default timing. Both standbys are synchronous, so that either can take over.
 machine_up() {
     PACKAGES=qemu-system-x86 tests/install-packages
     STAGING_MACHINE=yes staging_up
-    snapshot before
+    expect 0 patronictl edit-config --force -q -s synchronous_node_count=2 -s ttl=30 -s loop_wait=10 -s retry_timeout=10
+    staging snapshot pg-03 >"$work/before"
+}
+
+# Emulation is slow: the shipped scenarios get a lower rate, and the topology a longer promise.
+machine_deploy() {
     init_site
     sed -i -E 's/^( *failover:).*/\1 90s/; s/roles: \[client/roles: [power, client/' "$root/runner/site/topology.yaml"
     cat >>"$root/runner/site/topology.yaml" <<'YAML'
@@ -23,14 +28,13 @@ YAML
     sed -i -E 's/^(workload:.*)clients: [0-9]+, rate: [0-9]+\/s/\1clients: 2, rate: 20\/s/' "$root"/runner/slow/*.yaml
 }
 
+machine_is_as_before() { staging snapshot pg-03 | diff "$work/before" -; }
+
 # Only a synchronous standby can be the candidate.
 make_machine_primary() {
     staging healthy
     [ "$(staging primary)" != pg-03 ] || return 0
-    if ! is_member Sync; then
-        expect 0 patronictl edit-config --force -q -s synchronous_node_count=2
-        until_ok 60 is_member Sync
-    fi
+    until_ok 60 is_member Sync
     expect 0 patronictl switchover --force --candidate pg-03
     until_ok 60 is_member Leader
     staging healthy

@@ -160,7 +160,7 @@ make_host() {
 }
 
 start_haproxy() {
-    haproxy_cfg 5000 5432 8008 'inter 1s fall 2 rise 1' >"$root/app-01/haproxy.cfg"
+    haproxy_cfg 5000 5432 8008 "inter $(is_machine "$machine" && echo 3 || echo 1)s fall 2 rise 1" >"$root/app-01/haproxy.cfg"
     setsid nsenter -t "$(pid_of app-01)" -n haproxy -db -f "$root/app-01/haproxy.cfg" \
         </dev/null >>"$root/app-01/haproxy.log" 2>&1 &
     echo $! >"$root/app-01/haproxy"
