@@ -189,8 +189,10 @@ enum status disk_limits_restore(const json_t *json, struct error *err)
             json_array_append(in_force, setting);
     }
     json_object_set(copy, "settings", in_force);
-    return json_array_size(in_force) > 0 ? group_settings_restore(copy, err)
-                                         : group_unit_restore(json, err);
+    enum status status =
+        json_array_size(in_force) > 0 ? group_settings_restore(copy, err) : STATUS_OK;
+    /* the drop-in is named after the first disk of the whole record */
+    return status == STATUS_OK ? group_unit_restore(json, err) : status;
 }
 
 /* --- what came of it ------------------------------------------------------------------------- */

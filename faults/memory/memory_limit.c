@@ -275,7 +275,7 @@ static enum status undo(const struct fault_context *context, const json_t *recor
     enum status status = group_settings_restore(json_object_get(record, "limits"), err);
 
     (void) context;
-    return status != STATUS_OK || reads == NULL ? status : group_settings_restore(reads, err);
+    return status != STATUS_OK || reads == NULL ? status : disk_limits_restore(reads, err);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
