@@ -43,6 +43,9 @@ enum status services_find(struct arena *arena, const char *data_directory,
             daemon_find_manager(arena, name, data_directory, &found, NULL) == STATUS_OK)
             status = add_service(arena, name, found.items[0].pid, postmaster, ret_services, err);
     }
+    for (size_t i = 0; i < ret_services->count; i++)
+        if (ret_services->items[i].has_postgres)
+            return status;
     if (status != STATUS_OK || postmaster == 0)
         return status;
     return add_service(arena, SERVICE_POSTGRES, postmaster, postmaster, ret_services, err);

@@ -446,6 +446,7 @@ static enum status work(struct engine *engine, struct error *err)
 {
     expect_duration(engine); /* again: the preflight has resolved the named durations */
     engine_phase(engine, "prepare");
+    units_watch(engine);
     samples_begin(engine);
     enum status status = collect_slots(engine, err);
 

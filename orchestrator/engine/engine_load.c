@@ -342,7 +342,7 @@ static void journal_reduced(struct engine *engine, const char *primary)
 {
     const struct load_node *first = &engine->loads[0];
     json_t *text =
-        json_sprintf("%s is slow (a login takes %" PRId64
+        json_sprintf("%s is slow (a new connection costs %" PRId64
                      " ms), so Ordeal reduced its load: the workload has %" PRId64
                      " clients at %.3g/s, and the probes write every %" PRId64 " ms",
                      primary, first->login_ms, json_number(first->workload, "clients", 0),
@@ -370,10 +370,12 @@ static void fit_load(struct engine *engine, const char *primary)
         engine_routine_note(engine, "the load is not fitted to %s: %s", primary, error.message);
         return;
     }
-    first->login_ms = json_number(speed, "login_ms", 0);
+    first->login_ms =
+        load_fit_login_ms(json_number(speed, "login_ms", 0), json_number(speed, "statement_us", 0));
     first->slow = load_fit_probes(first->probes, first->login_ms);
     if (!first->slow)
         return;
+    engine->ha.slow_poll_ms = load_fit_timeout_ms(first->login_ms);
     load_fit_workload(first->workload, json_number(speed, "statement_us", 0), engine->load_count);
     journal_reduced(engine, primary);
 }

@@ -131,7 +131,8 @@ static void survey_again(void *argument)
 static void watch(struct engine *engine)
 {
     engine->survey_timer =
-        loop_every(cluster_loop(engine->cluster), SURVEY_EVERY_MS, survey_again, engine);
+        loop_every(cluster_loop(engine->cluster), SURVEY_EVERY_MS + engine->ha.slow_poll_ms,
+                   survey_again, engine);
     stop_probes_begin(engine);
 }
 
@@ -342,7 +343,6 @@ static enum status start_steps(struct engine *engine, struct error *err)
 enum status method_run(struct engine *engine, struct error *err)
 {
     make_steps(engine);
-    units_watch(engine);
     enum status status = engine->exercise != NULL ? await_operator(engine, err) : STATUS_OK;
 
     if (status == STATUS_OK)

@@ -123,7 +123,7 @@ static void journal_recovered(struct engine *engine, int64_t began_ns, int64_t l
 {
     int64_t now_ns = clock_boot_ns();
     json_int_t ms = (now_ns - began_ns) / NS_PER_MS;
-    json_int_t resolution_ms = (now_ns - looked_ns) / NS_PER_MS + LOOK_MS;
+    json_int_t resolution_ms = (now_ns - looked_ns) / NS_PER_MS + LOOK_MS + engine->ha.slow_poll_ms;
 
     journal_event(engine->journal, EVENT_recovered,
                   json_pack("{s:I, s:I}", "ms", ms, "resolution_ms", resolution_ms));

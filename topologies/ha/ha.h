@@ -71,6 +71,7 @@ struct ha {
     struct cluster *cluster;
     const struct topology *topology;
     struct ha_settings settings; /* filled by ha_inspect() */
+    int64_t slow_poll_ms;        /* least time between two polls of a slow cluster; else 0 */
     void *private_state;         /* the driver's */
     /* Told as things happen, for the run's journal: events.def, events ha.*. Takes details. */
     void (*event)(void *argument, const char *event, const char *node, json_t *details);

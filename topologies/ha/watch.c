@@ -2,6 +2,7 @@
 #include "topologies/ha/watch.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -183,7 +184,7 @@ bool watch_writes_stalled(const struct ha *ha)
 {
     int64_t ack_ns = last_ack(ha);
 
-    return ack_ns > 0 && clock_boot_ns() - ack_ns >= UNEASY_MS * NS_PER_MS;
+    return ack_ns > 0 && clock_boot_ns() - ack_ns >= MAX(UNEASY_MS, ha->slow_poll_ms) * NS_PER_MS;
 }
 
 enum status watch_attend(struct ha *ha, struct watch *watch, struct error *err)
@@ -193,7 +194,8 @@ enum status watch_attend(struct ha *ha, struct watch *watch, struct error *err)
     int64_t now_ns = clock_boot_ns(), quiet_ms = (now_ns - ack_ns) / NS_PER_MS;
     bool stopped = ack_ns > 0 && quiet_ms >= detect_ms;
     bool uneasy = watch->promoted || watch_writes_stalled(ha);
-    bool due = now_ns - watch->looked_ns >= (uneasy ? LOOK_MS : CALM_LOOK_MS) * NS_PER_MS;
+    bool due = now_ns - watch->looked_ns >=
+               MAX(uneasy ? LOOK_MS : CALM_LOOK_MS, ha->slow_poll_ms) * NS_PER_MS;
     OWNED_ARENA struct arena *arena = arena_new();
     struct ha_state state;
     enum status status = STATUS_OK;
@@ -249,7 +251,7 @@ enum status watch_recover(struct ha *ha, struct watch *watch, int64_t deadline_n
                 error_hint(err, "Recovery is the responsibility of %s.", ha->driver->whose);
             return STATUS_TIMEOUT;
         }
-        status = cluster_pause(ha->cluster, RECOVERY_LOOK_MS, err);
+        status = cluster_pause(ha->cluster, MAX(RECOVERY_LOOK_MS, ha->slow_poll_ms), err);
         if (status != STATUS_OK)
             return status;
     }

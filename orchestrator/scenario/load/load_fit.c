@@ -9,6 +9,7 @@ enum {
     SLOW_LOGIN_MS = 200, /* both are over ten times what a server usually takes */
     SLOW_STATEMENT_US = 1000,
     STATEMENTS_PER_WRITE = 200, /* a write costs about 35, and may use a sixth of the server */
+    STATEMENTS_PER_LOGIN = 200, /* with its first write, which fills the caches of the backend */
     FEW_CONNECTIONS = 2
 };
 
@@ -20,6 +21,13 @@ static void at_least(json_t *object, const char *key, int64_t least)
 static void at_most(json_t *object, const char *key, int64_t most)
 {
     json_object_set_new(object, key, json_integer(MIN(json_number(object, key, 0), most)));
+}
+
+int64_t load_fit_login_ms(int64_t login_ms, int64_t statement_us)
+{
+    return statement_us <= SLOW_STATEMENT_US
+               ? login_ms
+               : MAX(login_ms, STATEMENTS_PER_LOGIN * statement_us / 1000);
 }
 
 int64_t load_fit_timeout_ms(int64_t login_ms)

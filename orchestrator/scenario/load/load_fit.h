@@ -12,5 +12,7 @@ bool load_fit_probes(json_t *probes, int64_t login_ms);
 bool load_fit_workload(json_t *workload, int64_t statement_us, size_t client_nodes);
 /* How long a login may take before it counts as a failed attempt. */
 int64_t load_fit_timeout_ms(int64_t login_ms);
+/* What a new connection costs. Where the CPU is slow, that is more than the login alone takes. */
+int64_t load_fit_login_ms(int64_t login_ms, int64_t statement_us);
 
 #endif

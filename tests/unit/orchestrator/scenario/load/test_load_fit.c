@@ -8,6 +8,14 @@
 #include "orchestrator/scenario/load/load_fit.h"
 #include "tests/support/suite.h"
 
+START_TEST(a_slow_cpu_makes_a_connection_cost_more_than_its_login)
+{
+    ck_assert_int_eq(load_fit_login_ms(113, 2100), 420);
+    ck_assert_int_eq(load_fit_login_ms(1000, 2100), 1000);
+    ck_assert_int_eq(load_fit_login_ms(15, 1000), 15);
+}
+END_TEST
+
 START_TEST(probes_follow_the_login_time)
 {
     OWNED_JSON json_t *probes = json_pack("{s:i, s:i, s:i}", "interval_ms", 20, "connections", 8,
@@ -38,5 +46,5 @@ START_TEST(the_workload_follows_the_statement_time)
 }
 END_TEST
 
-TEST_MAIN("load fit", 10, NULL, NULL, probes_follow_the_login_time,
-          the_workload_follows_the_statement_time)
+TEST_MAIN("load fit", 10, NULL, NULL, a_slow_cpu_makes_a_connection_cost_more_than_its_login,
+          probes_follow_the_login_time, the_workload_follows_the_statement_time)
