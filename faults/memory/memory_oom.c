@@ -220,10 +220,15 @@ static void forecast(const struct fault_context *context, const json_t *values,
                      struct forecast *ret_forecast)
 {
     OWNED_ARENA struct arena *arena = arena_new();
+    struct process_id named = {0};
     const char *group = NULL;
+    enum status status = is_named(values) ? find_named(process_word(values), &named, NULL)
+                                          : needs_own_group(arena, context, "memory", &group, NULL);
 
+    if (status == STATUS_OK && group == NULL)
+        status = needs_group_of(arena, named.pid, "it", "memory", &group, NULL);
     forecast_service(context, values, ret_forecast);
-    if (needs_own_group(arena, context, "memory", &group, NULL) == STATUS_OK && !is_named(values))
+    if (status == STATUS_OK)
         headroom_forecast(group, ROOM_BYTES, ret_forecast);
 }
 
@@ -300,12 +305,12 @@ static const char *group_of(const json_t *record)
 static enum status undo(const struct fault_context *context, const json_t *record,
                         struct error *err)
 {
-    enum status status = group_settings_restore(json_object_get(record, "limits"), err);
+    enum status limits = group_settings_restore(json_object_get(record, "limits"), err);
+    enum status status = burden_undo(context, record, err);
 
     if (status == STATUS_OK)
-        status = burden_undo(context, record, err);
-    return status == STATUS_OK ? oom_scores_restore(json_object_get(record, "scores"), err)
-                               : status;
+        status = oom_scores_restore(json_object_get(record, "scores"), err);
+    return status == STATUS_OK ? limits : status;
 }
 
 /* A group that is gone has no more of them. */

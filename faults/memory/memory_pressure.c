@@ -545,9 +545,11 @@ static enum status undo(const struct fault_context *context, const json_t *recor
     struct pressure pressure = {0};
     enum status status = read_record(record, &pressure, err);
 
-    if (status == STATUS_OK && pressure.limits != NULL)
-        status = group_settings_restore(pressure.limits, err);
-    return status == STATUS_OK ? burden_end(pressure.burden, context->deadline_ns, err) : status;
+    if (status == STATUS_OK) /* first: without the limit it could grow */
+        status = burden_end(pressure.burden, context->deadline_ns, err);
+    return status == STATUS_OK && pressure.limits != NULL
+               ? group_settings_restore(pressure.limits, err)
+               : status;
 }
 
 /* --- observe --------------------------------------------------------------------------------- */

@@ -33,7 +33,7 @@ static enum status print_plan(struct arena *arena, const struct scenario *writte
     struct ha ha = *inspected;
     struct scenario *scenario = scenario_resolve(arena, written, ha.topology, &ha.settings);
 
-    outlook_ask_hosts(arena, ha.cluster, ha.topology, scenario);
+    outlook_ask_hosts(arena, &ha, scenario);
     enum status status = plan_text(arena, scenario, ha.topology, state, seed, &text, err);
 
     ha.driver = ha_of(ha.topology, scenario->manager_must);

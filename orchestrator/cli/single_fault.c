@@ -18,6 +18,7 @@ enum {
     INJECT_MS = 60000,
     IN_FLIGHT_MS = 15000,
     UNDO_MS = 60000,
+    UNIT_POLL_MS = 2000,
     UNIT_STOP_MS = 120000 /* systemd's default TimeoutStopSec= is 90 s */
 };
 enum { LOOK_PATIENCE_MS = 1000 }; /* for the last look, when the time is over */
@@ -255,10 +256,32 @@ static enum status await_answers(struct single_fault *single, int64_t deadline_n
 }
 
 /* The time of the fault, or until a signal ends it early. */
+static void ignore_answer(void *argument, enum status status, const json_t *result,
+                          const struct error *error)
+{
+    (void) argument, (void) status, (void) result, (void) error;
+}
+
+/* The OOM killer may take the HA manager at any time. start_units() reports what was started. */
+static void keep_managed(void *argument)
+{
+    const struct single_fault *single = argument;
+
+    for (size_t i = 0; i < single->nodes.count; i++)
+        if (single->on[i].has_units)
+            cluster_post(single->cluster, single->on[i].node->name, "units.start",
+                         json_pack("{s:s, s:b, s:b}", "run", cluster_run(single->cluster), "all",
+                                   false, "faulted", true),
+                         UNDO_MS, ignore_answer, NULL);
+}
+
 static enum status hold(struct single_fault *single, struct error *err)
 {
+    struct loop *loop = cluster_loop(single->cluster);
+    loop_handle timer = loop_every(loop, UNIT_POLL_MS, keep_managed, single);
     enum status status = cluster_pause(single->cluster, single->hold_ms, err);
 
+    loop_remove(loop, timer);
     if (status != STATUS_OK)
         return status;
     look_again(single);
@@ -320,9 +343,10 @@ static void start_units(const struct single_node *on)
     OWNED_JSON json_t *result = NULL;
     struct error error = {0};
 
-    if (!on->has_units || !cluster_connected(cluster, on->node->name))
+    if (!on->has_units)
         return;
-    if (cluster_call(cluster, on->node->name, "units.start",
+    if (boots_await(on->single->boots, on->node, &error) != STATUS_OK ||
+        cluster_call(cluster, on->node->name, "units.start",
                      json_pack("{s:s, s:b, s:b, s:i}", "run", cluster_run(cluster), "all", true,
                                "faulted", true, "wait_ms", UNIT_STOP_MS),
                      UNIT_STOP_MS + UNDO_MS, &result, &error) != STATUS_OK) {

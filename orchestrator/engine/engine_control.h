@@ -42,6 +42,8 @@ void stop_run(struct engine *engine, const char *probe, json_t *value, const str
 /* ---- control/units.c: systemd's units ---- */
 /* Before the first fault. From then on, an HA manager is started if its server runs without it. */
 void units_watch(struct engine *engine);
+/* A fault goes to that node, whose effect is measured from now on. */
+void units_hit(struct engine *engine, const struct topology_node *node);
 /* From now on any unit is started that stays down on that node (NULL: on all nodes). */
 void units_release(struct engine *engine, const struct topology_node *node);
 void units_end(struct engine *engine);

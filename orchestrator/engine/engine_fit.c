@@ -156,7 +156,7 @@ enum status fit_settings(struct engine *engine, struct error *err)
     engine->limits = limits_of(engine->topology, &engine->ha.settings);
     struct scenario *scenario = scenario_resolve(engine->arena, engine->options->scenario,
                                                  engine->topology, &engine->ha.settings);
-    outlook_ask_hosts(engine->arena, engine->cluster, engine->topology, scenario);
+    outlook_ask_hosts(engine->arena, &engine->ha, scenario);
     engine->scenario = scenario;
     enum status status = record_limits(engine, before, err);
     if (status != STATUS_OK)

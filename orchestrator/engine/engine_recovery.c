@@ -269,9 +269,7 @@ static int64_t undo_everything(struct engine *engine)
     if (injections_undo_all(engine, &error) != STATUS_OK)
         engine->clean = false;
     switchovers_end(engine);
-    booting = booting || !all_connected(engine);
-    if (engine->resumed)
-        units_watch(engine);
+    booting = booting || engine->recovery.booted || !all_connected(engine);
     units_release(engine, NULL);
     recovery_reach_nodes(engine);
     if (booting && all_connected(engine))

@@ -247,6 +247,10 @@ static void settle(struct engine *engine, const struct record *record)
     engine->winding_up = true;
     cluster_shield(engine->cluster);
     settle_faults(engine, record);
+    recovery_reach_nodes(engine);
+    units_watch(engine);
+    RECORD_EACH (record, fault_inject, event)
+        units_hit(engine, topology_node(engine->topology, event->node));
     resume_manager(engine, record);
     engine_wind_up(engine);
 }

@@ -56,8 +56,8 @@ struct engine {
     struct user_load_run *user_loads;
     struct {
         int64_t polled_ns, deadline_ns;
-        int64_t late_ns; /* how long late answers have held it up */
-        bool load_stopped;
+        int64_t late_ns;           /* how long late answers have held it up */
+        bool load_stopped, booted; /* it had to stop the load; to wait for a boot */
     } recovery;
 
     struct boots *boots;      /* see engine_boots() */

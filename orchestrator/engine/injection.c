@@ -460,6 +460,7 @@ static void send_inject(struct injection *injection, int64_t at_ns)
         json_object_set_new(params, "timeout_ms", json_integer(timeout_ms));
     together_begin(engine->cluster, injection->agent->name, at_ns, params);
     injection->sent = true;
+    units_hit(engine, injection->node);
     if (strcmp(run->step->expect_failover, "yes") == 0)
         load_expect_move(engine, &run->writer);
     cluster_post(engine->cluster, injection->agent->name, "fault.inject", params, timeout_ms,
@@ -641,6 +642,7 @@ static enum status call_undo(struct engine *engine, const struct injection *inje
     enum status status = STATUS_OK;
 
     if (!cluster_connected(engine->cluster, injection->agent->name)) {
+        engine->recovery.booted = true;
         engine_leavable(engine, true);
         status = boots_await(engine_boots(engine), injection->agent, err);
         engine_leavable(engine, false);

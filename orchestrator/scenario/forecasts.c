@@ -37,13 +37,35 @@ static bool ask(struct arena *arena, struct cluster *cluster, const struct topol
     return lacks_swap;
 }
 
-void outlook_ask_hosts(struct arena *arena, struct cluster *cluster,
-                       const struct topology *topology, struct scenario *scenario)
+/* By the roles as they are now. */
+static bool target_lacks_swap(struct arena *arena, struct ha *ha, const struct step *step)
 {
+    struct ha_state state = {0};
+    uint64_t random = 0;
+    const struct target_scope scope = {
+        .topology = ha->topology, .state = &state, .random = &random};
+    struct target_nodes nodes = {0};
+    struct error ignored;
+
+    if (ha_await(ha, arena, &state, &ignored) != STATUS_OK ||
+        target_resolve(arena, &step->target, &scope, &nodes, &ignored) != STATUS_OK)
+        return false;
+    for (size_t i = 0; i < nodes.count; i++)
+        if (outlook_on(step, ha->topology, nodes.nodes[i])->lacks_swap)
+            return true;
+    return false;
+}
+
+void outlook_ask_hosts(struct arena *arena, struct ha *ha, struct scenario *scenario)
+{
+    struct cluster *cluster = ha->cluster;
+    const struct topology *topology = ha->topology;
+
     for (struct step *step = scenario->steps; step < scenario->steps + scenario->step_count;
          step++) {
         if (step->kind != STEP_FAULT || step->fault->forecast == NULL ||
-            !ask(arena, cluster, topology, step) || step->without_swap == NULL)
+            !ask(arena, cluster, topology, step) || step->without_swap == NULL ||
+            !target_lacks_swap(arena, ha, step))
             continue;
         step->params = step->without_swap;
         step->expect_failover = step->expect_writes = "any";

@@ -23,11 +23,10 @@ const char *outlook_unrecoverable(struct arena *arena, const struct scenario *sc
 /* What the step takes away from its nodes: enum fault_impact, or-ed. */
 unsigned outlook_impact(const struct step *step);
 /*
- * Asks the hosts what each step of a resolved scenario would do there. If one lacks the swap that a
- * step needs, the step gets its parameters `without-swap`, and expects nothing.
+ * Asks the hosts what each step of a resolved scenario would do there. If its target lacks the swap
+ * that a step needs, the step gets its parameters `without-swap`, and expects nothing.
  */
-void outlook_ask_hosts(struct arena *arena, struct cluster *cluster,
-                       const struct topology *topology, struct scenario *scenario);
+void outlook_ask_hosts(struct arena *arena, struct ha *ha, struct scenario *scenario);
 /* That answer; an empty one if there is none. */
 const struct forecast *outlook_on(const struct step *step, const struct topology *topology,
                                   const struct topology_node *node);

@@ -9,6 +9,7 @@ struct node_units {
     struct engine *engine;
     const struct topology_node *node;
     bool watched, asking;
+    bool hit;      /* by a fault of this run */
     bool released; /* nothing is measured there any more, so every unit may be started */
     size_t started;
 };
@@ -35,15 +36,6 @@ static void on_started(void *argument, enum status status, const json_t *result,
     }
 }
 
-static bool was_hit(const struct node_units *units)
-{
-    for (const struct injection *other = units->engine->injections; other != NULL;
-         other = other->next)
-        if (other->node == units->node && other->sent)
-            return true;
-    return units->engine->resumed;
-}
-
 static void poll_units(void *argument)
 {
     struct engine *engine = argument;
@@ -57,7 +49,7 @@ static void poll_units(void *argument)
         units->asking = true;
         cluster_post(engine->cluster, units->node->name, "units.start",
                      json_pack("{s:s, s:b, s:b}", "run", engine->run, "all", units->released,
-                               "faulted", was_hit(units)),
+                               "faulted", units->hit),
                      ASK_MS, on_started, units);
     }
 }
@@ -85,6 +77,14 @@ void units_watch(struct engine *engine)
         json_decref(requests[i].result);
     }
     engine->units_timer = loop_every(cluster_loop(engine->cluster), POLL_MS, poll_units, engine);
+}
+
+void units_hit(struct engine *engine, const struct topology_node *node)
+{
+    if (engine->units == NULL || node == NULL)
+        return;
+    engine->units[node - engine->topology->nodes].hit = true;
+    engine->units[node - engine->topology->nodes].released = false;
 }
 
 void units_release(struct engine *engine, const struct topology_node *node)

@@ -315,7 +315,9 @@ const char *throwaway_own_group(const struct throwaway *server, int cache_mib)
                               .mib = cache_mib};
     ck_assert_int_eq(ftruncate(reading.file, (off_t) cache_mib * 1024 * 1024), 0);
     ck_assert_int_eq(process_fork(read_into_group, &reading, &reader, NULL), STATUS_OK);
-    ck_assert_int_eq(process_reap(&reader, deadline_in_ms(10000), &wait_status, NULL), STATUS_OK);
+    ck_assert_int_eq(
+        process_reap(&reader, deadline_in_ms(10000 + 3 * cache_mib), &wait_status, NULL),
+        STATUS_OK);
     ck_assert_int_eq(wait_status, 0);
     return own; /* the file stays open, or its pages would go */
 }
