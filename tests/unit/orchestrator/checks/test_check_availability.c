@@ -6,6 +6,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
+#include "orchestrator/analysis/outage/outage.h"
 #include "tests/support/runs/run_endpoint.h"
 #include "tests/support/runs/run_judge.h"
 #include "tests/support/suite.h"
@@ -446,6 +447,30 @@ START_TEST(rare_probes_hide_no_gap)
 }
 END_TEST
 
+static size_t gaps_with_a_write_every(int64_t interval_ms)
+{
+    struct run_builder *run = unharmed("any");
+
+    run_skip(run, RUN_NEW_PROBE, 0, RUN_END_MS + 1);
+    for (int64_t at_ms = 0; at_ms < RUN_END_MS; at_ms += interval_ms)
+        run_skip(run, 0, at_ms + 5, at_ms + interval_ms);
+    struct judged judged = run_judge(run, "failover-time", NULL);
+    const struct outage *outage = outage_of(analysis_new(judged.record, judged.arena));
+    size_t count = outage->gap_count;
+
+    ck_assert_int_gt(outage->spacing_ns, interval_ms * NS_PER_MS / 2);
+    judged_free(&judged);
+    run_free(run);
+    return count;
+}
+
+START_TEST(the_time_between_two_probes_is_a_gap_only_if_it_is_long)
+{
+    ck_assert_uint_eq(gaps_with_a_write_every(100), 0);
+    ck_assert_uint_gt(gaps_with_a_write_every(1000), 0);
+}
+END_TEST
+
 /* --- the pace of the probe on new connections ------------------------------------------------- */
 
 static struct run_builder *connecting_every(struct run_builder *run, int64_t interval_ms)
@@ -483,19 +508,17 @@ START_TEST(the_login_timeout_is_that_of_the_run)
 }
 END_TEST
 
-TEST_MAIN("check failover-time, availability", 60, NULL, NULL,
-          the_proxy_leaves_the_old_primary_too_late, a_restart_is_no_failover,
-          direct_probes_name_the_primaries, member_events_name_the_primaries,
-          a_switchover_explains_a_failover, a_refused_switchover_never_passes,
-          no_new_connections_is_an_outage, sampling_alone_does_not_change_the_headline,
-          new_connections_never_return, continue_covers_new_connections,
-          slow_handshakes_are_a_warning, a_probe_that_did_not_try_proves_nothing,
-          new_connections_may_be_only_reported,
-          older_runs_that_exhaust_connections_keep_their_verdict, the_proxy_is_down,
-          the_proxy_is_down_in_front_of_a_slow_server,
-          the_proxy_is_not_blamed_when_no_node_takes_writes, the_proxy_leads_to_a_read_only_server,
-          the_proxy_leads_to_an_old_primary_that_takes_writes, a_stall_is_no_outage,
-          stalls_do_not_hide_a_long_outage, an_outage_may_have_begun_with_a_stall,
-          a_stall_at_its_start_widens_the_failover_time, preparation_is_no_failover_time,
-          a_planned_pause_is_no_outage, refusals_in_the_last_second_count, rare_probes_hide_no_gap,
-          the_login_timeout_is_that_of_the_run)
+TEST_MAIN(
+    "check failover-time, availability", 60, NULL, NULL, the_proxy_leaves_the_old_primary_too_late,
+    a_restart_is_no_failover, direct_probes_name_the_primaries, member_events_name_the_primaries,
+    a_switchover_explains_a_failover, a_refused_switchover_never_passes,
+    no_new_connections_is_an_outage, sampling_alone_does_not_change_the_headline,
+    new_connections_never_return, continue_covers_new_connections, slow_handshakes_are_a_warning,
+    a_probe_that_did_not_try_proves_nothing, new_connections_may_be_only_reported,
+    older_runs_that_exhaust_connections_keep_their_verdict, the_proxy_is_down,
+    the_proxy_is_down_in_front_of_a_slow_server, the_proxy_is_not_blamed_when_no_node_takes_writes,
+    the_proxy_leads_to_a_read_only_server, the_proxy_leads_to_an_old_primary_that_takes_writes,
+    a_stall_is_no_outage, stalls_do_not_hide_a_long_outage, an_outage_may_have_begun_with_a_stall,
+    a_stall_at_its_start_widens_the_failover_time, preparation_is_no_failover_time,
+    a_planned_pause_is_no_outage, refusals_in_the_last_second_count, rare_probes_hide_no_gap,
+    the_time_between_two_probes_is_a_gap_only_if_it_is_long, the_login_timeout_is_that_of_the_run)
