@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/analysis/outage/outage.h"
 #include "tests/support/runs/run_endpoint.h"
@@ -471,6 +472,19 @@ START_TEST(the_time_between_two_probes_is_a_gap_only_if_it_is_long)
 }
 END_TEST
 
+START_TEST(a_stall_excuses_only_its_own_length)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct outage outage = {.workload_stalls.arena = arena};
+    struct ack ack = {.scheduled_ns = 1000, .done_ns = 1900, .delayed = true};
+
+    periods_add(&outage.workload_stalls, 1100, 1250);
+    ck_assert_int_eq(outage_least_latency_ns(&outage, &ack), 750);
+    ack.delayed = false;
+    ck_assert_int_eq(outage_least_latency_ns(&outage, &ack), 900);
+}
+END_TEST
+
 /* --- the pace of the probe on new connections ------------------------------------------------- */
 
 static struct run_builder *connecting_every(struct run_builder *run, int64_t interval_ms)
@@ -521,4 +535,5 @@ TEST_MAIN(
     a_stall_is_no_outage, stalls_do_not_hide_a_long_outage, an_outage_may_have_begun_with_a_stall,
     a_stall_at_its_start_widens_the_failover_time, preparation_is_no_failover_time,
     a_planned_pause_is_no_outage, refusals_in_the_last_second_count, rare_probes_hide_no_gap,
-    the_time_between_two_probes_is_a_gap_only_if_it_is_long, the_login_timeout_is_that_of_the_run)
+    a_stall_excuses_only_its_own_length, the_time_between_two_probes_is_a_gap_only_if_it_is_long,
+    the_login_timeout_is_that_of_the_run)
