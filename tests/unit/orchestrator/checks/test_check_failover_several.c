@@ -7,6 +7,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
+#include "orchestrator/checks/failover.h"
 #include "tests/support/runs/run_judge.h"
 #include "tests/support/suite.h"
 
@@ -407,6 +408,37 @@ START_TEST(nobody_was_told_of_the_last_timeline)
 }
 END_TEST
 
+/* Clients saw an outage then, which is not the old primary answering until the load ended. */
+START_TEST(writes_did_not_resume_on_the_last_timeline)
+{
+    struct run_builder *run = run_standard(
+        &(struct run_plan){.never_back = true, .expect = json_pack("{s:s}", "failover", "any")});
+    json_t *event = run_find(run, "timeline");
+
+    json_object_set_new(event, "timeline", json_integer(2));
+    json_object_set_new(event, "node", json_string("n2"));
+    json_object_set_new(event, "history",
+                        json_pack("[{s:i, s:s}]", "timeline", 1, "lsn", "0/4000000"));
+    struct judged judged = run_judge(run, "failover-time", NULL);
+    ck_assert_int_eq(judged.result.verdict, VERDICT_INCONCLUSIVE);
+    ck_assert_msg(strstr(judged.result.text, "no write was acknowledged on") == NULL, "%s",
+                  judged.result.text);
+    judged_free(&judged);
+    run_free(run);
+}
+END_TEST
+
+START_TEST(the_longer_of_outage_and_failover_is_judged)
+{
+    const struct failover none = {0};
+    struct incident incident = {.gap = {.begin_ns = 100, .end_ns = 200}, .time_ns = 150};
+
+    ck_assert_int_eq(failover_judged_ns(&none, &incident), 150);
+    incident.time_ns = 50;
+    ck_assert_int_eq(failover_judged_ns(&none, &incident), 100);
+}
+END_TEST
+
 /* --- which fault ------------------------------------------------------------------------------ */
 
 /* A fault of a step that expects nothing, on n3. */
@@ -585,4 +617,5 @@ TEST_MAIN("check failover-time, several faults", 60, NULL, NULL, two_failovers_h
           the_second_fault_did_not_bring_the_first_failover,
           a_failover_of_the_second_fault_is_none_of_the_first, two_faults_share_a_failover,
           an_abandoned_promotion, an_answer_across_the_fork, an_abandoned_promotion_answered_first,
+          writes_did_not_resume_on_the_last_timeline, the_longer_of_outage_and_failover_is_judged,
           faults_long_after_writes_stopped, faults_of_one_step_share_a_failover)

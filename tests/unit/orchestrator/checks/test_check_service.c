@@ -237,6 +237,27 @@ START_TEST(as_many_while_it_holds)
 }
 END_TEST
 
+/* Writes resume at 6.75 s, so half are written during the first fault and all during the second. */
+START_TEST(the_step_with_the_fewest_writes_is_named)
+{
+    hold(1750, 8500);
+    json_t *second = json_deep_copy(run_find(run, "fault.injected"));
+    const char *clock = json_text(second, "clock", "n1");
+
+    json_object_update_new(second,
+                           json_pack("{s:s, s:s, s:I, s:I}", "uid", "later", "step", "later",
+                                     "f0_ns", (json_int_t) run_node_ns(clock, 7000), "f1_ns",
+                                     (json_int_t) run_node_ns(clock, 7010)));
+    json_object_del(second, "t");
+    json_object_del(second, "seq");
+    run_event_in_time(run, 8400, "fault.undone",
+                      json_pack("{s:s, s:s, s:I}", "uid", "later", "clock", clock, "undone_ns",
+                                (json_int_t) run_node_ns(clock, 8400)));
+    run_event_in_time(run, 7020, "fault.injected", second);
+    expect("throughput", 90, 30, VERDICT_PASS, "writes/s in step kill");
+}
+END_TEST
+
 /* Nothing is written while it holds; all is well again long before its undo has ended. */
 START_TEST(a_long_undo_does_not_count)
 {
@@ -320,8 +341,8 @@ TEST_MAIN("checks latency and throughput", 30, setup, NULL, as_soon_as_before, l
           the_worst_of_two_is_told, one_that_was_not_seen_to_end, nothing_held, without_a_baseline,
           as_many_as_before, fewer_at_the_end, writes_on_another_branch_do_not_count,
           a_few_less_at_the_end, fewer_while_it_holds, as_many_while_it_holds,
-          about_as_many_while_it_holds, not_asked_for_by_name,
-          a_stall_that_is_caught_up_with_leaves_the_rate,
+          the_step_with_the_fewest_writes_is_named, about_as_many_while_it_holds,
+          not_asked_for_by_name, a_stall_that_is_caught_up_with_leaves_the_rate,
           a_short_stall_does_not_excuse_a_long_backlog, a_stall_of_the_load_does_not_fail_latency,
           a_stall_in_the_baseline_does_not_excuse_latency,
           a_stall_of_the_load_does_not_fail_throughput)
