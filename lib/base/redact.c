@@ -38,10 +38,10 @@ static bool is_plain(const char *value)
     static const char *const booleans[] = {"on", "off", "true", "false", "yes", "no", NULL};
     static const char *const units[] = {"", "B", "[kMGT]B", "[um]s", "[shd]", "min", NULL};
     size_t digits = strspn(value, "-.0123456789");
+    const char *unit = value + digits;
 
     return matches_any(booleans, value) ||
-           (digits > 0 && digits <= PLAIN_DIGITS &&
-            matches_any(units, value + digits + strspn(value + digits, " ")));
+           (digits > 0 && digits <= PLAIN_DIGITS && matches_any(units, unit + strspn(unit, " ")));
 }
 
 bool redact_is_secret(const char *setting, const char *value)

@@ -6,6 +6,7 @@ machine_cases=(stock_unit slow_boot swapped_drives leftover_after_boot power_los
 volume=/var/lib/postgresql
 
 derive() { sed "$3" "$root/runner/slow/$1.yaml" >"$root/runner/slow/$2.yaml"; } # SCENARIO NAME SED_SCRIPT
+# shellcheck disable=SC2053
 limit_is() { [[ $(machine cat "/sys/fs/cgroup/system.slice/patroni.service/$1") == $2 ]]; } # FILE PATTERN
 data_drive() { machine findmnt -no SOURCE "$volume"; }
 has_started() { grep -q "$1" "$work/background"; }

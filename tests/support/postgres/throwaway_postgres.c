@@ -366,8 +366,8 @@ void throwaway_write(const struct throwaway *server)
 {
     static const char *const statements[] = {
         "CREATE SCHEMA ordeal", "COMMENT ON SCHEMA ordeal IS 'ordeal run test'",
-        "CREATE TABLE ordeal.journal AS SELECT g AS row, repeat('x', 40) AS text"
-        " FROM generate_series(1, 99) g",
+        ("CREATE TABLE ordeal.journal AS SELECT g AS row, repeat('x', 40) AS text"
+         " FROM generate_series(1, 99) g"),
         "CHECKPOINT", "INSERT INTO ordeal.journal VALUES (100, 'the last')"};
     PGconn *connection = throwaway_connect(server);
 

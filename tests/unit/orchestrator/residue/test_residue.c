@@ -375,7 +375,7 @@ START_TEST(leftovers_are_found_after_a_boot)
          "echo '2000 1000' >"},
         {"cgroup_io", "/g/io.max 8:0", NULL, IO("8:0", "wiops=5"), "echo '8:0 rbps=max"},
         {"mounts", "/wal", MOUNT("xfs", "/dev/nvme2n1"), NULL, "mount /wal"},
-        {"swaps", "/dev/nvme3n1", SWAP("5000"), NULL, "swapon -a"},
+        {"swaps", "/dev/nvme3n1", (SWAP("5000")), NULL, "swapon -a"},
     };
 
     for (size_t i = 0; i < sizeof leftovers / sizeof leftovers[0]; i++) {
