@@ -47,7 +47,7 @@ static bool grow(struct pressure_memory *memory)
 {
     int64_t page[PAGE / sizeof(int64_t)] = {0};
 
-    if (memory->start != NULL && memory->size % LOCK_STEP == 0 &&
+    if (memory->kind != PRESSURE_NOBODYS && memory->size % LOCK_STEP == 0 &&
         mprotect(memory->start + memory->size, LOCK_STEP, PROT_READ | PROT_WRITE) != 0)
         return false;
     switch (memory->kind) {

@@ -76,7 +76,7 @@ static enum status write_redacted(const char *path, int flags, const char *text,
 
     if (file == NULL)
         return error_system(err, "could not create %s", path);
-    fd = -1; /* the stream has it */
+    take_fd(&fd); /* the stream has it */
     redact_write(text, length, (const char *const[]){NULL}, file);
     return fflush(file) == 0 && !ferror(file) ? STATUS_OK
                                               : error_system(err, "could not write %s", path);

@@ -33,7 +33,7 @@ struct residue_question {
 };
 
 /* An array, empty when the node is as it was; the caller's. */
-json_t *residue_differences(const struct residue_question *question);
+json_t *residue_differences(const struct residue_question *asked);
 /* The one difference of a node of which nothing is known. */
 json_t *residue_unknown(const char *why);
 /* Those of `left` that are also in `right`: what stayed between two looks. A new array. */
