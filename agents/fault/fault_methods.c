@@ -57,31 +57,47 @@ static enum status check_allowed(const struct method_call *call, const struct fa
                : status;
 }
 
+/* A fault with its parameters, as it would be injected here and now. */
+struct question {
+    const struct fault *fault;
+    json_t *params; /* owned by the arena */
+    struct fault_context context;
+    struct power power;
+};
+
+static enum status read_question(struct arena *arena, const struct method_call *call,
+                                 struct question *question, struct error *err)
+{
+    enum status status = find_fault(json_text(call->params, "fault", ""), &question->fault, err);
+
+    if (status == STATUS_OK)
+        status = fault_take_params(question->fault, json_object_get(call->params, "params"),
+                                   &question->params, err);
+    if (status != STATUS_OK)
+        return status;
+    json_own(arena, question->params);
+    return current_context(arena, call, "probe", &question->power, &question->context, err);
+}
+
 static enum status fault_supported(const struct method_call *call, json_t **ret_result,
                                    struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_JSON json_t *params = NULL;
-    const struct fault *fault = NULL;
-    struct fault_context context;
-    struct power power;
-    enum status status = find_fault(json_text(call->params, "fault", ""), &fault, err);
+    struct question question = {0};
+    enum status status = read_question(arena, call, &question, err);
 
-    if (status == STATUS_OK)
-        status = fault_take_params(fault, json_object_get(call->params, "params"), &params, err);
-    if (status == STATUS_OK)
-        status = current_context(arena, call, "probe", &power, &context, err);
     if (status != STATUS_OK)
         return status;
-    status = check_allowed(call, fault, &context, params, err);
+    status = check_allowed(call, question.fault, &question.context, question.params, err);
     if (status == STATUS_OK)
-        status = fault_check_supported(fault, &context, params, err);
+        status = fault_check_supported(question.fault, &question.context, question.params, err);
     if (status != STATUS_OK && status != STATUS_UNSUPPORTED && status != STATUS_REFUSED)
         return status;
-    *ret_result = status == STATUS_OK ? json_pack("{s:b, s:s, s:s, s:i}", "supported", 1, "reason",
-                                                  "", "hint", "", "revision", fault->revision)
-                                      : json_pack("{s:b, s:s, s:s}", "supported", 0, "reason",
-                                                  err->message, "hint", err->hint);
+    *ret_result = status == STATUS_OK
+                      ? json_pack("{s:b, s:s, s:s, s:i}", "supported", 1, "reason", "", "hint", "",
+                                  "revision", question.fault->revision)
+                      : json_pack("{s:b, s:s, s:s}", "supported", 0, "reason", err->message, "hint",
+                                  err->hint);
     return STATUS_OK;
 }
 
@@ -89,21 +105,14 @@ static enum status fault_forecast(const struct method_call *call, json_t **ret_r
                                   struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_JSON json_t *params = NULL;
-    const struct fault *fault = NULL;
+    struct question question = {0};
     struct forecast forecast = {0};
-    struct fault_context context;
-    struct power power;
-    enum status status = find_fault(json_text(call->params, "fault", ""), &fault, err);
+    enum status status = read_question(arena, call, &question, err);
 
-    if (status == STATUS_OK)
-        status = fault_take_params(fault, json_object_get(call->params, "params"), &params, err);
-    if (status == STATUS_OK)
-        status = current_context(arena, call, "probe", &power, &context, err);
     if (status != STATUS_OK)
         return status;
-    if (fault->forecast != NULL)
-        fault->forecast(&context, params, &forecast);
+    if (question.fault->forecast != NULL)
+        question.fault->forecast(&question.context, question.params, &forecast);
     *ret_result = forecast_json(&forecast);
     return STATUS_OK;
 }
