@@ -33,7 +33,7 @@ static enum status time_statements(PGconn *connection, int count, int64_t deadli
     OWNED_BUFFER struct buffer statements = BUFFER(MANY_STATEMENTS * 128);
 
     for (int i = 0; i < count; i++)
-        buffer_puts(&statements, "SELECT rows FROM ordeal.journal WHERE client = 0 AND seq = 0;");
+        buffer_puts(&statements, "SELECT relname FROM pg_catalog.pg_class WHERE oid = 0;");
     return time_query(connection, buffer_text(&statements), deadline_ns, ret_ns, err);
 }
 

@@ -338,48 +338,6 @@ static void journal_load_start(struct engine *engine)
     journal_event(engine->journal, EVENT_load_start, event);
 }
 
-static void journal_reduced(struct engine *engine, const char *primary)
-{
-    const struct load_node *first = &engine->loads[0];
-    json_t *text =
-        json_sprintf("%s is slow (a new connection costs %" PRId64
-                     " ms), so Ordeal reduced its load: the workload has %" PRId64
-                     " clients at %.3g/s, and the probes write every %" PRId64 " ms",
-                     primary, first->login_ms, json_number(first->workload, "clients", 0),
-                     json_number_value(json_object_get(first->workload, "rate")),
-                     json_number(first->probes, "interval_ms", 0));
-
-    journal_event(engine->journal, EVENT_load_reduced,
-                  json_pack("{s:b, s:o}", "stopped", false, "text", text));
-}
-
-/* An older agent cannot measure, and a client node may not reach the primary directly. */
-static void fit_load(struct engine *engine, const char *primary)
-{
-    struct load_node *first = &engine->loads[0];
-    OWNED_JSON json_t *speed = NULL;
-    struct error error = {0};
-
-    first->workload = json_deep_copy(engine->scenario->workload);
-    first->probes = json_deep_copy(engine->scenario->probes);
-    json_own(engine->arena, first->workload);
-    json_own(engine->arena, first->probes);
-    if (cluster_call(engine->cluster, first->node->name, "load.measure",
-                     json_pack("{s:s, s:s}", "run", engine->run, "host", primary), START_MS, &speed,
-                     &error) != STATUS_OK) {
-        engine_routine_note(engine, "the load is not fitted to %s: %s", primary, error.message);
-        return;
-    }
-    first->login_ms =
-        load_fit_login_ms(json_number(speed, "login_ms", 0), json_number(speed, "statement_us", 0));
-    first->slow = load_fit_probes(first->probes, first->login_ms);
-    if (!first->slow)
-        return;
-    engine->ha.slow_poll_ms = load_fit_timeout_ms(first->login_ms);
-    load_fit_workload(first->workload, json_number(speed, "statement_us", 0), engine->load_count);
-    journal_reduced(engine, primary);
-}
-
 /* The table of a run that died is the evidence of that run, which only its own end collects. */
 static void note_kept(struct engine *engine, const json_t *result)
 {
@@ -407,7 +365,7 @@ enum status load_begin(struct engine *engine, const char *primary, struct error 
     engine->prepared = status != STATUS_REFUSED; /* also when it stopped half-way */
     note_kept(engine, result);
     if (status == STATUS_OK) {
-        fit_load(engine, primary);
+        load_fit_to_members(engine, primary);
         status = on_each_load(engine, "load.start", start_params, err);
     }
     cluster_unshield(engine->cluster);

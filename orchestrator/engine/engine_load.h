@@ -86,4 +86,8 @@ void user_loads_resume(struct engine *engine, const struct record *record);
 /* Stops those that are running. */
 void user_loads_end(struct engine *engine);
 
+/* ---- control/slow_members.c ---- */
+/* Sets the workload and the probes of the first client node: the scenario's, or less. */
+void load_fit_to_members(struct engine *engine, const char *primary);
+
 #endif

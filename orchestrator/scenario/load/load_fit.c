@@ -6,8 +6,8 @@
 #include "lib/data/json.h"
 
 enum {
-    SLOW_LOGIN_MS = 200, /* both are over ten times what a server usually takes */
-    SLOW_STATEMENT_US = 1000,
+    SLOW_LOGIN_MS = 200,     /* both are ten times what a server usually takes */
+    SLOW_STATEMENT_US = 250, /* the default probes then take almost half of a core */
     STATEMENTS_PER_WRITE = 200, /* a write costs about 35, and may use a sixth of the server */
     STATEMENTS_PER_LOGIN = 200, /* with its first write, which fills the caches of the backend */
     FEW_CONNECTIONS = 2
@@ -27,7 +27,7 @@ int64_t load_fit_login_ms(int64_t login_ms, int64_t statement_us)
 {
     return statement_us <= SLOW_STATEMENT_US
                ? login_ms
-               : MAX(login_ms, STATEMENTS_PER_LOGIN * statement_us / 1000);
+               : MAX(login_ms, SLOW_LOGIN_MS + STATEMENTS_PER_LOGIN * statement_us / 1000);
 }
 
 int64_t load_fit_timeout_ms(int64_t login_ms)

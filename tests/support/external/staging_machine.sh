@@ -32,7 +32,8 @@ FSTAB
     in_root "$machine" rm -rf /etc/postgresql/15 "$home/15" # as pg_dropcluster would
     in_root "$machine" chown root: "$home"
     in_root "$machine" systemctl -q enable systemd-networkd.service patroni.service
-    in_root "$machine" systemctl -q mask apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer fstrim.timer
+    in_root "$machine" systemctl -q mask apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer fstrim.timer \
+        e2scrub_reap.service
 }
 
 make_machine() {

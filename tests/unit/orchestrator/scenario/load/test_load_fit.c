@@ -10,9 +10,10 @@
 
 START_TEST(a_slow_cpu_makes_a_connection_cost_more_than_its_login)
 {
-    ck_assert_int_eq(load_fit_login_ms(113, 2100), 420);
+    ck_assert_int_eq(load_fit_login_ms(113, 2100), 620);
+    ck_assert_int_eq(load_fit_login_ms(48, 600), 320); /* the default probes saturate it */
     ck_assert_int_eq(load_fit_login_ms(1000, 2100), 1000);
-    ck_assert_int_eq(load_fit_login_ms(15, 1000), 15);
+    ck_assert_int_eq(load_fit_login_ms(15, 250), 15);
 }
 END_TEST
 
@@ -38,7 +39,7 @@ START_TEST(the_workload_follows_the_statement_time)
     for (size_t i = 0; i < 3; i++) {
         OWNED_JSON json_t *workload = json_pack("{s:i, s:f}", "clients", 8, "rate", rates[i][0]);
 
-        ck_assert(!load_fit_workload(workload, 1000, 1));
+        ck_assert(!load_fit_workload(workload, 250, 1));
         ck_assert(load_fit_workload(workload, 5000, 3));
         ck_assert_double_eq(json_number_value(json_object_get(workload, "rate")), rates[i][1]);
         ck_assert_int_eq(json_number(workload, "clients", 0), 3);
