@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "lib/base/clock.h"
 #include "lib/data/json.h"
 #include "lib/os/process.h"
 #include "lib/rpc/rpc.h"
@@ -87,9 +88,39 @@ static struct fact ask_pause(const struct facts *facts)
     return fact_of_status(facts->arena, status, &problem);
 }
 
+/* PostgreSQL is healthy, and only the HA manager has yet to agree. */
+static bool awaits_manager(const struct facts *facts)
+{
+    struct ha_state servers = facts->state;
+
+    servers.manager_problem = NULL;
+    return facts->facts[FACT_MANAGER].state != FACT_FAILED &&
+           facts->state.manager_problem != NULL && ha_healthy(&servers, NULL);
+}
+
+static enum status await_members(struct facts *facts, struct error *err)
+{
+    enum { MANAGER_CYCLES = 3, POLL_MS = 500 };
+    int64_t wait_ms = MANAGER_CYCLES * facts->ha->settings.cycle_ms;
+    enum status status = ha_await(facts->ha, facts->arena, &facts->state, err);
+    int64_t deadline_ns = deadline_in_ms(wait_ms);
+
+    if (status == STATUS_OK && awaits_manager(facts))
+        ha_report(facts->ha, "note", NULL,
+                  json_pack("{s:o}", "text",
+                            json_sprintf("waiting up to %.0f s for the HA manager: %s",
+                                         (double) wait_ms / 1000, facts->state.manager_problem)));
+    while (status == STATUS_OK && awaits_manager(facts) && !deadline_passed(deadline_ns)) {
+        status = cluster_pause(facts->ha->cluster, POLL_MS, err);
+        if (status == STATUS_OK)
+            status = ha_await(facts->ha, facts->arena, &facts->state, err);
+    }
+    return status;
+}
+
 enum status facts_ask_members(struct facts *facts, struct error *err)
 {
-    enum status status = ha_await(facts->ha, facts->arena, &facts->state, err);
+    enum status status = await_members(facts, err);
 
     if (status != STATUS_OK)
         return status;

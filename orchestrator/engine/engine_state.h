@@ -178,9 +178,6 @@ MUST_CHECK enum status residue_before(struct engine *engine, struct error *err);
 void residue_after(struct engine *engine);
 
 /* ---- preflight.c ---- */
-/* Waits a few of the HA manager's cycles for it to agree with a healthy cluster. */
-MUST_CHECK enum status preflight_ask_members(struct engine *engine, struct facts *facts,
-                                             struct error *err);
 MUST_CHECK enum status preflight_run(struct engine *engine, struct error *err);
 /* Findings for the journal. `node` and `hint` may be NULL. */
 void preflight_warn(struct engine *engine, const char *finding, const char *node, const char *text,

@@ -20,7 +20,6 @@
 #include "orchestrator/scenario/plan.h"
 
 enum { LOCAL_MIB_MIN = 64 }; /* under the run directory */
-enum { MANAGER_CYCLES = 3, MANAGER_POLL_MS = 500 };
 
 #define MIB INT64_C(1048576)
 
@@ -213,37 +212,11 @@ void preflight_not_permitted(void *argument, const struct owner_refusal *refusal
 
 /* ---- the cluster ---- */
 
-/* PostgreSQL is healthy, and only the HA manager has yet to agree. */
-static bool awaits_manager(const struct ha_state *state)
-{
-    struct ha_state servers = *state;
-
-    servers.manager_problem = NULL;
-    return state->manager_problem != NULL && ha_healthy(&servers, NULL);
-}
-
-enum status preflight_ask_members(struct engine *engine, struct facts *facts, struct error *err)
-{
-    int64_t patience_ms = engine->refusals > 0 ? 0 : MANAGER_CYCLES * engine->ha.settings.cycle_ms;
-    enum status status = facts_ask_members(facts, err);
-    int64_t deadline_ns = deadline_in_ms(patience_ms);
-
-    if (status == STATUS_OK && patience_ms > 0 && awaits_manager(&facts->state))
-        journal_note(engine->journal, "waiting up to %.0f s for the HA manager: %s",
-                     (double) patience_ms / 1000, facts->state.manager_problem);
-    while (status == STATUS_OK && awaits_manager(&facts->state) && !deadline_passed(deadline_ns)) {
-        status = cluster_pause(engine->cluster, MANAGER_POLL_MS, err);
-        if (status == STATUS_OK)
-            status = facts_ask_members(facts, err);
-    }
-    return status;
-}
-
 static enum status look_at_cluster(struct looking *looking, struct error *err)
 {
     struct engine *engine = looking->engine;
     const struct ha_state *state = &looking->facts->state;
-    enum status status = preflight_ask_members(engine, looking->facts, err);
+    enum status status = facts_ask_members(looking->facts, err);
 
     if (status != STATUS_OK)
         return status;

@@ -385,7 +385,7 @@ static enum status manager_lags(struct ha *ha, struct arena *arena, struct ha_st
     return status;
 }
 
-static bool preflight_finds_healthy(int needed_polls)
+static bool preflight_finds_healthy(int needed_polls, enum fact_state manager)
 {
     const struct ha_driver driver = {.name = "fake", .state = manager_lags};
     struct facts *facts = facts_new(engine.arena, &engine.ha);
@@ -395,16 +395,16 @@ static bool preflight_finds_healthy(int needed_polls)
     engine.ha.settings.cycle_ms = 400;
     polls = 0;
     polls_until_agreed = needed_polls;
-    ck_assert_int_eq(preflight_ask_members(&engine, facts, NULL), STATUS_OK);
+    facts->facts[FACT_MANAGER].state = manager;
+    ck_assert_int_eq(facts_ask_members(facts, NULL), STATUS_OK);
     return ha_healthy(&facts->state, NULL);
 }
 
 START_TEST(the_preflight_waits_a_few_cycles_for_the_manager)
 {
-    ck_assert(preflight_finds_healthy(2));
-    ck_assert(!preflight_finds_healthy(100));
-    engine.refusals = 1; /* such as a paused manager */
-    ck_assert(!preflight_finds_healthy(2));
+    ck_assert(preflight_finds_healthy(2, FACT_KNOWN));
+    ck_assert(!preflight_finds_healthy(100, FACT_KNOWN));
+    ck_assert(!preflight_finds_healthy(2, FACT_FAILED)); /* such as a paused manager */
 }
 END_TEST
 
