@@ -13,7 +13,8 @@ machine_up() {
     staging snapshot pg-03 >"$work/before"
 }
 
-# Emulation is slow: the shipped scenarios get a lower rate, and the topology a longer promise.
+# Emulation is slow: the topology gets a longer promise, and the ramp a set point below the 5 MiB/s
+# that the machine can swap. Ordeal lowers the write rate by itself.
 machine_deploy() {
     init_site
     sed -i -E 's/^( *failover:).*/\1 90s/; s/roles: \[client/roles: [power, client/' "$root/runner/site/topology.yaml"
@@ -25,7 +26,7 @@ power:
 YAML
     expect 0 site deploy --yes
     cp -r scenarios "$root/runner/slow"
-    sed -i -E 's/^(workload:.*)clients: [0-9]+, rate: [0-9]+\/s/\1clients: 2, rate: 20\/s/' "$root"/runner/slow/*.yaml
+    sed -i 's|swap-in: 10MiB/s|swap-in: 2MiB/s|' "$root/runner/slow/memory-to-swap.yaml"
 }
 
 machine_is_as_before() { staging snapshot pg-03 | diff "$work/before" -; }
