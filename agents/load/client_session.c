@@ -16,6 +16,7 @@ enum {
     TURN_HANDSHAKES_MS = 4,
     QUEUE_POLL_MS = 10,
     LOGIN_POLL_MS = 250,
+    CONNECT_MS = 1000, /* the kernel of a slow server accepts a connection as fast as any other */
     LOGIN_MAX_MS = 60000,      /* PostgreSQL's authentication_timeout */
     PROXY_LOGIN_MAX_MS = 10000 /* a proxy may hold it for a server that is gone */
 };
@@ -153,7 +154,7 @@ static bool start_connecting(struct client *client)
         note_problem(client, target.host, err.message);
         return false;
     }
-    client_arm(client, deadline_in_ms(client->worker->plan->login_timeout_ms));
+    client_arm(client, deadline_in_ms(CONNECT_MS));
     watch(client, EPOLLOUT);
     return true;
 }

@@ -513,8 +513,7 @@ static const struct param params[] = {
      .fallback = "1500ms",
      .minimum = 1,
      .maximum = 60000,
-     .help = "longest time without a direct probe of a node in progress that is no gap; it is "
-             "extended for slow servers"},
+     .help = "longest time without a direct probe of a node in progress that is no gap"},
     {.name = NULL},
 };
 

@@ -11,8 +11,8 @@ enum {
     /* The minimum of commit_timeout: an attempt that failed sooner was ended by the other side. */
     DEADLINE_MIN_MS = 100,
     LOGIN_TIMEOUT_MS = 1000, /* of runs that do not record it */
-    /* Of the login timeout: an earlier failure came from the other side. */
-    REFUSED_WITHIN_PERCENT = 90
+    /* A client gives up no connection in its first second, so the other side has ended it. */
+    REFUSED_WITHIN_MS = 900
 };
 
 struct client_state {
@@ -150,9 +150,8 @@ static void add_connection(struct outage *outage, const struct ledger_record *at
         .until_ns = at->done_ns};
 
     if (at->class != LEDGER_ACKED && !has_sqlstate(at, LEDGER_BACKLOG))
-        attempt.refused =
-            at->sqlstate[0] != '\0' || attempt.until_ns - attempt.from_ns <
-                                           outage->login_timeout_ns / 100 * REFUSED_WITHIN_PERCENT;
+        attempt.refused = at->sqlstate[0] != '\0' ||
+                          attempt.until_ns - attempt.from_ns < REFUSED_WITHIN_MS * NS_PER_MS;
     ROOM_APPEND(outage->connections, outage->arena, attempt);
 }
 

@@ -3,7 +3,9 @@
 /* The probe on new connections keeps its schedule, within limits, while earlier attempts hang. */
 #include <stdlib.h>
 
+#include "lib/base/owned.h"
 #include "lib/data/ledger_server.h"
+#include "lib/os/process.h"
 #include "tests/support/agents/endpoint_rig.h"
 
 enum { WARM_WORKER, DIRECT_WORKER, NEW_WORKER };
@@ -172,10 +174,41 @@ START_TEST(the_oldest_attempt_is_given_up_when_no_client_is_free)
 }
 END_TEST
 
+/* Otherwise a node that is off would go unprobed for as long as a slow server's login may take. */
+START_TEST(a_slow_server_gets_no_more_time_to_accept_a_connection)
+{
+    const char *const drop[] = {"nft",
+                                "table inet off { chain in { type filter hook input priority 0; "
+                                "tcp dport 5433 drop; }; }",
+                                NULL};
+    const char *const undo[] = {"nft", "delete table inet off", NULL};
+    OWNED_RESULT struct process_result dropped = {0}, undone = {0};
+    size_t attempts = 0;
+
+    ck_assert_int_eq(
+        process_run(&(struct process_spec){.argv = drop, .timeout_ms = 10000}, &dropped, NULL),
+        STATUS_OK);
+    endpoint_rig_plan(NULL, 0, NULL, "{}");
+    load_rig_plan.login_timeout_ms = 30000;
+    load_rig_start_workers();
+    await(load_rig_acked(WARM_WORKER) >= 70, 20000);
+    load_rig_stop_workers(100);
+    ck_assert_int_eq(
+        process_run(&(struct process_spec){.argv = undo, .timeout_ms = 10000}, &undone, NULL),
+        STATUS_OK);
+    struct ledger ledger = load_rig_open_ledger(DIRECT_WORKER);
+    for (size_t i = 0; i < ledger.count; i++)
+        attempts += ledger.records[i].kind == LEDGER_OUTCOME && ledger.records[i].node == RIG_N2;
+    ledger_close(&ledger);
+    ck_assert_uint_ge(attempts, 2);
+}
+END_TEST
+
 static void add(TCase *cases)
 {
     tcase_add_loop_test(cases, a_silent_primary_does_not_hide_its_successor, 0, 2);
     tcase_add_loop_test(cases, a_stall_does_not_use_up_max_connections, 0, 4);
+    tcase_add_test(cases, a_slow_server_gets_no_more_time_to_accept_a_connection);
     tcase_add_test(cases, the_oldest_attempt_is_given_up_when_no_client_is_free);
     tcase_add_test(cases, probes_write_where_they_may_not_count_their_backlog);
 }
