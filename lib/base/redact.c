@@ -225,6 +225,26 @@ static const struct {
     {"changed ", setting}, /* Patroni: "Changed NAME from OLD to NEW" */
     {"command was: ", rest_of_message},
     {"_command \"", rest_of_message},
+    /* the same three messages in PostgreSQL's translations */
+    {"parámetro", setting},
+    {"параметр", setting},
+    {"პარამეტრი", setting},
+    {"パラメータ", setting},
+    {"参数", setting},
+    {"매개 변수 값을 ", rest_of_message},
+    {"archivbefehl war: ", rest_of_message},
+    {"orden fallida era: ", rest_of_message},
+    {"qui a échoué était", rest_of_message},
+    {"fallito era: ", rest_of_message},
+    {"kommandot var: ", rest_of_message},
+    {"архивации с ошибкой: ", rest_of_message},
+    {"архівації з помилкою: ", rest_of_message},
+    {"ბრძანება იყო: ", rest_of_message},
+    {"コマンドは次のとおりです: ", rest_of_message},
+    {"아카이브 명령: ", rest_of_message},
+    {"归档命令是: ", rest_of_message},
+    {"_command »", rest_of_message},
+    {"_command «", rest_of_message},
 };
 
 static void mark_by_rules(const char *text, const char *lower, bool *secret)
