@@ -490,6 +490,17 @@ static enum fault_failure failure(const json_t *values)
     return FAILURE_POSTGRES;
 }
 
+static void forecast(const struct fault_context *context, const json_t *values,
+                     struct forecast *ret_forecast)
+{
+    enum { CHECKPOINTS_MS = 600000 }; /* two, each within the default checkpoint_timeout */
+
+    (void) context;
+    (void) values;
+    ret_forecast->preparation_ms = CHECKPOINTS_MS;
+    forecast_add(ret_forecast, "the fault may first run a checkpoint on the primary");
+}
+
 const struct fault fault_node_torn_write = {
     .abi = FAULT_ABI,
     .name = "node.torn-write",
@@ -510,6 +521,7 @@ const struct fault fault_node_torn_write = {
     .needs = NEEDS_CHANGED_PAGES,
     .destroys = DESTROYS_SERVER,
     .supported = supported,
+    .forecast = forecast,
     .touches = touches,
     .prepare = prepare,
     .inject = inject,

@@ -365,6 +365,8 @@ const struct fault fault_postgres_terminate = {
     .restores = "clients reconnect or repeat their statement",
     .loses = "transactions in flight; a commit that was waiting for a standby persists, possibly "
              "only on the primary",
+    .application_data =
+        "can end the waits of the application's commits, which a failover then loses",
     .params = params,
     .example = {.target = "n1", .with = "type=walsender application=n2"},
     .needs = NEEDS_SESSION,
