@@ -321,11 +321,17 @@ static bool advise(const struct site *site, const struct topology_node *node, co
                     terminal_plain(arena_strdup(site->arena, error)));
         return false;
     }
+    if (policy != NULL && (node->roles & ROLE_DATABASE) != 0 &&
+        !json_flag(policy, "target", false)) {
+        changes_add(site->arena, advice, node->name,
+                    "Runs are refused until " POLICY " has `target: yes`.");
+        return false;
+    }
     if (policy == NULL || json_array_size(missing) == 0)
         return true;
     add_with_list(site->arena, advice, node->name,
                   json_is_array(allowed)
-                      ? "Runs are refused until these lines are below `allow:` in " POLICY ":"
+                      ? "Runs are refused until " POLICY " has the key `allow:` with these lines:"
                       : "The orchestrator's key is root here. To restrict it, add to " POLICY
                         ":\nallow:",
                   missing);
