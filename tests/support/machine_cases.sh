@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
 # shellcheck shell=bash disable=SC2154,SC2034
 # The cases of tests/lab/staging/machine.sh. Each leaves the machine as it found it.
-machine_cases=(stock_unit slow_boot swapped_drives leftover_after_boot power_loss swapping oom_kills patroni_kill
-    limits unit_that_stays_down strict_overcommit without_swap lost_drive device_mapper)
+machine_cases=(stock_unit slow_boot swapped_drives leftover_after_boot swapping_and_postmaster_oom backend_oom
+    patroni_kill limits unit_that_stays_down strict_overcommit without_swap lost_drive device_mapper_and_power_loss)
 volume=/var/lib/postgresql
 
 derive() { sed "$3" "$root/runner/slow/$1.yaml" >"$root/runner/slow/$2.yaml"; } # SCENARIO NAME SED_SCRIPT
@@ -52,30 +52,40 @@ swapped_drives() {
 }
 
 leftover_after_boot() {
-    derive primary-reboot machine-reboot 's/role: primary/node: pg-03/'
+    derive primary-reboot machine-reboot 's/role: primary/node: pg-03/
+        s/^recovery:/  - { name: later, fault: cpu.burn, target: { node: pg-03 }, for: 2s }\n&/'
     staging healthy
     begin run slow/machine-reboot.yaml -o results/leftover
     until_ok 120 has_started 'phase baseline'
     staging on pg-03 su postgres -c "psql -qc \"ALTER SYSTEM SET work_mem = '5MB'\""
     finish 5
+    has_started 'cpu.burn on pg-03: ' || { cat "$work/background"; fail "the next step did not wait for the boot"; }
     has_started 'pg-03 is NOT clean, 1 difference.*work_mem' || { cat "$work/background"; fail "work_mem was not found"; }
     staging on pg-03 su postgres -c "psql -qc 'ALTER SYSTEM RESET work_mem' -c 'SELECT pg_reload_conf()'" >/dev/null
     expect 0 site recover
 }
 
-power_loss() { run_on_machine 0 power-loss-primary; }
+certify_memory() { # EXIT_CODE SCENARIOS [,PART]
+    certificate=$root/runner/results/certificate-$SECONDS
+    printf 'schema: ordeal/profile-1\ntitle: Memory\nscenarios: [%s]\n' "$2" >"$root/runner/slow/memory.yaml"
+    make_machine_primary
+    expect "$1" site certify --profile slow/memory.yaml -o "$certificate" \
+        --without "multixact,connection-storm,node-kill,archive${3-}"
+    echo "table: certify $2: $(head -n 1 "$work/out")"
+}
 
-swapping() {
-    run_on_machine 0 memory-to-swap
+swapping_and_postmaster_oom() {
+    certify_memory 0 'memory-to-swap, primary-oom'
+    says 'memory-to-swap +pass'
+    says 'primary-oom +pass'
     says 'has limited the cgroup'
     limit_is memory.max max || fail "the limit has stayed"
 }
 
-oom_kills() {
+backend_oom() {
     derive primary-oom backend-oom 's/process: postmaster/process: backend/'
     run_on_machine 0 backend-oom
     says "systemd is stopping PostgreSQL's unit"
-    run_on_machine 0 primary-oom
 }
 
 patroni_kill() { run_on_machine 0 patroni-kill; }
@@ -132,16 +142,12 @@ strict_overcommit() {
     set_unit
 }
 
-certify_memory() { # DIRECTORY
-    printf 'schema: ordeal/profile-1\ntitle: Memory\nscenarios: [memory-to-swap, primary-oom]\n' >"$root/runner/slow/memory.yaml"
-    make_machine_primary
-    expect 0 site certify --profile slow/memory.yaml --without multixact,connection-storm,node-kill,archive -o "$1"
-}
-
 without_swap() {
     machine swapoff -a
-    certify_memory results/without-swap
-    says 'the host has no swap'
+    certify_memory 2 memory-to-swap ,oom
+    says 'memory-to-swap +unsupported'
+    certify_memory 0 memory-to-swap
+    grep -q 'no swap was available' "$certificate/certificate.html" || fail "the certificate does not say so"
     machine swapon -a
 }
 
@@ -150,7 +156,8 @@ lost_drive() {
     run_on_machine 0 disk-removed
 }
 
-device_mapper() {
+# The layer is the one that `doctor` advises. It is gone after the boot, which is no leftover.
+device_mapper_and_power_loss() {
     local drive
     drive=$(data_drive)
     machine sh -ec "systemctl stop patroni; umount $volume
@@ -158,7 +165,7 @@ device_mapper() {
         mount /dev/mapper/pgdata $volume; systemctl start patroni"
     run_on_machine 0 disk-latency
     run_on_machine 0 disk-write-errors
-    machine sh -ec "systemctl stop patroni; umount $volume; dmsetup remove pgdata; mount $drive $volume; systemctl start patroni"
+    run_on_machine 0 power-loss-primary
 }
 
 nothing_is_left() {
