@@ -3,7 +3,7 @@
 # MiB per second. The server slows down but must remain primary. On a host without swap, the ramp
 # goes through the page cache to an OOM kill, after which writes must resume.
 schema: ordeal/scenario-1
-title: Make the primary swap; no failover may follow
+title: Make the primary swap or, without swap, run out of memory
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
 baseline: { for: 3s }
 steady-state:

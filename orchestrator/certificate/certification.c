@@ -220,9 +220,13 @@ static void plan(struct certification *self)
         .items = arena_array(self->arena, sequence->wanted, sizeof *self->entries.items),
         .without = self->options->without};
     for (size_t i = 0; i < sequence->wanted; i++) {
-        self->entries.items[i] = entry_of_scenario(sequence->planned[i].scenario);
-        sequence->parts[i] = (struct part){.name = sequence->planned[i].scenario->name,
-                                           .folder = sequence_run_folder(sequence, i)};
+        const struct scenario *scenario = sequence->planned[i].scenario;
+
+        for (size_t j = 0; j < scenario->step_count; j++)
+            parts_waive(&scenario->steps[j], self->options->without);
+        self->entries.items[i] = entry_of_scenario(scenario);
+        sequence->parts[i] =
+            (struct part){.name = scenario->name, .folder = sequence_run_folder(sequence, i)};
     }
 }
 

@@ -82,6 +82,13 @@ unsigned parts_aimed_at(const struct scenario *scenario)
     return conditions;
 }
 
+void parts_waive(struct step *step, unsigned conditions)
+{
+    if (step->without_swap != NULL &&
+        (conditions_of(step->fault, step->without_swap, NULL) & conditions) != 0)
+        step->without_swap = NULL;
+}
+
 static bool has_decided(const struct result *result, const char *name)
 {
     const struct result_check *check = result_check(result, name);

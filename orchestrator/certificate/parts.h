@@ -24,6 +24,8 @@ const struct certificate_part *certificate_parts(void);
 MUST_CHECK enum status parts_parse(const char *list, unsigned *conditions, struct error *err);
 /* What it would test if all its faults took effect and all its checks decided. */
 unsigned parts_aimed_at(const struct scenario *scenario);
+/* Keeps the step from causing one of these conditions on a host without swap. */
+void parts_waive(struct step *step, unsigned conditions);
 /* What it did test, whatever the verdict. */
 unsigned parts_tested_by(const struct result *result);
 

@@ -81,7 +81,7 @@ static const char *title_of(const struct entries *entries, const struct certific
                   (entry->tested & (CAUSES_SWAPPING | CAUSES_OOM_WITHOUT_SWAP)) == CAUSES_SWAPPING;
     }
     return part->conditions == CAUSES_SWAPPING && without_swap && !swapped
-               ? "Memory pressure until an OOM kill (the host has no swap)"
+               ? "Memory pressure until an OOM kill (no swap was available)"
                : part->title;
 }
 
