@@ -41,9 +41,12 @@ static const char *device_name(struct arena *arena, const char *source)
     return backing == NULL ? source : arena_printf(arena, "loop:%s", backing);
 }
 
+/* A device-mapper layer that was made by hand is gone after a boot, and its file system is not. */
 static json_t *links_of(const char *name)
 {
-    return disk_name_can_change(name) ? disk_device_links(name) : NULL;
+    return disk_name_can_change(name) || path_is_within(name, "/dev/mapper")
+               ? disk_device_links(name)
+               : NULL;
 }
 
 /* What comes and goes with logins, services and containers of others. */
