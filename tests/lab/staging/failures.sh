@@ -114,6 +114,13 @@ cmp "$work/listed" "$root/pg-01/changes$policy" || fail "a list was changed"
 expect 4 user run baseline -t site/logs.yaml
 says 'pg-01: the policy .* does not list log: "/var/log/other.log"'
 
+# --- consent that was withdrawn ---
+staging on pg-01 sed -i 's/^target: .*/target: no/' $policy
+expect 0 site deploy --yes
+says '^pg-01: deployed, but not ready'
+says 'has .target: yes'
+staging on pg-01 tee $policy <"$work/listed" >/dev/null
+
 # --- again, upgrade, renew ---
 first=$(agent_of pg-01)
 [ -n "$first" ] || fail "no agent"
