@@ -14,7 +14,7 @@
 /* A brownout is over after 10 s of ordinary service: whoever sets it a bound has to see them. */
 enum { AFTER_LOAD_MS = 3000, BROWNOUT_LOAD_MS = 11000 };
 enum { LOOK_MS = 200 };
-enum { LATE_BEFORE_STOP_MS = 5000 };
+enum { LATE_BEFORE_STOP_MS = 5000, LATE_POLLS = 4 };
 
 /* ---- nodes ---- */
 
@@ -157,7 +157,9 @@ static bool relieve_late_members(void *argument, const struct ha_state *state)
         !engine->loads[0].running)
         return false;
     engine->recovery.late_ns += waited_ns;
-    if (engine->recovery.late_ns < LATE_BEFORE_STOP_MS * NS_PER_MS &&
+    /* with rare polls, a single late answer would reach the limit */
+    if (engine->recovery.late_ns <
+            (LATE_BEFORE_STOP_MS + LATE_POLLS * engine->ha.slow_poll_ms) * NS_PER_MS &&
         !deadline_passed(engine->recovery.deadline_ns))
         return false;
     while (!ha_late(late))

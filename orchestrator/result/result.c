@@ -71,6 +71,7 @@ static bool failure_is_proven(const struct result_check *slot, const struct reco
 static const char *find_excuse(const struct result *result, const struct result_check *slot)
 {
     if (slot->check == check_find("recovery") && result_load_stop(result) != NULL &&
+        RECORD_LAST(result->analysis->record, unit_started) == NULL &&
         RECORD_LAST(result->analysis->record, recovery_timeout) == NULL)
         return result_load_stop(result);
     return result_operator_excuse(result, slot);

@@ -189,8 +189,9 @@ static enum status ask_all(struct ha *ha, struct arena *arena, struct ha_state *
         member->problem = "agent is not connected";
         if (!cluster_connected(ha->cluster, member->node->name))
             continue;
-        requests[count] = (struct cluster_request){
-            .node = member->node->name, .method = "postgres.state", .timeout_ms = ASK_TIMEOUT_MS};
+        requests[count] = (struct cluster_request){.node = member->node->name,
+                                                   .method = "postgres.state",
+                                                   .timeout_ms = ASK_TIMEOUT_MS + ha->slow_poll_ms};
         asked[count++] = member;
     }
     if (count > 0)
