@@ -17,7 +17,7 @@ method:
 recovery: { timeout: recovery-limit + 30s, settle: 1s }
 stop-conditions:
   - probe: writes.available
-    false-for: failover-limit
+    false-for: boot-time + 2m # commits wait for the boot if they need this standby
 checks:
   durability: {}
   single-writer: {}

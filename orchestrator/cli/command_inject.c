@@ -29,6 +29,7 @@ struct inject {
     uint64_t random;
     json_t *params;
     struct single_fault single;
+    int signals;
 };
 
 /* ---- the command line ---- */
@@ -152,6 +153,8 @@ static void on_signal(void *argument, int signal)
 
     error_set(&reason, STATUS_ABORTED, "interrupted by signal %d", signal);
     cluster_abort(inject->single.cluster, &reason);
+    if (inject->signals++ > 0) /* the lease ends a fault whose undo is no longer waited for */
+        cluster_unshield(inject->single.cluster);
 }
 
 static void on_notification(void *argument, const struct topology_node *node, const char *method,
@@ -270,7 +273,7 @@ const struct command command_inject = {
     .summary = "inject a single fault without a scenario",
     .text = "Injects the fault, prints the observed effect, waits for the given duration and "
             "undoes the fault. Several targets get the fault at the same time. SIGINT or SIGTERM "
-            "ends it early.\n\n"
+            "ends it early, and a second signal ends the wait for the undo or a boot.\n\n"
             "Ordeal runs no workload, no checks and no failover here. You or the cluster's HA "
             "manager must repair the damage of a one-shot fault.",
     .options = options,

@@ -309,6 +309,20 @@ static json_t *undo_params(const struct single_node *on)
     return json_pack("{s:s, s:s}", "run", cluster_run(on->single->cluster), "uid", on->uid);
 }
 
+/* The node may have been powered on by the undo, or reset by its watchdog. */
+static void undo_after_boot(const struct single_node *on, struct cluster_request *request)
+{
+    const struct single_fault *single = on->single;
+    bool again = request->status == STATUS_UNREACHABLE &&
+                 boots_await(single->boots, topology_node(single->topology, on->agent),
+                             &request->error) == STATUS_OK;
+
+    for (; again || boots_delay_undo(single->boots, on->node, request->status, &request->error);
+         again = false)
+        request->status = cluster_call(single->cluster, on->agent, "fault.undo", undo_params(on),
+                                       UNDO_MS, &request->result, &request->error);
+}
+
 /* An injection whose answer is not there yet may still begin: its undo must come after. */
 static void undo_all(struct single_fault *single)
 {
@@ -327,11 +341,7 @@ static void undo_all(struct single_fault *single)
         boots_begin(single->boots, single->on[i].node);
     cluster_call_all(single->cluster, requests, count);
     for (size_t i = 0; i < count; i++) {
-        while (boots_delay_undo(single->boots, single->on[i].node, requests[i].status,
-                                &requests[i].error))
-            requests[i].status = cluster_call(single->cluster, requests[i].node, "fault.undo",
-                                              undo_params(&single->on[i]), UNDO_MS,
-                                              &requests[i].result, &requests[i].error);
+        undo_after_boot(&single->on[i], &requests[i]);
         take_undo(&single->on[i], &requests[i]);
         json_decref(requests[i].result);
     }
@@ -362,16 +372,10 @@ static void start_units(const struct single_node *on)
 
 /* ---- all of it ---- */
 
-static void say(void *argument, const char *line)
-{
-    (void) argument;
-    fprintf(stderr, "%s\n", line);
-}
-
 enum status single_fault_carry_out(struct single_fault *single, struct error *err)
 {
     single->on = arena_array(single->arena, single->nodes.count, sizeof *single->on);
-    single->boots = boots_new(single->arena, single->cluster, single->topology, say, NULL);
+    single->boots = boots_new(single->arena, single->cluster, single->topology, NULL, NULL);
     enum status status = ask_all(single, err);
 
     if (status != STATUS_OK)

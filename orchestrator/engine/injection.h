@@ -63,6 +63,7 @@ struct step_run {
     size_t index;
     enum step_state state;
     int64_t due_ns, started_ns, ended_ns;
+    int64_t booted_ns;    /* when it last waited for a booting node, or 0 */
     int64_t effective_ns; /* its first fault was injected; 0: none was so far */
     loop_handle timer;
     size_t open;          /* injections that are not over */

@@ -4,6 +4,7 @@
  * cluster, acts, ends. Everything runs in callbacks of the loop.
  */
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
@@ -349,19 +350,39 @@ static void survey_anew(void *argument)
         survey_start(run->engine->cluster, run->engine->topology, SURVEY_MS, on_survey, run);
 }
 
+static void survey_soon(struct step_run *run)
+{
+    run->timer = loop_at(cluster_loop(run->engine->cluster), deadline_in_ms(TARGET_PAUSE_MS),
+                         survey_anew, run);
+}
+
+/* `nodes`: its targets, or NULL if it has none yet. A step that overlaps another keeps its time. */
+static bool awaits_boot(struct step_run *run, const struct target_nodes *nodes)
+{
+    const struct boots *boots = engine_boots(run->engine);
+    bool booting = nodes == NULL && boots_pending(boots, NULL);
+
+    for (size_t i = 0; nodes != NULL && i < nodes->count; i++)
+        booting = booting || boots_pending(boots, nodes->nodes[i]);
+    if (!booting || run->step->kind == STEP_POWER || run->step->timing == STEP_AT_STEP)
+        return false;
+    run->booted_ns = clock_boot_ns();
+    return true;
+}
+
 static bool look_again(struct step_run *run, const struct ha_state *state)
 {
     struct engine *engine = run->engine;
-    int64_t waited_ms = (clock_boot_ns() - run->started_ns) / NS_PER_MS;
+    int64_t waited_ms = (clock_boot_ns() - MAX(run->started_ns, run->booted_ns)) / NS_PER_MS;
+    bool just_booted = run->booted_ns != 0 && waited_ms < TARGET_MS;
 
     if (waited_ms < TARGET_MS && somebody_is_late(state)) {
         survey_start(engine->cluster, engine->topology, SURVEY_AGAIN_MS, on_survey, run);
         return true;
     }
-    if (!step_may_wait(state, waited_ms))
+    if (!awaits_boot(run, NULL) && !just_booted && !step_may_wait(state, waited_ms))
         return false;
-    run->timer =
-        loop_at(cluster_loop(engine->cluster), deadline_in_ms(TARGET_PAUSE_MS), survey_anew, run);
+    survey_soon(run);
     return true;
 }
 
@@ -389,6 +410,8 @@ static void on_survey(void *argument, const struct ha_state *state)
         outlook_params(engine->arena, run->step, &scope, &nodes, &params, &error) != STATUS_OK) {
         if (!look_again(run, state))
             fail_step(run, &error);
+    } else if (awaits_boot(run, &nodes)) {
+        survey_soon(run);
     } else if (run->shown.count > 0 && !target_same_nodes(&nodes, &run->shown)) {
         error_set(&error, STATUS_ABORTED, "its target has changed since the operator's go");
         fail_step(run, &error);

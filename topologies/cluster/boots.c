@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "topologies/cluster/boots.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "faults/node/power_off.h"
@@ -46,13 +47,19 @@ static void say_progress(void *argument)
     }
 }
 
+static void print_line(void *argument, const char *line)
+{
+    (void) argument;
+    fprintf(stderr, "%s\n", line);
+}
+
 struct boots *boots_new(struct arena *arena, struct cluster *cluster,
                         const struct topology *topology,
                         void (*say)(void *argument, const char *line), void *argument)
 {
     struct boots *boots = arena_alloc(arena, sizeof *boots);
 
-    *boots = (struct boots){cluster, topology, say, argument,
+    *boots = (struct boots){cluster, topology, say != NULL ? say : print_line, argument,
                             arena_array(arena, topology->node_count, sizeof(int64_t))};
     loop_every(cluster_loop(cluster), SAY_MS, say_progress, boots);
     return boots;
@@ -85,6 +92,19 @@ enum status boots_await(struct boots *boots, const struct topology_node *node, s
     error_context(err, "not back within the topology's boot-time of %s",
                   units_duration_text(boots->topology->boot_ms, limit, sizeof limit));
     return status;
+}
+
+bool boots_pending(const struct boots *boots, const struct topology_node *node)
+{
+    for (size_t i = 0; i < boots->topology->node_count; i++) {
+        const struct topology_node *other = &boots->topology->nodes[i];
+
+        if ((node == NULL || other == node) && boots->began_ns[i] != 0 &&
+            !deadline_passed(deadline_of(boots, i)) &&
+            !cluster_connected(boots->cluster, other->name))
+            return true;
+    }
+    return false;
 }
 
 bool boots_delay_undo(const struct boots *boots, const struct topology_node *node,

@@ -7,7 +7,7 @@
 
 struct boots;
 
-/* `say` gets a line every 15 s for each node that is still awaited. */
+/* `say` (NULL: stderr) gets a line every 15 s for each node that is still awaited. */
 struct boots *boots_new(struct arena *arena, struct cluster *cluster,
                         const struct topology *topology,
                         void (*say)(void *argument, const char *line), void *argument);
@@ -19,6 +19,8 @@ void boots_begin(struct boots *boots, const struct topology_node *node);
  */
 MUST_CHECK enum status boots_await(struct boots *boots, const struct topology_node *node,
                                    struct error *err);
+/* Whether that node (NULL: any node) has begun a boot, is not back, and still has time. */
+bool boots_pending(const struct boots *boots, const struct topology_node *node);
 /* The undo of a power fault ends like this while its node boots, and is to be asked for again. */
 bool boots_delay_undo(const struct boots *boots, const struct topology_node *node,
                       enum status status, const struct error *error);

@@ -11,16 +11,43 @@
 #include "orchestrator/engine/engine.h"
 #include "orchestrator/profile/sequence.h"
 #include "orchestrator/record/record.h"
+#include "topologies/cluster/boots.h"
 
 enum { RECOVER_MS = 120000 };
 
-static bool recover_node(struct cluster *cluster, const char *name)
+static enum status undo_faults(struct cluster *cluster, const char *name, json_t **ret_result,
+                               struct error *err)
+{
+    return cluster_call(cluster, name, "recover", json_pack("{s:n}", "run"), RECOVER_MS, ret_result,
+                        err);
+}
+
+/* An undo on the power node starts a boot, and succeeds only once the booting kernel answers. */
+static enum status power_on(struct cluster *cluster, const char *name, struct boots *boots,
+                            json_t **ret_result, struct error *err)
+{
+    enum status status = undo_faults(cluster, name, ret_result, err);
+    bool open =
+        status == STATUS_TIMEOUT || json_array_size(json_object_get(*ret_result, "failed")) > 0;
+
+    if (open || json_array_size(json_object_get(*ret_result, "undone")) > 0)
+        status = boots_await(boots, NULL, err);
+    if (status != STATUS_OK || !open)
+        return status;
+    json_decref(*ret_result);
+    *ret_result = NULL;
+    return undo_faults(cluster, name, ret_result, err);
+}
+
+/* `boots`: only for the power node. */
+static bool recover_node(struct cluster *cluster, const char *name, struct boots *boots)
 {
     OWNED_JSON json_t *result = NULL;
     struct error error = {0};
+    enum status status = boots != NULL ? power_on(cluster, name, boots, &result, &error)
+                                       : undo_faults(cluster, name, &result, &error);
 
-    if (cluster_call(cluster, name, "recover", json_pack("{s:n}", "run"), RECOVER_MS, &result,
-                     &error) != STATUS_OK) {
+    if (status != STATUS_OK && result == NULL) {
         printf("%-12s NOT recovered: %s\n", name, error.message);
         return false;
     }
@@ -58,8 +85,12 @@ static enum status recover_nodes(struct arena *arena, const struct recover_reque
 
     if (status != STATUS_OK)
         return status;
+    const struct topology_node *power = topology_first(topology, ROLE_POWER);
+    if (power != NULL)
+        clean = recover_node(cluster, power->name, boots_new(arena, cluster, topology, NULL, NULL));
     for (size_t i = 0; i < topology->node_count; i++)
-        clean = recover_node(cluster, topology->nodes[i].name) && clean;
+        if (&topology->nodes[i] != power)
+            clean = recover_node(cluster, topology->nodes[i].name, NULL) && clean;
     status = files_find_run(cluster, topology, arena, &run, err);
     cluster_free(cluster);
     if (status != STATUS_OK)

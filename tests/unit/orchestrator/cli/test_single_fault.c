@@ -37,7 +37,7 @@ static size_t post_count, answered;
 static int64_t at_ns[NODES];
 static char log_text[1024]; /* "inject n1, inject n2, undo n1, " */
 static const char *failing_node, *failing_method;
-static bool interrupted, shielded, everybody_idle;
+static bool interrupted, shielded, everybody_idle, was_reset;
 static int complaints, undos_while_booting;
 
 /* ---- cluster.h and command.h ---- */
@@ -67,6 +67,8 @@ static enum status answer(const char *node, const char *method, json_t **ret_res
         return error_set(err, STATUS_FAILED, "%s fails on %s", method, node);
     if (strcmp(method, "fault.undo") == 0 && undos_while_booting-- > 0)
         return error_set(err, STATUS_FAILED, "node n1 " POWER_OFF_SILENT);
+    if (strcmp(method, "fault.undo") == 0 && was_reset)
+        return error_set(err, STATUS_UNREACHABLE, "the connection is lost");
     *ret_result = result_of(method);
     return STATUS_OK;
 }
@@ -168,6 +170,7 @@ enum status cluster_wait_connected(struct cluster *cluster, const char *node, in
     (void) cluster;
     (void) node;
     (void) deadline_ns;
+    was_reset = false;
     return may_block(err);
 }
 
@@ -251,6 +254,17 @@ START_TEST(a_node_has_its_boot_time_to_return)
     undos_while_booting = 3;
     ck_assert_int_eq(carry_out("node.crash", 1, &err), STATUS_OK);
     ck_assert(single.unclean);
+}
+END_TEST
+
+START_TEST(the_undo_is_repeated_after_a_watchdog_reset)
+{
+    struct error err = {0};
+
+    was_reset = true;
+    ck_assert_int_eq(carry_out("process.freeze", 1, &err), STATUS_OK);
+    ck_assert_str_eq(log_text, "inject n1, observe n1, undo n1, undo n1, ");
+    ck_assert(!single.unclean);
 }
 END_TEST
 
@@ -343,7 +357,7 @@ START_TEST(one_that_does_not_bite)
 END_TEST
 
 TEST_MAIN("single fault", 10, NULL, NULL, all_begin_at_one_instant,
-          a_node_has_its_boot_time_to_return, one_alone_does_not_wait,
-          nothing_begins_when_one_cannot, an_agent_whose_fault_does_harm_is_refused,
-          one_that_fails_ends_all, undone_after_what_is_on_its_way, one_that_cannot_be_undone,
-          one_that_does_not_bite)
+          a_node_has_its_boot_time_to_return, the_undo_is_repeated_after_a_watchdog_reset,
+          one_alone_does_not_wait, nothing_begins_when_one_cannot,
+          an_agent_whose_fault_does_harm_is_refused, one_that_fails_ends_all,
+          undone_after_what_is_on_its_way, one_that_cannot_be_undone, one_that_does_not_bite)
