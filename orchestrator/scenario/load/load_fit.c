@@ -6,8 +6,8 @@
 #include "lib/data/json.h"
 
 enum {
-    SLOW_LOGIN_MS = 200,     /* both are ten times what a server usually takes */
-    SLOW_STATEMENT_US = 250, /* the default probes then take almost half of a core */
+    SLOW_LOGIN_MS = 200,        /* both are ten times what a server usually takes */
+    SLOW_STATEMENT_US = 250,    /* the default probes then take almost half of a core */
     STATEMENTS_PER_WRITE = 200, /* a write costs about 35, and may use a sixth of the server */
     STATEMENTS_PER_LOGIN = 200, /* with its first write, which fills the caches of the backend */
     FEW_CONNECTIONS = 2

@@ -115,7 +115,7 @@ START_TEST(only_a_recovery_that_came_after_the_stop_is_excused)
     run_event_in_time(run, 8000, "unit.started",
                       json_pack("{s:s, s:s, s:s}", "node", "n1", "unit", "patroni.service", "text",
                                 "set Restart=on-failure"));
-    expect(run, RUN_FAIL, "set Restart=on-failure");
+    expect(run, RUN_FAIL, "n1 is too slow");
     run = reduced(true);
     run_event_in_time(run, 8000, "recovery.timeout",
                       json_pack("{s:i, s:[], s:s, s:s}", "ms", 1000, "missing", "text",
