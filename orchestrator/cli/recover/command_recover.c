@@ -61,6 +61,32 @@ static bool recover_node(struct cluster *cluster, const char *name, struct boots
     return json_array_size(failed) == 0;
 }
 
+/* The nodes that answer come first, so that no boot delays their undo. */
+static bool recover_each(struct arena *arena, struct cluster *cluster,
+                         const struct topology *topology)
+{
+    const struct topology_node *power = topology_first(topology, ROLE_POWER);
+    const char **silent = arena_array(arena, topology->node_count, sizeof *silent);
+    size_t count = 0;
+    bool clean = true;
+
+    for (size_t i = 0; i < topology->node_count; i++) {
+        const struct topology_node *node = &topology->nodes[i];
+
+        if (node != power && cluster_connected(cluster, node->name))
+            clean = recover_node(cluster, node->name, NULL) && clean;
+        else if (node != power)
+            silent[count++] = node->name;
+    }
+    if (power != NULL)
+        clean =
+            recover_node(cluster, power->name, boots_new(arena, cluster, topology, NULL, NULL)) &&
+            clean;
+    for (size_t i = 0; i < count; i++)
+        clean = recover_node(cluster, silent[i], NULL) && clean;
+    return clean;
+}
+
 /* A node that cannot be compared is not confirmed clean. */
 static void audit(struct arena *arena, const struct recover_request *request, bool *ret_clean)
 {
@@ -80,17 +106,11 @@ static enum status recover_nodes(struct arena *arena, const struct recover_reque
     const struct topology *topology = request->topology;
     struct cluster *cluster = NULL;
     const char *run = NULL;
-    bool clean = true;
     enum status status = files_look(arena, topology, "recover", &cluster, err);
 
     if (status != STATUS_OK)
         return status;
-    const struct topology_node *power = topology_first(topology, ROLE_POWER);
-    if (power != NULL)
-        clean = recover_node(cluster, power->name, boots_new(arena, cluster, topology, NULL, NULL));
-    for (size_t i = 0; i < topology->node_count; i++)
-        if (&topology->nodes[i] != power)
-            clean = recover_node(cluster, topology->nodes[i].name, NULL) && clean;
+    bool clean = recover_each(arena, cluster, topology);
     status = files_find_run(cluster, topology, arena, &run, err);
     cluster_free(cluster);
     if (status != STATUS_OK)
