@@ -29,6 +29,7 @@ static const struct method_param restore_params[] = {{"run", 's', true},
                                                      {"restore_command", 's', true},
                                                      {"timeout_ms", 'i', false},
                                                      {0}};
+static const struct method_param state_params[] = {{"timeout_ms", 'i', false}, {0}};
 static const struct method_param tokens_params[] = {
     {"run", 's', true}, {"index", 'b', false}, {"timeout_ms", 'i', false}, {0}};
 static const struct method_param checksums_params[] = {
@@ -51,7 +52,7 @@ const struct method postgres_methods[] = {
     {.name = "postgres.state",
      .job = true,
      .timeout_ms = 10 * SECOND,
-     .params = none,
+     .params = state_params,
      .call = postgres_state,
      .before = postgres_state_before},
     JOB("postgres.start", MINUTE, timed, postgres_start),

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * postgres.state: what this node's server is and where it stands, asked from the kernel, the disk
- * and the server itself. It answers within two seconds whatever the server does: a server that is
- * down, frozen or hung is described from outside.
+ * and the server itself. A server that is down, frozen or hung is described from outside. The
+ * server gets two seconds to answer, or half of the call's timeout_ms.
  */
 #include "agents/postgres/postgres_methods.h"
 
@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -25,7 +26,7 @@
 #include "lib/os/cgroup.h"
 #include "lib/pg/conninfo.h"
 
-enum { ASK_MS = 2000, FIRST_TRY_MS = 1200, SLOW_MS = 300 };
+enum { ASK_MS = 2000, FIRST_TRY_PERCENT = 60, SLOW_MS = 300 };
 
 /* Everything that the server says, in one snapshot; `r` is asked once. */
 static const char state_query[] =
@@ -207,7 +208,8 @@ static enum status log_in_and_ask(const struct session *session, int64_t deadlin
     char folder[1024];
     OWNED_PG PGconn *connection = NULL;
     struct error ignored;
-    int64_t first_ns = postgres_deadline(deadline_ns, FIRST_TRY_MS);
+    int64_t first_ns =
+        deadline_in_ms((int64_t) deadline_left_ms(deadline_ns) * FIRST_TRY_PERCENT / 100);
     enum status status = postgres_connect(session, NULL, NULL, first_ns, &connection, err);
 
     if (status == STATUS_UNREACHABLE && postgres_socket_folder(session, folder, sizeof folder) &&
@@ -351,7 +353,8 @@ static json_t *blank_state(void)
 enum status postgres_state(const struct method_call *call, json_t **ret_result, struct error *err)
 {
     const struct session *session = call->session;
-    int64_t deadline_ns = postgres_deadline(call->deadline_ns, ASK_MS);
+    int64_t ask_ms = MAX(ASK_MS, json_number(call->params, "timeout_ms", 0) / 2);
+    int64_t deadline_ns = postgres_deadline(call->deadline_ns, ask_ms);
     OWNED_JSON json_t *state = blank_state();
     OWNED_JSON json_t *answer = NULL;
     struct error why = {0};

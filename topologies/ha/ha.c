@@ -175,6 +175,14 @@ static void list_members(const struct topology *topology, struct arena *arena,
             state->members[state->count++].node = &topology->nodes[i];
 }
 
+/* The agent waits for its server for half of timeout_ms. */
+static json_t *state_params(const struct ha *ha)
+{
+    return ha->slow_poll_ms == 0
+               ? NULL
+               : json_pack("{s:I}", "timeout_ms", (json_int_t) (2 * ha->slow_poll_ms));
+}
+
 /* A connection that is known to be lost is not waited for. */
 static enum status ask_all(struct ha *ha, struct arena *arena, struct ha_state *state,
                            struct error *err)
@@ -191,12 +199,17 @@ static enum status ask_all(struct ha *ha, struct arena *arena, struct ha_state *
             continue;
         requests[count] = (struct cluster_request){.node = member->node->name,
                                                    .method = "postgres.state",
+                                                   .params = state_params(ha),
                                                    .timeout_ms = ASK_TIMEOUT_MS + ha->slow_poll_ms};
         asked[count++] = member;
     }
     if (count > 0)
         cluster_call_all(ha->cluster, requests, count);
     for (size_t i = 0; i < count; i++) {
+        if (requests[i].status == STATUS_INVALID) /* an older agent takes no parameter */
+            requests[i].status =
+                cluster_call(ha->cluster, requests[i].node, "postgres.state", NULL,
+                             requests[i].timeout_ms, &requests[i].result, &requests[i].error);
         if (requests[i].status == STATUS_ABORTED) {
             status = STATUS_ABORTED;
             if (err != NULL)
