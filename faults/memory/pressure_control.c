@@ -36,7 +36,8 @@ static void step_level(struct pressure_control *control, const struct pressure_r
 
 /*
  * What should have come back from swap by now and has not is touched. When much is touched and
- * little of it comes back, the memory still fits into the group: it grows.
+ * little of it comes back, the memory still fits into the group: it grows, from what is held,
+ * since a slow host may not have reached the last size.
  */
 static int64_t step_flow(struct pressure_control *control, const struct pressure_reading *now,
                          double elapsed)
@@ -57,7 +58,7 @@ static int64_t step_flow(struct pressure_control *control, const struct pressure
     } else if (now->at_ns - control->mark.at_ns > SECOND / 2) {
         double touched = (double) (now->touched_bytes - control->mark.touched_bytes);
         if (touched > 2 * (now->count - control->mark.count) + goal->target / 16)
-            control->size += (double) goal->room_bytes / 16;
+            control->size = (double) now->held_bytes + (double) goal->room_bytes / 16;
         control->mark = *now;
     }
     return missing > 0 ? (int64_t) missing : 0;

@@ -2,6 +2,7 @@
 #include "faults/memory/pressure_process.h"
 
 #include <errno.h>
+#include <sys/param.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -102,7 +103,9 @@ static int hold(const struct pressure_plan *plan, const struct gauges *gauges,
         }
         struct pressure_order order = pressure_control_step(&control, &reading);
         pressure_memory_resize(memory, order.size_bytes, due_ns);
-        pressure_memory_touch(memory, order.touch_bytes, due_ns);
+        /* where swapping out is slow, growing takes the whole turn */
+        pressure_memory_touch(memory, order.touch_bytes,
+                              MAX(due_ns, clock_boot_ns() + PERIOD_NS / 2));
         atomic_store(&numbers[PRESSURE_HELD_BYTES], memory->size);
         atomic_fetch_add(&numbers[PRESSURE_TURNS], 1);
     }

@@ -168,6 +168,29 @@ START_TEST(what_the_disk_did_not_give_is_not_made_up_for)
 }
 END_TEST
 
+/* The kernel makes room at 5 MiB a second. */
+static void swap_slowly(struct group *group, const struct pressure_order *order)
+{
+    struct pressure_order done = *order;
+
+    done.size_bytes = (int64_t) fmin((double) order->size_bytes,
+                                     fmax(group->held, 300 * MIB) + 5 * MIB / STEPS_PER_S);
+    swap(group, &done);
+}
+
+START_TEST(a_slow_host_is_not_asked_for_far_more_than_it_needs)
+{
+    struct pressure_goal goal = flow(2 * MIB, 300 * MIB);
+    struct group group = {.room = 340 * MIB, .most = 200 * MIB};
+    struct pressure_control control;
+
+    begin(&control, &goal);
+    run(&group, &control, swap_slowly, 0, 20);
+    ck_assert_double_lt(run(&group, &control, swap_slowly, 20, 60), 0.02);
+    ck_assert_double_lt(group.held, 365 * MIB);
+}
+END_TEST
+
 /* --- waiting --------------------------------------------------------------------------------- */
 
 START_TEST(waiting_is_held_at_its_share)
@@ -274,6 +297,7 @@ static Suite *suite(void)
     tcase_add_loop_test(cases, swapping_is_held_at_its_rate, 0, 4);
     tcase_add_test(cases, a_group_that_empties_is_filled_again);
     tcase_add_test(cases, what_the_disk_did_not_give_is_not_made_up_for);
+    tcase_add_test(cases, a_slow_host_is_not_asked_for_far_more_than_it_needs);
     tcase_add_loop_test(cases, waiting_is_held_at_its_share, 0, 3);
     tcase_add_test(cases, who_is_squeezed_too_much_is_let_go);
     tcase_add_test(cases, usage_is_held_whatever_the_server_takes);
