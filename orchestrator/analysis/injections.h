@@ -27,11 +27,12 @@ struct injected {
     const struct event_fault_undone *undo;           /* likewise */
 
     bool switchover;
-    bool builds_up; /* its effect grows after the injection */
-    bool placed;    /* f0_ns and f1_ns are known */
-    bool holds;     /* it stays active until its undo */
-    bool reset;     /* the watchdog reset its node while it was active, which ended it */
-    bool effective; /* active, without dissent */
+    bool builds_up;  /* its effect grows after the injection */
+    bool placed;     /* f0_ns and f1_ns are known */
+    bool holds;      /* it stays active until its undo */
+    bool reset;      /* the watchdog reset its node while it was active, which ended it */
+    bool powers_off; /* its undo lasts until the node has booted */
+    bool effective;  /* active, without dissent */
 };
 
 struct injections {

@@ -98,13 +98,21 @@ static void find_required(struct finder *finder, const struct injections *faults
     }
 }
 
+/* Writes that had to wait for a node while it was off may also wait for its boot. */
+static bool allows_stall(const struct record *record, const struct injected *fault)
+{
+    if (step_expects(record, fault->step).writes == WRITES_STALL)
+        return fault->powers_off && fault->undone_ns != 0;
+    return step_expects(record, fault->step).writes == WRITES_MAY_STALL;
+}
+
 /* Each fault allows a stall of its own, from its start until it has been undone. */
 static void find_allowed(struct finder *finder, const struct injections *faults,
                          struct stalls *stalls)
 {
     for (size_t i = 0; i < faults->count; i++) {
         const struct injected *fault = &faults->items[i];
-        if (!fault->placed || step_expects(finder->record, fault->step).writes != WRITES_MAY_STALL)
+        if (!fault->placed || !allows_stall(finder->record, fault))
             continue;
         struct stall *stall = &stalls->items[stalls->count++];
         *stall = (struct stall){.from_ns = fault->f0_ns, .until_ns = fault->undone_ns};
@@ -118,7 +126,8 @@ struct stalls stalls_find(struct analysis *analysis)
 {
     const struct injections *faults = &analysis->faults;
     struct arena *arena = analysis->arena;
-    struct stalls stalls = {.items = arena_array(arena, faults->count + 1, sizeof *stalls.items)};
+    struct stalls stalls = {.items =
+                                arena_array(arena, 2 * faults->count + 1, sizeof *stalls.items)};
     struct finder finder = {
         .analysis = analysis,
         .record = analysis->record,

@@ -262,6 +262,33 @@ START_TEST(a_load_that_did_not_run_shows_no_stall)
 }
 END_TEST
 
+/* Both undos are requested at 5.5 s, and writes return at 8 s. */
+static struct run_builder *undone_slowly(const char *fault, int64_t last_ms)
+{
+    static const char *const nodes[] = {"n2", "n3"};
+    struct run_builder *run = frozen("stall", 3000);
+
+    set_faults(run, "fault.injected", "fault", json_string(fault));
+    for (size_t i = 0; i < 2; i++) {
+        const json_t *injected = run_find_where(run, "fault.injected", "node", nodes[i]);
+
+        run_event_in_time(run, 5500, "fault.undo",
+                          json_pack("{s:s}", "uid", json_text(injected, "uid", "")));
+    }
+    undo_at(run, 6000);
+    json_object_set_new(run_find_where(run, "fault.undone", "node", "n3"), "undone_ns",
+                        json_integer(run_client_ns(last_ms)));
+    return run;
+}
+
+START_TEST(the_limit_counts_from_the_last_boot)
+{
+    expect(undone_slowly("node.power-loss", 7500), 1000, VERDICT_PASS, NULL);
+    expect(undone_slowly("node.power-loss", 6500), 1000, VERDICT_FAIL, NULL);
+    expect(undone_slowly("process.freeze", 7500), 1000, VERDICT_FAIL, NULL);
+}
+END_TEST
+
 TEST_MAIN("check failover-time, stalls", 60, NULL, NULL, samples_show_that_a_standby_was_back,
           a_damaged_sample_may_hide_the_return, samples_show_commits_without_a_standby,
           a_standby_that_is_still_listed_is_not_back, member_events_decide_without_samples,
@@ -270,4 +297,5 @@ TEST_MAIN("check failover-time, stalls", 60, NULL, NULL, samples_show_that_a_sta
           a_partition_that_spares_the_clients, a_stopped_load_observes_nothing,
           may_stall_excuses_the_time_of_the_fault, may_stall_does_not_require_a_stall,
           may_stall_ends_with_the_undo, a_failover_that_ends_its_fault_is_not_excused,
-          the_value_of_step_start_takes_precedence, a_load_that_did_not_run_shows_no_stall)
+          the_value_of_step_start_takes_precedence, a_load_that_did_not_run_shows_no_stall,
+          the_limit_counts_from_the_last_boot)
