@@ -81,6 +81,7 @@ struct lab_spec {
     int64_t version, port;
     const char *bin; /* folder of PostgreSQL's programs; NULL: where the host has that version */
     struct lab_settings settings; /* of postgresql.conf */
+    bool stock; /* PostgreSQL and Patroni keep their defaults where the lab can do with them */
     double member_space; /* percent of the space for members of multixacts that are used up */
     struct {
         int64_t port; /* 0: no pooler */

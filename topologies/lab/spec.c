@@ -44,6 +44,7 @@ static const struct yaml_field promise_fields[] = {
 struct database_section {
     int64_t version, port;
     const char *bin;
+    bool stock;
     double member_space;
     const struct yaml_node *settings, *pooler;
 };
@@ -66,6 +67,7 @@ static const struct yaml_field database_fields[] = {
     FIELD(struct database_section, "bin", YAML_PATH, bin),
     FIELD(struct database_section, "member-space", YAML_PERCENT, member_space, .minimum = 0,
           .maximum = 90),
+    FIELD(struct database_section, "stock", YAML_BOOLEAN, stock),
     FIELD(struct database_section, "settings", YAML_NODE, settings),
     FIELD(struct database_section, "pooler", YAML_NODE, pooler, .fields = pooler_fields),
     {.type = YAML_END},
@@ -171,6 +173,7 @@ static void read_database(struct arena *arena, const struct yaml_node *section,
     spec->version = database.version;
     spec->port = database.port;
     spec->bin = database.bin;
+    spec->stock = database.stock;
     spec->member_space = database.member_space;
     spec->settings = lab_read_settings(arena, database.settings, "PostgreSQL", errors);
     if (database.pooler != NULL)

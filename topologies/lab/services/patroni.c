@@ -42,11 +42,13 @@ static json_t *cluster_settings(const struct lab_spec *spec)
 {
     bool strict = strcmp(spec->durability, "quorum") == 0;
     bool synchronous = strict || strcmp(spec->durability, "no-loss") == 0;
-    json_t *settings =
-        json_pack("{s:i, s:i, s:i, s:o, s:b, s:i}", "ttl", 20, "loop_wait", 5, "retry_timeout", 5,
-                  "synchronous_mode", synchronous ? json_string("quorum") : json_false(),
-                  "synchronous_mode_strict", strict, "synchronous_node_count", largest_zone(spec));
+    json_t *settings = json_pack(
+        "{s:o, s:b, s:i}", "synchronous_mode", synchronous ? json_string("quorum") : json_false(),
+        "synchronous_mode_strict", strict, "synchronous_node_count", largest_zone(spec));
 
+    if (!spec->stock)
+        json_object_update_new(
+            settings, json_pack("{s:i, s:i, s:i}", "ttl", 20, "loop_wait", 5, "retry_timeout", 5));
     for (size_t i = 0; i < spec->ha.settings.count; i++)
         json_object_set_new(settings, spec->ha.settings.names[i],
                             typed(spec->ha.settings.values[i]));
@@ -75,8 +77,8 @@ static json_t *dynamic_configuration(const struct lab_spec *spec)
     json_object_del(parameters, "restore_command");
     json_object_set_new(dynamic, "postgresql",
                         json_pack("{s:b, s:b, s:b, s:o, s:o}", "use_slots", 1, "use_pg_rewind", 1,
-                                  "remove_data_directory_on_rewind_failure", 1, "parameters",
-                                  parameters, "recovery_conf", recovery));
+                                  "remove_data_directory_on_rewind_failure", !spec->stock,
+                                  "parameters", parameters, "recovery_conf", recovery));
     return dynamic;
 }
 

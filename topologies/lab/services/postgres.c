@@ -59,9 +59,15 @@ static const char *const fixed_settings[][2] = {
     {"ssl_cert_file", NODE_POSTGRES "/server.crt"},
     {"ssl_key_file", NODE_POSTGRES "/server.key"},
     {"password_encryption", "scram-sha-256"},
+    {"wal_log_hints", "on"},
+    {"logging_collector", "on"},
+    {"log_filename", "postgresql.log"},
+};
+
+/* Left out of a stock lab. */
+static const char *const tuned_settings[][2] = {
     {"wal_level", "logical"}, /* this and the next for some of the stresses */
     {"max_prepared_transactions", "110"},
-    {"wal_log_hints", "on"},
     {"hot_standby", "on"},
     {"max_wal_senders", "16"},
     {"max_replication_slots", "16"},
@@ -71,8 +77,6 @@ static const char *const fixed_settings[][2] = {
     {"lc_messages", "C"},
     {"log_line_prefix", "%m [%p] %e %u@%d %a "},
     {"log_timezone", "UTC"},
-    {"logging_collector", "on"},
-    {"log_filename", "postgresql.log"},
     {"log_rotation_age", "0"},
     {"log_rotation_size", "0"},
     {"log_replication_commands", "on"},
@@ -127,11 +131,14 @@ json_t *lab_postgres_parameters(const struct lab_spec *spec)
 
     for (size_t i = 0; i < sizeof fixed_settings / sizeof fixed_settings[0]; i++)
         json_object_set_new(all, fixed_settings[i][0], json_string(fixed_settings[i][1]));
+    for (size_t i = 0; !spec->stock && i < sizeof tuned_settings / sizeof tuned_settings[0]; i++)
+        json_object_set_new(all, tuned_settings[i][0], json_string(tuned_settings[i][1]));
     json_object_set_new(all, "log_directory",
                         json_sprintf(NODE_DATA "/%d/log", (int) spec->version));
     if (archiver != NULL) {
         json_object_set_new(all, "archive_mode", json_string("on"));
-        json_object_set_new(all, "archive_timeout", json_string("5s"));
+        if (!spec->stock)
+            json_object_set_new(all, "archive_timeout", json_string("5s"));
         json_object_set_new(all, "archive_command", command_json(spec, archiver->archive_command));
         /* Standbys read the archive, too, when the primary has no longer what they need. */
         json_object_set_new(all, "restore_command", command_json(spec, archiver->restore_command));
@@ -254,7 +261,7 @@ static enum status run_as_postgres(const char *const *argv, const char *input, c
 }
 
 /* Nothing is synced here: the volume is, as a whole, before the server starts for good. */
-static enum status init_data(const char *bin, const char *data, const char *cgroup,
+static enum status init_data(const char *bin, const char *data, bool stock, const char *cgroup,
                              struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -263,12 +270,12 @@ static enum status init_data(const char *bin, const char *data, const char *cgro
                           data,
                           "--username",
                           USER_ADMIN,
-                          "--data-checksums",
                           "--no-sync",
                           "--encoding=UTF8",
                           "--locale=C.UTF-8",
                           "--auth-local=peer",
                           "--auth-host=reject",
+                          stock ? NULL : "--data-checksums",
                           NULL};
 
     return run_as_postgres(argv, NULL, cgroup, INITDB_TIMEOUT_MS, NULL, err);
@@ -365,7 +372,7 @@ enum status lab_postgres_create(const struct lab_spec *spec, const struct lab_no
     OWNED_BUFFER struct buffer sql = BUFFER(TEXT_MAX);
     const char *bin = lab_bin(arena, spec), *data = lab_data(arena, spec);
     const char *cgroup = lab_cgroup(arena, spec->name, primary->name, "postgres");
-    enum status status = init_data(bin, data, cgroup, err);
+    enum status status = init_data(bin, data, spec->stock, cgroup, err);
 
     if (status == STATUS_OK)
         status = write_config(data, err);
