@@ -8,6 +8,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
+#include "lib/data/json.h"
 #include "lib/pg/pg_processes.h"
 
 enum { TEXT_MAX = 4096 };
@@ -148,6 +149,24 @@ enum status daemon_find(struct arena *arena, const char *name, struct daemon_pro
     qsort(found.items, found.count, sizeof *found.items, by_age);
     *ret_found = found;
     return STATUS_OK;
+}
+
+json_t *daemon_open_files(struct arena *arena, const struct daemon_processes *processes)
+{
+    json_t *targets = json_own(arena, json_object());
+
+    for (size_t i = 0; i < processes->count; i++) {
+        OWNED_DIR DIR *files =
+            opendir(arena_printf(arena, "/proc/%d/fd", (int) processes->items[i].pid));
+
+        for (const struct dirent *entry; files != NULL && (entry = readdir(files)) != NULL;) {
+            char target[PATH_MAX] = "";
+
+            if (readlinkat(dirfd(files), entry->d_name, target, sizeof target - 1) > 0)
+                json_object_set_new_nocheck(targets, target, json_true());
+        }
+    }
+    return targets;
 }
 
 /* --- one manager of several ------------------------------------------------------------------ */

@@ -9,6 +9,7 @@
 #ifndef ORDEAL_FAULTS_DAEMONS_H
 #define ORDEAL_FAULTS_DAEMONS_H
 
+#include <jansson.h>
 #include <stddef.h>
 
 #include "lib/base/arena.h"
@@ -31,5 +32,7 @@ MUST_CHECK enum status daemon_find(struct arena *arena, const char *name,
 MUST_CHECK enum status daemon_find_manager(struct arena *arena, const char *name,
                                            const char *data_directory,
                                            struct daemon_processes *ret_found, struct error *err);
+/* An object whose keys are the targets of their descriptors: paths, or "socket:[INODE]". */
+json_t *daemon_open_files(struct arena *arena, const struct daemon_processes *processes);
 
 #endif

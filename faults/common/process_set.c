@@ -27,10 +27,15 @@ bool process_word_is_manager(const char *word)
     return strcmp(word, PROCESS_MANAGER) == 0 || strcmp(word, "patroni") == 0;
 }
 
+static bool is_dcs(const char *word)
+{
+    return strcmp(word, "etcd") == 0 || strcmp(word, "consul") == 0;
+}
+
 bool process_word_is_daemon(const char *word)
 {
-    return process_word_is_manager(word) || strcmp(word, "etcd") == 0 ||
-           strcmp(word, "haproxy") == 0 || strcmp(word, "pgbouncer") == 0;
+    return process_word_is_manager(word) || is_dcs(word) || strcmp(word, "haproxy") == 0 ||
+           strcmp(word, "pgbouncer") == 0;
 }
 
 unsigned process_word_impact(const char *word, bool killed)
@@ -38,7 +43,7 @@ unsigned process_word_impact(const char *word, bool killed)
     if (process_word_is_manager(word))
         return IMPACT_MANAGER;
     if (process_word_is_daemon(word))
-        return strcmp(word, "etcd") == 0 ? IMPACT_DCS : IMPACT_PROXY;
+        return is_dcs(word) ? IMPACT_DCS : IMPACT_PROXY;
     if (process_word_has_postmaster(word))
         return IMPACT_SERVER;
     if (strncmp(word, "archive", strlen("archive")) == 0)

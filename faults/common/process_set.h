@@ -14,7 +14,7 @@
 #define PROCESS_EVERYTHING "everything"     /* the postmaster and its children */
 #define PROCESS_ARCHIVING "archive-command" /* what the archiver has called, while that runs */
 #define PROCESS_MANAGER "manager"           /* the HA manager's daemon, whichever that is */
-#define PROCESS_DAEMONS "patroni|etcd|haproxy|pgbouncer|" PROCESS_MANAGER
+#define PROCESS_DAEMONS "patroni|etcd|consul|haproxy|pgbouncer|" PROCESS_MANAGER
 
 struct process_choice {
     const char *process; /* a class or one of these words */

@@ -118,18 +118,10 @@ bool tcp_socket_is_local(const struct tcp_socket *socket)
     return IN6_ARE_ADDR_EQUAL(&socket->local, &socket->remote) || tcp_address_is_loopback(remote);
 }
 
-bool tcp_socket_is_held_by(const struct tcp_socket *socket, pid_t pid)
+bool tcp_socket_is_among(const struct tcp_socket *socket, const json_t *files)
 {
-    char path[48], wanted[48];
+    char target[48];
 
-    snprintf(path, sizeof path, "/proc/%d/fd", (int) pid);
-    snprintf(wanted, sizeof wanted, "socket:[%lu]", socket->inode);
-    OWNED_DIR DIR *files = opendir(path);
-    for (const struct dirent *entry; files != NULL && (entry = readdir(files)) != NULL;) {
-        char target[sizeof wanted] = "";
-        if (readlinkat(dirfd(files), entry->d_name, target, sizeof target - 1) > 0 &&
-            strcmp(target, wanted) == 0)
-            return true;
-    }
-    return false;
+    snprintf(target, sizeof target, "socket:[%lu]", socket->inode);
+    return json_object_get(files, target) != NULL;
 }

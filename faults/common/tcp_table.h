@@ -3,6 +3,7 @@
 #ifndef ORDEAL_FAULTS_TCP_TABLE_H
 #define ORDEAL_FAULTS_TCP_TABLE_H
 
+#include <jansson.h>
 #include <netinet/in.h>
 #include <stdbool.h>
 #include <sys/types.h>
@@ -31,6 +32,7 @@ void tcp_socket_remote_text(const struct tcp_socket *socket, char text[INET6_ADD
 void tcp_socket_local_text(const struct tcp_socket *socket, char text[INET6_ADDRSTRLEN]);
 /* Are both ends on this host? */
 bool tcp_socket_is_local(const struct tcp_socket *socket);
-bool tcp_socket_is_held_by(const struct tcp_socket *socket, pid_t pid);
+/* `files` is from daemon_open_files(). */
+bool tcp_socket_is_among(const struct tcp_socket *socket, const json_t *files);
 
 #endif

@@ -263,7 +263,7 @@ static enum status check_daemons(const struct fault_context *context,
                                  const struct fault_volume *volume, const char *point,
                                  struct error *err)
 {
-    const char *const names[] = {context->ha.process, "etcd", "haproxy", "pgbouncer"};
+    const char *const names[] = {context->ha.process, "etcd", "consul", "haproxy", "pgbouncer"};
     enum status status = STATUS_OK;
 
     for (size_t i = 0; i < sizeof names / sizeof names[0] && status == STATUS_OK; i++)

@@ -11,14 +11,6 @@
 
 /* --- the record ------------------------------------------------------------------------------ */
 
-static bool is_held(const struct tcp_socket *socket, const struct daemon_processes *daemon)
-{
-    for (size_t i = 0; i < daemon->count; i++)
-        if (tcp_socket_is_held_by(socket, daemon->items[i].pid))
-            return true;
-    return false;
-}
-
 /* The agent probes as its own user, and a manager runs as the owner of the data directory. */
 static bool is_user_of_clients(const struct fault_context *context, uid_t uid)
 {
@@ -29,14 +21,14 @@ static bool is_user_of_clients(const struct fault_context *context, uid_t uid)
 }
 
 static void record_member(const struct fault_context *context, const struct tcp_table *sockets,
-                          const struct daemon_processes *etcd, json_t *link)
+                          const json_t *etcd, json_t *link)
 {
     int port = context->ha.dcs_port;
 
     for (size_t i = 0; i < sockets->count; i++) {
         const struct tcp_socket *socket = &sockets->items[i];
         if ((socket->listening ? socket->local_port : socket->remote_port) != port ||
-            !is_held(socket, etcd))
+            !tcp_socket_is_among(socket, etcd))
             continue;
         if (!socket->listening && tcp_socket_is_local(socket))
             json_array_append_new(json_object_get(link, "own_ports"),
@@ -60,9 +52,24 @@ enum status dcs_link_record(const struct fault_context *context, json_t *record,
         json_array_append_new(json_object_get(link, "known"),
                               json_string(context->peers[i].address));
     if (daemon_find(arena, "etcd", &etcd, NULL) == STATUS_OK)
-        record_member(context, &sockets, &etcd, link);
+        record_member(context, &sockets, daemon_open_files(arena, &etcd), link);
     json_object_set_new(record, "dcs_link", link);
     return STATUS_OK;
+}
+
+bool dcs_link_has_local_etcd(void)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct daemon_processes etcd = {0};
+    json_t *files = daemon_find(arena, "etcd", &etcd, NULL) == STATUS_OK
+                        ? daemon_open_files(arena, &etcd)
+                        : NULL;
+
+    for (void *file = json_object_iter(files); file != NULL;
+         file = json_object_iter_next(files, file))
+        if (strstr(json_object_iter_key(file), "/snap/db") != NULL)
+            return true;
+    return false;
 }
 
 /* --- the rules ------------------------------------------------------------------------------- */

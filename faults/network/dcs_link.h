@@ -27,5 +27,7 @@ void dcs_link_write_exemption(int port, bool input, struct buffer *script);
  */
 MUST_CHECK enum status dcs_link_observe(const json_t *record, struct observation *observation,
                                         struct error *err);
+/* Does an etcd member run here, and not just a proxy or a gateway? */
+bool dcs_link_has_local_etcd(void);
 
 #endif

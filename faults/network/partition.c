@@ -46,6 +46,7 @@ struct partition {
     bool served_there; /* port: one of the peers accepted a connection */
     int dcs_port;
     bool any_dcs;           /* dcs_port is also cut on hosts that the topology does not know */
+    bool relayed_dcs;       /* and on loopback, where a Consul agent or an etcd proxy may listen */
     const json_t *dcs_link; /* only DCS clients are cut, and `port` is dcs_port; else NULL */
     size_t count, dcs_hosts;
     struct peer *peers;
@@ -101,6 +102,7 @@ static enum status read_record(struct arena *arena, const json_t *record,
         .served_there = json_flag(record, "served_there", false),
         .dcs_port = (int) json_number(record, "dcs_port", 0),
         .any_dcs = json_flag(record, "any_dcs", false),
+        .relayed_dcs = json_flag(record, "relayed_dcs", false),
         .dcs_link = json_object_get(record, "dcs_link"),
         .verdict = "drop",
         .hook = "output",
@@ -186,7 +188,10 @@ static void write_chain(const struct partition *partition, bool input, struct bu
         write_peer(partition, &partition->peers[i], input, counter, script);
     }
     if (partition->any_dcs)
-        buffer_printf(script, "%s != \"lo\" tcp %s %d drop\n", input ? "iifname" : "oifname",
+        buffer_printf(script, "%s tcp %s %d drop\n",
+                      partition->relayed_dcs ? ""
+                      : input                ? "iifname != \"lo\""
+                                             : "oifname != \"lo\"",
                       input ? "sport" : "dport", partition->dcs_port);
     if (partition->everybody)
         buffer_printf(script, "%s != \"lo\" drop\n", input ? "iifname" : "oifname");
@@ -364,7 +369,8 @@ enum status partition_record(const struct fault_context *context,
         "dcs_port", context->ha.dcs_port);
     /* or a leader would keep its lock on hosts that the topology does not list */
     if (order->dcs_hosts && !order->dcs_only && order->port == 0 && context->ha.process != NULL)
-        json_object_set_new(record, "any_dcs", json_true());
+        json_object_update_new(record, json_pack("{s:b, s:b}", "any_dcs", true, "relayed_dcs",
+                                                 !dcs_link_has_local_etcd()));
     enum status status = add_peers(context, order, record, err);
     if (status == STATUS_OK && order->dcs_only)
         status = dcs_link_record(context, record, err);

@@ -75,11 +75,20 @@ static bool is_outgoing_hop(const struct search *search, const struct tcp_socket
     return false;
 }
 
+static bool is_held_by(const struct tcp_socket *socket, pid_t pid)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct process_id id = {.pid = pid};
+
+    return tcp_socket_is_among(socket,
+                               daemon_open_files(arena, &(struct daemon_processes){1, &id}));
+}
+
 static bool holds_hop(const struct search *search, pid_t pid)
 {
     for (size_t i = 0; i < search->sockets.count; i++)
         if (is_outgoing_hop(search, &search->sockets.items[i]) &&
-            tcp_socket_is_held_by(&search->sockets.items[i], pid))
+            is_held_by(&search->sockets.items[i], pid))
             return true;
     return false;
 }
@@ -107,7 +116,7 @@ static void add_incoming(const struct search *search, pid_t pid)
 
     for (size_t i = 0; i < search->sockets.count; i++) {
         const struct tcp_socket *socket = &search->sockets.items[i];
-        if (!is_incoming(search, socket) || !tcp_socket_is_held_by(socket, pid))
+        if (!is_incoming(search, socket) || !is_held_by(socket, pid))
             continue;
         tcp_socket_remote_text(socket, client);
         tcp_socket_local_text(socket, server);
