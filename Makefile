@@ -39,8 +39,8 @@ PACKAGES_RUN := $(sort $(PACKAGES_LIBRARIES) $(PACKAGES_AGENT) $(PACKAGES_AGENT_
 PACKAGES_BUILD := build-essential pkg-config libpq-dev libjansson-dev libyaml-dev libssl-dev \
 	libcurl4-openssl-dev liblz4-dev libzstd-dev libbrotli-dev zlib1g-dev libssh2-1-dev libjs-dygraphs check \
 	libnetfilter-queue-dev libmnl-dev
-PACKAGES_TEST := chromium chromium-driver cmark-gfm curl debootstrap iptables lz4 prometheus python3 python3-jsonschema \
-	python3-junitparser python3-selenium python3-yaml openssh-server sudo systemd xz-utils
+PACKAGES_TEST := chromium chromium-driver cmark-gfm curl debootstrap iptables keepalived lz4 prometheus python3 \
+	python3-jsonschema python3-junitparser python3-selenium python3-yaml openssh-server sudo systemd xz-utils
 PACKAGES_PATRONI := etcd-server haproxy python3-venv
 PACKAGES_VM := qemu-system-x86 dmsetup
 PACKAGES_NEWER := debootstrap patchelf

@@ -4,7 +4,7 @@
 schema: ordeal/scenario-1
 title: Erase all data volumes; the cluster must be restored from its archive
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }
-baseline: { for: 12s }
+baseline: { for: 20s } # longer than the RPO limit, so that a larger loss can show
 steady-state:
   - probe: writes.available
   - probe: replication.as-promised

@@ -139,17 +139,36 @@ static enum status fetch(const struct method_call *call, const struct session *s
     return status == STATUS_OK ? create_omitted(session, err) : status;
 }
 
-/* The end of its log says why it did not come up. */
-static enum status explain(const struct session *session, struct error *err)
+static const char *end_of_log(struct arena *arena, const struct session *session)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
     const char *argv[] = {"tail", "-c", "65536",
                           arena_printf(arena, "%s/restore.log", session->database.data), NULL};
     OWNED_RESULT struct process_result result = {0};
     enum status status =
         process_run(&(struct process_spec){.argv = argv, .timeout_ms = CLEAN_MS}, &result, NULL);
-    const char *log = status == STATUS_OK ? buffer_text(&result.output) : "";
 
+    return status == STATUS_OK ? arena_strdup(arena, buffer_text(&result.output)) : "";
+}
+
+/* PostgreSQL takes any failure of restore_command for the end of the archive. */
+static void quote_archiver(const struct session *session, json_t *result)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *output = restored_server_last_fetch(arena, end_of_log(arena, session));
+    struct error error = {0};
+
+    if (output[0] == '\0')
+        return;
+    error_set(&error, STATUS_FAILED, "restore_command said");
+    program_explain("", output, &error);
+    json_object_set_new(result, "archiver_error", json_lossy_string(error.message));
+}
+
+/* The end of its log says why it did not come up. */
+static enum status explain(const struct session *session, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *log = end_of_log(arena, session);
     const char *advice = restored_server_advice(log);
     enum status code = advice != NULL ? STATUS_UNSUPPORTED : STATUS_FAILED;
 
@@ -283,6 +302,8 @@ static enum status run_it(const struct method_call *call, const struct session *
     bool wanted = json_flag(call->params, "examine", false);
     if (status == STATUS_OK)
         status = read_it(call, session, ret_result, err);
+    if (status == STATUS_OK)
+        quote_archiver(session, *ret_result);
     if (status == STATUS_OK && wanted)
         status = examine(call, session, *ret_result, err);
     if (server.pidfd >= 0)

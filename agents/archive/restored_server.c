@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 #include "agents/archive/restored_server.h"
 
+#include <fnmatch.h>
 #include <string.h>
 
 #include "agents/postgres/postgres_local.h"
 #include "lib/base/owned.h"
 #include "lib/base/quote.h"
 #include "lib/data/json.h"
+#include "lib/os/program_error.h"
 
 enum { ORIGINS = 1000, MIB = 1024 * 1024 };
 
@@ -94,5 +96,21 @@ const char *restored_server_advice(const char *log)
     for (size_t i = 0; i < sizeof causes / sizeof causes[0]; i++)
         if (strstr(log, causes[i].sign) != NULL)
             return causes[i].advice;
-    return NULL;
+    return program_error_is_local(log) ? "Check the restoring node and \"archive: scratch\"."
+                                       : NULL;
+}
+
+const char *restored_server_last_fetch(struct arena *arena, const char *log)
+{
+    static const char of_server[] = "[0-9]*-*-* * [[]*] ????? *:  *"; /* log_line_prefix above */
+    char *rest = arena_strdup(arena, log);
+    const char *output = "";
+
+    for (const char *line;
+         (line = strsep(&rest, "\n")) != NULL && strstr(line, "LOG:  redo done") == NULL;)
+        if (strstr(line, "LOG:  restored log file") != NULL)
+            output = "";
+        else if (line[0] != '\0' && fnmatch(of_server, line, 0) != 0)
+            output = arena_printf(arena, "%s%s\n", output, line);
+    return output;
 }

@@ -13,5 +13,7 @@ void restored_server_settings(struct buffer *text, const struct method_call *cal
  * the archive may be the cause.
  */
 const char *restored_server_advice(const char *log);
+/* What restore_command printed between the last file that it delivered and the end of redo. */
+const char *restored_server_last_fetch(struct arena *arena, const char *log);
 
 #endif

@@ -17,4 +17,8 @@ json_t *host_boot_facts(const char *root, const char *state, pid_t pid);
 /* {program, shared_mount?} of a DCS member on this host, or null. `mounts` are PostgreSQL's. */
 json_t *host_dcs_facts(const struct disk_mount *mounts, size_t count);
 
+struct method_call;
+MUST_CHECK enum status host_connections(const struct method_call *call, json_t **ret_result,
+                                        struct error *err);
+
 #endif

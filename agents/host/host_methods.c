@@ -59,5 +59,6 @@ static enum status node_facts(const struct method_call *call, json_t **ret_resul
 
 const struct method host_methods[] = {
     {.name = "node.facts", .job = true, .timeout_ms = FACTS_MS, .call = node_facts},
+    {.name = "node.connections", .job = true, .timeout_ms = FACTS_MS, .call = host_connections},
     {0},
 };

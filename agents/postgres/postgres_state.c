@@ -55,6 +55,8 @@ static const char state_query[] =
     " 'state', state, 'sync_state', sync_state, 'sent_lsn', sent_lsn::text,"
     " 'flush_lsn', flush_lsn::text, 'replay_lsn', replay_lsn::text) ORDER BY application_name),"
     " '[]') FROM pg_stat_replication),"
+    "'started', (SELECT extract(epoch FROM min(backend_start))::text FROM pg_stat_activity"
+    " WHERE backend_type = 'checkpointer'),"
     "'hung_writes', (SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend'"
     " AND lower(wait_event) IN ('datafileextend', 'datafilewrite', 'slruwrite')"
     " AND state_change < clock_timestamp() - interval '1 second'),"
@@ -65,7 +67,7 @@ static const char state_query[] =
     " 'restart_lsn', restart_lsn::text) ORDER BY slot_name), '[]') FROM pg_replication_slots),"
     "'settings', (SELECT json_object_agg(name, reset_val) FROM pg_settings WHERE name IN"
     " ('archive_mode', 'data_checksums', 'fsync', 'full_page_writes', 'hot_standby',"
-    " 'max_connections',"
+    " 'archive_timeout', 'cluster_name', 'max_connections',"
     " 'primary_slot_name', 'recovery_min_apply_delay', 'server_version', 'wal_level',"
     " 'wal_log_hints', 'wal_receiver_timeout', 'wal_sender_timeout')))"
     " FROM (SELECT pg_is_in_recovery() AS r) AS recovery";

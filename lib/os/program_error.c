@@ -150,3 +150,15 @@ const char *program_error_stream(const char *output, const char *errors)
 
     return errors[0] == '\0' || only_output_is_marked ? output : errors;
 }
+
+bool program_error_is_local(const char *text)
+{
+    static const char *const signs[] = {"cross-device link", "no space left on device",
+                                        "disk quota exceeded", "too many open files",
+                                        "cannot allocate memory"};
+
+    for (size_t i = 0; i < sizeof signs / sizeof signs[0]; i++)
+        if (strcasestr(text, signs[i]) != NULL)
+            return true;
+    return false;
+}

@@ -6,6 +6,8 @@
 #ifndef ORDEAL_LIB_PROGRAM_ERROR_H
 #define ORDEAL_LIB_PROGRAM_ERROR_H
 
+#include <stdbool.h>
+
 #include "lib/base/arena.h"
 
 enum { PROGRAM_ERROR_BYTES = 600 };
@@ -17,5 +19,7 @@ enum { PROGRAM_ERROR_BYTES = 600 };
 const char *program_error(struct arena *arena, const char *text);
 /* The one of stdout and stderr that has the error; some programs log to stdout. */
 const char *program_error_stream(const char *output, const char *errors);
+/* Does the text blame the host on which the program ran, whatever its input was? */
+bool program_error_is_local(const char *text);
 
 #endif

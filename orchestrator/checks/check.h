@@ -17,7 +17,7 @@ enum verdict { VERDICT_INCONCLUSIVE, VERDICT_PASS, VERDICT_FAIL, VERDICT_SKIPPED
 
 struct check_result {
     enum verdict verdict;
-    char text[512];          /* one line for people, with the numbers that decided */
+    char text[1024];         /* one line for people, with the numbers that decided */
     json_t *value;           /* number, or NULL when it has none */
     json_t *bound;           /* its limit, or NULL */
     const char *unit;        /* "ms", "transactions" ..., or NULL */
@@ -26,6 +26,7 @@ struct check_result {
     json_t *details;         /* object, only for result.json; nothing else reads it */
     json_t *unjudged;        /* array of strings: what it could not evaluate */
     json_t *warnings;        /* array of strings; also in the details */
+    bool follows;            /* a failure that comes from a member that has not recovered */
     bool of_growth;          /* it depends on how long the workload ran, such as used space */
     struct figures *figures; /* set by the caller, and shared by all checks of the run */
 };

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "orchestrator/analysis/causes.h"
 #include "orchestrator/analysis/ledger/count_text.h"
 #include "orchestrator/analysis/ledger/exposure.h"
 #include "orchestrator/analysis/ledger/loss.h"
@@ -35,6 +36,7 @@ struct durability {
     bool verified;         /* the final primary's present set was compared */
     const struct record_present *primary;
     struct reasons wrong;    /* found defects */
+    size_t of_missing;       /* of those: differences on members that have not recovered */
     struct reasons doubtful; /* evidence that is missing or contradicts itself */
 };
 
@@ -172,7 +174,9 @@ static void check_standby(struct durability *d, const char *node)
         check_unjudged(d->result, "%s: %s", node, present->problem);
     } else {
         check_scans(d, present->event);
+        size_t before = d->wrong.count;
         compare_standby(d, node, &present->set);
+        d->of_missing += cause_is_missing(d->record, node) ? d->wrong.count - before : 0;
     }
 }
 
@@ -359,11 +363,14 @@ static void name_unreplicated(struct durability *d)
 
 static void name_losses(struct durability *d)
 {
+    if (exceeds_rpo(d))
+        reasons_add(&d->wrong, "%s%s", rpo_text(d),
+                    RECORD_LAST(d->record, ha_restore) != NULL
+                        ? cause_of_unarchived(d->record, d->arena)
+                        : "");
     if (forbidden_losses(d) > 0)
         reasons_add(&d->wrong, "lost %" PRIu64 " of %" PRIu64 " acknowledged commits (%s)",
                     d->counts.lost, d->counts.acked, loss_cause(d));
-    if (exceeds_rpo(d))
-        reasons_add(&d->wrong, "%s", rpo_text(d));
     if (against_rpo(d) == LIMIT_UNDECIDED)
         reasons_add(&d->doubtful, "%s: too close to decide, %s", rpo_text(d),
                     reasons_between(d->arena, lost_interval(d)));
@@ -507,6 +514,7 @@ static void set_figures(const struct durability *d)
 
 static void conclude(struct durability *d)
 {
+    d->result->follows = d->wrong.count == d->of_missing;
     if (d->wrong.count > 0)
         check_conclude(d->result, VERDICT_FAIL, "%s", reasons_text(&d->wrong));
     else if (d->doubtful.count > 0)

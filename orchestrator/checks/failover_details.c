@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* What the check `failover-time` has measured: figures for reports, details for result.json. */
+#include "orchestrator/analysis/outage/response.h"
 #include "orchestrator/checks/failover.h"
 
 /* --- figures ---------------------------------------------------------------------------------- */
@@ -51,6 +52,8 @@ void failover_set_figures(struct failover *f)
                                      .endpoint_cause = failover_endpoint_cause(
                                          f, f->failover != NULL ? f->failover : f->longest)};
     set_outages(f, figures);
+    figures->response =
+        f->faults->count > 0 ? response_text(f->record, &f->incidents, f->arena) : NULL;
     if (injections_first(f->faults) != NULL) {
         f->brownout = brownout_measure(f->record, f->outage, f->faults);
         figures->brownout = brownout_text(&f->brownout, f->arena);

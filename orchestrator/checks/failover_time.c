@@ -279,14 +279,27 @@ static const char *outage_text(const struct failover *f)
                         in_ms(failover_length_ns(f->longest)) / 1000);
 }
 
+/* Where writes may stall for a time, only the rest of an outage is held against the limit. */
+static const char *judged_text(const struct failover *f)
+{
+    const struct gap *gap = failover_headline(f);
+    struct period rest = stalls_outside(&f->stalls, (struct period){gap->begin_ns, gap->end_ns});
+
+    if (f->max_ns == 0 || !f->interrupted || !stalls_touch(&f->stalls, gap) ||
+        ended_its_fault(f, f->longest))
+        return "";
+    return arena_printf(f->arena, ", %.3f s outside the expected stall",
+                        in_ms(rest.until_ns - rest.from_ns) / 1000);
+}
+
 static const char *sentence(const struct failover *f)
 {
     char limit[32];
 
     if (f->longest == NULL)
         return "nothing to measure";
-    const char *text =
-        arena_printf(f->arena, "%s%s%s", outage_text(f), failover_text(f), restart_text(f));
+    const char *text = arena_printf(f->arena, "%s%s%s%s", outage_text(f), failover_text(f),
+                                    restart_text(f), judged_text(f));
     if (f->max_ns > 0)
         text = arena_printf(f->arena, "%s, limit %s", text,
                             units_duration_text(f->max_ns / NS_PER_MS, limit, sizeof limit));
@@ -301,6 +314,8 @@ static void conclude(struct failover *f)
 {
     for (size_t i = 0; i < f->unproven.count && i < REASONS_KEPT; i++)
         reasons_add(&f->doubtful, "%s", f->unproven.texts[i]);
+    f->result->follows =
+        f->longest != NULL && f->longest->gap.open && RECORD_FIRST(f->record, member_error) != NULL;
     if (f->wrong.count > 0)
         check_conclude(f->result, VERDICT_FAIL, "%s; %s", reasons_text(&f->wrong), sentence(f));
     else if (f->doubtful.count > 0)

@@ -27,6 +27,7 @@ struct availability {
     bool of_new_connections; /* outage_ns is theirs, and longer than established_ns */
     int64_t established_ns;
     struct opt_int new_connections_ns; /* when it is longer, but not held against the limit */
+    const char *response;              /* what the cluster did, as a phrase; NULL: unknown */
     const char *endpoint_cause;        /* or NULL */
     struct {
         size_t count;

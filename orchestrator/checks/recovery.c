@@ -5,6 +5,7 @@
  */
 #include "lib/base/clock.h"
 #include "lib/base/units.h"
+#include "orchestrator/analysis/causes.h"
 #include "orchestrator/analysis/samples/memory.h"
 #include "orchestrator/checks/check.h"
 
@@ -184,10 +185,10 @@ static enum status evaluate(struct analysis *analysis, struct values params,
                        timeout != NULL ? "; still not recovered: " : "",
                        timeout != NULL ? missing_text(timeout, analysis->arena) : "");
     else if (timeout != NULL)
-        check_conclude(
-            result, VERDICT_FAIL, "not recovered in time: %s%s%s",
-            missing_text(timeout, analysis->arena),
-            timeout->whose[0] == '\0' ? "" : "; responsible for the repair: ", timeout->whose);
+        check_conclude(result, VERDICT_FAIL, "not recovered in time: %s%s%s%s",
+                       missing_text(timeout, analysis->arena),
+                       timeout->whose[0] == '\0' ? "" : "; responsible for the repair: ",
+                       timeout->whose, cause_of_missing(analysis->record, analysis->arena));
     else if (recovered == NULL)
         check_conclude(result, VERDICT_INCONCLUSIVE,
                        "the outcome of the recovery was not recorded");

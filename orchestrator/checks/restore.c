@@ -12,7 +12,9 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "lib/os/program_error.h"
 #include "lib/pg/pg.h"
+#include "orchestrator/analysis/causes.h"
 #include "orchestrator/analysis/ledger/count_text.h"
 #include "orchestrator/analysis/ledger/present_sets.h"
 #include "orchestrator/checks/check.h"
@@ -24,11 +26,12 @@ struct restoring {
     struct arena *arena;
     const struct event_restore *event;
     const struct present *primary, *restored;
-    int64_t end_timeline;    /* on which the recovery ended */
-    uint32_t final_timeline; /* of the primary; 0: unknown */
-    uint64_t end_lsn;        /* of the recovery; 0: unknown */
-    uint64_t due_lsn;        /* all before it must have come back */
-    int64_t most_ms;         /* that it may take; 0: any time */
+    int64_t end_timeline;                       /* on which the recovery ended */
+    uint32_t final_timeline;                    /* of the primary; 0: unknown */
+    uint64_t end_lsn;                           /* of the recovery; 0: unknown */
+    const struct run_timeline_end *missed_fork; /* past which it followed the old timeline */
+    uint64_t due_lsn;                           /* all before it must have come back */
+    int64_t most_ms;                            /* that it may take; 0: any time */
     /* The lowest position that was read by a transaction which began then or later. */
     int64_t from_ns;
     size_t bucket_count;
@@ -167,9 +170,41 @@ static int64_t rpo_ns(const struct restoring *all)
     return all->first_beyond_ns == 0 ? 0 : all->last_ns - all->first_beyond_ns;
 }
 
+/*
+ * Until the first segment of a new timeline is archived, PostgreSQL replays the old timeline's
+ * segment instead, past the fork, and yet records its end as a position on the new timeline.
+ */
+static const struct run_timeline_end *find_missed_fork(const struct restoring *all,
+                                                       const struct history *history)
+{
+    uint64_t newest_lsn = 0; /* of the cluster's commits that came back */
+    struct walk walk;
+
+    if (archived_lsn(all->event) == 0)
+        return NULL;
+    walk_begin(&walk, all->record, all->arena);
+    while (walk_next(&walk))
+        if (walk.at->kind == LEDGER_OUTCOME && is_write(&walk) && walk.at->lsn > newest_lsn &&
+            present_has(all->restored, walk.at->client, walk.at->seq) &&
+            present_has(all->primary, walk.at->client, walk.at->seq))
+            newest_lsn = walk.at->lsn;
+    EACH (fork, *history)
+        if (fork->lsn >= archived_lsn(all->event) && fork->lsn >= newest_lsn &&
+            fork->lsn < all->end_lsn)
+            return fork;
+    return NULL;
+}
+
+/* How far the recovery has followed the cluster's history. */
+static uint64_t followed_lsn(const struct restoring *all)
+{
+    return all->missed_fork != NULL ? all->missed_fork->lsn : all->end_lsn;
+}
+
 static uint64_t rpo_bytes(const struct restoring *all)
 {
-    return all->event->server_lsn <= all->end_lsn ? 0 : all->event->server_lsn - all->end_lsn;
+    return all->event->server_lsn <= followed_lsn(all) ? 0
+                                                       : all->event->server_lsn - followed_lsn(all);
 }
 
 static int64_t took_ms(const struct event_restore *event)
@@ -234,7 +269,7 @@ static const char *data_failure(const struct restoring *all)
         return arena_printf(
             arena, "the restored server lacks %s from before the end of the archive (first: %s)",
             count_text(arena, all->missing, "acknowledged commit"), all->example);
-    if (all->strange > 0)
+    if (all->strange > 0 && all->missed_fork == NULL)
         return arena_printf(arena,
                             "restored %s that the cluster does not have: the archive leads to "
                             "another timeline",
@@ -281,7 +316,7 @@ static const char *doubt_of(const struct restoring *all, const struct tokens *to
     tokens_holes(tokens, &holes);
     if (holes.count > 0)
         return reasons_text(&holes);
-    if (all->back == 0)
+    if (all->expected == 0 || (all->back == 0 && archived_lsn(event) == 0))
         return "the archive ends before the first commit of the run";
     if (event->slowed_bytes.known && event->slowed_bytes.value == 0)
         return "the rate limit had no effect: the archiver bypassed the proxy of the object store";
@@ -309,12 +344,22 @@ static void conclude_pass(const struct restoring *all, struct check_result *resu
                                                  (double) event->slowed_bytes.value / 0x1p20)
                                   : "");
 
+    if (all->missed_fork != NULL)
+        check_warning(result,
+                      "a restore at this moment follows the abandoned timeline %" PRId64
+                      " past %s, since no WAL of the next one is archived yet",
+                      all->missed_fork->timeline, lsn_text(all, all->missed_fork->lsn));
+    if (all->back == 0)
+        check_unjudged(result, "the replay of the workload: none of its WAL was archived yet");
     if (event->target != NULL)
         check_conclude(result, VERDICT_PASS, "%s: all up to %s and no later ones (target %s)", back,
                        lsn_text(all, all->end_lsn), lsn_text(all, event->target->at));
     else if (all->beyond > 0)
-        check_conclude(result, VERDICT_PASS, "%s; the last %.1f s (%.1f MiB) were not archived yet",
-                       back, in_ms(rpo_ns(all)) / 1000, (double) rpo_bytes(all) / 0x1p20);
+        check_conclude(result, VERDICT_PASS,
+                       "%s; the last %.1f s (%.1f MiB) were not archived yet%s%s", back,
+                       in_ms(rpo_ns(all)) / 1000, (double) rpo_bytes(all) / 0x1p20,
+                       event->switched ? ", although Ordeal had switched segments for a fault" : "",
+                       cause_of_unarchived(all->record, all->arena));
     else
         check_conclude(result, VERDICT_PASS, "%s", back);
 }
@@ -363,12 +408,27 @@ static void add_details(const struct restoring *all, struct check_result *result
     check_detail(result, "examined", list);
 }
 
+/* Commits are missing because the recovery ended where it did. */
+static void conclude_short(const struct restoring *all, const char *failure,
+                           struct check_result *result)
+{
+    const char *said = all->event->archiver_error;
+
+    if (said == NULL)
+        check_conclude(result, VERDICT_FAIL, "%s", failure);
+    else if (program_error_is_local(said))
+        check_conclude(result, VERDICT_INCONCLUSIVE,
+                       "the test restore failed for a reason on %s; %s", all->event->node, said);
+    else
+        check_conclude(result, VERDICT_FAIL, "%s; %s", failure, said);
+}
+
 static void compare(struct restoring *all, const struct tokens *tokens, struct check_result *result)
 {
     const char *damage = first_damage(all->event, result);
 
     all->due_lsn =
-        archived_lsn(all->event) > all->end_lsn ? archived_lsn(all->event) : all->end_lsn;
+        archived_lsn(all->event) > followed_lsn(all) ? archived_lsn(all->event) : followed_lsn(all);
     if (find_span(all, tokens))
         note_positions(all);
     compare_tokens(all);
@@ -380,7 +440,9 @@ static void compare(struct restoring *all, const struct tokens *tokens, struct c
     if (failure == NULL)
         failure = time_failure(all);
     const char *doubt = doubt_of(all, tokens);
-    if (failure != NULL)
+    if (failure != NULL && damage == NULL && (ended_early(all) || all->missing > 0))
+        conclude_short(all, failure, result);
+    else if (failure != NULL)
         check_conclude(result, VERDICT_FAIL, "%s", failure);
     else if (doubt != NULL)
         check_conclude(result, VERDICT_INCONCLUSIVE, "%s", doubt);
@@ -430,10 +492,11 @@ static void evaluate_restored(struct analysis *analysis, const struct event_rest
                             .most_ms = max_ms.known ? max_ms.value : 0};
     const char *problem = find_sets(&all);
 
+    all.missed_fork = problem == NULL ? find_missed_fork(&all, &analysis->history) : NULL;
     if (problem == NULL)
         compare(&all, tokens_of(analysis), result);
     else if (ended_early(&all))
-        check_conclude(result, VERDICT_FAIL, "%s", early_end_text(&all));
+        conclude_short(&all, early_end_text(&all), result);
     else
         check_conclude(result, VERDICT_INCONCLUSIVE, "%s", problem);
 }

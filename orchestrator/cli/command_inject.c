@@ -15,6 +15,7 @@
 #include "orchestrator/cli/single_fault.h"
 #include "orchestrator/scenario/owners.h"
 #include "orchestrator/scenario/suggestion.h"
+#include "orchestrator/scenario/usage/usage.h"
 #include "topologies/ha/ha.h"
 
 enum { HOLD_MIN_MS = 100 };
@@ -206,6 +207,8 @@ static enum status resolve(struct inject *inject, struct error *err)
     enum status status = files_members(inject->arena, inject->single.topology,
                                        inject->single.cluster, &inject->state, err);
 
+    if (status == STATUS_OK && usage_matters(&inject->target))
+        scope.connections = usage_ask(inject->arena, inject->single.cluster, scope.topology);
     if (status == STATUS_OK)
         status = target_resolve(inject->arena, &inject->target, &scope, &inject->single.nodes, err);
     if (status == STATUS_OK && inject->far.role != NULL)

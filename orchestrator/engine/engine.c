@@ -459,6 +459,8 @@ static enum status work(struct engine *engine, struct error *err)
         engine->ha_begun = status == STATUS_OK;
     }
     if (status == STATUS_OK)
+        status = load_prepare(engine, engine->first_writer, err);
+    if (status == STATUS_OK) /* with the tables, since no later WAL may reach the archive */
         status = archive_begin(engine, err);
     if (status == STATUS_OK)
         status = load_begin(engine, engine->first_writer, err);

@@ -236,12 +236,15 @@ static enum status keep_name(struct engine *engine, const struct archiver *archi
     return STATUS_OK;
 }
 
-static enum status back_up(struct engine *engine, const struct archiver *archiver, const char *node,
-                           const json_t *earlier, const char first[WAL_NAME_SIZE],
-                           struct error *err)
+static enum status back_up(struct engine *engine, const struct archiver *archiver,
+                           const struct ha_member *primary, const json_t *earlier,
+                           const char first[WAL_NAME_SIZE], struct error *err)
 {
     const struct topology *topology = engine->topology;
     const struct archive_use use = archiver_use(topology);
+    const char *node = primary->node->name;
+    const char *timeout_s =
+        json_text(json_object_get(primary->state, "settings"), "archive_timeout", NULL);
     json_t *result = NULL;
     json_t *params = json_pack("{s:s, s:I, s:i, s:o}", "run", engine->run, "timeout_ms",
                                (json_int_t) backup_ms(engine), "busy", archiver->busy, "argv",
@@ -258,6 +261,9 @@ static enum status back_up(struct engine *engine, const struct archiver *archive
         json_object_set_new(result, "first", json_string(first));
         memcpy(engine->archive.first, first, WAL_NAME_SIZE);
     }
+    if (status == STATUS_OK && timeout_s != NULL)
+        json_object_set_new(result, "archive_timeout_ms",
+                            json_integer(1000 * strtoll(timeout_s, NULL, 10)));
     archive_journal(engine, EVENT_backup, node, status, result, err);
     return status;
 }
@@ -285,7 +291,7 @@ enum status archive_begin(struct engine *engine, struct error *err)
     archive_name_at(primary, primary->lsn, first);
     status = take_earlier(engine, earlier, first, err);
     if (status == STATUS_OK)
-        status = back_up(engine, archiver, primary->node->name, earlier, first, err);
+        status = back_up(engine, archiver, primary, earlier, first, err);
     return status == STATUS_OK ? STATUS_OK : error_context(err, "no fault was injected");
 }
 
@@ -380,8 +386,10 @@ static json_t *server_before(struct engine *engine, const struct ha_member *prim
         archived = waiting;
     pg_lsn_text(primary->lsn, lsn);
     pg_lsn_text(archived, archived_lsn);
-    return json_pack("{s:s, s:I, s:s*}", "server_lsn", lsn, "segment_bytes", (json_int_t) bytes,
-                     "archived_lsn", status == STATUS_OK ? archived_lsn : NULL);
+    return json_pack("{s:b, s:s, s:I, s:s*}", "switched",
+                     engine->archive.traffic.next_switch_ns != 0, "server_lsn", lsn,
+                     "segment_bytes", (json_int_t) bytes, "archived_lsn",
+                     status == STATUS_OK ? archived_lsn : NULL);
 }
 
 /* WAL-G fetches what there is of a file that is still being archived, which ends a recovery. */

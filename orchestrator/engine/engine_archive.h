@@ -9,7 +9,15 @@
 
 struct engine;
 
+struct archive_traffic {
+    const char *asked;           /* the primary, while a request to it is open */
+    char waiting[WAL_NAME_SIZE]; /* its oldest segment that is not archived */
+    int64_t stalls_ns;           /* from then on, that one has waited too long */
+    int64_t next_switch_ns;      /* 0: Ordeal has switched no segment for a fault */
+};
+
 struct engine_archive {
+    struct archive_traffic traffic;
     char first[WAL_NAME_SIZE]; /* segment from which the wanted backups need all; "": none */
     /* Where a primary stood, and its clock, when it was first seen after the last fault began. */
     size_t faults; /* that had begun by then */

@@ -59,4 +59,23 @@ void exercise_start(struct exercise *exercise);
 void exercise_close(struct exercise *exercise);
 void exercise_free(struct exercise *exercise); /* NULL is allowed */
 
+/* ---- connections.c ---- */
+
+void connections_begin(struct engine *engine);
+void connections_refresh(struct engine *engine);
+
+/* ---- archive_traffic.c ---- */
+
+struct injection;
+void archive_traffic_poll(struct engine *engine, const struct ha_state *state);
+/* At its undo: journals that a fault on the store had no effect, if the archiver never waited. */
+void archive_traffic_judge(struct injection *injection);
+
+/* ---- member_errors.c ---- */
+
+/* `missing` is that of the event recovery.timeout. */
+void member_errors_note(struct engine *engine, const struct ha_state *state, const json_t *missing);
+/* After the logs were fetched. */
+void member_errors_journal(struct engine *engine);
+
 #endif

@@ -57,8 +57,10 @@ void engine_wind_up(struct engine *engine)
     residue_after(engine);
     engine_leavable(engine, true);
     /* on a full disk the room that the journal has freed is for its last event */
-    if (!engine_hurried(engine) && journal_failure(engine->journal, &error) == STATUS_OK)
+    if (!engine_hurried(engine) && journal_failure(engine->journal, &error) == STATUS_OK) {
         logs_fetch(engine);
+        member_errors_journal(engine);
+    }
     engine_leavable(engine, false);
 }
 

@@ -8,6 +8,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/scenario/step_outlook.h"
+#include "orchestrator/scenario/usage/usage.h"
 
 /* ---- before the preflight ---- */
 
@@ -114,6 +115,29 @@ static void ask_resets(struct engine *engine)
         owners_ask(engine->arena, engine->cluster, topology, &resets, on_reset_refused, engine);
 }
 
+/* Such as HAProxy where the proxies are poolers, or etcd where the DCS is ZooKeeper. */
+static void refuse_missing_daemons(struct engine *engine)
+{
+    struct target_scope scope = {.topology = engine->topology};
+
+    for (size_t i = 0; i < engine->scenario->step_count && engine->refusals == 0; i++) {
+        const struct step *step = &engine->scenario->steps[i];
+        bool runs = step->optional || !usage_matters(&step->target);
+
+        if (!runs && scope.connections == NULL)
+            scope.connections = usage_ask(engine->arena, engine->cluster, engine->topology);
+        for (size_t j = 0; !runs && j < engine->topology->node_count; j++)
+            runs = target_may_be(&step->target, &engine->topology->nodes[j]) &&
+                   usage_of(&step->target, &scope, &engine->topology->nodes[j]) != USAGE_NO_DAEMON;
+        engine->refused_lack = !runs;
+        if (!runs)
+            preflight_refuse(engine, "no-daemon", NULL,
+                             "Name the process that this cluster uses, or leave the scenario out.",
+                             "step %s: %s does not run on any node that it may hit", step->name,
+                             json_text(step->params, "process", "the daemon"));
+    }
+}
+
 /* "checks.recovery", "checks.recovery.max" ... */
 static json_t *given_keys(const struct scenario *scenario)
 {
@@ -163,5 +187,6 @@ enum status fit_settings(struct engine *engine, struct error *err)
         return status;
     ask_longer_holds(engine, before);
     ask_resets(engine);
+    refuse_missing_daemons(engine);
     return preflight_outcome(engine, err);
 }

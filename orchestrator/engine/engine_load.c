@@ -354,7 +354,7 @@ static void note_kept(struct engine *engine, const json_t *result)
  * Not to be left in the middle: a job that still makes the tables, or workers that nobody knows of,
  * would outlive what takes them away. A signal is heeded right after.
  */
-enum status load_begin(struct engine *engine, const char *primary, struct error *err)
+enum status load_prepare(struct engine *engine, const char *primary, struct error *err)
 {
     OWNED_JSON json_t *result = NULL;
 
@@ -364,10 +364,15 @@ enum status load_begin(struct engine *engine, const char *primary, struct error 
 
     engine->prepared = status != STATUS_REFUSED; /* also when it stopped half-way */
     note_kept(engine, result);
-    if (status == STATUS_OK) {
-        load_fit_to_members(engine, primary);
-        status = on_each_load(engine, "load.start", start_params, err);
-    }
+    cluster_unshield(engine->cluster);
+    return status == STATUS_OK ? STATUS_OK : error_context(err, "could not start the workload");
+}
+
+enum status load_begin(struct engine *engine, const char *primary, struct error *err)
+{
+    cluster_shield(engine->cluster);
+    load_fit_to_members(engine, primary);
+    enum status status = on_each_load(engine, "load.start", start_params, err);
     cluster_unshield(engine->cluster);
     if (status != STATUS_OK)
         return error_context(err, "could not start the workload");

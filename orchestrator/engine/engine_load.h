@@ -29,6 +29,7 @@ struct load_sample {
     int64_t at_ns, acked;
 };
 
+MUST_CHECK enum status load_prepare(struct engine *engine, const char *primary, struct error *err);
 MUST_CHECK enum status load_begin(struct engine *engine, const char *primary, struct error *err);
 MUST_CHECK enum status load_baseline(struct engine *engine, struct error *err);
 /* The workload's counter at an instant of the first client node's clock. */

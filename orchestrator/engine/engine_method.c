@@ -114,6 +114,7 @@ static void on_survey(void *argument, const struct ha_state *state)
     json_decref(engine->standbys);
     engine->standbys = step_standbys_json(state);
     engine_journal_members(engine, state, false);
+    archive_traffic_poll(engine, state);
     archive_look(engine, state, engine->faults_before_survey);
 }
 
@@ -121,6 +122,7 @@ static void survey_again(void *argument)
 {
     struct engine *engine = argument;
 
+    connections_refresh(engine);
     if (engine->surveying)
         return;
     engine->surveying = true;
@@ -343,6 +345,7 @@ static enum status start_steps(struct engine *engine, struct error *err)
 enum status method_run(struct engine *engine, struct error *err)
 {
     make_steps(engine);
+    connections_begin(engine);
     enum status status = engine->exercise != NULL ? await_operator(engine, err) : STATUS_OK;
 
     if (status == STATUS_OK)

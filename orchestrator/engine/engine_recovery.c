@@ -205,12 +205,14 @@ static enum status confirm(struct engine *engine, int64_t began_ns, const struct
         if (relieve_late_members(engine, &state))
             overdue = NULL;
         if (deadline_passed(engine->recovery.deadline_ns) || engine_hurried(engine)) {
+            json_t *missing = missing_json(&state, &why);
+
+            member_errors_note(engine, &state, missing);
             engine_journal_members(engine, &state, true);
             journal_event(engine->journal, EVENT_recovery_timeout,
                           json_pack("{s:I, s:o, s:s, s:s}", "ms",
                                     (json_int_t) ((clock_boot_ns() - began_ns) / NS_PER_MS),
-                                    "missing", missing_json(&state, &why), "text", why.message,
-                                    "whose",
+                                    "missing", missing, "text", why.message, "whose",
                                     ha_awaits_answer(&state) ? "" : engine->ha.driver->whose));
             return error_set(err, STATUS_TIMEOUT, "the cluster has not recovered: %s", why.message);
         }

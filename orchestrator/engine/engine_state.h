@@ -58,11 +58,15 @@ struct engine {
         int64_t polled_ns, deadline_ns;
         int64_t late_ns;           /* how long late answers have held it up */
         bool load_stopped, booted; /* it had to stop the load; to wait for a boot */
+        json_t *rebuilds;          /* for each member that did not recover: how to rebuild it */
     } recovery;
 
     struct boots *boots;      /* see engine_boots() */
     struct node_units *units; /* for each node; NULL before units_watch() */
     loop_handle units_timer;
+
+    json_t *connections; /* for target_scope; NULL if no step needs them */
+    struct connections_poll *connections_polls;
 
     struct step_run *steps;
     struct injection *injections;

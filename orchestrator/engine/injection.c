@@ -96,6 +96,7 @@ static void journal_undone(struct injection *injection, const char *clock, int64
 
     injection->undone = true;
     looks_undone(injection, by);
+    archive_traffic_judge(injection);
     if (!injection->heard)
         journal_heartbeats(injection);
     journal_event(engine->journal, EVENT_fault_undone,
@@ -305,6 +306,10 @@ static void call_witnesses(struct injection *injection)
                 chosen[count++] = node;
         }
     }
+    if (injection->run->unused != NULL)
+        json_array_append_new(injection->witness,
+                              json_pack("{s:s, s:s, s:s}", "node", injection->node->name, "state",
+                                        "absent", "text", injection->run->unused));
     injection->witnesses_open = count;
     for (size_t i = 0; i < count; i++)
         ask_witness(injection, chosen[i]);

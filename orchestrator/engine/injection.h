@@ -50,9 +50,10 @@ struct injection {
     int64_t gone_ns;    /* since then, on the clock of the boot that ended */
     bool looking, held; /* the last look is under way; its time is over meanwhile */
     bool undoing, undone;
-    bool powered_on; /* its undo has been asked for */
-    bool heard;      /* fault.heartbeats: no further one counts */
-    bool over;       /* counts no longer for its step */
+    bool stalled_archiver; /* a WAL segment waited while it was active */
+    bool powered_on;       /* its undo has been asked for */
+    bool heard;            /* fault.heartbeats: no further one counts */
+    bool over;             /* counts no longer for its step */
 };
 
 enum step_state { STEP_IDLE, STEP_SCHEDULED, STEP_RUNNING, STEP_ENDED };
@@ -68,6 +69,7 @@ struct step_run {
     loop_handle timer;
     size_t open;          /* injections that are not over */
     size_t asking;        /* questions without an answer: can a node do it? what else is on it? */
+    const char *unused;   /* why its faults reach no user, or NULL */
     struct writer writer; /* at its start */
     struct switchover *switchover; /* that it has requested, or NULL */
 

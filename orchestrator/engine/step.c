@@ -10,6 +10,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/scenario/step_outlook.h"
+#include "orchestrator/scenario/usage/usage.h"
 #include "topologies/ha/blast_radius.h"
 
 enum { SURVEY_MS = 1500, SURVEY_AGAIN_MS = 4000 };
@@ -256,9 +257,16 @@ static void announce(struct step_run *run, const struct target_nodes *nodes, con
     schedule_all(run, nodes, params);
 }
 
-static void inject_all(struct step_run *run, const struct target_nodes *nodes, const json_t *params,
-                       const struct ha_state *state)
+static void inject_all(struct step_run *run, const struct target_nodes *nodes, json_t *params,
+                       const struct target_scope *scope)
 {
+    const struct target *target = &run->step->target;
+    const char *process = usage_process(target, scope->connections, nodes->nodes[0]);
+    const struct ha_state *state = scope->state;
+
+    if (process != NULL && usage_matters(target))
+        json_object_set_new(params, "process", json_string(process));
+    run->unused = usage_lack(target, scope, nodes);
     announce(run, nodes, params, state);
     run->open = run->asking = nodes->count;
     for (size_t i = 0; i < nodes->count; i++)
@@ -394,6 +402,7 @@ static void on_survey(void *argument, const struct ha_state *state)
     struct target_scope scope = {.topology = engine->topology,
                                  .state = state,
                                  .at_start = engine->at_start,
+                                 .connections = engine->connections,
                                  .random = run->has_random ? &random : &engine->random};
     const char *lack = outlook_state_lack(run->step, state);
     OWNED_JSON json_t *params = NULL;
@@ -422,7 +431,7 @@ static void on_survey(void *argument, const struct ha_state *state)
     } else if (run->step->kind == STEP_SWITCHOVER) {
         switch_over(run, &nodes, params, state);
     } else {
-        inject_all(run, &nodes, params, state);
+        inject_all(run, &nodes, params, &scope);
     }
 }
 

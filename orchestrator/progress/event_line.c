@@ -94,8 +94,8 @@ static enum event_level write_settings(const json_t *event, struct buffer *line)
 
 static enum event_level write_limits(const json_t *event, struct buffer *line)
 {
-    buffer_printf(line, "limits: failover %.1f s, recovery %.1f s", thousands(event, "failover_ms"),
-                  thousands(event, "recovery_ms"));
+    buffer_printf(line, "waiting up to %.1f s for a failover and %.1f s for the recovery",
+                  thousands(event, "failover_ms"), thousands(event, "recovery_ms"));
     return EVENT_DETAIL;
 }
 

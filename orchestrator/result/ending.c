@@ -63,6 +63,8 @@ static const char *find_failure(const struct result *result)
     const struct record *record = result->analysis->record;
     const struct event_stop_condition *stop = RECORD_FIRST(record, stop_condition);
 
+    if (result->verdict == RUN_FAIL && result->deciding != NULL)
+        return result->reason;
     EACH (slot, result->checks)
         if (slot->counts && slot->result.verdict == VERDICT_FAIL &&
             failure_stands(slot->check, record))

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "orchestrator/analysis/causes.h"
 #include "orchestrator/base/exit_code.h"
 #include "orchestrator/result/result_parts.h"
 
@@ -97,9 +98,9 @@ static bool not_recovered(struct result *result, const struct event_run_end *end
     if (end != NULL && !end->clean && dirty->count == 0)
         reasons_add(dirty, "the run ended without every node confirmed clean");
     if (timeout != NULL && (aborted || dirty->count > 0))
-        reasons_add(
-            dirty, "the cluster did not recover: %s%s%s", timeout->text,
-            timeout->whose[0] == '\0' ? "" : "; responsible for the repair: ", timeout->whose);
+        reasons_add(dirty, "the cluster did not recover: %s%s%s%s", timeout->text,
+                    timeout->whose[0] == '\0' ? "" : "; responsible for the repair: ",
+                    timeout->whose, cause_of_missing(record, result->arena));
     return dirty->count > 0;
 }
 
@@ -115,7 +116,8 @@ static void check_effect(const struct injected *fault, struct reasons *reasons)
         reasons_add(reasons, "the switchover from %s %s: %s", fault->node,
                     fault->effect->state == STATE_ABSENT ? "was refused" : "was not confirmed",
                     fault->effect->text);
-    else if (fault->first_effect->state == STATE_ACTIVE && fault->effect->state != STATE_ACTIVE)
+    else if (fault->first_effect->state == STATE_ACTIVE && fault->effect->state != STATE_ACTIVE &&
+             !values_is_true(fault->effect->numbers, "unused"))
         reasons_add(reasons,
                     "fault %s on %s did not last: just before its undo its effect was %s (%s)",
                     fault->fault, fault->node, state, fault->effect->text);
@@ -318,6 +320,10 @@ static enum run_verdict decide(struct result *result)
 
 static const struct result_check *deciding_check(const struct result *result)
 {
+    EACH (slot, result->checks)
+        if (result->verdict == RUN_FAIL && slot->counts && slot->result.verdict == VERDICT_FAIL &&
+            !slot->result.follows)
+            return slot;
     if (result->verdict == RUN_FAIL)
         return first_with(result, VERDICT_FAIL);
     return result->reasons.count == 0 ? first_with(result, VERDICT_INCONCLUSIVE) : NULL;

@@ -9,6 +9,7 @@
 #include "lib/data/json.h"
 #include "lib/data/wrap.h"
 #include "orchestrator/scenario/step_outlook.h"
+#include "orchestrator/scenario/usage/usage.h"
 #include "topologies/ha/blast_radius.h"
 
 enum { VALUE_COLUMN = 11, LINE_WIDTH = 100 };
@@ -235,7 +236,10 @@ static void write_target(struct writing *writing, const struct step *step,
                          const struct target_nodes *nodes)
 {
     buffer_puts(writing->text, target_text(writing->arena, &step->target));
-    if (nodes->count > 0)
+    if (usage_matters(&step->target) && step->target.nodes == NULL &&
+        step->target.mode != TARGET_ALL)
+        buffer_puts(writing->text, ", chosen by use when the step starts; for example: ");
+    else if (nodes->count > 0)
         buffer_puts(writing->text, ", now: ");
     write_names(writing->text, nodes);
 }

@@ -129,6 +129,8 @@ static const struct yaml_node *add_from_target(struct scenario_reading *reading,
         yaml_complain(reading->errors, step->at, "process is given in both `target` and `with`");
     else if (target->process != NULL)
         with = with_pair(reading->arena, with, "process", target->process);
+    else if (yaml_get(with, "process") != NULL)
+        target->with_process = yaml_get(with, "process")->text;
     if (target->link == NULL)
         return with;
     struct target far = target_link_side(reading->arena, target, true);

@@ -153,6 +153,8 @@ json_t *survey_member_json(const struct ha_member *member)
     json_t *json = json_pack("{s:s, s:s, s:I, s:s, s:b, s:b}", "node", member->node->name, "role",
                              role, "timeline", (json_int_t) member->timeline, "lsn", lsn,
                              "streaming", member->streaming, "sync", member->sync);
+    if (json_text(member->state, "started", NULL) != NULL)
+        json_object_set(json, "started", json_object_get(member->state, "started"));
     if (member->problem != NULL)
         json_object_set_new(json, "problem", json_string(member->problem));
     return json;

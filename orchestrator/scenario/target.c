@@ -7,6 +7,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/param.h"
 #include "orchestrator/scenario/role_text.h"
+#include "orchestrator/scenario/usage/usage.h"
 #include "topologies/ha/quorum.h"
 
 /* ---- roles ---- */
@@ -243,11 +244,32 @@ static size_t wanted(const struct target *target, size_t found)
     }
 }
 
-/* Drop nodes by the seed until `count` are left; the order stays. */
-static void draw(struct target_nodes *nodes, size_t count, uint64_t *random)
+/* One of the nodes that are used least, by the seed. */
+static size_t least_used(struct arena *arena, const struct target *target,
+                         const struct target_scope *scope, const struct target_nodes *nodes)
+{
+    size_t *least = arena_array(arena, nodes->count, sizeof *least), count = 1;
+    int64_t lowest = usage_of(target, scope, nodes->nodes[0]);
+
+    for (size_t i = 1; i < nodes->count; i++) {
+        int64_t usage = usage_of(target, scope, nodes->nodes[i]);
+
+        if (usage < lowest) {
+            lowest = usage;
+            count = 0;
+        }
+        if (usage == lowest)
+            least[count++] = i;
+    }
+    return least[random_next(scope->random) % count];
+}
+
+/* Drop nodes until `count` are left; the order stays. */
+static void draw(struct arena *arena, const struct target *target, const struct target_scope *scope,
+                 struct target_nodes *nodes, size_t count)
 {
     while (nodes->count > count) {
-        size_t victim = (size_t) (random_next(random) % nodes->count);
+        size_t victim = least_used(arena, target, scope, nodes);
 
         nodes->count--;
         memmove(&nodes->nodes[victim], &nodes->nodes[victim + 1],
@@ -347,10 +369,13 @@ static enum status resolve_by_mode(struct arena *arena, const struct target *tar
     for (size_t i = 0; i < topology->node_count; i++)
         if (fits(target, scope, &topology->nodes[i]))
             nodes.nodes[nodes.count++] = &topology->nodes[i];
-    size_t count = wanted(target, nodes.count);
+    size_t running = 0; /* the role proxy also covers nodes that have only a pooler */
+    for (size_t i = 0; target->nodes == NULL && i < nodes.count; i++)
+        running += usage_of(target, scope, nodes.nodes[i]) != USAGE_NO_DAEMON;
+    size_t count = wanted(target, running > 0 ? running : nodes.count);
     if (nodes.count == 0 || nodes.count < count)
         return say_empty(arena, target, scope, nodes.count, count, err);
-    draw(&nodes, count, scope->random);
+    draw(arena, target, scope, &nodes, count);
     *ret_nodes = nodes;
     return STATUS_OK;
 }

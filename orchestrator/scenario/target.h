@@ -28,6 +28,7 @@ struct target {
     const char *role;         /* NULL: any node */
     const char *zone;         /* NULL: any zone */
     const char *process;      /* passed on to the fault, or NULL */
+    const char *with_process; /* the same, where a step has it under `with` */
     const char *link;         /* "primary -> standby": role of this side and of the peers */
     enum target_mode mode;
     int64_t count;
@@ -61,7 +62,8 @@ struct target_scope {
     const struct ha_state *at_start;            /* of the method; NULL: that is now */
     const struct topology_node *const *exclude; /* not these */
     size_t exclude_count;
-    uint64_t *random; /* state of the generator; moved on by each choice */
+    const json_t *connections; /* see usage/usage.h; may be NULL */
+    uint64_t *random;          /* state of the generator; moved on by each choice */
 };
 
 struct target_nodes {

@@ -105,9 +105,10 @@ struct ha_driver {
     unsigned ordeal_may; /* enum ha_permission, or-ed */
     /* Whose work it is to promote and to bring members back, for a sentence. */
     const char *whose;
-    const char *process;      /* the manager's daemon on database nodes; NULL: none is known */
-    int api_port;             /* default port of its REST API; 0: it has none */
-    const char *edit_command; /* changes the manager's settings; NULL: none is known */
+    const char *process;         /* the manager's daemon on database nodes; NULL: none is known */
+    int api_port;                /* default port of its REST API; 0: it has none */
+    const char *edit_command;    /* changes the manager's settings; NULL: none is known */
+    const char *rebuild_command; /* takes the cluster's and a member's name; or NULL */
     bool uses_dcs; /* it keeps a leader lock there, and demotes a primary that has lost it */
     /* Settings that the manager rewrites, up to NULL; a last `*` is a wildcard. NULL: none. */
     const char *const *owned_settings;

@@ -110,6 +110,7 @@ static struct target_nodes resolve(struct arena *arena, const struct step_run *r
     const struct target_scope scope = {.topology = run->engine->topology,
                                        .state = state,
                                        .at_start = run->engine->at_start,
+                                       .connections = run->engine->connections,
                                        .random = random};
     struct target_nodes nodes = {0};
     struct error ignored;

@@ -37,6 +37,8 @@ static void put_outage(const struct text *text, const struct availability *write
         page_figure(text->out, TONE_NEUTRAL, "Failover",
                     text_seconds(text, writes->failover_ns.value),
                     error_text(text, writes->failover_error_ns));
+    else if (writes->response != NULL)
+        page_figure(text->out, TONE_NEUTRAL, "Failover", "none measured", writes->response);
 }
 
 static void put_commits(const struct text *text, const struct commit_figures *commits)

@@ -273,6 +273,7 @@ const struct ha_driver ha_patroni = {
     .process = "patroni",
     .api_port = 8008,
     .edit_command = "patronictl edit-config",
+    .rebuild_command = "patronictl reinit",
     .uses_dcs = true,
     .owned_settings = owned_settings,
     .inspect = patroni_inspect,

@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: MIT */
+#include "orchestrator/engine/control/log_cause.h"
+
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+
+static const char admit[] = "let Patroni's rewind user log in to the other members";
+static const char correct[] = "correct that";
+
+/* Causes come before their consequences: a server that was not rewound cannot stream. */
+static const struct log_sign {
+    const char *line, *quote; /* what the line contains; where the quotation begins */
+    const char *repair;
+} signs[] = {
+    {"No space left on device", "could not ", "free some space"},
+    {"", "pg_basebackup: error: ", correct},
+    {"", "pg_rewind: error: ", correct},
+    {"", "pg_rewind: fatal: ", correct},
+    {"OperationalError", "FATAL: ", admit},
+    {"OperationalError", "fe_sendauth: ", admit},
+    {"", "PANIC: ", correct},
+    {"is not a child of", "requested timeline ", "rewind it"},
+    {"forked off", "new timeline ", "rewind it"},
+    {"has already been removed", "requested WAL segment ", "give it that WAL from the archive"},
+    {"", "FATAL: ", correct},
+};
+
+/* Every restart of a healthy member logs these. */
+static bool is_routine(const char *line)
+{
+    static const char *const routine[] = {"the database system is ", "terminating ",
+                                          "connection to client lost", "postmaster exited",
+                                          "too many clients"};
+
+    for (size_t i = 0; i < sizeof routine / sizeof routine[0]; i++)
+        if (strstr(line, routine[i]) != NULL)
+            return true;
+    return false;
+}
+
+void log_cause_read(struct log_cause *cause, const char *file, const char *line)
+{
+    const struct log_sign *end =
+        cause->sign != NULL ? cause->sign + 1 : signs + sizeof signs / sizeof signs[0];
+
+    for (const struct log_sign *sign = signs; sign < end; sign++) {
+        const char *quote = strstr(line, sign->quote);
+
+        if (quote == NULL || strstr(line, sign->line) == NULL || is_routine(line))
+            continue;
+        *cause = (struct log_cause){.sign = sign, .file = file};
+        snprintf(cause->text, sizeof cause->text, "%.*s", (int) strcspn(quote, "\r\n"), quote);
+        return;
+    }
+}
+
+const char *log_cause_repair(const struct log_cause *cause)
+{
+    return cause->sign != NULL ? cause->sign->repair : "see that its services run";
+}

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: MIT */
+/* The line in a member's logs that best explains why it does not follow the primary. */
+#ifndef ORDEAL_ORCHESTRATOR_ENGINE_LOG_CAUSE_H
+#define ORDEAL_ORCHESTRATOR_ENGINE_LOG_CAUSE_H
+
+struct log_cause {
+    const struct log_sign *sign;
+    const char *file; /* NULL: no line has an error */
+    char text[240];
+};
+
+/* For each line in turn, on a zeroed struct. `file` must outlive it. */
+void log_cause_read(struct log_cause *cause, const char *file, const char *line);
+/* Continues "To repair it, ". */
+const char *log_cause_repair(const struct log_cause *cause);
+
+#endif

@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: MIT */
+/* Why a member has not recovered, in the words of its logs, and how to repair it. */
+#include <stdio.h>
+
+#include "lib/base/owned.h"
+#include "lib/base/quote.h"
+#include "lib/data/json.h"
+#include "orchestrator/engine/control/log_cause.h"
+#include "orchestrator/engine/engine_state.h"
+
+/* Patroni sets cluster_name to its scope. Without a primary, a member's data may be the only copy.
+ */
+static const char *rebuild_text(struct engine *engine, const struct ha_state *state,
+                                const struct topology_node *node)
+{
+    const struct ha_member *primary = ha_primary(state);
+    const char *command = engine->ha.driver->rebuild_command;
+
+    if (primary == NULL)
+        return "";
+    const char *scope =
+        json_text(json_object_get(primary->state, "settings"), "cluster_name", "CLUSTER");
+    if (command == NULL)
+        return arena_printf(engine->arena, ", or rebuild it from a base backup of %s",
+                            primary->node->name);
+    return arena_printf(engine->arena, ", or rebuild it with `%s %s %s`", command,
+                        quote_shell(engine->arena, scope),
+                        quote_shell(engine->arena, node->application_name));
+}
+
+void member_errors_note(struct engine *engine, const struct ha_state *state, const json_t *missing)
+{
+    engine->recovery.rebuilds = json_own(engine->arena, json_object());
+    for (size_t i = 0; i < json_array_size(missing); i++) {
+        const struct topology_node *node =
+            topology_node(engine->topology, json_text(json_array_get(missing, i), "node", ""));
+
+        if (node != NULL && cluster_connected(engine->cluster, node->name))
+            json_object_set_new(engine->recovery.rebuilds, node->name,
+                                json_string(rebuild_text(engine, state, node)));
+    }
+}
+
+static void read_log(struct engine *engine, const char *node, const char *source,
+                     struct log_cause *cause)
+{
+    const char *file = arena_printf(engine->arena, "logs/%s-%s.log", node, source);
+    OWNED_FILE FILE *log =
+        fopen(arena_printf(engine->arena, "%s/%s", engine->options->folder, file), "re");
+    OWNED_MEMORY char *line = NULL;
+
+    for (size_t size = 0; log != NULL && getline(&line, &size, log) > 0;)
+        log_cause_read(cause, file, line);
+}
+
+void member_errors_journal(struct engine *engine)
+{
+    const char *node;
+    json_t *rebuild;
+
+    json_object_foreach(engine->recovery.rebuilds, node, rebuild)
+    {
+        struct log_cause cause = {0};
+
+        read_log(engine, node, "postgresql", &cause);
+        read_log(engine, node, "patroni", &cause);
+        read_log(engine, node, "programs", &cause);
+        journal_event(
+            engine->journal, EVENT_member_error,
+            json_pack("{s:s, s:s*, s:o*, s:o}", "node", node, "file", cause.file, "text",
+                      cause.file != NULL ? json_lossy_string(cause.text) : NULL, "repair",
+                      json_sprintf("%s%s", log_cause_repair(&cause), json_string_value(rebuild))));
+    }
+}
