@@ -26,7 +26,7 @@ struct found_settings {
     bool primary;
     const char *system_identifier, *cluster_name, *listen_addresses;
     const char *synchronous_standby_names, *synchronous_commit;
-    const char *archive_command, *archive_library; /* NULL with archive_mode = off */
+    const char *archive_command, *archive_library; /* NULL if they archive nothing */
     const char *conninfo_name;                     /* application_name in primary_conninfo */
     struct text_list idle_slots;                   /* physical slots that nothing uses */
 };

@@ -13,6 +13,19 @@ static const char *nonempty(const json_t *object, const char *key)
     return text[0] != '\0' ? text : NULL;
 }
 
+/* Installers set such a command, so that archiving can begin later without a restart. */
+static bool does_nothing(struct arena *arena, const char *command)
+{
+    struct text_list idle =
+        text_list_words(arena, "true,/bin/true,/usr/bin/true,:,cd .,exit 0", ",");
+    struct text_list words =
+        text_list_words(arena, arena_strndup(arena, command, strcspn(command, "#")), " \t;'\"");
+
+    while (words.count > 0 && words.items[words.count - 1][0] == '%')
+        words.count--;
+    return words.count == 0 || text_list_has(&idle, text_list_join(arena, &words, " "));
+}
+
 struct found_settings found_settings_read(struct arena *arena, const json_t *answer)
 {
     const json_t *values = json_object_get(answer, "settings");
@@ -27,7 +40,9 @@ struct found_settings found_settings_read(struct arena *arena, const json_t *ans
         .synchronous_commit = json_text(values, "synchronous_commit", "on")};
 
     if (strcmp(json_text(values, "archive_mode", "off"), "off") != 0) {
-        settings.archive_command = nonempty(values, "archive_command");
+        const char *command = json_text(values, "archive_command", "");
+
+        settings.archive_command = does_nothing(arena, command) ? NULL : command;
         settings.archive_library = nonempty(values, "archive_library");
     }
     for (size_t i = 0; i < json_array_size(slots); i++)

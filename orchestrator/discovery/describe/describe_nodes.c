@@ -2,6 +2,8 @@
 /* The section `nodes`. */
 #include <string.h>
 
+#include "lib/data/json.h"
+#include "lib/pg/slot_name.h"
 #include "orchestrator/discovery/describe/describing.h"
 
 static const char *key_of(struct arena *arena, const struct described_node *node, const char *key)
@@ -124,18 +126,45 @@ static void describe_node(struct describing *describing, const struct described_
 
 /* ---- members that may be missing ---- */
 
+static bool is_configured_slot(const json_t *config, const char *slot)
+{
+    const json_t *ignored = json_object_get(config, "ignore_slots");
+
+    for (size_t i = 0; i < json_array_size(ignored); i++)
+        if (text_equals(slot, json_text(json_array_get(ignored, i), "name", NULL)))
+            return true;
+    return json_object_get(json_object_get(config, "slots"), slot) != NULL;
+}
+
+/* Patroni also keeps slots for the leader itself and for members that stream from a standby. */
+static struct text_list unused_slots(const struct describing *describing)
+{
+    const struct text_list *idle = &describing->primary->settings.idle_slots;
+    struct arena *arena = describing->arena;
+    struct text_list of_members = {0}, unused = {0};
+
+    for (size_t i = 0; i < describing->member_count; i++)
+        text_list_add(arena, &of_members,
+                      slot_name_of(arena, describing->nodes[i].application_name));
+    for (size_t i = 0; i < idle->count; i++)
+        if (!text_list_has(&of_members, idle->items[i]) &&
+            !is_configured_slot(describing->cluster->patroni_config, idle->items[i]))
+            text_list_add(arena, &unused, idle->items[i]);
+    return unused;
+}
+
 static void guess_missing(struct describing *describing)
 {
     const struct text_list *left_out = &describing->cluster->left_out;
-    const struct text_list *slots = &describing->primary->settings.idle_slots;
+    const struct text_list slots = unused_slots(describing);
 
     for (size_t i = 0; i < left_out->count; i++)
         draft_guess(describing->draft, "nodes", "%s", left_out->items[i]);
-    if (slots->count > 0)
+    if (slots.count > 0)
         draft_guess(describing->draft, "nodes",
                     "the primary has unused replication slots (%s); if a member is down, start it "
                     "and run `ordeal init --force`",
-                    text_list_join(describing->arena, slots, ", "));
+                    text_list_join(describing->arena, &slots, ", "));
     if (describing->member_count == 1)
         draft_guess(describing->draft, "nodes",
                     "no standby was found, and most scenarios need one");

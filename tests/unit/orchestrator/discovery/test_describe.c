@@ -349,10 +349,36 @@ START_TEST(derives_logins_from_the_first)
 }
 END_TEST
 
+START_TEST(only_a_slot_without_an_owner_is_unused)
+{
+    use_patroni(API, "{'slots': {'dr': null}, 'ignore_slots': [{'name': 'barman'}]}");
+    pg1->settings.idle_slots = text_list_words(arena, "dr barman m1 m2 m3", " ");
+    described();
+    ck_assert(guessed("unused replication slots (m3)"));
+}
+END_TEST
+
+START_TEST(a_command_that_does_nothing_is_no_archive)
+{
+    static const char *const commands[] = {"true; cp %p /a", "/bin/true", " cd  . ", "exit 0;",
+                                           "true %p # wal-g wal-push %p"};
+
+    for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
+        pg1->settings = found_settings_read(
+            arena, json_of(arena_printf(
+                       arena, "{'settings': {'archive_mode': 'on', 'archive_command': '%s'}}",
+                       commands[i])));
+        described();
+        ck_assert_int_eq(guessed("archive: "), i == 0);
+    }
+}
+END_TEST
+
 TEST_MAIN("describe", 10, setup, teardown, describes_a_patroni_cluster,
           promises_what_the_settings_deliver, reads_tls_as_patronictl_does,
           lists_a_dcs_outside_the_nodes_by_address, observes_a_cluster_without_patroni,
           marks_standbys_with_the_same_name, chooses_addresses_that_the_members_use,
           gives_every_node_a_name_of_its_own, reads_the_checks_of_the_endpoints_backend,
           offers_only_volumes_that_faults_may_harm, comments_out_an_archive_that_cannot_work,
-          text_from_the_cluster_stays_text, derives_logins_from_the_first)
+          text_from_the_cluster_stays_text, derives_logins_from_the_first,
+          only_a_slot_without_an_owner_is_unused, a_command_that_does_nothing_is_no_archive)
