@@ -37,6 +37,9 @@ struct topology_node {
     const struct topology_volume *volumes;
     const char *cgroup; /* group in which its PostgreSQL is started, or NULL */
     const char *ssh;    /* "[USER@]HOST[:PORT]" for SSH logins; its address unless given */
+    struct {            /* its own files for the REST API; NULL: those of ha.api */
+        const char *ca, *certificate, *key;
+    } api;
 };
 
 struct topology_credential {

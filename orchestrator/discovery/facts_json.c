@@ -80,6 +80,8 @@ static void read_tls(struct found_patroni *patroni, const json_t *api, const jso
     const char *ca = json_text(ctl, "cacert", nonempty(api, "cafile"));
 
     patroni->api.tls = true;
+    if (ca == NULL)
+        ca = nonempty(api, "cacert"); /* Patroni ignores this key, but Pigsty writes it */
     if (ca == NULL) {
         ca = nonempty(api, "certfile");
         patroni->api_guess = "Patroni's configuration names no CA, so ca is the API's own "

@@ -28,6 +28,9 @@ const struct yaml_field topology_node_fields[] = {
     NODE_MEMBER("ssh", YAML_TEXT, node.ssh),
     NODE_MEMBER("zone", YAML_TEXT, node.zone),
     NODE_MEMBER("cgroup", YAML_TEXT, node.cgroup),
+    NODE_MEMBER("api-ca", YAML_PATH, node.api.ca),
+    NODE_MEMBER("api-certificate", YAML_PATH, node.api.certificate),
+    NODE_MEMBER("api-key", YAML_PATH, node.api.key),
     NODE_MEMBER("roles", YAML_TEXTS, roles, .schema = topology_roles_schema, .required = true),
     NODE_MEMBER("volumes", YAML_NODE, volumes),
     {.type = YAML_END},
@@ -98,6 +101,15 @@ static const char *relative_cgroup(struct arena *arena, const char *written)
     return path + (path[0] == '/');
 }
 
+static void check_api_files(struct loading *loading, const struct yaml_node *at,
+                            const struct topology_node *node)
+{
+    if ((node->api.certificate == NULL) != (node->api.key == NULL))
+        yaml_complain(loading->errors, at, "give both api-certificate and api-key, or neither");
+    if ((node->api.ca != NULL || node->api.key != NULL) && !loading->topology->ha.api.tls)
+        yaml_complain(loading->errors, at, "api-ca and api-certificate need tls: yes under ha");
+}
+
 static struct topology_node read_node(struct loading *loading, const struct yaml_node *at)
 {
     struct node_section section = {.node = {.agent_port = AGENT_PORT, .zone = ""}};
@@ -114,6 +126,7 @@ static struct topology_node read_node(struct loading *loading, const struct yaml
             loading->errors, list->kind == YAML_SEQUENCE ? list->items[i] : list, section.roles[i]);
     if (section.node.cgroup != NULL && section.node.cgroup[0] != '\0')
         section.node.cgroup = relative_cgroup(loading->arena, section.node.cgroup);
+    check_api_files(loading, at, &section.node);
     read_volumes(loading, section.volumes, &section.node);
     if (section.node.name == NULL)
         section.node.name = "";

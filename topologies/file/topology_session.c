@@ -40,21 +40,25 @@ static json_t *peers_json(const struct topology *topology)
     return peers;
 }
 
-static json_t *api_json(const struct topology_api *api)
+static json_t *api_json(const struct topology_api *api, const struct topology_node *node)
 {
+    bool has_key = node->api.key != NULL;
+
     if (api->port == 0)
         return NULL;
     return json_pack("{s:I, s:b, s:s*, s:s*, s:s*, s:s*, s:s*}", "port", (json_int_t) api->port,
-                     "tls", api->tls, "ca", api->ca, "certificate", api->certificate, "key",
-                     api->key, "user", api->user, "password_file", api->password_file);
+                     "tls", api->tls, "ca", node->api.ca != NULL ? node->api.ca : api->ca,
+                     "certificate", has_key ? node->api.certificate : api->certificate, "key",
+                     has_key ? node->api.key : api->key, "user", api->user, "password_file",
+                     api->password_file);
 }
 
-static json_t *ha_json(const struct topology *topology)
+static json_t *ha_json(const struct topology *topology, const struct topology_node *node)
 {
     const struct ha_driver *driver = ha_of(topology, false);
 
     return json_pack("{s:b, s:s*, s:o*, s:o, s:I}", "may_restart", ha_may(driver, HA_STOP_SERVER),
-                     "process", driver->process, "api", api_json(&topology->ha.api), "dcs",
+                     "process", driver->process, "api", api_json(&topology->ha.api, node), "dcs",
                      json_from_argv(topology->ha.dcs), "dcs_port",
                      (json_int_t) topology->ha.dcs_port);
 }
@@ -137,6 +141,6 @@ json_t *topology_session(const struct topology *topology, const struct topology_
                      "node", node_json(node), "peers", peers_json(topology), "database",
                      database_json(topology), "power", power_json(topology, node), "endpoint",
                      endpoint_json(topology), "archive", archive_json(topology), "ha",
-                     ha_json(topology), "logs", "postgresql", topology->logs.postgresql, "patroni",
-                     topology->logs.patroni);
+                     ha_json(topology, node), "logs", "postgresql", topology->logs.postgresql,
+                     "patroni", topology->logs.patroni);
 }

@@ -30,10 +30,15 @@ static void describe_observed(struct describing *describing)
 
 /* ---- REST API ---- */
 
-static bool same_api(const struct topology_api *one, const struct topology_api *other)
+static void compare_files(struct describing *describing, const struct topology_api *api)
 {
-    return text_equals(one->ca, other->ca) && text_equals(one->certificate, other->certificate) &&
-           text_equals(one->key, other->key) && text_equals(one->user, other->user);
+    for (size_t i = 0; i < describing->member_count; i++) {
+        const struct topology_api *own = &describing->nodes[i].host->patroni->api;
+
+        describing->own_ca |= !text_equals(api->ca, own->ca);
+        describing->own_certificate |=
+            !text_equals(api->certificate, own->certificate) || !text_equals(api->key, own->key);
+    }
 }
 
 static void guess_api(struct describing *describing, const struct found_patroni *patroni)
@@ -41,10 +46,10 @@ static void guess_api(struct describing *describing, const struct found_patroni 
     if (patroni->api_guess != NULL)
         draft_guess(describing->draft, "ha", "%s", patroni->api_guess);
     for (size_t i = 0; i < describing->member_count; i++)
-        if (!same_api(&patroni->api, &describing->nodes[i].host->patroni->api))
+        if (!text_equals(patroni->api.user, describing->nodes[i].host->patroni->api.user))
             draft_guess(describing->draft, "ha",
-                        "these are the API's files and user on %s, and %s has others; they must "
-                        "be the same on all members, for example through symbolic links",
+                        "this is the API's user on %s, and %s has another; it must be the same on "
+                        "all members",
                         describe_name_of(describing, describing->primary),
                         describing->nodes[i].name);
 }
@@ -58,9 +63,13 @@ static void describe_api(struct describing *describing, const struct found_patro
     guess_api(describing, patroni);
     if (patroni->api.tls)
         draft_line(draft, "tls: yes");
-    draft_text(draft, "ca", patroni->api.ca);
-    draft_text(draft, "certificate", patroni->api.certificate);
-    draft_text(draft, "key", patroni->api.key);
+    compare_files(describing, &patroni->api);
+    if (!describing->own_ca)
+        draft_text(draft, "ca", patroni->api.ca);
+    if (!describing->own_certificate) {
+        draft_text(draft, "certificate", patroni->api.certificate);
+        draft_text(draft, "key", patroni->api.key);
+    }
     draft_text(draft, "user", patroni->api.user);
     if (patroni->api.user != NULL) {
         draft_comment(draft, "`ordeal deploy` fills this file from Patroni's configuration.");

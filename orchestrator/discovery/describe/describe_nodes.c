@@ -87,6 +87,12 @@ static void describe_member(struct describing *describing, const struct describe
                     node->application_name_guess);
     if (node->application_name_guess != NULL || strcmp(node->application_name, node->name) != 0)
         draft_text(draft, "application-name", node->application_name);
+    if (describing->own_ca)
+        draft_text(draft, "api-ca", node->host->patroni->api.ca);
+    if (describing->own_certificate) {
+        draft_text(draft, "api-certificate", node->host->patroni->api.certificate);
+        draft_text(draft, "api-key", node->host->patroni->api.key);
+    }
     describe_cgroup(describing, node->host);
     describe_volumes(describing, node->host);
 }

@@ -22,6 +22,7 @@ struct describing {
     const struct found_host *primary;
     size_t count, member_count;
     struct described_node nodes[FOUND_HOSTS_MAX]; /* members by name, then clients */
+    bool own_ca, own_certificate; /* the members differ in these files of the REST API */
     struct {
         const char *address, *guess;
         const struct described_node *proxy; /* whose HAProxy `checks` describes */
@@ -39,7 +40,7 @@ const char *describe_name_of(const struct describing *describing, const struct f
 /* "patroni.service", or NULL when no systemd service contains the server. */
 const char *describe_unit_of(struct arena *arena, const struct found_server *server);
 
-/* Each writes one section. describe_ha() also sets `is_dcs`, which describe_nodes() needs. */
+/* Each writes one section. describe_ha() also sets `is_dcs` and `own_*` for describe_nodes(). */
 void describe_promise(struct describing *describing);
 void describe_ha(struct describing *describing);
 void describe_endpoint(struct describing *describing);

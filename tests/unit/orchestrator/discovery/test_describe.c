@@ -3,11 +3,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "faults/allow_list.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/discovery/describe/describe.h"
 #include "orchestrator/discovery/survey_state.h"
 #include "tests/support/suite.h"
+#include "topologies/file/topology_policy.h"
 
 #define ETCD "'etcd3': {'hosts': ['10.0.0.1:2379', '10.0.0.2:2379']}"
 #define API "'restapi': {'listen': '0.0.0.0:8008'}"
@@ -121,6 +123,13 @@ static const struct topology *described(void)
 static bool guessed(const char *words)
 {
     return strstr(text_list_join(arena, &description.guesses, "\n"), words) != NULL;
+}
+
+static bool allows(const struct topology *topology, size_t node, const char *words)
+{
+    const json_t *list = topology_unlisted(arena, topology, &topology->nodes[node], NULL);
+
+    return strstr(allow_list_lines(arena, list), words) != NULL;
 }
 
 START_TEST(describes_a_patroni_cluster)
@@ -374,6 +383,23 @@ START_TEST(a_command_that_does_nothing_is_no_archive)
 }
 END_TEST
 
+START_TEST(each_member_uses_its_own_certificate)
+{
+    for (size_t i = 0; i < 2; i++)
+        cluster.hosts[i]->patroni = found_patroni_read(
+            arena, json_of(arena_printf(arena,
+                                        "{'config': {'restapi': {'certfile': '/pg%zu.pem', "
+                                        "'cacert': '/ca.crt', 'verify_client': 'required'}}}",
+                                        i + 1)));
+    const struct topology *topology = described();
+
+    ck_assert(!guessed("ha: "));
+    ck_assert(allows(topology, 0, "/pg1.pem") && !allows(topology, 0, "/pg2.pem"));
+    ck_assert(allows(topology, 1, "/pg2.pem") && !allows(topology, 1, "/pg1.pem"));
+    ck_assert(allows(topology, 1, "/ca.crt"));
+}
+END_TEST
+
 TEST_MAIN("describe", 10, setup, teardown, describes_a_patroni_cluster,
           promises_what_the_settings_deliver, reads_tls_as_patronictl_does,
           lists_a_dcs_outside_the_nodes_by_address, observes_a_cluster_without_patroni,
@@ -381,4 +407,5 @@ TEST_MAIN("describe", 10, setup, teardown, describes_a_patroni_cluster,
           gives_every_node_a_name_of_its_own, reads_the_checks_of_the_endpoints_backend,
           offers_only_volumes_that_faults_may_harm, comments_out_an_archive_that_cannot_work,
           text_from_the_cluster_stays_text, derives_logins_from_the_first,
-          only_a_slot_without_an_owner_is_unused, a_command_that_does_nothing_is_no_archive)
+          only_a_slot_without_an_owner_is_unused, a_command_that_does_nothing_is_no_archive,
+          each_member_uses_its_own_certificate)
