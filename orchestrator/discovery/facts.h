@@ -76,6 +76,7 @@ struct found_host {
     const char *identity;       /* of its kernel and network namespace */
     const char *login_cgroup;   /* of the SSH session */
     struct text_list addresses; /* without loopback; IPv4 first */
+    struct text_list added;     /* those of them that may be virtual */
     struct text_list daemons;   /* "etcd", "haproxy", "pgbouncer", "repmgrd", ... */
     struct text_list haproxy;   /* lines of its configuration */
     struct text_list ports;     /* on which something listens, in decimal */

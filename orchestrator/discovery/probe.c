@@ -59,6 +59,12 @@ static void read_address(struct record *record)
         text_list_add(record->arena, &record->host->addresses, address);
 }
 
+static void read_added(struct record *record)
+{
+    text_list_add(record->arena, &record->host->added,
+                  found_address_text(record->arena, field(record)));
+}
+
 static void read_daemon(struct record *record)
 {
     text_list_add(record->arena, &record->host->daemons, field(record));
@@ -186,7 +192,7 @@ static const struct {
     {"haproxy", read_haproxy},     {"server", read_server},     {"lookup", read_lookup},
     {"volume", read_volume},       {"disk", read_disk},         {"archiver", read_archiver},
     {"protected", read_protected}, {"obstacle", read_obstacle}, {"repository", read_repository},
-    {"path", read_path},           {"listener", read_listener},
+    {"path", read_path},           {"listener", read_listener}, {"added", read_added},
 };
 
 void probe_read(struct arena *arena, const char *output, struct found_host *host)

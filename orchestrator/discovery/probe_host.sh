@@ -20,6 +20,18 @@ ipv6_addresses() {
     done </proc/net/if_inet6
 }
 
+# Addresses that look as if they were added to an interface that was already configured.
+added_addresses() {
+    last=''
+    ip -o address show scope global 2>/dev/null | while read -r _ interface family address flags; do
+        case "$family $interface $address $flags" in
+        *' dynamic '*) ;;
+        "inet $last "* | *'/128 '* | *' nodad '*) record added "${address%/*}" ;;
+        esac
+        last=$interface
+    done
+}
+
 listeners() { # FILE: the kernel lists listening sockets first
     [ -r "$1" ] || return 0
     tail -n +2 "$1" | while read -r _ own _ state _ && [ "$state" = 0A ]; do
@@ -101,7 +113,7 @@ look_at() { # PID
     postgres | postmaster) server "$1" ;;
     haproxy*) haproxy "$1" ;;
     etcd) etcd "$1" ;;
-    pgbouncer | repmgrd | pg_autoctl | pacemakerd | stolon-keeper) record daemon "$name" ;;
+    pgbouncer | repmgrd | pg_autoctl | pacemakerd | stolon-keeper | keepalived | vip-manager) record daemon "$name" ;;
     esac
 }
 
@@ -109,6 +121,7 @@ record host "$(uname -n)" "$(cat /proc/sys/kernel/random/boot_id) $(readlink /pr
     "$(cgroup_of self)"
 ipv4_addresses
 ipv6_addresses
+added_addresses
 listeners /proc/net/tcp
 listeners /proc/net/tcp6
 contained='' haproxies=''

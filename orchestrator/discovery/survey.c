@@ -216,6 +216,8 @@ static struct remote_command ask_routes(struct survey *survey, const struct foun
     for (size_t i = 0; host->patroni != NULL && i < host->patroni->dcs_hosts.count; i++)
         text_list_add(arena, &names,
                       found_target_read(arena, host->patroni->dcs_hosts.items[i]).host);
+    if (host->added.count > 0)
+        text_list_add(arena, &names, found_target_read(arena, host->destination).host);
     if (host->server == NULL)
         text_list_add(arena, &names, cluster->endpoint_host);
     return survey_probe(survey, host, PROBE_NAMES, &names);

@@ -12,7 +12,8 @@ static const struct described_node *node_called(struct describing *describing, c
         const struct described_node *node = &describing->nodes[i];
 
         if (text_equals(name, node->name) || text_equals(name, node->host->hostname) ||
-            text_equals(name, found_target_read(describing->arena, node->host->destination).host))
+            (!node->virtual_login &&
+             text_equals(name, found_target_read(describing->arena, node->host->destination).host)))
             return node;
     }
     return NULL;
@@ -35,13 +36,34 @@ static const struct described_node *confused_client(const struct describing *des
 static const struct described_node *node_behind(struct describing *describing)
 {
     const struct described_node *client = &describing->nodes[describing->member_count];
-    const struct found_lookup *lookup =
-        found_lookup(client->host, describing->cluster->endpoint_host);
+    const char *address = describe_endpoint_address(describing->cluster);
 
-    if (lookup == NULL)
-        return NULL;
-    return host_is_loopback(lookup->address) ? client
-                                             : describe_node_at(describing, lookup->address);
+    return address != NULL && host_is_loopback(address) ? client
+                                                        : describe_node_at(describing, address);
+}
+
+/* A virtual IP that a node holds now, or an address of some other host. */
+static bool may_move(const struct describing *describing)
+{
+    const struct described_node *holder = describing->endpoint.proxy;
+    const char *address = describe_endpoint_address(describing->cluster);
+
+    return holder == NULL || (text_list_has(&holder->host->addresses, address) &&
+                              !text_equals(address, holder->address));
+}
+
+/* vip-manager and callbacks follow the leader at once; keepalived and proxies poll for it. */
+static void allow_for_routing(struct describing *describing)
+{
+    enum { FOLLOWING_MS = 3000, POLLING_MS = 10000 };
+    const struct described_node *holder = describing->endpoint.proxy;
+    bool follows = holder != NULL && holder->host == describing->primary &&
+                   !text_list_has(&holder->host->daemons, "keepalived");
+    int64_t time_ms = follows ? FOLLOWING_MS : POLLING_MS;
+
+    describing->endpoint.is_allowance = true;
+    describing->endpoint.checks =
+        (struct haproxy_checks){.inter_ms = time_ms, .fastinter_ms = time_ms, .rise = 1};
 }
 
 void describe_choose_endpoint(struct describing *describing)
@@ -66,6 +88,9 @@ void describe_choose_endpoint(struct describing *describing)
     if (proxy != NULL)
         describing->endpoint.checks = haproxy_checks_read(describing->arena, &proxy->host->haproxy,
                                                           describing->cluster->endpoint_port);
+    if (describing->endpoint.checks.inter_ms == 0 && describing->primary->patroni != NULL &&
+        may_move(describing))
+        allow_for_routing(describing);
 }
 
 static void describe_hosts(struct describing *describing)
@@ -87,28 +112,18 @@ static void describe_checks(struct describing *describing)
     struct draft *draft = describing->draft;
     char text[32];
 
-    draft_comment(draft, "From the configuration of HAProxy on %s.",
-                  describing->endpoint.proxy->name);
+    if (describing->endpoint.is_allowance)
+        draft_comment(draft, "An allowance, not a setting that was read: the time that the virtual "
+                             "IP or proxy may take to follow a new primary.");
+    else
+        draft_comment(draft, "From the configuration of HAProxy on %s.",
+                      describing->endpoint.proxy->name);
     draft_line(draft, "check-interval: %s",
                units_duration_text(checks->inter_ms, text, sizeof text));
     if (checks->fastinter_ms != checks->inter_ms)
         draft_line(draft, "fast-interval: %s",
                    units_duration_text(checks->fastinter_ms, text, sizeof text));
     draft_line(draft, "rise: %" PRId64, checks->rise);
-}
-
-/* deploy does not change PgBouncer's configuration, which may list its users and databases. */
-static void guess_pooler(struct describing *describing)
-{
-    for (size_t i = 0; i < describing->count; i++)
-        if ((i < describing->member_count || &describing->nodes[i] == describing->endpoint.proxy) &&
-            text_list_has(&describing->nodes[i].host->daemons, "pgbouncer")) {
-            draft_guess(describing->draft, "endpoint",
-                        "PgBouncer runs on %s; if the endpoint leads through it, it must admit the "
-                        "user ordeal_load to the database ordeal",
-                        describing->nodes[i].name);
-            return;
-        }
 }
 
 static void guess_port(struct describing *describing)
@@ -134,7 +149,6 @@ void describe_endpoint(struct describing *describing)
     }
     if (describing->endpoint.guess != NULL)
         draft_guess(draft, "endpoint.address", "%s", describing->endpoint.guess);
-    guess_pooler(describing);
     draft_text(draft, "address", describing->endpoint.address);
     guess_port(describing);
     draft_line(draft, "port: %" PRId64, describing->cluster->endpoint_port);

@@ -27,6 +27,39 @@ const char *describe_name_of(const struct describing *describing, const struct f
 
 /* ---- addresses ---- */
 
+const char *describe_endpoint_address(const struct found_cluster *cluster)
+{
+    size_t client = 0;
+
+    while (client + 1 < cluster->count && cluster->hosts[client]->server != NULL)
+        client++;
+    const struct found_lookup *lookup =
+        found_lookup(cluster->hosts[client], cluster->endpoint_host);
+    return lookup != NULL ? lookup->address : NULL;
+}
+
+static bool is_virtual(const struct found_cluster *cluster, const struct found_host *host,
+                       const char *address)
+{
+    if (!text_list_has(&host->added, address) ||
+        (host->patroni != NULL && text_equals(address, host->reported_address)))
+        return false;
+    return text_equals(address, describe_endpoint_address(cluster)) ||
+           text_list_has(&host->daemons, "keepalived") ||
+           text_list_has(&host->daemons, "vip-manager");
+}
+
+static struct text_list own_addresses(const struct describing *describing,
+                                      const struct found_host *host)
+{
+    struct text_list own = {0};
+
+    for (size_t i = 0; i < host->addresses.count; i++)
+        if (!is_virtual(describing->cluster, host, host->addresses.items[i]))
+            text_list_add(describing->arena, &own, host->addresses.items[i]);
+    return own.count > 0 ? own : host->addresses;
+}
+
 /* The host's own address on its route to another member; NULL when that is unknown. */
 static const char *route_source(const struct found_cluster *cluster, const struct found_host *host)
 {
@@ -34,7 +67,8 @@ static const char *route_source(const struct found_cluster *cluster, const struc
         const struct found_lookup *lookup = found_lookup(host, found_contact(cluster->hosts[i]));
 
         if (cluster->hosts[i] != host && lookup != NULL &&
-            text_list_has(&host->addresses, lookup->source))
+            text_list_has(&host->addresses, lookup->source) &&
+            !is_virtual(cluster, host, lookup->source))
             return lookup->source;
     }
     return NULL;
@@ -49,13 +83,13 @@ static size_t common_prefix(const char *one, const char *other)
     return length;
 }
 
-static const char *nearest_address(const struct found_host *host, const char *target)
+static const char *nearest_address(const struct text_list *addresses, const char *target)
 {
-    const char *best = host->addresses.items[0];
+    const char *best = addresses->items[0];
 
-    for (size_t i = 1; i < host->addresses.count; i++)
-        if (common_prefix(host->addresses.items[i], target) > common_prefix(best, target))
-            best = host->addresses.items[i];
+    for (size_t i = 1; i < addresses->count; i++)
+        if (common_prefix(addresses->items[i], target) > common_prefix(best, target))
+            best = addresses->items[i];
     return best;
 }
 
@@ -83,22 +117,33 @@ static void choose_address(struct describing *describing, struct described_node 
     const char *source = route_source(describing->cluster, host),
                *reported = host->reported_address;
     struct arena *arena = describing->arena;
+    const struct text_list own = own_addresses(describing, host);
 
-    if (text_list_has(&host->addresses, reported) && !may_be_virtual(arena, host, source)) {
+    if (text_list_has(&own, reported) && !may_be_virtual(arena, host, source)) {
         node->address = reported;
         return;
     }
     node->address =
-        source != NULL ? source : nearest_address(host, found_contact(describing->primary));
+        source != NULL ? source : nearest_address(&own, found_contact(describing->primary));
     if (reported != NULL && !host_is_loopback(reported))
         node->address_guess = arena_printf(
             arena,
             "other members connect to %s, which was taken for a virtual or translated address",
             reported);
-    else if (source == NULL && host->addresses.count > 1)
+    else if (source == NULL && own.count > 1)
         node->address_guess =
             arena_printf(arena, "the host has the addresses %s; write the one that the members use",
-                         text_list_join(arena, &host->addresses, ", "));
+                         text_list_join(arena, &own, ", "));
+}
+
+static void check_login(struct describing *describing, struct described_node *node)
+{
+    const struct found_host *host = node->host;
+    const struct found_lookup *login =
+        found_lookup(host, found_target_read(describing->arena, host->destination).host);
+
+    node->virtual_login = login != NULL && !text_equals(login->address, node->address) &&
+                          is_virtual(describing->cluster, host, login->address);
 }
 
 static void check_listening(struct describing *describing, struct described_node *node)
@@ -119,6 +164,8 @@ static const char *short_name(struct arena *arena, const char *name)
 
 static const char *login_name(struct arena *arena, const struct described_node *node)
 {
+    if (node->virtual_login)
+        return "";
     return short_name(arena, found_target_read(arena, node->host->destination).host);
 }
 
@@ -249,6 +296,7 @@ void describe_choose_nodes(struct describing *describing)
         describing->nodes[i].host = describing->cluster->hosts[i];
         describing->member_count += describing->nodes[i].host->server != NULL;
         choose_address(describing, &describing->nodes[i]);
+        check_login(describing, &describing->nodes[i]);
         check_listening(describing, &describing->nodes[i]);
     }
     for (size_t i = 0; i < sizeof namings / sizeof namings[0]; i++)

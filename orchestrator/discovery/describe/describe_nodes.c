@@ -114,6 +114,22 @@ static void describe_roles(struct describing *describing, const struct described
     draft_list(describing->draft, "roles", &roles);
 }
 
+static void describe_login(struct describing *describing, const struct described_node *node)
+{
+    const char *login = node->host->destination;
+    struct ssh_destination target = found_target_read(describing->arena, login);
+
+    if (node->virtual_login) {
+        draft_guess(
+            describing->draft, key_of(describing->arena, node, "ssh"),
+            "%s is a virtual IP, so this is the host's own address; that login was not tried",
+            target.host);
+        target.host = node->address;
+        login = found_target_text(describing->arena, target);
+    }
+    draft_text(describing->draft, "ssh", login);
+}
+
 static void describe_node(struct describing *describing, const struct described_node *node)
 {
     struct draft *draft = describing->draft;
@@ -123,7 +139,7 @@ static void describe_node(struct describing *describing, const struct described_
     if (node->address_guess != NULL)
         draft_guess(draft, key_of(describing->arena, node, "address"), "%s", node->address_guess);
     draft_text(draft, "address", node->address);
-    draft_text(draft, "ssh", node->host->destination);
+    describe_login(describing, node);
     describe_roles(describing, node);
     if (node->host->server != NULL)
         describe_member(describing, node);

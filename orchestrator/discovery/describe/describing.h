@@ -13,6 +13,7 @@ struct described_node {
     const char *address, *address_guess;
     const char *application_name, *application_name_guess;
     bool is_dcs;
+    bool virtual_login; /* its SSH destination is a virtual IP */
 };
 
 struct describing {
@@ -27,6 +28,7 @@ struct describing {
         const char *address, *guess;
         const struct described_node *proxy; /* whose HAProxy `checks` describes */
         struct haproxy_checks checks;
+        bool is_allowance; /* `checks` was not read from any configuration */
     } endpoint;
 };
 
@@ -34,6 +36,8 @@ struct describing {
 void describe_choose_nodes(struct describing *describing);
 void describe_choose_endpoint(struct describing *describing);
 
+/* The endpoint as the first client resolves it, or NULL. */
+const char *describe_endpoint_address(const struct found_cluster *cluster);
 /* The node that has this address, or NULL. */
 struct described_node *describe_node_at(struct describing *describing, const char *address);
 const char *describe_name_of(const struct describing *describing, const struct found_host *host);

@@ -400,6 +400,37 @@ START_TEST(each_member_uses_its_own_certificate)
 }
 END_TEST
 
+START_TEST(allows_for_a_virtual_ip_to_move)
+{
+    use_patroni(API, "{}");
+    cluster.endpoint_host = "vip";
+    cluster.endpoint_port = 6432;
+    tell(app, "lookup|vip|10.0.0.100|\n");
+    ck_assert_int_eq(described()->endpoint.check_interval_ms, 10000);
+    tell(pg1, "address|10.0.0.100\ndaemon|pgbouncer\nlistener|6432\n");
+    ck_assert_int_eq(described()->endpoint.check_interval_ms, 3000);
+    ck_assert(described()->endpoint.rise == 1 && !guessed("endpoint"));
+    tell(pg1,
+         "haproxy|listen p\nhaproxy|bind 10.0.0.100:6432\nhaproxy|server a x check inter 4s\n");
+    ck_assert_int_eq(described()->endpoint.check_interval_ms, 4000);
+}
+END_TEST
+
+START_TEST(a_virtual_ip_is_not_a_nodes_own)
+{
+    cluster.endpoint_host = "vip";
+    cluster.endpoint_port = 5000;
+    app->destination = "deploy@vip";
+    tell(app, "address|10.0.0.100\nadded|10.0.0.100\nlookup|vip|10.0.0.100|\nlookup|10.0.0.1|10.0."
+              "0.1|10.0.0.100\n");
+    const struct topology_node *node = &described()->nodes[2];
+
+    ck_assert_str_eq(node->address, "10.0.0.9");
+    ck_assert_str_eq(node->ssh, "deploy@10.0.0.9");
+    ck_assert_str_eq(node->name, "app");
+}
+END_TEST
+
 TEST_MAIN("describe", 10, setup, teardown, describes_a_patroni_cluster,
           promises_what_the_settings_deliver, reads_tls_as_patronictl_does,
           lists_a_dcs_outside_the_nodes_by_address, observes_a_cluster_without_patroni,
@@ -408,4 +439,5 @@ TEST_MAIN("describe", 10, setup, teardown, describes_a_patroni_cluster,
           offers_only_volumes_that_faults_may_harm, comments_out_an_archive_that_cannot_work,
           text_from_the_cluster_stays_text, derives_logins_from_the_first,
           only_a_slot_without_an_owner_is_unused, a_command_that_does_nothing_is_no_archive,
-          each_member_uses_its_own_certificate)
+          each_member_uses_its_own_certificate, allows_for_a_virtual_ip_to_move,
+          a_virtual_ip_is_not_a_nodes_own)

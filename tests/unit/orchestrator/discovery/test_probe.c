@@ -61,6 +61,16 @@ static struct found_host probed(const char *const *argv, const char *input)
     return host;
 }
 
+/* On a host of its own, after the commands `before`. */
+static struct found_host probed_alone(const char *before, enum probe probe)
+{
+    const char *script =
+        arena_printf(arena, "ip link set lo up\n%s\n%s", here(before), probe_script(arena, probe));
+
+    return probed((const char *[]){"unshare", "-npf", "--mount-proc", "sh", "-euc", script, NULL},
+                  NULL);
+}
+
 static struct found_archiver archiver_of(const char *command)
 {
     const char *argv[] = {"sh", "-euc", probe_script(arena, PROBE_ARCHIVE), "sh", "nobody", NULL};
@@ -153,6 +163,16 @@ START_TEST(follows_lvm_and_raid_to_the_disks)
 }
 END_TEST
 
+START_TEST(tells_added_addresses_from_the_first)
+{
+    struct found_host host = probed_alone(
+        "for a in 9/24 5/24 6/32; do ip address add 10.0.0.$a dev lo; done", PROBE_HOST);
+
+    ck_assert_str_eq(text_list_join(arena, &host.added, " "), "10.0.0.6 10.0.0.5");
+}
+END_TEST
+
 TEST_MAIN("probe", 20, setup, teardown, finds_wal_g_and_its_repository,
           finds_the_directory_that_wal_g_uses, reads_a_wrapper_without_running_it,
-          notices_settings_from_the_environment, follows_lvm_and_raid_to_the_disks)
+          notices_settings_from_the_environment, follows_lvm_and_raid_to_the_disks,
+          tells_added_addresses_from_the_first)
