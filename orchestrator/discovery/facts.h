@@ -50,7 +50,8 @@ struct found_patroni {
     struct topology_api api; /* without password_file */
     const char *api_guess;   /* what is uncertain about `api` */
     const char *dcs_kind;
-    struct text_list dcs_hosts; /* "HOST[:PORT]" */
+    struct text_list dcs_hosts;  /* "HOST[:PORT]" */
+    struct topology_api dcs_api; /* of the first of them; files that are not set are "" */
 };
 
 /* How a host resolves a name or an address. */
@@ -92,6 +93,7 @@ struct found_host {
     const char *reported_address; /* by Patroni, or by the server at the other end of replication */
     const char *application_name; /* in pg_stat_replication */
     bool cascades;                /* it streams from a standby */
+    struct text_list dcs_servers; /* the hosts behind its Consul agent or etcd proxy */
     struct found_volume data, wal;
     struct found_archiver archiver;
 };

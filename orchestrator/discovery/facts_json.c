@@ -133,6 +133,34 @@ static void read_dcs(struct arena *arena, struct found_patroni *patroni, const j
     }
 }
 
+static int64_t usual_port(const char *kind)
+{
+    enum { CONSUL = 8500, ZOOKEEPER = 2181, ETCD = 2379 };
+
+    if (text_equals(kind, "consul"))
+        return CONSUL;
+    return text_equals(kind, "zookeeper") || text_equals(kind, "exhibitor") ? ZOOKEEPER : ETCD;
+}
+
+static void read_dcs_api(struct arena *arena, struct found_patroni *patroni, const json_t *section)
+{
+    static const char *const schemes[] = {"scheme", "protocol", "url", "proxy"};
+    struct topology_api *api = &patroni->dcs_api;
+
+    if (patroni->dcs_hosts.count == 0 && text_equals(patroni->dcs_kind, "consul"))
+        text_list_add(arena, &patroni->dcs_hosts, "127.0.0.1");
+    api->port = found_target_read(arena, text_list_at(&patroni->dcs_hosts, 0)).port;
+    if (api->port == 0 && !text_equals(patroni->dcs_kind, "exhibitor"))
+        api->port = json_number(section, "port", 0);
+    if (api->port == 0)
+        api->port = usual_port(patroni->dcs_kind);
+    for (size_t i = 0; i < sizeof schemes / sizeof schemes[0]; i++)
+        api->tls |= strncmp(json_text(section, schemes[i], ""), "https", 5) == 0;
+    api->ca = json_text(section, "cacert", "");
+    api->certificate = json_text(section, "cert", "");
+    api->key = json_text(section, "key", "");
+}
+
 struct found_patroni *found_patroni_read(struct arena *arena, const json_t *description)
 {
     static const char *const kinds[] = {"etcd3",     "etcd",       "consul", "zookeeper",
@@ -148,6 +176,7 @@ struct found_patroni *found_patroni_read(struct arena *arena, const json_t *desc
         if (json_object_get(config, kinds[i]) != NULL) {
             patroni->dcs_kind = kinds[i];
             read_dcs(arena, patroni, json_object_get(config, kinds[i]));
+            read_dcs_api(arena, patroni, json_object_get(config, kinds[i]));
         }
     return patroni;
 }

@@ -11,16 +11,16 @@ EMBED_TEXT(probe_host_sh, "orchestrator/discovery/probe_host.sh");
 EMBED_TEXT(probe_names_sh, "orchestrator/discovery/probe_names.sh");
 EMBED_TEXT(probe_storage_sh, "orchestrator/discovery/probe_storage.sh");
 EMBED_TEXT(probe_archive_sh, "orchestrator/discovery/probe_archive.sh");
+EMBED_TEXT(probe_dcs_sh, "orchestrator/discovery/probe_dcs.sh");
 EMBED_TEXT(probe_paths_sh, "orchestrator/discovery/probe_paths.sh");
 
 const char *probe_script(struct arena *arena, enum probe probe)
 {
     static const char record[] = "record() ( IFS='\t'; printf '%s\\n' \"$*\" )\n";
-    static const char *const scripts[] = {[PROBE_HOST] = probe_host_sh,
-                                          [PROBE_NAMES] = probe_names_sh,
-                                          [PROBE_STORAGE] = probe_storage_sh,
-                                          [PROBE_ARCHIVE] = probe_archive_sh,
-                                          [PROBE_PATHS] = probe_paths_sh};
+    static const char *const scripts[] = {
+        [PROBE_HOST] = probe_host_sh,       [PROBE_NAMES] = probe_names_sh,
+        [PROBE_STORAGE] = probe_storage_sh, [PROBE_ARCHIVE] = probe_archive_sh,
+        [PROBE_DCS] = probe_dcs_sh,         [PROBE_PATHS] = probe_paths_sh};
 
     return arena_printf(arena, "%s%s", record, scripts[probe]);
 }
@@ -68,6 +68,12 @@ static void read_added(struct record *record)
 static void read_daemon(struct record *record)
 {
     text_list_add(record->arena, &record->host->daemons, field(record));
+}
+
+static void read_dcs_server(struct record *record)
+{
+    text_list_add(record->arena, &record->host->dcs_servers,
+                  found_target_read(record->arena, field(record)).host);
 }
 
 static void read_listener(struct record *record)
@@ -188,11 +194,14 @@ static const struct {
     const char *kind;
     void (*read)(struct record *record);
 } readers[] = {
-    {"host", read_host},           {"address", read_address},   {"daemon", read_daemon},
-    {"haproxy", read_haproxy},     {"server", read_server},     {"lookup", read_lookup},
-    {"volume", read_volume},       {"disk", read_disk},         {"archiver", read_archiver},
-    {"protected", read_protected}, {"obstacle", read_obstacle}, {"repository", read_repository},
-    {"path", read_path},           {"listener", read_listener}, {"added", read_added},
+    {"host", read_host},         {"address", read_address},
+    {"daemon", read_daemon},     {"haproxy", read_haproxy},
+    {"server", read_server},     {"lookup", read_lookup},
+    {"volume", read_volume},     {"disk", read_disk},
+    {"archiver", read_archiver}, {"protected", read_protected},
+    {"obstacle", read_obstacle}, {"repository", read_repository},
+    {"path", read_path},         {"listener", read_listener},
+    {"added", read_added},       {"dcs-server", read_dcs_server},
 };
 
 void probe_read(struct arena *arena, const char *output, struct found_host *host)

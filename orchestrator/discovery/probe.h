@@ -9,7 +9,7 @@
 #include "orchestrator/discovery/facts.h"
 
 /* Each has a file probe_NAME.sh, which describes its arguments. */
-enum probe { PROBE_HOST, PROBE_NAMES, PROBE_STORAGE, PROBE_ARCHIVE, PROBE_PATHS };
+enum probe { PROBE_HOST, PROBE_NAMES, PROBE_STORAGE, PROBE_ARCHIVE, PROBE_DCS, PROBE_PATHS };
 
 const char *probe_script(struct arena *arena, enum probe probe);
 /* Adds the output of any probe to the host's facts. */

@@ -101,6 +101,7 @@ haproxy() { # PID: a master and its workers have the same files
 }
 
 etcd() { # PID
+    ! grep -qzx ETCD_PROXY=on "/proc/$1/environ" || return 0
     case " $(arguments_of "$1" | paste -sd ' ') " in
     *' grpc-proxy '* | *' gateway '* | *' --proxy'[\ =]on*) ;;
     *) record daemon etcd ;;

@@ -203,6 +203,25 @@ static struct remote_command ask_paths(struct survey *survey, const struct found
     return survey_probe(survey, host, PROBE_PATHS, &paths);
 }
 
+static struct remote_command ask_dcs(struct survey *survey, const struct found_host *host)
+{
+    const struct found_patroni *patroni = host->patroni;
+    struct arena *arena = survey->arena;
+    struct text_list arguments = {0};
+
+    if (patroni == NULL || patroni->dcs_hosts.count == 0)
+        return (struct remote_command){0};
+    const struct topology_api *api = &patroni->dcs_api;
+    struct ssh_destination target = found_target_read(arena, patroni->dcs_hosts.items[0]);
+    target.port = api->port;
+    const char *url = arena_printf(arena, "%s://%s", api->tls ? "https" : "http",
+                                   found_target_text(arena, target));
+    const char *words[] = {patroni->dcs_kind, url, api->ca, api->certificate, api->key};
+    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
+        text_list_append(arena, &arguments, words[i]);
+    return survey_probe(survey, host, PROBE_DCS, &arguments);
+}
+
 /* The members' addresses show the routes; the DCS and the endpoint must resolve where they are
  * used. */
 static struct remote_command ask_routes(struct survey *survey, const struct found_host *host)
@@ -216,6 +235,8 @@ static struct remote_command ask_routes(struct survey *survey, const struct foun
     for (size_t i = 0; host->patroni != NULL && i < host->patroni->dcs_hosts.count; i++)
         text_list_add(arena, &names,
                       found_target_read(arena, host->patroni->dcs_hosts.items[i]).host);
+    for (size_t i = 0; i < host->dcs_servers.count; i++)
+        text_list_add(arena, &names, host->dcs_servers.items[i]);
     if (host->added.count > 0)
         text_list_add(arena, &names, found_target_read(arena, host->destination).host);
     if (host->server == NULL)
@@ -228,6 +249,7 @@ static enum status look_closer(struct survey *survey, struct error *err)
     static const struct survey_step steps[] = {{"the volumes", ask_storage, NULL},
                                                {"the archiver's setup", ask_archiver, NULL},
                                                {"the archiver's files", ask_paths, NULL},
+                                               {"the DCS servers", ask_dcs, NULL},
                                                {"the routes", ask_routes, NULL}};
     struct found_cluster *cluster = survey->cluster;
 

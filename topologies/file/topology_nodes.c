@@ -163,6 +163,27 @@ static void refuse_twins(struct loading *loading, const struct yaml_node *list,
     }
 }
 
+/* A host under ha.dcs that is a node gets the role instead, so that it is counted once. */
+static void adopt_dcs_hosts(struct loading *loading, struct topology_node *nodes)
+{
+    struct topology *topology = loading->topology;
+    size_t count = topology_dcs_hosts(topology), kept = 0;
+    const char **others = arena_array(loading->arena, count + 1, sizeof *others);
+
+    for (size_t i = 0; i < count; i++) {
+        size_t at = 0;
+
+        while (at < topology->node_count && strcasecmp(nodes[at].address, topology->ha.dcs[i]) != 0)
+            at++;
+        if (at < topology->node_count)
+            nodes[at].roles |= ROLE_DCS;
+        else
+            others[kept++] = topology->ha.dcs[i];
+    }
+    if (kept < count)
+        topology->ha.dcs = kept > 0 ? others : NULL;
+}
+
 void topology_read_nodes(struct loading *loading, const struct yaml_node *list)
 {
     struct topology *topology = loading->topology;
@@ -180,4 +201,5 @@ void topology_read_nodes(struct loading *loading, const struct yaml_node *list)
     }
     topology->node_count = list->count;
     topology->nodes = nodes;
+    adopt_dcs_hosts(loading, nodes);
 }

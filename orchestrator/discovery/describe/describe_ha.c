@@ -80,30 +80,54 @@ static void describe_api(struct describing *describing, const struct found_patro
 /* ---- DCS ---- */
 
 struct dcs {
-    bool is_etcd;
+    bool is_etcd, is_consul;
     struct text_list outside; /* addresses of hosts that are not nodes */
     struct text_list unknown; /* entries that do not lead to a server */
-    int64_t port;
 };
 
-/* On loopback, or on a node without an etcd server, Patroni talks to a proxy or a Consul agent. */
+/* The node at the address that a member has looked up, or NULL. */
+static struct described_node *node_seen_by(struct describing *describing,
+                                           struct described_node *member,
+                                           const struct found_lookup *lookup)
+{
+    if (lookup == NULL)
+        return NULL;
+    return host_is_loopback(lookup->address) ? member
+                                             : describe_node_at(describing, lookup->address);
+}
+
+static void add_server(struct describing *describing, struct described_node *member,
+                       const char *host, struct dcs *dcs)
+{
+    const struct found_lookup *lookup = found_lookup(member->host, host);
+    struct described_node *node = node_seen_by(describing, member, lookup);
+
+    if (node != NULL)
+        node->is_dcs = true;
+    else if (lookup != NULL)
+        text_list_add(describing->arena, &dcs->outside, lookup->address);
+    else
+        text_list_add(describing->arena, &dcs->unknown, host);
+}
+
+/* Patroni's entry may be a Consul agent, or an etcd proxy on a node that has no etcd server. */
 static void add_dcs_host(struct describing *describing, struct described_node *member,
                          const char *entry, struct dcs *dcs)
 {
-    struct ssh_destination target = found_target_read(describing->arena, entry);
-    const struct found_lookup *lookup = found_lookup(member->host, target.host);
-    bool local = lookup != NULL && host_is_loopback(lookup->address);
-    struct described_node *node =
-        local ? member : describe_node_at(describing, lookup != NULL ? lookup->address : NULL);
+    const struct text_list *behind = &member->host->dcs_servers;
+    const char *host = found_target_read(describing->arena, entry).host;
+    const struct described_node *node =
+        node_seen_by(describing, member, found_lookup(member->host, host));
+    bool forwards = dcs->is_consul ? node == member || behind->count > 0
+                                   : dcs->is_etcd && node != NULL &&
+                                         !text_list_has(&node->host->daemons, "etcd");
 
-    if (dcs->port == 0)
-        dcs->port = target.port;
-    if (node != NULL && (dcs->is_etcd ? text_list_has(&node->host->daemons, "etcd") : !local))
-        node->is_dcs = true;
-    else if (lookup != NULL && !local)
-        text_list_add(describing->arena, &dcs->outside, lookup->address);
-    else
+    if (!forwards)
+        add_server(describing, member, host, dcs);
+    else if (behind->count == 0)
         text_list_add(describing->arena, &dcs->unknown, entry);
+    for (size_t i = 0; forwards && i < behind->count; i++)
+        add_server(describing, member, behind->items[i], dcs);
 }
 
 /* Patroni learns the other etcd members from the first, so its configuration may omit them. */
@@ -126,18 +150,10 @@ static void add_unlisted_etcd(struct describing *describing)
     }
 }
 
-static int64_t usual_port(const char *kind)
-{
-    enum { CONSUL = 8500, ZOOKEEPER = 2181 };
-
-    if (text_equals(kind, "consul"))
-        return CONSUL;
-    return text_equals(kind, "zookeeper") || text_equals(kind, "exhibitor") ? ZOOKEEPER : 0;
-}
-
 static struct dcs find_dcs(struct describing *describing, const char *kind)
 {
-    struct dcs dcs = {.is_etcd = kind != NULL && strncmp(kind, "etcd", 4) == 0};
+    struct dcs dcs = {.is_etcd = kind != NULL && strncmp(kind, "etcd", 4) == 0,
+                      .is_consul = text_equals(kind, "consul")};
 
     for (size_t i = 0; i < describing->member_count; i++) {
         const struct text_list *entries = &describing->nodes[i].host->patroni->dcs_hosts;
@@ -145,8 +161,6 @@ static struct dcs find_dcs(struct describing *describing, const char *kind)
         for (size_t j = 0; j < entries->count; j++)
             add_dcs_host(describing, &describing->nodes[i], entries->items[j], &dcs);
     }
-    if (dcs.port == 0)
-        dcs.port = usual_port(kind);
     return dcs;
 }
 
@@ -169,8 +183,8 @@ static void describe_dcs(struct describing *describing, const struct found_patro
                     "Patroni's configuration names no DCS host; list them under dcs");
     if (dcs.outside.count > 0)
         draft_list(draft, "dcs", &dcs.outside);
-    if (dcs.port != 0)
-        draft_line(draft, "dcs-port: %" PRId64, dcs.port);
+    if (patroni->dcs_api.port != 0)
+        draft_line(draft, "dcs-port: %" PRId64, patroni->dcs_api.port);
 }
 
 void describe_ha(struct describing *describing)

@@ -236,6 +236,17 @@ END_TEST
 
 #define START "start: [pg_ctlcluster, \"15\", main, start]"
 
+START_TEST(a_dcs_host_that_is_a_node_gets_the_role)
+{
+    const struct topology *topology =
+        must_load(changed("promote: safe", "dcs: [10.77.0.2, 10.77.0.20]"));
+
+    ck_assert_uint_eq(topology->nodes[1].roles, ROLE_DATABASE | ROLE_DCS);
+    ck_assert_uint_eq(topology_dcs_hosts(topology), 1);
+    ck_assert_str_eq(topology->ha.dcs[0], "10.77.0.20");
+}
+END_TEST
+
 START_TEST(paths_are_normalized)
 {
     const struct topology *topology =
@@ -487,6 +498,7 @@ int main(void)
     tcase_add_test(topology, a_cgroup_is_read_as_systemctl_and_ls_show_it);
     tcase_add_test(topology, braces_of_other_programs_are_no_placeholders);
     tcase_add_test(topology, too_many_nodes_are_the_only_error);
+    tcase_add_test(topology, a_dcs_host_that_is_a_node_gets_the_role);
     tcase_add_test(topology, power_fence_needs_power);
     tcase_add_test(topology, reports_all_mistakes_at_once);
     tcase_add_test(topology, not_even_a_mapping);

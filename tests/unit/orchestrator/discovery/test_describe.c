@@ -431,6 +431,25 @@ START_TEST(a_virtual_ip_is_not_a_nodes_own)
 }
 END_TEST
 
+START_TEST(names_the_servers_behind_an_agent_or_proxy)
+{
+    static const char *const sections[] = {API ", 'consul': {}",
+                                           API ", 'consul': {'host': '10.0.0.1:8500'}",
+                                           API ", 'etcd3': {'host': '127.0.0.1:23790'}"};
+
+    tell_members("lookup|127.0.0.1|127.0.0.1|\nlookup|dcs|10.0.5.1|\ndcs-server|10.0.0.2:8300\ndcs-"
+                 "server|dcs:8300\n");
+    for (size_t i = 0; i < sizeof sections / sizeof sections[0]; i++) {
+        use_patroni(sections[i], "{}");
+        const struct topology *topology = described();
+
+        ck_assert_ptr_eq(topology_first(topology, ROLE_DCS), &topology->nodes[1]);
+        ck_assert(topology_dcs_hosts(topology) == 1 && !guessed("ha.dcs"));
+        ck_assert_str_eq(topology->ha.dcs[0], "10.0.5.1");
+    }
+}
+END_TEST
+
 TEST_MAIN("describe", 10, setup, teardown, describes_a_patroni_cluster,
           promises_what_the_settings_deliver, reads_tls_as_patronictl_does,
           lists_a_dcs_outside_the_nodes_by_address, observes_a_cluster_without_patroni,
@@ -440,4 +459,4 @@ TEST_MAIN("describe", 10, setup, teardown, describes_a_patroni_cluster,
           text_from_the_cluster_stays_text, derives_logins_from_the_first,
           only_a_slot_without_an_owner_is_unused, a_command_that_does_nothing_is_no_archive,
           each_member_uses_its_own_certificate, allows_for_a_virtual_ip_to_move,
-          a_virtual_ip_is_not_a_nodes_own)
+          a_virtual_ip_is_not_a_nodes_own, names_the_servers_behind_an_agent_or_proxy)

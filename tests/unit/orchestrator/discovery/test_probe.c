@@ -172,7 +172,21 @@ START_TEST(tells_added_addresses_from_the_first)
 }
 END_TEST
 
+START_TEST(asks_the_consul_agent_for_its_servers)
+{
+    must_shell("mkdir -p %s/v1/status", folder);
+    put("@/v1/status/peers", "[\"10.0.0.1:8300\",\"[fd00::2]:8300\"]");
+    struct found_host host =
+        probed_alone("python3 -m http.server -b 127.0.0.1 -d @ 8500 >/dev/null 2>&1 &\n"
+                     "until ss -ltn | grep -q :8500; do sleep 0.05; done\n"
+                     "set -- consul http://127.0.0.1:8500 '' '' ''",
+                     PROBE_DCS);
+
+    ck_assert_str_eq(text_list_join(arena, &host.dcs_servers, " "), "10.0.0.1 fd00::2");
+}
+END_TEST
+
 TEST_MAIN("probe", 20, setup, teardown, finds_wal_g_and_its_repository,
           finds_the_directory_that_wal_g_uses, reads_a_wrapper_without_running_it,
           notices_settings_from_the_environment, follows_lvm_and_raid_to_the_disks,
-          tells_added_addresses_from_the_first)
+          tells_added_addresses_from_the_first, asks_the_consul_agent_for_its_servers)
