@@ -77,9 +77,10 @@ struct archiver {
     const char *archive_command, *restore_command; /* of postgresql.conf */
     int missing; /* exit code of the latter when there is no such file; others are failures */
     int busy;    /* exit code of `backup` while somebody else's is being made; 0: never */
-    /* Put before `restore_command`, so that it fetches only the file asked for; or NULL. */
-    const char *no_prefetch;
-    const char *const *show; /* argv, plus an object's name: prints it as stored; or NULL */
+    /* Options after `restore_command`, where they override both the file and the environment. */
+    const char *restore_aside; /* it keeps no working files outside {data} */
+    const char *no_prefetch;   /* it also fetches only the file asked for; or NULL */
+    const char *const *show;   /* argv, plus an object's name: prints it as stored; or NULL */
     /* The option that makes it read the configuration files besides `config`; "": none. */
     const char *(*includes)(struct arena *arena, const struct archive_use *use);
     const char *const *version; /* argv: the first word with a digit that it prints */

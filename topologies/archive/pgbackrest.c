@@ -171,6 +171,8 @@ const struct archiver archiver_pgbackrest = {
     .backup_folder = "backup/{stanza}",
     .archive_command = CALL "archive-push \"%p\"",
     .restore_command = CALL "--pg1-path={data} archive-get \"%f\" \"%p\"",
+    /* only the asynchronous archive-get uses spool-path, lock-path and log-path */
+    .restore_aside = " --no-archive-async",
     .includes = includes,
     .version = version,
     .open = open,

@@ -44,17 +44,25 @@ json_t *archiver_scan_files(const struct topology *topology)
                      use.archiver->name, topology->archive.config, below);
 }
 
+/* A restore_command that leaves the working directories of the node's own server alone. */
+static const char *restore_command_in(struct arena *arena, const struct archive_use *use,
+                                      const char *directory)
+{
+    return arena_printf(arena, "%s%s", archiver_command(arena, use->archiver->restore_command, use),
+                        archiver_command(arena, use->archiver->restore_aside,
+                                         &(struct archive_use){.data = directory}));
+}
+
 json_t *archiver_scan_fetched(const struct topology *topology)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const struct archive_use use = archiver_use(topology);
     const struct archiver *archiver = use.archiver;
+    const char *folder = in_scratch(arena, topology, scanned);
 
-    return json_pack("{s:s, s:s, s:i}", "folder", in_scratch(arena, topology, scanned), "fetch",
-                     arena_printf(arena, "%s%s",
-                                  archiver->no_prefetch != NULL ? archiver->no_prefetch : "",
-                                  archiver_command(arena, archiver->restore_command, &use)),
-                     "missing", archiver->missing);
+    return json_pack(
+        "{s:s, s:s+, s:i}", "folder", folder, "fetch", restore_command_in(arena, &use, folder),
+        archiver->no_prefetch != NULL ? archiver->no_prefetch : "", "missing", archiver->missing);
 }
 
 json_t *archiver_restore(const struct topology *topology, const struct archive_use *use)
@@ -63,7 +71,6 @@ json_t *archiver_restore(const struct topology *topology, const struct archive_u
     const char *const *libraries = topology->archive.restore_libraries;
 
     return json_pack("{s:o, s:s, s:s, s:o*}", "argv", archiver_argv_aside(use), "data", use->data,
-                     "restore_command",
-                     archiver_command(arena, use->archiver->restore_command, use), "libraries",
+                     "restore_command", restore_command_in(arena, use, use->data), "libraries",
                      libraries != NULL ? json_from_argv(libraries) : NULL);
 }
