@@ -118,7 +118,8 @@ struct topology {
     } power;
     struct {
         const char *tool;             /* of topologies/archive; NULL: no archive */
-        const char *program, *config; /* on the nodes */
+        const char *program, *config; /* on the nodes; `config` may be NULL */
+        const char *const *prefix;    /* argv before `program` that sets its environment, or NULL */
         const char *includes;         /* pgBackRest's config-include-path; NULL: the usual */
         const char *stanza;           /* of pgBackRest; "main" when not given */
         const char *files;            /* folder in which every node sees the repository, or NULL */

@@ -365,7 +365,7 @@ static enum status require_own(const struct fault_archive *archive, const struct
     error_hint(err,
                "The target needs the archiver. The topology's archive.files, or else %s, must name "
                "the location that it uses, including any storage prefix.",
-               archive->config);
+               archive->config[0] != '\0' ? archive->config : "archive.config");
     if (err != NULL)
         err->code = STATUS_REFUSED;
     return STATUS_REFUSED;

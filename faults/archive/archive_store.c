@@ -83,7 +83,7 @@ static enum status need_store(const struct fault_context *context, struct error 
     error_hint(err,
                "The address of the object storage must be in %s. Otherwise use archive.command, "
                "which works with any archive.",
-               context->archive->config);
+               context->archive->config[0] != '\0' ? context->archive->config : "that file");
     return STATUS_UNSUPPORTED;
 }
 

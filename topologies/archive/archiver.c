@@ -70,9 +70,24 @@ const char *archiver_text(struct arena *arena, const char *text, const struct ar
     return fill(arena, text, use, false);
 }
 
+/* The words that go before a command, or before a word of an argv. */
+static const char *const *prefix_of(const char *text, const struct archive_use *use)
+{
+    static const char *const none[] = {NULL};
+
+    return use->prefix != NULL && strstr(text, "{program}") == text ? use->prefix : none;
+}
+
 const char *archiver_command(struct arena *arena, const char *text, const struct archive_use *use)
 {
-    return fill(arena, text, use, true);
+    const char *prefix = "", *option = strstr(text, " --config"), *value = strstr(text, "{config}");
+
+    if (use->config == NULL && option != NULL && value != NULL)
+        text =
+            arena_printf(arena, "%.*s%s", (int) (option - text), text, value + strlen("{config}"));
+    for (const char *const *word = prefix_of(text, use); *word != NULL; word++)
+        prefix = arena_printf(arena, "%s%s ", prefix, quote_command_word(arena, *word));
+    return arena_printf(arena, "%s%s", prefix, fill(arena, text, use, true));
 }
 
 const char *archiver_version(struct arena *arena, const char *text)
@@ -109,10 +124,19 @@ struct archive_use archiver_use(const struct topology *topology)
 
     return (struct archive_use){.archiver = tool != NULL ? archiver_find(tool) : NULL,
                                 .program = topology->archive.program,
+                                .prefix = topology->archive.prefix,
                                 .includes = topology->archive.includes,
                                 .config = topology->archive.config,
                                 .stanza = topology->archive.stanza,
                                 .data = topology->database.data};
+}
+
+/* A prefix may override the file, and only `show` can confirm that it does not. */
+const char *archiver_store_config(const struct archive_use *use)
+{
+    return use->config == NULL || (use->prefix != NULL && use->archiver->show == NULL)
+               ? ""
+               : use->config;
 }
 
 struct archive_use archiver_latest(const struct archiver *archiver, struct archive_use use)
@@ -122,14 +146,23 @@ struct archive_use archiver_latest(const struct archiver *archiver, struct archi
     return use;
 }
 
+static bool lacks_value(const char *word, const struct archive_use *use)
+{
+    if (strcmp(word, "--config") == 0 || strstr(word, "{config}") != NULL)
+        return use->config == NULL;
+    return use->backup == NULL && strstr(word, "{backup}") != NULL;
+}
+
 json_t *archiver_argv(const char *const *argv, const struct archive_use *use)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     json_t *array = json_array();
 
     for (; *argv != NULL; argv++) {
-        if (use->backup == NULL && strstr(*argv, "{backup}") != NULL)
+        if (lacks_value(*argv, use))
             continue;
+        for (const char *const *before = prefix_of(*argv, use); *before != NULL; before++)
+            json_array_append_new(array, json_string(*before));
         const char *word = archiver_text(arena, *argv, use);
         if (word[0] != '\0')
             json_array_append_new(array, json_string(word));

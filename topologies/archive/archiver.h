@@ -19,7 +19,8 @@
 /* As the nodes have it; NULL: no text has that place. */
 struct archive_use {
     const struct archiver *archiver;
-    const char *program, *config; /* absolute paths */
+    const char *program, *config; /* absolute paths; without `config`, its option is left out */
+    const char *const *prefix;    /* argv before {program}, or NULL */
     const char *includes;         /* directory of further configuration files; NULL: the usual */
     const char *stanza;           /* a name for one cluster's part of a repository */
     const char *data;             /* data folder */
@@ -142,6 +143,8 @@ const char *archiver_text(struct arena *arena, const char *text, const struct ar
 const char *archiver_command(struct arena *arena, const char *text, const struct archive_use *use);
 /* On the nodes of a cluster that has an archive. */
 struct archive_use archiver_use(const struct topology *topology);
+/* The file from which Ordeal may read where the store is; "": only the archiver knows that. */
+const char *archiver_store_config(const struct archive_use *use);
 /* `use` for fetching a backup: without a name the last one. */
 struct archive_use archiver_latest(const struct archiver *archiver, struct archive_use use);
 /* The same of an argv, as an array; an empty word, or one for a backup without a name, is left out.

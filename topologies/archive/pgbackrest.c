@@ -19,10 +19,11 @@ enum { INFO_OK = 0, INFO_NO_BACKUP = 2 }; /* status codes of `info` */
  */
 static const char *includes(struct arena *arena, const struct archive_use *use)
 {
-    const char *name = strrchr(use->config, '/');
-
     if (use->includes != NULL)
         return arena_printf(arena, "--config-include-path=%s", use->includes);
+    if (use->config == NULL)
+        return "";
+    const char *name = strrchr(use->config, '/');
     if (strcmp(use->config, "/etc/pgbackrest.conf") == 0) /* the former default */
         return "--config-path=/etc/pgbackrest";
     if (name == NULL || name == use->config || strcmp(name, "/pgbackrest.conf") != 0)

@@ -41,7 +41,7 @@ json_t *archiver_scan_files(const struct topology *topology)
         return json_pack("{s:s}", "folder",
                          arena_printf(arena, "%s/%s", topology->archive.files, below));
     return json_pack("{s:s, s:[s, s, s]}", "folder", in_scratch(arena, topology, scanned), "store",
-                     use.archiver->name, topology->archive.config, below);
+                     use.archiver->name, archiver_store_config(&use), below);
 }
 
 /* A restore_command that leaves the working directories of the node's own server alone. */

@@ -54,7 +54,8 @@ static const struct yaml_field ssh_fields[] = {
 static const struct yaml_field archive_fields[] = {
     MEMBER("tool", YAML_TEXT, archive.tool, .required = true),
     MEMBER("program", YAML_PATH, archive.program, .required = true),
-    MEMBER("config", YAML_PATH, archive.config, .required = true),
+    MEMBER("config", YAML_PATH, archive.config),
+    MEMBER("prefix", YAML_COMMAND, archive.prefix),
     MEMBER("includes", YAML_PATH, archive.includes),
     MEMBER("stanza", YAML_TEXT, archive.stanza),
     MEMBER("files", YAML_PATH, archive.files),

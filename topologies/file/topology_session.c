@@ -124,7 +124,7 @@ static json_t *archive_json(const struct topology *topology)
         return json_null();
     return json_pack(
         "{s:s, s:s, s:o, s:s, s:s, s:o, s:o*, s:s, s:b, s:b}", "tool", archiver->name, "config",
-        topology->archive.config, "files", text_or_null(topology->archive.files), "wal",
+        archiver_store_config(&use), "files", text_or_null(topology->archive.files), "wal",
         archiver_text(arena, archiver->wal_folder, &use), "backups",
         archiver_text(arena, archiver->backup_folder, &use), "back_up",
         archiver_argv(archiver->backup, &use), "show",

@@ -191,6 +191,12 @@ enum status s3_read_config(struct arena *arena, const struct archiver *archiver,
 {
     const struct archiver_s3 *names = &archiver->s3;
     json_t *settings = json_own(arena, json_object());
+
+    if (path[0] == '\0')
+        return error_set(err, STATUS_UNSUPPORTED,
+                         "%s gets its storage settings from its environment, and Ordeal reads them "
+                         "only from archive.config",
+                         archiver->name);
     enum status status = archiver->read_settings != NULL
                              ? archiver->read_settings(path, settings, err)
                              : read_ini(names, path, settings, err);
