@@ -10,6 +10,7 @@
 EMBED_TEXT(probe_host_sh, "orchestrator/discovery/probe_host.sh");
 EMBED_TEXT(probe_names_sh, "orchestrator/discovery/probe_names.sh");
 EMBED_TEXT(probe_storage_sh, "orchestrator/discovery/probe_storage.sh");
+EMBED_TEXT(archive_command_sh, "orchestrator/discovery/archive_command.sh");
 EMBED_TEXT(probe_archive_sh, "orchestrator/discovery/probe_archive.sh");
 EMBED_TEXT(probe_dcs_sh, "orchestrator/discovery/probe_dcs.sh");
 EMBED_TEXT(probe_paths_sh, "orchestrator/discovery/probe_paths.sh");
@@ -22,7 +23,8 @@ const char *probe_script(struct arena *arena, enum probe probe)
         [PROBE_STORAGE] = probe_storage_sh, [PROBE_ARCHIVE] = probe_archive_sh,
         [PROBE_DCS] = probe_dcs_sh,         [PROBE_PATHS] = probe_paths_sh};
 
-    return arena_printf(arena, "%s%s", record, scripts[probe]);
+    return arena_printf(arena, "%s%s%s", record, probe == PROBE_ARCHIVE ? archive_command_sh : "",
+                        scripts[probe]);
 }
 
 struct record {
@@ -166,13 +168,27 @@ static void read_archiver(struct record *record)
     archiver->config = optional_field(record);
     archiver->stanza = optional_field(record);
     archiver->wrapper = optional_field(record);
+    text_list_add(record->arena, &archiver->needed, archiver->program);
+    text_list_add(record->arena, &archiver->needed, archiver->config);
+}
+
+static void read_prefix(struct record *record)
+{
+    while (record->next < record->fields.count)
+        text_list_append(record->arena, &record->host->archiver.prefix, field(record));
+}
+
+static void read_needed(struct record *record)
+{
+    while (record->next < record->fields.count)
+        text_list_add(record->arena, &record->host->archiver.needed, field(record));
 }
 
 static void read_repository(struct record *record)
 {
     const char *path = field(record);
 
-    record->host->archiver.repository = path[0] == '/' ? path : NULL;
+    record->host->archiver.repository = path[0] == '/' && strpbrk(path, "$`") == NULL ? path : NULL;
 }
 
 static void read_obstacle(struct record *record)
@@ -202,6 +218,7 @@ static const struct {
     {"obstacle", read_obstacle}, {"repository", read_repository},
     {"path", read_path},         {"listener", read_listener},
     {"added", read_added},       {"dcs-server", read_dcs_server},
+    {"prefix", read_prefix},     {"needed", read_needed},
 };
 
 void probe_read(struct arena *arena, const char *output, struct found_host *host)

@@ -195,8 +195,8 @@ static struct remote_command ask_paths(struct survey *survey, const struct found
 
     if (primary->archiver.tool == NULL)
         return (struct remote_command){0};
-    text_list_add(survey->arena, &paths, primary->archiver.program);
-    text_list_add(survey->arena, &paths, primary->archiver.config);
+    for (size_t i = 0; i < primary->archiver.needed.count; i++)
+        text_list_add(survey->arena, &paths, primary->archiver.needed.items[i]);
     text_list_add(survey->arena, &paths, primary->archiver.repository);
     text_list_add(survey->arena, &paths,
                   arena_printf(survey->arena, "%s/postgres", primary->server->bin));

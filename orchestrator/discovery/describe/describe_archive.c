@@ -7,10 +7,12 @@
 static const struct {
     const char *name, *reason;
 } obstacles[] = {
-    {"environment",
-     "archive_command sets the archiver's environment or repository; as program, name "
-     "a script that does the same and passes on its arguments, and as config a file, "
-     "which may be empty"},
+    {"environment", "the archiver's environment cannot be known without running archive_command; "
+                    "as prefix, name a command that sets it and runs its arguments"},
+    {"secret", "archive_command itself has a setting that may be a secret; put it in a file on the "
+               "members and the first client, and name that as config"},
+    {"config", "the archiver's settings were not found; name its file as config, or as prefix a "
+               "command that sets its environment"},
     {"includes", "archive_command tells pgBackRest where its further configuration files are; "
                  "name their directory as includes"},
     {"repository-host", "pgBackRest before 2.55 takes backups only on its repository host, and "
@@ -24,9 +26,6 @@ static const char *setup_problem(const struct found_archiver *archiver)
             return obstacles[i].reason;
     if (archiver->program == NULL)
         return "the archiver's program was not found; fill in its path";
-    if (archiver->config == NULL)
-        return "the archiver's configuration file was not found; name one, which may be empty if "
-               "program supplies the settings";
     if (strcmp(archiver->tool, "pgbackrest") == 0 &&
         (archiver->stanza == NULL || strchr(archiver->stanza, '$') != NULL))
         return "the stanza was not found; fill in its name";
@@ -40,11 +39,12 @@ static const char *member_problem(const struct describing *describing,
     const struct found_archiver *own = &node->host->archiver;
 
     if (text_equals(own->program, wanted->program) && text_equals(own->config, wanted->config) &&
-        text_equals(own->stanza, wanted->stanza))
+        text_equals(own->stanza, wanted->stanza) &&
+        text_equals(text_list_join(describing->arena, &own->prefix, " "),
+                    text_list_join(describing->arena, &wanted->prefix, " ")))
         return NULL;
     return arena_printf(describing->arena,
-                        "%s does not archive with the same program and configuration file as the "
-                        "primary",
+                        "%s does not archive with the same program and settings as the primary",
                         node->name);
 }
 
@@ -53,13 +53,15 @@ static const char *client_problem(const struct describing *describing)
 {
     const struct described_node *client = &describing->nodes[describing->member_count];
     const struct found_host *primary = describing->primary;
-    const char *needed[] = {arena_printf(describing->arena, "%s/postgres", primary->server->bin),
-                            primary->archiver.program, primary->archiver.config};
+    const struct text_list *needed = &primary->archiver.needed;
+    const char *server = arena_printf(describing->arena, "%s/postgres", primary->server->bin);
     struct text_list missing = {0};
 
-    for (size_t i = 0; i < sizeof needed / sizeof needed[0]; i++)
-        if (found_path(client->host, needed[i]) == NULL)
-            text_list_add(describing->arena, &missing, needed[i]);
+    if (found_path(client->host, server) == NULL)
+        text_list_add(describing->arena, &missing, server);
+    for (size_t i = 0; i < needed->count; i++)
+        if (found_path(client->host, needed->items[i]) == NULL)
+            text_list_add(describing->arena, &missing, needed->items[i]);
     if (missing.count == 0)
         return NULL;
     return arena_printf(describing->arena, "backups are restored on %s, which lacks %s",
@@ -124,8 +126,10 @@ void describe_archive(struct describing *describing)
     draft->commented_out = problem != NULL;
     draft_section(draft, "archive");
     draft_text(draft, "tool", archiver->tool);
+    if (archiver->prefix.count > 0)
+        draft_list(draft, "prefix", &archiver->prefix);
     draft_text(draft, "program", archiver->program != NULL ? archiver->program : "PATH");
-    draft_text(draft, "config", archiver->config != NULL ? archiver->config : "PATH");
+    draft_text(draft, "config", archiver->config);
     draft_text(draft, "stanza", archiver->stanza);
     draft_text(draft, "files", archiver->repository);
 }

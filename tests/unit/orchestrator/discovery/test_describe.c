@@ -450,6 +450,20 @@ START_TEST(names_the_servers_behind_an_agent_or_proxy)
 }
 END_TEST
 
+START_TEST(an_archiver_under_envdir_needs_no_file)
+{
+    tell_members("archiver|wal-g|/wal-g|||\nprefix|/envdir|/my env\nneeded|/my env\n");
+    tell(app, "path|/usr/pgsql-16/bin/postgres|1\npath|/wal-g|2\n");
+    ck_assert(described()->archive.tool == NULL && guessed("lacks /my env"));
+    tell(app, "path|/my env|3\n");
+    const struct topology *topology = described();
+
+    ck_assert(allows(topology, 0, "[\"/envdir\", \"/my env\", \"/wal-g\", \"backup-push\""));
+    ck_assert(allows(topology, 2, "\"/envdir '/my env' /wal-g wal-fetch "));
+    ck_assert(!allows(topology, 2, "--config") && !guessed("archive"));
+}
+END_TEST
+
 TEST_MAIN("describe", 10, setup, teardown, describes_a_patroni_cluster,
           promises_what_the_settings_deliver, reads_tls_as_patronictl_does,
           lists_a_dcs_outside_the_nodes_by_address, observes_a_cluster_without_patroni,
@@ -459,4 +473,5 @@ TEST_MAIN("describe", 10, setup, teardown, describes_a_patroni_cluster,
           text_from_the_cluster_stays_text, derives_logins_from_the_first,
           only_a_slot_without_an_owner_is_unused, a_command_that_does_nothing_is_no_archive,
           each_member_uses_its_own_certificate, allows_for_a_virtual_ip_to_move,
-          a_virtual_ip_is_not_a_nodes_own, names_the_servers_behind_an_agent_or_proxy)
+          a_virtual_ip_is_not_a_nodes_own, names_the_servers_behind_an_agent_or_proxy,
+          an_archiver_under_envdir_needs_no_file)

@@ -120,19 +120,71 @@ START_TEST(reads_a_wrapper_without_running_it)
 }
 END_TEST
 
-START_TEST(notices_settings_from_the_environment)
+/* The archiver prints its secret, which each of the other files can supply. */
+static void put_environments(void)
 {
-    static const char *const commands[] = {"envdir /etc/wal-g.d/env @/bin/wal-g wal-push %p",
-                                           "AWS_SECRET_ACCESS_KEY=hidden wal-g wal-push %p",
-                                           ". /etc/walg.env; wal-g wal-push %p"};
+    must_shell(
+        "cd %s && mkdir env && touch bin/envdir && chmod +x bin/envdir && ln bin/envdir bin/chpst",
+        folder);
+    put("@/bin/envdir",
+        "#!/bin/sh\n[ $1 != -e ] || shift\ncd $1; shift; exec env $(grep . * | tr : =) $*");
+    put("@/bin/wal-g", "#!/bin/sh\nprintenv AWS_SECRET_KEY\n");
+    put("@/env/AWS_SECRET_KEY", "hidden\n");
+    put("@/env/WALG_FILE_PREFIX", "/repo\n");
+    put("@/my env", "echo hello\nexport AWS_SECRET_KEY=hidden WALG_FILE_PREFIX='/repo'\n");
+    put("@/vars", "AWS_SECRET_KEY=hidden\nWALG_FILE_PREFIX=/repo\n");
+    put("@/exports",
+        "#!/bin/bash\nK=$(echo hidden) # it's K=old\nW=\"wal-g --turbo\"\nX=$(touch @/ran)\n"
+        "which wal-g || exit\necho wal-g $1\nexport "
+        "AWS_SECRET_KEY=\"${K}\"\nWALG_FILE_PREFIX=/repo \\\n $W wal-push $1\n");
+    put("@/sources",
+        "#!/bin/sh\nD=${D:-@}\nif [ -f $D/vars ]; then . $D/vars; fi\nexec wal-g $*\n");
+}
 
+START_TEST(the_prefix_gives_the_archiver_its_environment)
+{
+    static const char *const commands[] = {
+        "envdir @/env @/bin/wal-g wal-push %p",
+        "timeout 60 nice -n 5 chpst -e @/env wal-g wal-push %p >>/log 2>&1",
+        ". '@/my env' && wal-g wal-push %p",
+        "/bin/bash -ec 'source \"@/my env\"; wal-g wal-push %p'",
+        "env $(grep -v '^#' @/vars | xargs) wal-g wal-push %p",
+        "envdir @/env sh -c \"cd .; env WALG_LOG_LEVEL=DEVEL wal-g wal-push \\\"%p\\\"\"",
+        "@/exports %p",
+        "sh @/sources wal-push %p"};
+
+    put_environments();
     for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
         struct found_archiver found = archiver_of(commands[i]);
+        OWNED_RESULT struct process_result result = {0};
 
-        ck_assert_str_eq(found.program, here("@/bin/wal-g"));
-        ck_assert_ptr_null(found.config);
-        ck_assert(text_list_has(&found.obstacles, "environment"));
+        ck_assert_msg(found.obstacles.count == 0 && found.config == NULL &&
+                          text_equals(found.repository, "/repo"),
+                      "%s", commands[i]);
+        text_list_append(arena, &found.prefix, found.program);
+        const struct process_spec spec = {.argv = found.prefix.items, .timeout_ms = 10000};
+        ck_assert_int_eq(process_run(&spec, &result, NULL), STATUS_OK);
+        ck_assert_str_eq(buffer_text(&result.output), "hidden\n");
     }
+    must_shell("test ! -e %s/ran", folder);
+}
+END_TEST
+
+START_TEST(names_what_no_prefix_can_supply)
+{
+    static const char *const cases[][2] = {
+        {"AWS_SECRET_ACCESS_KEY=hidden wal-g wal-push %p", "secret"},
+        {"pgbackrest --repo1-cipher-pass hidden archive-push %p", "secret"},
+        {"envdir $UNKNOWN wal-g wal-push %p", "environment"},
+        {"wal-g wal-push %p", "config"}};
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct found_archiver found = archiver_of(cases[i][0]);
+
+        ck_assert_str_eq(text_list_at(&found.obstacles, 0), cases[i][1]);
+    }
+    put("@/computes", "#!/bin/sh\neval $(keys)\nexec wal-g $*\n");
+    ck_assert_str_eq(archiver_of("@/computes wal-push %p").program, here("@/computes"));
     ck_assert_ptr_null(archiver_of("test ! -f /a/%f && cp %p /a/%f").tool);
 }
 END_TEST
@@ -188,5 +240,6 @@ END_TEST
 
 TEST_MAIN("probe", 20, setup, teardown, finds_wal_g_and_its_repository,
           finds_the_directory_that_wal_g_uses, reads_a_wrapper_without_running_it,
-          notices_settings_from_the_environment, follows_lvm_and_raid_to_the_disks,
-          tells_added_addresses_from_the_first, asks_the_consul_agent_for_its_servers)
+          the_prefix_gives_the_archiver_its_environment, names_what_no_prefix_can_supply,
+          follows_lvm_and_raid_to_the_disks, tells_added_addresses_from_the_first,
+          asks_the_consul_agent_for_its_servers)
