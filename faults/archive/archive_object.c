@@ -264,6 +264,12 @@ static enum status supported(const struct fault_context *context, const json_t *
         error_hint(err, "Name the archiver in the topology's archive section.");
         return STATUS_UNSUPPORTED;
     }
+    if (context->archive->files == NULL && context->archive->config[0] == '\0') {
+        error_set(err, STATUS_UNSUPPORTED,
+                  "the storage settings are in the archiver's environment");
+        error_hint(err, "Name a file that has them as archive.config, without archive.prefix.");
+        return STATUS_UNSUPPORTED;
+    }
     if (context->archive->files != NULL && access(context->archive->files, W_OK) != 0) {
         error_system(err, "could not access the archive in %s", context->archive->files);
         error_hint(err, "Target a node that can access the repository.");
