@@ -106,7 +106,7 @@ take_file() { # FILE
     add_prefix "$shell" -ac '. "$0" >&2; exec "$@"' "$1"
     add_needed "$1"
     kept=$prefix
-    for token in $(tokens <"$1" | grep =); do
+    for token in $(tokens <"$1" | grep '='); do
         expand "$token"
         remember "${word%%=*}" "${word#*=}"
     done
