@@ -83,6 +83,23 @@ static enum status read_data(json_t *data, struct prometheus_answer *answer, str
     return STATUS_INVALID;
 }
 
+/*
+ * With a store down, Thanos answers with the remaining series and a warning. Prometheus 2 also puts
+ * remarks on the style of a query among the warnings.
+ */
+static enum status check_complete(const json_t *warnings, struct error *err)
+{
+    static const char remark[] = "PromQL info:";
+
+    for (size_t i = 0; i < json_array_size(warnings); i++) {
+        const char *warning = json_string_value(json_array_get(warnings, i));
+
+        if (warning != NULL && strncmp(warning, remark, strlen(remark)) != 0)
+            return error_set(err, STATUS_FAILED, "the result may be incomplete: %.600s", warning);
+    }
+    return STATUS_OK;
+}
+
 /* The body is not quoted: a proxy's error page may repeat the credentials. */
 static enum status not_prometheus(long http_status, struct error *err)
 {
@@ -110,5 +127,8 @@ enum status prometheus_answer_read(long http_status, const char *body, size_t le
                          "%.40s: %.600s", type, json_text(json, "error", ""));
     if (http_status != HTTP_OK || strcmp(outcome, "success") != 0)
         return not_prometheus(http_status, err);
-    return read_data(json_object_get(json, "data"), ret_answer, err);
+    enum status status = read_data(json_object_get(json, "data"), ret_answer, err);
+    if (status != STATUS_OK || ret_answer->firing)
+        return status;
+    return check_complete(json_object_get(json, "warnings"), err);
 }

@@ -10,6 +10,9 @@
 
 #define DATA(type, result)                                                                         \
     "{\"status\":\"success\",\"data\":{\"resultType\":\"" type "\",\"result\":" result "}}"
+#define WARNED(type, result, warning)                                                              \
+    "{\"status\":\"success\",\"warnings\":[\"" warning "\"],\"data\":{\"resultType\":\"" type      \
+    "\",\"result\":" result "}}"
 #define SERIES "{\"metric\":{\"__name__\":\"up\",\"job\":\"pg\"},\"value\":[1,\"0\"]}"
 
 START_TEST(responses)
@@ -26,6 +29,11 @@ START_TEST(responses)
         {200, DATA("scalar", "[1,\"0\"]"), STATUS_OK, NULL},
         {200, DATA("scalar", "[1,\"1\"]"), STATUS_OK, "the scalar 1"},
         {200, DATA("scalar", "[1,\"NaN\"]"), STATUS_INVALID, "NaN"},
+        {200, WARNED("vector", "[]", "store is down"), STATUS_FAILED, "store is down"},
+        {200, WARNED("scalar", "[1,\"0\"]", "store is down"), STATUS_FAILED, "store is down"},
+        {200, WARNED("vector", "[" SERIES "]", "store is down"), STATUS_OK, "up{"},
+        {200, WARNED("vector", "[]", "PromQL info: metric might not be a counter"), STATUS_OK,
+         NULL},
         {200, DATA("matrix", "[]"), STATUS_INVALID, "range vector"},
         {200, DATA("vector", "null"), STATUS_PROTOCOL, "no result"},
         {200, "<html>Sign in</html>", STATUS_PROTOCOL, "not one of the Prometheus API"},
