@@ -110,6 +110,19 @@ static enum status find_overridden(const json_t *record, int64_t deadline_ns, js
 
 /* --- supported, prepare ---------------------------------------------------------------------- */
 
+static enum status check_version(const struct patroni_target *target, const json_t *changes,
+                                 int64_t deadline_ns, struct error *err)
+{
+    OWNED_JSON json_t *member = NULL;
+    enum status status = patroni_get_object(target, "/patroni", deadline_ns, &member, err);
+    const char *version =
+        json_text(json_object_get(member, "patroni"), "version", "of unknown version");
+
+    return status == STATUS_OK
+               ? patroni_keys_check_version(changes, target->member->name, version, err)
+               : status;
+}
+
 static enum status examine(const struct fault_context *context, const json_t *changes,
                            int64_t deadline_ns, struct error *err)
 {
@@ -121,6 +134,8 @@ static enum status examine(const struct fault_context *context, const json_t *ch
         status = patroni_get_config(&target, deadline_ns, &config, NULL, err);
     if (status == STATUS_OK)
         status = patroni_keys_check(config, changes, err);
+    if (status == STATUS_OK)
+        status = check_version(&target, changes, deadline_ns, err);
     return status == STATUS_OK ? check_parameters(context, changes, err) : status;
 }
 

@@ -283,3 +283,31 @@ enum status patroni_keys_check(const json_t *config, const json_t *changes, stru
     }
     return status;
 }
+
+bool patroni_is_at_least(const char *version, long major, long minor)
+{
+    char *rest = NULL;
+    long first = strtol(version, &rest, 10);
+
+    return first > major ||
+           (first == major && (*rest == '.' ? strtol(rest + 1, NULL, 10) : 0) >= minor);
+}
+
+enum status patroni_keys_check_version(const json_t *changes, const char *node, const char *version,
+                                       struct error *err)
+{
+    for (size_t i = 0; i < json_array_size(changes); i++) {
+        const json_t *change = json_array_get(changes, i);
+
+        if (strcmp(json_text(change, "key", ""), "synchronous_mode") != 0 ||
+            strcmp(json_text(change, "value", ""), "quorum") != 0 ||
+            patroni_is_at_least(version, 4, 0))
+            continue;
+        error_set(err, STATUS_UNSUPPORTED,
+                  "%s runs Patroni %s, which reads synchronous_mode = quorum as off", node,
+                  version);
+        error_hint(err, "Use synchronous_mode=true, or upgrade to Patroni 4.0 or later.");
+        return STATUS_UNSUPPORTED;
+    }
+    return STATUS_OK;
+}

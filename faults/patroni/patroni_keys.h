@@ -16,6 +16,11 @@ MUST_CHECK enum status patroni_keys_parse(const char *text, json_t **ret_changes
 /* STATUS_UNSUPPORTED when Patroni would override one of the changes in this configuration. */
 MUST_CHECK enum status patroni_keys_check(const json_t *config, const json_t *changes,
                                           struct error *err);
+bool patroni_is_at_least(const char *version, long major, long minor);
+/* STATUS_UNSUPPORTED when the Patroni of that version on `node` would misread one of the changes.
+ */
+MUST_CHECK enum status patroni_keys_check_version(const json_t *changes, const char *node,
+                                                  const char *version, struct error *err);
 /* Patroni puts this setting of PostgreSQL on the command line, from its dynamic configuration. */
 bool patroni_controls(const char *name);
 /* {"key", "value"} for such a setting; STATUS_UNSUPPORTED for a value that Patroni ignores. */

@@ -151,9 +151,11 @@ static json_t *manager_json(const struct facts *facts)
 {
     const struct ha *ha = facts->ha;
 
-    if (ha->settings.values != NULL)
-        return json_deep_copy(ha->settings.values);
-    return ha->driver->inspect != NULL ? json_null() : json_object();
+    if (ha->settings.values == NULL)
+        return ha->driver->inspect != NULL ? json_null() : json_object();
+    json_t *values = json_deep_copy(ha->settings.values);
+    json_object_del(values, "permanent_slots"); /* they come and go with their consumers */
+    return values;
 }
 
 /* What the topology says of the HA manager, where Ordeal acts on it. */

@@ -5,6 +5,7 @@
  */
 #include <stdlib.h>
 
+#include "faults/patroni/patroni_keys.h"
 #include "lib/base/owned.h"
 #include "lib/base/quote.h"
 #include "lib/data/json.h"
@@ -50,6 +51,23 @@ static const json_t *first_body(const struct patroni_replies *answers)
         if (answers->items[i].body != NULL)
             return answers->items[i].body;
     return NULL;
+}
+
+/* Patroni 2 ignores failsafe_mode and primary_start_timeout, which scenarios set. */
+static enum status refuse_old(const struct patroni_replies *members, struct error *err)
+{
+    for (size_t i = 0; i < members->count; i++) {
+        const struct patroni_reply *member = &members->items[i];
+        const char *version = json_text(json_object_get(member->body, "patroni"), "version", NULL);
+
+        if (version == NULL || patroni_is_at_least(version, 3, 0))
+            continue;
+        error_set(err, STATUS_REFUSED, "%s runs Patroni %s, but Ordeal needs 3.0 or later",
+                  member->node->name, version);
+        error_hint(err, "Upgrade Patroni, or set `ha: { manager: observe }` in the topology.");
+        return STATUS_REFUSED;
+    }
+    return STATUS_OK;
 }
 
 /* Each member leaves maintenance mode in a cycle of its own, after the configuration says so. */
@@ -115,6 +133,17 @@ static void keep_settings(struct ha *ha, struct arena *arena, const struct patro
     json_own(arena, ha->settings.values);
 }
 
+static void keep_permanent_slots(struct ha *ha, const json_t *config)
+{
+    OWNED_JSON json_t *names = json_array();
+    json_t *slots = json_object_get(config, "slots");
+
+    for (void *at = json_object_iter(slots); at != NULL; at = json_object_iter_next(slots, at))
+        json_array_append_new(names, json_string(json_object_iter_key(at)));
+    if (json_array_size(names) > 0)
+        json_object_set(ha->settings.values, "permanent_slots", names);
+}
+
 struct inspection {
     struct patroni_replies configs, clusters, members;
 };
@@ -147,6 +176,8 @@ static enum status refuse_unready(const struct ha *ha, const struct inspection *
     enum status status = refuse_any_silent(seen, err);
 
     if (status == STATUS_OK)
+        status = refuse_old(&seen->members, err);
+    if (status == STATUS_OK)
         status = refuse_paused(config, &seen->members, err);
     if (status == STATUS_OK)
         status = refuse_scheduled(cluster, first_body(&seen->members), err);
@@ -172,6 +203,7 @@ static enum status patroni_inspect(struct ha *ha, struct arena *arena, struct er
                                topology_first(ha->topology, ROLE_DATABASE)->name);
     const struct patroni_config config = patroni_config_read(first_body(&seen.configs), version);
     keep_settings(ha, arena, &config, version);
+    keep_permanent_slots(ha, first_body(&seen.configs));
     status = refuse_unready(ha, &seen, &config, err);
     if (status != STATUS_OK)
         return status;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "faults/patroni/patroni_keys.h"
 #include "lib/data/json.h"
 
 enum { TTL_MIN = 20, LOOP_WAIT_MIN = 1, RETRY_TIMEOUT_MIN = 3, SECOND_MS = 1000 };
@@ -55,19 +56,10 @@ static void adjust_timeouts(struct patroni_config *config)
     }
 }
 
-static bool is_at_least(const char *version, long major, long minor)
-{
-    char *rest = NULL;
-    long first = strtol(version, &rest, 10);
-
-    return first > major ||
-           (first == major && (*rest == '.' ? strtol(rest + 1, NULL, 10) : 0) >= minor);
-}
-
 struct patroni_config patroni_config_read(const json_t *json, const char *version)
 {
     bool quorum = strcasecmp(json_text(json, "synchronous_mode", ""), "quorum") == 0 &&
-                  is_at_least(version, 4, 0);
+                  patroni_is_at_least(version, 4, 0);
     struct patroni_config config = {
         .ttl = patroni_number(json, "ttl", 30),
         .loop_wait = patroni_number(json, "loop_wait", 10),
@@ -82,7 +74,7 @@ struct patroni_config patroni_config_read(const json_t *json, const char *versio
         .failsafe_mode = flag_of(json, "failsafe_mode"),
         .pause = flag_of(json, "pause")};
 
-    if (is_at_least(version, 3, 2))
+    if (patroni_is_at_least(version, 3, 2))
         adjust_timeouts(&config);
     return config;
 }

@@ -168,7 +168,20 @@ START_TEST(bad_keys_and_values_are_refused_with_the_reason)
 }
 END_TEST
 
+START_TEST(quorum_needs_patroni_4)
+{
+    const json_t *quorum = changes_of("ttl=40, synchronous_mode=Quorum");
+
+    ck_assert_int_eq(patroni_keys_check_version(quorum, "n1", "3.3.8", NULL), STATUS_UNSUPPORTED);
+    ck_assert_int_eq(patroni_keys_check_version(quorum, "n1", "4.0.0", NULL), STATUS_OK);
+    ck_assert_int_eq(
+        patroni_keys_check_version(changes_of("synchronous_mode=on"), "n1", "3.0.2", NULL),
+        STATUS_OK);
+}
+END_TEST
+
 TEST_MAIN("edits of Patroni's configuration", 10, setup, teardown,
           an_undo_restores_values_and_removes_what_was_absent, what_others_have_set_is_left_alone,
           two_nodes_do_not_restore_each_others_value, an_overwritten_list_of_slots_is_repaired,
-          commas_inside_a_value_separate_nothing, bad_keys_and_values_are_refused_with_the_reason)
+          commas_inside_a_value_separate_nothing, bad_keys_and_values_are_refused_with_the_reason,
+          quorum_needs_patroni_4)

@@ -109,6 +109,10 @@ START_TEST(its_topology_is_described_as_before)
         description_compare(arena, json_object_get(certificate, "cluster"),
                             json_own(arena, description_of(facts_new(arena, &ha))));
     ck_assert_str_eq(description_text(arena, changes.changed), "none");
+    ha.settings.values = json_own(arena, json_object());
+    const json_t *without_slots = json_own(arena, description_of(facts_new(arena, &ha)));
+    json_object_set_new(ha.settings.values, "permanent_slots", json_pack("[s]", "cdc"));
+    ck_assert(json_equal(without_slots, json_own(arena, description_of(facts_new(arena, &ha)))));
 }
 END_TEST
 

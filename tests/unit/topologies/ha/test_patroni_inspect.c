@@ -149,8 +149,29 @@ START_TEST(the_cluster_is_healthy_only_in_the_view_of_every_member)
 }
 END_TEST
 
+START_TEST(a_member_before_version_3_is_refused)
+{
+    change(2, "/patroni", "{'patroni':{'version':'3.0.0'}}");
+    ck_assert_int_eq(inspect(), STATUS_OK);
+    change(2, "/patroni", "{'patroni':{'version':'2.1.3'}}");
+    assert_refused("n3 runs Patroni 2.1.3");
+}
+END_TEST
+
+START_TEST(permanent_slots_are_named_if_there_are_any)
+{
+    OWNED_JSON json_t *names = json_pack("[s, s]", "barman", "cdc");
+
+    ck_assert_ptr_null(json_object_get(scene.settings.values, "permanent_slots"));
+    change(0, "/config", "{'slots':{'barman':null,'cdc':{'type':'logical'}}}");
+    ck_assert_int_eq(inspect(), STATUS_OK);
+    ck_assert(json_equal(json_object_get(scene.settings.values, "permanent_slots"), names));
+}
+END_TEST
+
 TEST_MAIN("patroni_inspect", 20, setup, teardown, the_settings_are_kept_and_predict,
           the_leaders_watchdog_counts_and_must_be_known, a_paused_cluster_is_refused,
           a_member_that_is_still_paused_is_refused, any_missing_answer_is_refused,
           a_standby_cluster_and_a_scheduled_switchover_are_refused,
-          the_cluster_is_healthy_only_in_the_view_of_every_member)
+          the_cluster_is_healthy_only_in_the_view_of_every_member,
+          a_member_before_version_3_is_refused, permanent_slots_are_named_if_there_are_any)
