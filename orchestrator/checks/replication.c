@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "lib/base/owned.h"
 #include "lib/pg/pg.h"
 #include "lib/pg/slot_name.h"
 #include "orchestrator/analysis/ledger/count_text.h"
@@ -212,11 +213,39 @@ static void warn_of_lost_slots(const struct replication *all, struct check_resul
                               slot->name, event->node);
 }
 
+/* The HA manager is configured to keep it on every member, whether or not it has a consumer. */
+static bool is_permanent(const struct replication *all, const char *slot)
+{
+    const struct event_ha_settings *settings = RECORD_LAST(all->record, ha_settings);
+    OWNED_JSON json_t *names =
+        settings != NULL ? values_member_json(settings->values, "permanent_slots") : NULL;
+
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        const char *name = json_string_value(json_array_get(names, i));
+
+        if (name != NULL && strcmp(name, slot) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Patroni also keeps and advances a slot on the primary for a member that streams from a standby.
+ */
+static bool may_idle_on_primary(const struct replication *all, const char *slot)
+{
+    EACH (standby, all->event->standbys)
+        if (standby->slot != NULL && strcmp(standby->slot, slot) == 0)
+            return standby->upstream != NULL && all->record->topology->ha.uses_dcs;
+    return is_permanent(all, slot);
+}
+
 static void check_primary_slot(struct replication *all, const struct run_slot *slot,
                                struct check_result *result)
 {
     const struct run_standby *user = user_of(all, slot->name, all->primary);
 
+    if (may_idle_on_primary(all, slot->name))
+        return;
     if (user != NULL ? user->holding : warn_of_old_slot(all, slot, all->primary, result))
         return;
     if (user == NULL && !is_member_slot(all, slot->name, all->primary))
@@ -243,7 +272,8 @@ static void check_idle_slot(struct replication *all, const char *node, const str
 {
     const struct run_ha *ha = &all->record->topology->ha;
     const struct run_standby *user = user_of(all, slot->name, node);
-    bool managed = ha->uses_dcs && is_member_slot(all, slot->name, node);
+    bool managed =
+        is_permanent(all, slot->name) || (ha->uses_dcs && is_member_slot(all, slot->name, node));
     char lsn[PG_LSN_TEXT_SIZE] = "an unknown LSN";
 
     if ((user != NULL && user->holding) || (!managed && warn_of_old_slot(all, slot, node, result)))

@@ -393,6 +393,52 @@ START_TEST(the_position_of_the_primary_is_unknown)
 }
 END_TEST
 
+/* On the primary and on n1, before and after the run. */
+static struct run_builder *with_idle_slot(const char *name, const char *permanent)
+{
+    struct run_builder *run = under_patroni();
+    json_t *slots = json_pack("[{s:s, s:b}]", "name", name, "active", 0);
+
+    run_event_in_time(run, 90, "ha.settings",
+                      json_pack("{s:s, s:{s:[s]}, s:i, s:i, s:i}", "manager", "patroni", "values",
+                                "permanent_slots", permanent, "failover_ms", 1, "rejoin_ms", 1,
+                                "watchdog_ms", 0));
+    run_event_in_time(run, 100, "slots", json_pack("{s:s, s:O}", "node", "n1", "slots", slots));
+    run_event_in_time(run, 100, "slots", json_pack("{s:s, s:O}", "node", "n2", "slots", slots));
+    json_object_set(standby(run, "n1"), "idle_slots", slots);
+    json_object_set_new(run_find(run, "replication"), "slots", slots);
+    return run;
+}
+
+static void expect_no_warning(struct run_builder *run)
+{
+    struct judged judged = run_judge(run, "replication", NULL);
+
+    ck_assert_uint_eq(json_array_size(judged.result.warnings), 0);
+    judged_free(&judged);
+    expect_pass_with_unchecked(run, 0);
+}
+
+START_TEST(permanent_slots_and_their_copies_may_be_idle)
+{
+    expect_no_warning(with_idle_slot("barman", "barman"));
+    expect_warning(with_idle_slot("barman", "cdc"), "slot barman on n2 is not in use");
+    struct run_builder *run = with_idle_slot("db_3_example", "db_3_example");
+    json_object_set_new(standby(run, "n3"), "slot", json_string("db_3_example"));
+    expect(run, VERDICT_FAIL, "slot db_3_example is not active");
+}
+END_TEST
+
+START_TEST(the_primarys_slot_for_a_cascading_member_is_idle)
+{
+    struct run_builder *run = with_idle_slot("db_3_example", "cdc");
+
+    json_object_update_new(standby(run, "n3"),
+                           json_pack("{s:s, s:s}", "upstream", "n1", "slot", "db_3_example"));
+    expect_no_warning(run);
+}
+END_TEST
+
 TEST_MAIN("check replication", 30, NULL, NULL, whole, degraded_until_the_quorum_is_back,
           degraded_for_less_than_nobody_looked, slots_of_a_deposed_primary,
           a_receiver_that_does_not_stream, the_wrong_timeline, behind_by_its_own_word,
@@ -404,4 +450,5 @@ TEST_MAIN("check replication", 30, NULL, NULL, whole, degraded_until_the_quorum_
           not_recorded, another_node_was_watched, positions_beyond_four_gibibytes,
           patroni_keeps_member_slots_on_standbys, patroni_without_slots,
           patroni_forms_of_the_sync_set, no_loss_needs_a_synchronous_standby_in_the_end,
-          the_position_of_the_primary_is_unknown)
+          the_position_of_the_primary_is_unknown, permanent_slots_and_their_copies_may_be_idle,
+          the_primarys_slot_for_a_cascading_member_is_idle)
