@@ -5,12 +5,13 @@
 #include "agents/core/method.h"
 #include "faults/common/daemons.h"
 #include "faults/patroni/patroni_api.h"
+#include "faults/patroni/patroni_scripts.h"
 #include "faults/patroni/patroni_watchdog.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 
-enum { REQUEST_MS = 5000, SWITCHOVER_MS = 60000 };
+enum { REQUEST_MS = 5000, LOGINS_MS = 30000, SWITCHOVER_MS = 60000 };
 
 static enum status ask(const struct method_call *call, const char *method, const char *path,
                        const json_t *body, json_t **ret_result, struct error *err)
@@ -75,7 +76,26 @@ static enum status watchdog(const struct method_call *call, json_t **ret_result,
     return status;
 }
 
-static const struct method_param watchdog_params[] = {{"timeout_ms", 'i', false}, {0}};
+/* The session only selects the local Patroni, which supplies the credentials and the addresses. */
+static enum status rewind_logins(const struct method_call *call, json_t **ret_result,
+                                 struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_RESULT struct process_result result = {0};
+
+    if (!call->session->is_database || call->session->ha.api.port == 0)
+        return error_set(err, STATUS_UNSUPPORTED, "this node is not a member of a Patroni cluster");
+    const char *script = arena_printf(arena, "%s" PATRONI_RUN, patroni_sh);
+    const char *const argv[] = {
+        "sh", "-c", script, "sh", patroni_py, call->session->database.data, "rewind-logins", NULL};
+    const struct process_spec spec = {.argv = argv,
+                                      .timeout_ms = deadline_left_ms(call->deadline_ns) + 1};
+    if (process_run(&spec, &result, err) != STATUS_OK)
+        return error_context(err, "could not try Patroni's rewind login");
+    return json_parse_text(buffer_text(&result.output), result.output.length, ret_result, err);
+}
+
+static const struct method_param timeout_params[] = {{"timeout_ms", 'i', false}, {0}};
 static const struct method_param request_params[] = {
     {"path", 's', true}, {"timeout_ms", 'i', false}, {0}};
 static const struct method_param switchover_params[] = {{"run", 's', true},
@@ -98,7 +118,12 @@ const struct method ha_methods[] = {
     {.name = "ha.watchdog",
      .job = true,
      .timeout_ms = REQUEST_MS,
-     .params = watchdog_params,
+     .params = timeout_params,
      .call = watchdog},
+    {.name = "ha.rewind-logins",
+     .job = true,
+     .timeout_ms = LOGINS_MS,
+     .params = timeout_params,
+     .call = rewind_logins},
     {0},
 };

@@ -80,6 +80,25 @@ static const char workload_query[] =
     "'may_create', has_database_privilege(current_database(), 'CREATE'),"
     "'superuser', (SELECT rolsuper FROM pg_roles WHERE rolname = current_user))";
 
+static const char archiver_query[] =
+    "SELECT json_build_object('waiting', count(*),"
+    "'waiting_s', coalesce(extract(epoch FROM now() - min(modification))::bigint, 0),"
+    "'timeout_s', (SELECT setting::int FROM pg_settings WHERE name = 'archive_timeout'),"
+    "'failing', (SELECT last_failed_wal FROM pg_stat_archiver"
+    " WHERE last_failed_time > coalesce(last_archived_time, '-infinity')))"
+    " FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'";
+
+/* A run does not need it, so a failure only leaves it out. */
+static void add_archiver(const struct method_call *call, PGconn *connection, json_t *facts)
+{
+    json_t *archiver = NULL;
+    struct error ignored = {0};
+
+    if (postgres_query_json(connection, archiver_query, call->deadline_ns, &archiver, &ignored) ==
+        STATUS_OK)
+        json_object_set_new(facts, "archiver", archiver);
+}
+
 static void add_alter_system(const struct method_call *call, PGconn *connection, json_t *facts)
 {
     struct error why = {0};
@@ -101,8 +120,10 @@ static enum status ask_server(const struct method_call *call, json_t **ret_facts
         status = pg_query(connection, "RESET synchronous_commit", call->deadline_ns, NULL, err);
     if (status == STATUS_OK)
         status = postgres_query_json(connection, server_query, call->deadline_ns, ret_facts, err);
-    if (status == STATUS_OK)
+    if (status == STATUS_OK) {
         add_alter_system(call, connection, *ret_facts);
+        add_archiver(call, connection, *ret_facts);
+    }
     if (status == STATUS_OK && json_flag(*ret_facts, "in_recovery", false))
         status = pg_query_text(connection,
                                PQserverVersion(connection) >= 140000

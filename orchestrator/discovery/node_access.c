@@ -3,13 +3,12 @@
 
 #include <string.h>
 
+#include "faults/patroni/patroni_scripts.h"
 #include "lib/base/embed.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 
 EMBED_TEXT(node_local_sql_sh, "orchestrator/discovery/local_sql.sh");
-EMBED_TEXT(node_patroni_sh, "orchestrator/discovery/patroni.sh");
-EMBED_TEXT(node_patroni_py, "orchestrator/discovery/patroni.py");
 
 /* Exit codes of the scripts. */
 enum { EXIT_SQL_ERROR = 3, EXIT_NOT_RUNNING = 10, EXIT_NO_LOGIN = 11 };
@@ -21,12 +20,12 @@ static struct remote_command command_of(struct arena *arena, struct remote *remo
 {
     const char **arguments = arena_array(arena, 6, sizeof *arguments);
 
-    arguments[0] = node_patroni_py;
+    arguments[0] = patroni_py;
     arguments[1] = data != NULL ? data : "";
     for (size_t i = 0; i < 3 && words[i] != NULL; i++)
         arguments[2 + i] = arena_strdup(arena, words[i]);
     return (struct remote_command){.remote = remote,
-                                   .script = arena_printf(arena, "%s%s", node_patroni_sh, script),
+                                   .script = arena_printf(arena, "%s%s", patroni_sh, script),
                                    .arguments = arguments,
                                    .input = arena_strdup(arena, input),
                                    .input_size = strlen(input)};
@@ -38,7 +37,7 @@ static struct remote_command patroni_action(struct arena *arena, struct remote *
 {
     OWNED_MEMORY char *text = input != NULL ? json_dumps(input, JSON_COMPACT) : NULL;
 
-    return command_of(arena, remote, "patroni_run \"$@\"\n", data, words, text != NULL ? text : "");
+    return command_of(arena, remote, PATRONI_RUN, data, words, text != NULL ? text : "");
 }
 
 struct remote_command node_sql_command(struct arena *arena, struct remote *remote, const char *data,

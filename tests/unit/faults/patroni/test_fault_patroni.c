@@ -227,6 +227,31 @@ START_TEST(an_open_watchdog_is_found)
 }
 END_TEST
 
+/* Patroni is not reloaded, so only the attempt sees the entry. */
+static void expect_rewind_login(const char *entry, const char *outcome)
+{
+    must_shell("sed -i '/^  authentication:$/a\\    %s' " HERE "n2.yml", entry);
+    const json_t *result = call(N2, "ha.rewind-logins", "{}");
+    OWNED_MEMORY char *text = json_dumps(result, 0);
+
+    must_shell("sed -i '/^    rewind:/d' " HERE "n2.yml");
+    ck_assert_msg(strstr(text, outcome) != NULL && strstr(text, "-secret") == NULL, "%s", text);
+    ck_assert(json_flag(result, "use_pg_rewind", false));
+}
+
+START_TEST(the_rewind_login_is_tried_as_patroni_would)
+{
+    expect_rewind_login("", "[{\"member\": \"n1\", \"denied\": null}]");
+    expect_rewind_login("rewind: {username: admin, password: wrong-secret}",
+                        "\"error\": \"password authentication failed for user");
+    expect_rewind_login("rewind: {username: admin, password: null}", "no password supplied");
+    expect_rewind_login("rewind: {username: admin, password: admin-secret, sslmode: require}",
+                        "SSL was required");
+    expect_rewind_login("rewind: {username: replicator, password: replicator-secret}",
+                        "\"denied\": \"pg_ls_dir(");
+}
+END_TEST
+
 START_TEST(wrong_credentials_are_found_before_anything_is_changed)
 {
     const struct fault *fault = fault_find("patroni.config");
@@ -507,6 +532,7 @@ int main(void)
 {
     const TTest *const tests[] = {a_node_reaches_its_patroni_on_its_address_or_on_loopback,
                                   an_open_watchdog_is_found,
+                                  the_rewind_login_is_tried_as_patroni_would,
                                   wrong_credentials_are_found_before_anything_is_changed,
                                   the_configuration_is_applied_everywhere_and_restored_exactly,
                                   what_patroni_yml_overrides_is_not_active,

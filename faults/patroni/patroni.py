@@ -16,6 +16,7 @@ import signal
 import socket
 import ssl
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Dict, Iterator, List, Optional, Tuple
 
 REMOVED = "[removed]"
@@ -26,6 +27,12 @@ URL_PASSWORD = re.compile(r"(://[^/:@\s]*:)[^@\s]+(?=@)")
 TIMEOUT_S = 20
 # As a patch, it writes nothing, but reads the DCS instead of a cache and starts Patroni's next cycle.
 NO_CHANGE = {"ordeal_no_such_key": None}
+LOGIN_TIMEOUT_S = 5
+DENIED_REWIND_FUNCTIONS = """
+    SELECT string_agg(name, ', ') FROM unnest(ARRAY[
+        'pg_ls_dir(text, boolean, boolean)', 'pg_stat_file(text, boolean)', 'pg_read_binary_file(text)',
+        'pg_read_binary_file(text, bigint, bigint, boolean)']) AS name
+    WHERE NOT has_function_privilege(name, 'EXECUTE')"""
 
 
 def without_secrets(value: Any, key: str = "") -> Any:
@@ -229,8 +236,51 @@ def reload(patroni: Patroni) -> None:
     wake(patroni)
 
 
+def refusal(error: Exception) -> str:
+    """The reason alone. libpq reports each attempt, the one with TLS first."""
+    fatal = re.search(r"FATAL: +(.*)", str(error))
+    return fatal.group(1) if fatal else re.sub(r".*port \d+ failed: ", "", str(error).partition("\n")[0])
+
+
+def try_login(member: Dict[str, Any], login: Dict[str, Any]) -> Dict[str, Any]:
+    from patroni import psycopg
+    try:
+        with contextlib.closing(psycopg.connect(
+                host=member["host"], port=member.get("port", 5432), connect_timeout=LOGIN_TIMEOUT_S,
+                application_name="ordeal", options=f"-c statement_timeout={LOGIN_TIMEOUT_S}s",
+                **login)) as connection:
+            cursor = connection.cursor()
+            cursor.execute(DENIED_REWIND_FUNCTIONS)
+            return {"member": member["name"], "denied": cursor.fetchone()[0]}
+    except psycopg.Error as error:
+        return {"member": member["name"], "error": refusal(error)}
+
+
+def other_members(patroni: Patroni) -> List[Dict[str, Any]]:
+    status, cluster = call(patroni, "GET", "/cluster", None)
+    if status != 200:
+        sys.exit(f"Patroni's REST API answered GET /cluster with {status}")
+    return [member for member in cluster["members"]
+            if member["name"] != patroni.config["name"] and "host" in member]
+
+
+def rewind_logins(patroni: Patroni) -> None:
+    """Logs in as Patroni does before a rewind. Only Patroni says where the password is sent."""
+    section = patroni.config["postgresql"]
+    entry = "rewind" if "rewind" in section["authentication"] else "superuser"
+    login = {key: value for key, value in section["authentication"].get(entry, {}).items() if value is not None}
+    login.update(user=login.pop("username", os.getenv("PGUSER") or pwd.getpwuid(os.getuid()).pw_name),
+                 dbname=section.get("database", "postgres"))
+    with ThreadPoolExecutor() as pool:
+        logins = list(pool.map(lambda member: try_login(member, login), other_members(patroni)))
+    show({"entry": entry, "user": login["user"], "database": login["dbname"], "logins": logins,
+          "credential": next((key for key in ("password", "sslcert") if login.get(key)), "none"),
+          "hba_source": hba_source(patroni), "use_pg_rewind": bool(section.get("use_pg_rewind")),
+          "rebuilds": bool(section.get("remove_data_directory_on_diverged_timelines"))})
+
+
 ACTIONS = {"describe": describe, "request": request, "superuser": superuser, "api-password": api_password,
-           "set-hba": set_hba, "wake": wake, "reload": reload}
+           "set-hba": set_hba, "wake": wake, "reload": reload, "rewind-logins": rewind_logins}
 
 
 def load(pid: int) -> Patroni:
