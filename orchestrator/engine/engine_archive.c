@@ -14,6 +14,7 @@
 #include "lib/pg/wal_segment.h"
 #include "orchestrator/engine/engine_archive_inside.h"
 #include "orchestrator/engine/engine_state.h"
+#include "topologies/archive/backup_list.h"
 #include "topologies/archive/requests.h"
 
 enum { LIST_MS = 30000, BACKLOG_MS = 10000, CLEAN_MS = 20000 };
@@ -113,25 +114,19 @@ void archive_clean(struct engine *engine, const char *node, const char *folder)
 
 /* ---- before ---- */
 
-/* An archiver without backups may say nothing at all. */
 static enum status ask_backups(struct engine *engine, const struct archiver *archiver,
                                json_t *backups, struct error *err)
 {
     const struct archive_use use = archiver_use(engine->topology);
     const char *node = archive_reader(engine)->name;
-    OWNED_JSON json_t *result = NULL, *answer = NULL;
+    OWNED_JSON json_t *result = NULL;
     int64_t within_ms = backup_ms(engine) < LIST_MS ? backup_ms(engine) : LIST_MS;
 
     archive_announce(engine, "listing base backups on", node, within_ms);
     enum status status =
         archive_ask(engine, node, archiver_argv(archiver->list, &use), within_ms, &result, err);
-    const char *text = json_text(result, "text", "");
-    if (status == STATUS_OK && text[strspn(text, " \n")] != '\0')
-        status = json_parse_text(text, strlen(text), &answer, err);
-    if (status == STATUS_OK && archiver->check_list != NULL)
-        status = archiver->check_list(answer, err);
     if (status == STATUS_OK)
-        archiver->read_list(answer, backups);
+        status = backup_list_read(archiver, json_text(result, "text", ""), backups, err);
     return status;
 }
 
