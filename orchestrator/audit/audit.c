@@ -10,8 +10,8 @@ enum { TEXT_SIZE = 1024 };
 
 const struct audit_rule *const *audit_tables(void)
 {
-    static const struct audit_rule *const tables[] = {cluster_rules, manager_rules, server_rules,
-                                                      host_rules, NULL};
+    static const struct audit_rule *const tables[] = {
+        cluster_rules, manager_rules, server_rules, host_rules, rewind_rules, archive_rules, NULL};
 
     return tables;
 }
@@ -132,6 +132,25 @@ static const struct node_facts *subject(const struct facts *facts, enum fact_sou
     return fact_is_of_nodes(source) ? &facts->nodes[index] : NULL;
 }
 
+static bool is_worse(const struct audit_rule *rule, const struct audit_rule *other)
+{
+    return rule->severity != other->severity ? rule->severity > other->severity
+                                             : rule->risk > other->risk;
+}
+
+/* Stable, so that the findings of a rule stay together. */
+static void sort_worst_first(struct audit_findings *findings)
+{
+    for (size_t i = 1; i < findings->count; i++) {
+        const struct audit_finding finding = findings->items[i];
+        size_t at = i;
+
+        for (; at > 0 && is_worse(finding.rule, findings->items[at - 1].rule); at--)
+            findings->items[at] = findings->items[at - 1];
+        findings->items[at] = finding;
+    }
+}
+
 struct audit_findings audit_all(const struct facts *facts)
 {
     struct audit_findings findings = {0};
@@ -140,6 +159,7 @@ struct audit_findings audit_all(const struct facts *facts)
         for (const struct audit_rule *rule = *table; rule->id != NULL; rule++)
             for (size_t i = 0; i < subjects_of(facts, rule->source); i++)
                 apply(facts, rule, subject(facts, rule->source, i), true, &findings);
+    sort_worst_first(&findings);
     return findings;
 }
 

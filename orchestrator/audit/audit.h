@@ -9,9 +9,19 @@
 #include "orchestrator/audit/facts.h"
 
 enum audit_severity {
+    AUDIT_NOTE = -1, /* true of most clusters that are fine */
     AUDIT_WARNING,
     AUDIT_ERROR,  /* a run starts, but the promise cannot be kept or the verdict means nothing */
     AUDIT_REFUSAL /* no run starts */
+};
+
+/* What a warning puts at risk, in ascending order. */
+enum audit_risk {
+    RISK_OTHER,
+    RISK_OUTAGE,
+    RISK_DATA,
+    RISK_RESTORE, /* the archive is of no use already */
+    RISK_MEMBER   /* an ordinary failover costs a member until it is repaired by hand */
 };
 
 struct audit;
@@ -20,6 +30,7 @@ struct audit_rule {
     const char *id; /* stable: journals and the JSON of `ordeal doctor` have it */
     enum fact_source source;
     enum audit_severity severity;
+    enum audit_risk risk;
     bool preflight;
     bool of_durability;    /* asynchronous replication violates it */
     bool of_failure;       /* `check` is also called when asking for the fact failed */
@@ -45,7 +56,7 @@ struct audit_findings {
 /* Tables of rules, up to NULL. Each ends with a rule without an id. */
 const struct audit_rule *const *audit_tables(void);
 const struct audit_rule *audit_rule_find(const char *id);
-/* Every rule, in the order of the tables. A fact that is not known gives an unchecked finding. */
+/* Every rule, worst first. A fact that is not known gives an unchecked finding. */
 struct audit_findings audit_all(const struct facts *facts);
 /* The preflight's rules of one source, node by node. A fact that is not known gives nothing. */
 struct audit_findings audit_preflight(const struct facts *facts, enum fact_source source);
@@ -64,7 +75,8 @@ struct audit {
     struct audit_findings *findings;
 };
 
-extern const struct audit_rule cluster_rules[], manager_rules[], server_rules[], host_rules[];
+extern const struct audit_rule cluster_rules[], manager_rules[], server_rules[], host_rules[],
+    rewind_rules[], archive_rules[];
 
 void audit_found(const struct audit *audit, const char *format, ...) PRINTF_LIKE(2, 3);
 /* About another node than the fact's, or with another fix than the rule's; NULL keeps either. */

@@ -29,8 +29,10 @@ static void no_fence(const struct audit *audit)
 static void weak_promise(const struct audit *audit)
 {
     if (!promise_needs_standby(audit->topology->promise.durability))
-        audit_found(audit, "the topology promises less than a quorum, so the commits that a "
-                           "failover loses fail only an rpo limit or a certification");
+        audit_found(audit,
+                    "a failover may lose the last acknowledged commits, as with asynchronous "
+                    "replication (promise.durability is %s)",
+                    audit->topology->promise.durability);
 }
 
 static void archive_zone(const struct audit *audit)
@@ -172,18 +174,21 @@ const struct audit_rule cluster_rules[] = {
      .check = no_client},
     {.id = "no-fence",
      .source = FACT_TOPOLOGY,
+     .risk = RISK_DATA,
      .preflight = true,
      .why = "After a failover, two primaries may accept writes.",
      .fix = "Set ha.fence in the topology, unless the HA manager fences by itself.",
      .check = no_fence},
     {.id = "promise",
      .source = FACT_TOPOLOGY,
-     .preflight = true,
-     .why = "A run can pass although acknowledged commits were lost.",
+     .risk = RISK_DATA,
+     .why = "A run reports such a loss, but fails for it only with an rpo limit or in a "
+            "certification.",
      .fix = "If no commit may be lost, replicate synchronously and raise promise.durability.",
      .check = weak_promise},
     {.id = "archive-zone",
      .source = FACT_TOPOLOGY,
+     .risk = RISK_DATA,
      .preflight = true,
      .why = "The archive is needed most when a zone is lost.",
      .fix = "Keep the archive in another zone.",

@@ -2,13 +2,17 @@
 #include "orchestrator/audit/facts.h"
 
 #include <string.h>
+#include <time.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/os/process.h"
 #include "lib/rpc/rpc.h"
+#include "topologies/archive/backup_list.h"
+#include "topologies/archive/requests.h"
 
-enum { ASK_MS = 15000, PAUSED_MS = 10000 };
+enum { ASK_MS = 15000, PAUSED_MS = 10000, LIST_MS = 30000 };
 enum { SERVER_MS = 120000 }; /* several logins and catalog queries, on a server that may be slow */
 
 struct facts *facts_new(struct arena *arena, struct ha *ha)
@@ -29,9 +33,14 @@ bool fact_is_of_nodes(enum fact_source source)
     return source >= FACT_FAULTS;
 }
 
+static bool is_of_servers(enum fact_source source)
+{
+    return source == FACT_SERVER || source == FACT_REWIND;
+}
+
 bool fact_applies(enum fact_source source, const struct topology_node *node)
 {
-    return source != FACT_SERVER || (node->roles & ROLE_DATABASE) != 0;
+    return !is_of_servers(source) || (node->roles & ROLE_DATABASE) != 0;
 }
 
 struct fact fact_of_status(struct arena *arena, enum status status, const struct error *error)
@@ -153,7 +162,7 @@ void facts_ask_nodes(struct facts *facts, enum fact_source source, const char *m
             .node = facts->nodes[i].node->name,
             .method = method,
             .params = source == FACT_GREETING ? json_pack("{s:i}", "protocol", RPC_PROTOCOL) : NULL,
-            .timeout_ms = source == FACT_SERVER ? SERVER_MS : ASK_MS};
+            .timeout_ms = is_of_servers(source) ? SERVER_MS : ASK_MS};
     }
     cluster_call_all(facts->ha->cluster, requests, count);
     for (size_t i = 0; i < count; i++) {
@@ -177,13 +186,28 @@ void facts_ask_servers(struct facts *facts)
     facts_ask_nodes(facts, FACT_SERVER, "postgres.preflight");
 }
 
+bool facts_manager_rewinds(const struct facts *facts)
+{
+    size_t members = 0;
+
+    for (size_t i = 0; i < facts->topology->node_count; i++)
+        members += fact_applies(FACT_REWIND, facts->nodes[i].node);
+    return facts->ha->driver->uses_dcs && members > 1;
+}
+
+const json_t *facts_server(const struct facts *facts, const struct topology_node *node)
+{
+    return node != NULL ? facts->nodes[node - facts->topology->nodes].facts[FACT_SERVER].json
+                        : NULL;
+}
+
 const char *facts_asynchronous(const struct facts *facts)
 {
     const struct topology_node *primary = facts->state.primary;
 
     if (primary == NULL)
         return NULL;
-    const json_t *server = facts->nodes[primary - facts->topology->nodes].facts[FACT_SERVER].json;
+    const json_t *server = facts_server(facts, primary);
     const json_t *settings = json_object_get(server, "settings");
     const char *commit = json_text(json_object_get(server, "workload"), "synchronous_commit",
                                    json_text(settings, "synchronous_commit", "on"));
@@ -194,4 +218,48 @@ const char *facts_asynchronous(const struct facts *facts)
     if (strcmp(commit, "off") == 0 || strcmp(commit, "local") == 0)
         return arena_printf(facts->arena, "synchronous_commit is %s on %s", commit, primary->name);
     return NULL;
+}
+
+/* ---- the archive ---- */
+
+static struct fact ask_backups(const struct facts *facts, const char *node)
+{
+    const struct archive_use use = archiver_use(facts->topology);
+    json_t *params =
+        json_pack("{s:s, s:i, s:o}", "run", cluster_run(facts->ha->cluster), "timeout_ms", LIST_MS,
+                  "argv", archiver_argv(use.archiver->list, &use));
+    json_t *backups = json_own(facts->arena, json_array());
+    OWNED_JSON json_t *result = NULL;
+    struct error error = {0};
+    enum status status = cluster_call(facts->ha->cluster, node, "archive.ask", params,
+                                      LIST_MS + ASK_MS, &result, &error);
+
+    if (status == STATUS_REFUSED) /* by the node's policy, which says nothing about the archive */
+        return fact_not_asked(arena_strdup(facts->arena, error.message));
+    if (status == STATUS_OK)
+        status = backup_list_read(use.archiver, json_text(result, "text", ""), backups, &error);
+    if (status != STATUS_OK)
+        return fact_of_status(facts->arena, status, &error);
+    return (struct fact){.state = FACT_KNOWN, .json = backups, .number = time(NULL)};
+}
+
+void facts_ask_backups(struct facts *facts)
+{
+    const struct topology_node *reader = archiver_reader(facts->topology);
+
+    if (facts->topology->archive.tool == NULL || reader == NULL)
+        return;
+    const char *no_session = facts->nodes[reader - facts->topology->nodes].no_session;
+    facts->facts[FACT_BACKUPS] =
+        no_session != NULL ? fact_not_asked(no_session) : ask_backups(facts, reader->name);
+}
+
+int64_t facts_archive_rpo_ms(const struct facts *facts)
+{
+    const json_t *server = facts_server(facts, facts->state.primary);
+    const char *mode = json_text(json_object_get(server, "settings"), "archive_mode", "off");
+
+    if (facts->topology->archive.tool == NULL || strcmp(mode, "off") == 0)
+        return 0;
+    return json_number(json_object_get(server, "archiver"), "timeout_s", 0) * 1000;
 }

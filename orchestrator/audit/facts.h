@@ -15,12 +15,14 @@ enum fact_source {
     FACT_MANAGER_SETTINGS, /* facts.ha->settings */
     FACT_MEMBERS,          /* facts.state */
     FACT_PAUSE,            /* number: 1 if the topology's paused-script says so */
+    FACT_BACKUPS,          /* json: of backup_list_read(); number: when, in seconds since 1970 */
     FACT_CLOCKS,           /* node_facts.clock */
     /* Of each node: */
     FACT_FAULTS,   /* json: fault.list */
     FACT_GREETING, /* json: hello */
     FACT_CONSENT,  /* its policy and its emergency stop let a run begin */
     FACT_HOST,     /* json: node.facts */
+    FACT_REWIND,   /* json: ha.rewind-logins; database nodes only */
     FACT_SERVER,   /* json: postgres.preflight; database nodes only */
     FACT_SOURCES
 };
@@ -71,6 +73,14 @@ MUST_CHECK enum status facts_ask_members(struct facts *facts, struct error *err)
 void facts_ask_nodes(struct facts *facts, enum fact_source source, const char *method);
 /* After facts_ask_members(). */
 void facts_ask_servers(struct facts *facts);
+/* Does nothing if the topology has no archive. */
+void facts_ask_backups(struct facts *facts);
+/* Is it up to Patroni to bring a former primary back? */
+bool facts_manager_rewinds(const struct facts *facts);
+/* The node's answer to postgres.preflight; NULL if it is unknown, or `node` is NULL. */
+const json_t *facts_server(const struct facts *facts, const struct topology_node *node);
+/* The primary's archive_timeout, which limits the archive's RPO; 0: off, unknown or no archive. */
+int64_t facts_archive_rpo_ms(const struct facts *facts);
 /* The setting by which the workload's commits wait for no standby; NULL if none is known. */
 const char *facts_asynchronous(const struct facts *facts);
 

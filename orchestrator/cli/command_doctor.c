@@ -40,7 +40,9 @@ static const struct command_option options[] = {
     OPTION_TOPOLOGY,
     {.name = "json", .help = "print the result as JSON (schema ordeal/doctor-1)"},
     OPTION_PRODUCTION,
-    {.name = "verbose", .letter = 'v', .help = "name every fault, and every rule not checked"},
+    {.name = "verbose",
+     .letter = 'v',
+     .help = "add notes, every fault, and why a rule was not checked"},
     {.name = NULL},
 };
 
@@ -48,10 +50,10 @@ const struct command command_doctor = {
     .name = "doctor",
     .arguments = "",
     .summary = "show which faults work on each node, and audit the cluster's settings",
-    .text = "Asks every agent which faults work on its node and why the others do not. Then checks "
-            "PostgreSQL, the HA manager, the hosts and the certificates against the topology's "
-            "promise. Each finding says what is wrong, why it matters and how to fix it. What "
-            "could not be read is listed as not checked. Nothing is changed.\n\n"
+    .text = "Checks PostgreSQL, the HA manager and its rewind login, the archive, the hosts and "
+            "the certificates against the topology's promise. The findings come first, worst "
+            "first; each says what is wrong, why it matters and how to fix it. What could not be "
+            "checked and the faults that are unavailable follow. Nothing is changed.\n\n"
             "The exit code is 0 if there are only warnings, and 4 if there is an error: no run "
             "could start, the promise cannot be kept, or a verdict would be meaningless.",
     .options = options,

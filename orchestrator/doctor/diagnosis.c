@@ -35,6 +35,8 @@ struct diagnosis_counts diagnosis_count(const struct diagnosis *diagnosis)
                         : finding->rule->severity == AUDIT_WARNING ? &counts.warnings
                                                                    : &counts.errors;
 
+        if (finding->checked && finding->rule->severity == AUDIT_NOTE)
+            continue;
         *count += *last != finding->rule;
         *last = finding->rule;
     }
@@ -43,6 +45,8 @@ struct diagnosis_counts diagnosis_count(const struct diagnosis *diagnosis)
 
 const char *diagnosis_severity(const struct audit_rule *rule)
 {
+    if (rule->severity == AUDIT_NOTE)
+        return "note";
     return rule->severity == AUDIT_WARNING ? "warning" : "error";
 }
 
@@ -100,21 +104,27 @@ static json_t *finding_json(const struct audit_finding *finding)
                      text_or_null(finding->fix), "lines", finding->lines);
 }
 
-static json_t *findings_json(const struct diagnosis *diagnosis, bool checked)
+static const char *list_for(const struct audit_finding *finding)
 {
-    json_t *findings = json_array();
-
-    for (size_t i = 0; i < diagnosis->findings.count; i++)
-        if (diagnosis->findings.items[i].checked == checked)
-            json_array_append_new(findings, finding_json(&diagnosis->findings.items[i]));
-    return findings;
+    if (!finding->checked)
+        return "not_checked";
+    return finding->rule->severity == AUDIT_NOTE ? "notes" : "findings";
 }
 
 json_t *diagnosis_json(const struct diagnosis *diagnosis)
 {
-    return json_pack("{s:s, s:s, s:s, s:b, s:o, s:o, s:o}", "schema", "ordeal/doctor-1", "version",
-                     ORDEAL_VERSION, "topology", diagnosis->facts->topology->name, "ok",
-                     diagnosis_count(diagnosis).errors == 0, "findings",
-                     findings_json(diagnosis, true), "not_checked", findings_json(diagnosis, false),
-                     "nodes", nodes_json(diagnosis));
+    int64_t rpo_ms = facts_archive_rpo_ms(diagnosis->facts);
+    json_t *json =
+        json_pack("{s:s, s:s, s:s, s:b, s:[], s:[], s:[], s:o, s:o}", "schema", "ordeal/doctor-1",
+                  "version", ORDEAL_VERSION, "topology", diagnosis->facts->topology->name, "ok",
+                  diagnosis_count(diagnosis).errors == 0, "findings", "notes", "not_checked",
+                  "archive_rpo_ms", rpo_ms > 0 ? json_integer(rpo_ms) : json_null(), "nodes",
+                  nodes_json(diagnosis));
+
+    for (size_t i = 0; i < diagnosis->findings.count; i++) {
+        const struct audit_finding *finding = &diagnosis->findings.items[i];
+
+        json_array_append_new(json_object_get(json, list_for(finding)), finding_json(finding));
+    }
+    return json;
 }

@@ -3,13 +3,12 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "faults/common/needs.h"
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
 #include "lib/data/wrap.h"
 #include "orchestrator/doctor/doctor.h"
 
-enum { WIDTH = 100, LIST_BYTES = 65536, NAMES_SHOWN = 6 };
+enum { WIDTH = 100, LIST_BYTES = 65536, NAMES_SHOWN = 3 };
 
 struct page {
     const struct diagnosis *diagnosis;
@@ -89,11 +88,14 @@ static const char *counted(const struct page *page, size_t count, const char *no
     return arena_printf(page->arena, "%zu %s%s", count, noun, count == 1 ? "" : "s");
 }
 
-static const char *short_list_of(const struct page *page, const struct group *group,
-                                 const char *noun)
+static const char *short_list_of(const struct page *page, struct group group)
 {
-    return page->verbose || group->count <= NAMES_SHOWN ? list_of(page, group)
-                                                        : counted(page, group->count, noun);
+    size_t count = group.count;
+
+    if (count <= NAMES_SHOWN)
+        return list_of(page, &group);
+    group.count = NAMES_SHOWN;
+    return arena_printf(page->arena, "%s and %zu more", list_of(page, &group), count - NAMES_SHOWN);
 }
 
 static const char *on_nodes(const struct page *page, const struct group *nodes)
@@ -141,7 +143,7 @@ static const char *working_faults(const struct page *page, size_t node)
 {
     OWNED_BUFFER struct buffer text = BUFFER(LIST_BYTES);
 
-    for (size_t fault = 0; page->verbose && fault < page->diagnosis->fault_count; fault++)
+    for (size_t fault = 0; fault < page->diagnosis->fault_count; fault++)
         if (diagnosis_support(page->diagnosis, node, fault)->state == SUPPORT_WORKS)
             buffer_printf(&text, "%s%s", text.length == 0 ? ": " : ", ", fault_list()[fault]->name);
     return arena_strdup(page->arena, buffer_text(&text));
@@ -161,56 +163,6 @@ static void put_tallies(const struct page *page)
                          tallies.items[i].key, tallies.items[i].text));
 }
 
-/* That a fault for PostgreSQL does not work on a proxy, or any on a power node, is no news. */
-static bool is_expected(const struct page *page, size_t node, size_t fault)
-{
-    const struct topology_node *target = &page->topology->nodes[node];
-    const struct support *support = diagnosis_support(page->diagnosis, node, fault);
-
-    if ((target->roles & ROLE_DATABASE) != 0 || support->state == SUPPORT_NOT_CHECKED)
-        return false;
-    return target->roles == ROLE_POWER || strstr(support->reason, NOT_A_DATABASE_NODE) != NULL ||
-           (target->volume_count == 0 && param_find(fault_list()[fault]->params, "volume") != NULL);
-}
-
-/* "loop7" and "loop12" give "loop*". NULL when the texts differ in more than numbers. */
-static const char *with_wildcards(const struct page *page, const char *one, const char *other)
-{
-    static const char digits[] = "0123456789*";
-    OWNED_BUFFER struct buffer text = BUFFER(LIST_BYTES);
-
-    while (*one != '\0' || *other != '\0') {
-        size_t length = strspn(one, digits), other_length = strspn(other, digits);
-
-        if (length == 0 || other_length == 0) {
-            if (*one != *other)
-                return NULL;
-            length = other_length = 1;
-        }
-        bool same = length == other_length && strncmp(one, other, length) == 0;
-        buffer_append(&text, same ? one : "*", same ? length : 1);
-        one += length;
-        other += other_length;
-    }
-    return arena_strdup(page->arena, buffer_text(&text));
-}
-
-/* Device numbers and the like differ between nodes that have the same problem. */
-static struct group generalized(const struct page *page, struct groups *groups, struct group like)
-{
-    for (size_t i = 0; !page->verbose && i < groups->count; i++) {
-        struct group *group = &groups->items[i];
-        const char *text = with_wildcards(page, group->text, like.text);
-
-        if (text != NULL && strcmp(group->key, like.key) == 0 &&
-            strcmp(group->hint, like.hint) == 0) {
-            group->text = like.text = text;
-            break;
-        }
-    }
-    return like;
-}
-
 static struct group reason_of(const struct page *page, size_t node, size_t fault)
 {
     const struct support *support = diagnosis_support(page->diagnosis, node, fault);
@@ -227,9 +179,8 @@ static void add_reasons(const struct page *page, size_t fault, struct groups *re
     struct groups nodes = {0};
 
     for (size_t node = 0; node < page->topology->node_count; node++)
-        if (diagnosis_support(page->diagnosis, node, fault)->state != SUPPORT_WORKS &&
-            (page->verbose || !is_expected(page, node, fault)))
-            join(page->arena, &nodes, generalized(page, &nodes, reason_of(page, node, fault)),
+        if (diagnosis_support(page->diagnosis, node, fault)->state != SUPPORT_WORKS)
+            join(page->arena, &nodes, reason_of(page, node, fault),
                  page->topology->nodes[node].name);
     for (size_t i = 0; i < nodes.count; i++) {
         const struct group *same = &nodes.items[i];
@@ -255,8 +206,8 @@ static void put_faults(const struct page *page)
         const struct group *same = &reasons.items[i];
 
         put(page, "  ", 6,
-            arena_printf(page->arena, "%s%s: %s.%s%s", short_list_of(page, same, "fault"),
-                         same->key, same->text, same->hint[0] != '\0' ? " " : "", same->hint));
+            arena_printf(page->arena, "%s%s: %s.%s%s", list_of(page, same), same->key, same->text,
+                         same->hint[0] != '\0' ? " " : "", same->hint));
     }
 }
 
@@ -292,7 +243,6 @@ static void put_rule(const struct page *page, const struct audit_rule *rule)
 
     if (groups.count == 0)
         return;
-    buffer_puts(page->out, "\n");
     for (size_t i = 0; i < groups.count; i++) {
         put(page, arena_printf(page->arena, "%s ", diagnosis_severity(rule)), 7,
             arena_printf(page->arena, "[%s]%s: %s", rule->id, on_nodes(page, &groups.items[i]),
@@ -303,14 +253,20 @@ static void put_rule(const struct page *page, const struct audit_rule *rule)
     put(page, "  why: ", 7, rule->why);
     for (size_t i = 0; i < fixes.count; i++)
         put(page, "  fix: ", 7, fixes.items[i].text);
+    buffer_puts(page->out, "\n");
 }
 
-static void put_rules(const struct page *page, bool errors)
+static void put_findings(const struct page *page)
 {
-    for (const struct audit_rule *const *table = audit_tables(); *table != NULL; table++)
-        for (const struct audit_rule *rule = *table; rule->id != NULL; rule++)
-            if ((rule->severity != AUDIT_WARNING) == errors)
-                put_rule(page, rule);
+    const struct audit_findings *findings = &page->diagnosis->findings;
+
+    for (size_t i = 0; i < findings->count; i++) {
+        const struct audit_rule *rule = findings->items[i].rule;
+
+        if ((i == 0 || rule != findings->items[i - 1].rule) &&
+            (page->verbose || rule->severity != AUDIT_NOTE))
+            put_rule(page, rule);
+    }
 }
 
 static void add_unchecked(const struct page *page, const struct audit_rule *rule,
@@ -335,13 +291,13 @@ static void put_unchecked(const struct page *page)
         buffer_puts(page->out, "\nNot checked\n");
     for (size_t i = 0; i < reasons.count; i++)
         put(page, "  ", 6,
-            arena_printf(page->arena, "%s%s: %s", short_list_of(page, &reasons.items[i], "rule"),
+            arena_printf(page->arena, "%s%s: %s", list_of(page, &reasons.items[i]),
                          reasons.items[i].key, reasons.items[i].text));
 }
 
 /* ---- the page ---- */
 
-static void put_heading(const struct page *page)
+static void put_cluster(const struct page *page)
 {
     const struct topology *topology = page->topology;
     char time[32];
@@ -355,17 +311,62 @@ static void put_heading(const struct page *page)
                      topology->promise.failover_ms > 0 ? time : ""));
 }
 
+static void put_archive(const struct page *page)
+{
+    int64_t rpo_ms = facts_archive_rpo_ms(page->diagnosis->facts);
+    char time[32];
+
+    if (rpo_ms > 0)
+        buffer_printf(
+            page->out,
+            "Archive: archive_timeout allows an RPO of %s, plus the time to archive a segment\n",
+            units_duration_text(rpo_ms, time, sizeof time));
+}
+
+/* That a fault does not work on a proxy or a client is no news. */
+static bool is_missing(const struct page *page, size_t fault)
+{
+    for (size_t node = 0; node < page->topology->node_count; node++)
+        if ((page->topology->nodes[node].roles & ROLE_DATABASE) != 0 &&
+            diagnosis_support(page->diagnosis, node, fault)->state == SUPPORT_UNAVAILABLE)
+            return true;
+    return false;
+}
+
+static void put_omissions(const struct page *page)
+{
+    const struct audit_findings *findings = &page->diagnosis->findings;
+    struct groups lines = {0};
+
+    for (size_t i = 0; i < findings->count; i++)
+        if (!findings->items[i].checked)
+            join(page->arena, &lines, (struct group){.key = "Not checked: ", .text = ""},
+                 findings->items[i].rule->id);
+    for (size_t fault = 0; fault < page->diagnosis->fault_count; fault++)
+        if (is_missing(page, fault))
+            join(page->arena, &lines, (struct group){.key = "Unavailable faults: ", .text = ""},
+                 fault_list()[fault]->name);
+    for (size_t i = 0; i < lines.count; i++)
+        put(page, lines.items[i].key, 2,
+            arena_printf(page->arena, "%s (--verbose says why)",
+                         short_list_of(page, lines.items[i])));
+}
+
 void diagnosis_text(const struct diagnosis *diagnosis, bool verbose, struct buffer *text)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const struct page page = {diagnosis, diagnosis->facts->topology, arena, text, verbose};
     const struct diagnosis_counts counts = diagnosis_count(diagnosis);
 
-    put_heading(&page);
-    put_faults(&page);
-    put_unchecked(&page);
-    put_rules(&page, false);
-    put_rules(&page, true);
+    put_findings(&page);
+    put_cluster(&page);
+    put_archive(&page);
+    if (verbose) {
+        put_unchecked(&page);
+        put_faults(&page);
+    } else {
+        put_omissions(&page);
+    }
     buffer_printf(text, "\n%s, %s, %zu not checked\n", counted(&page, counts.errors, "error"),
                   counted(&page, counts.warnings, "warning"), counts.not_checked);
 }

@@ -34,12 +34,12 @@ struct support *diagnosis_support(const struct diagnosis *diagnosis, size_t node
 struct diagnosis_counts diagnosis_count(const struct diagnosis *diagnosis);
 /* Fills `support` by asking as a run does before each injection. */
 void diagnosis_ask_faults(struct diagnosis *diagnosis);
-/* "error" or "warning" */
+/* "error", "warning" or "note" */
 const char *diagnosis_severity(const struct audit_rule *rule);
 
 /* Schema ordeal/doctor-1 (docs/doctor.md). */
 json_t *diagnosis_json(const struct diagnosis *diagnosis);
-/* Without `verbose`, equal reasons appear once and long lists are counted. */
+/* Without `verbose`, there are no notes, and the faults and unchecked rules are summarized. */
 void diagnosis_text(const struct diagnosis *diagnosis, bool verbose, struct buffer *text);
 
 #endif

@@ -214,6 +214,9 @@ static void ask_in_sessions(struct facts *facts, struct diagnosis *diagnosis)
     ask_consent(facts);
     ask_cluster(facts);
     facts_ask_nodes(facts, FACT_HOST, "node.facts");
+    if (facts_manager_rewinds(facts))
+        facts_ask_nodes(facts, FACT_REWIND, "ha.rewind-logins");
+    facts_ask_backups(facts);
     diagnosis_ask_faults(diagnosis);
     read_clocks(facts);
     purge_sessions(facts);

@@ -10,8 +10,8 @@
 layers() { cat /sys/block/dm-*/dm/name 2>/dev/null | grep -c '^ordeal-lab-' || true; }
 
 without_layer() {
-    "$ordeal" doctor -t "$topology" 2>"$work/err" | tr -s '\n ' ' ' >"$work/out" || true
-    says 'disk.delay, disk.error on n1, n2, n3: volume data [^ ]* has no device-mapper layer'
+    "$ordeal" doctor -v -t "$topology" 2>"$work/err" | tr -s '\n ' ' ' >"$work/out" || true
+    says 'disk.delay, disk.error on n1[^:]*: volume data [^ ]* has no device-mapper layer'
     says 'Use disk.limit, or add a layer'
     expect 4 "$ordeal" inject disk.error -t "$topology" --target n3 --for 1s
     says 'dmsetup create'

@@ -89,6 +89,10 @@ static void add_member(size_t i)
            "'synchronous_commit': 'on', 'synchronous_standby_names': 'ANY 1 (n2, n3)',"
            "'max_slot_wal_keep_size': '1024'}, 'data_bytes': 100, 'workload': {'database': 'app'},"
            "'volumes': [{'path': '/data', 'free_bytes': 500, 'total_bytes': 1000}]}");
+    answer(i, FACT_SERVER, "{'settings': {'archive_mode': 'on'}, 'archiver': {'timeout_s': 60}}");
+    answer(i, FACT_REWIND,
+           "{'user': 'rw', 'database': 'postgres', 'entry': 'rewind', 'use_pg_rewind': true,"
+           "'logins': [{'member': 'n1'}, {'member': 'n2'}, {'member': 'n3'}]}");
 }
 
 static void add_node(size_t i)
@@ -357,6 +361,64 @@ static void clock_offset(bool bad)
     facts->nodes[CLIENT].clock.error_ns = (bad ? 100 : 200) * NS_PER_MS;
 }
 
+static void no_hints(bool bad)
+{
+    set(STANDBY, "data_checksums", "off");
+    set(STANDBY, "wal_log_hints", bad ? "off" : "on");
+}
+
+static void with_archive(void)
+{
+    topology.archive.tool = "wal-g";
+    for (size_t i = 0; i < NODES; i++)
+        answer(i, FACT_GREETING, "{'policy': {'allow': null}}");
+    facts->facts[FACT_BACKUPS].json =
+        parse("[{'name': 'new', 'ended_s': 100}, {'name': 'old', 'ended_s': 1}]");
+}
+
+static void no_listing(bool bad)
+{
+    with_archive();
+    spoil_if(bad, &facts->facts[FACT_BACKUPS]);
+}
+
+static void no_backup(bool bad)
+{
+    with_archive();
+    if (bad)
+        facts->facts[FACT_BACKUPS].json = parse("[]");
+}
+
+static void old_backup(bool bad)
+{
+    with_archive();
+    facts->facts[FACT_BACKUPS].number = 100 + 24 * 3600 + bad;
+}
+
+static void archiver_fails(bool bad)
+{
+    with_archive();
+    answer(STANDBY, FACT_SERVER,
+           "{'in_recovery': true, 'archiver': {'waiting': 1, 'failing': 'A1'}}");
+    set(STANDBY, "archive_mode", bad ? "always" : "on");
+}
+
+static void archiver_lags(bool bad)
+{
+    with_archive();
+    answer(PRIMARY, FACT_SERVER,
+           arena_printf(arena, "{'archiver': {'waiting': 2, 'waiting_s': %d}}", 60 + bad));
+}
+
+static void archiving_is_off(bool bad)
+{
+    if (bad)
+        with_archive();
+    answer(PRIMARY, FACT_SERVER,
+           "{'settings': {'archive_mode': 'off'}, 'archiver': {'timeout_s': 0}}");
+}
+
+#define LOGINS(outcome) "{'logins': [{'member': 'n2', " outcome "}, {'member': 'n3', " outcome "}]}"
 #define SETTING(name, value) "{'settings': {'" name "': '" value "'}}"
 #define OWN(scope, value)                                                                          \
     "{'own_settings': [{'scope': '" scope "', 'name': 'app', 'setting': 'synchronous_commit',"     \
@@ -376,7 +438,21 @@ static const struct example {
 } examples[] = {
     {"no-client", "no node with the role client", .change = no_client},
     {"no-fence", "not fenced", .change = no_fence},
-    {"promise", "less than a quorum", .change = weak_promise},
+    {"promise", "may lose the last acknowledged commits", .change = weak_promise},
+    {"rewind-login", "as rw to n2, n3 fails: no entry", NULL, PRIMARY, FACT_REWIND,
+     LOGINS("'error': 'no entry'"), LOGINS("'denied': 'f()'")},
+    {"rewind-functions", "role rw may not", NULL, PRIMARY, FACT_REWIND, LOGINS("'denied': 'f()'"),
+     LOGINS("'denied': null")},
+    {"no-rewind", "use_pg_rewind is off", NULL, STANDBY, FACT_REWIND, "{'use_pg_rewind': false}",
+     "{'use_pg_rewind': false, 'rebuilds': true}"},
+    {"no-rewind", "both are off", .change = no_hints},
+    {"backup-list", "it went wrong", .change = no_listing},
+    {"no-backup", "wal-g lists no base backup", .change = no_backup},
+    {"old-backup", "new, is 24.0h old", .change = old_backup},
+    {"archiver", "fails on A1", .change = archiver_fails},
+    {"archiver", "lags: 2 WAL files wait, the oldest for 61s", .change = archiver_lags},
+    {"archiver", "archive_mode is off", .change = archiving_is_off},
+    {"archive-timeout", "no limit", .change = archiving_is_off},
     {"archive-zone", "same zone (n2)", .change = archive_zone},
     {"routing", "HA manager 'observe'", .change = routing},
     {"connect", "it went wrong", .change = no_connection},
@@ -517,7 +593,8 @@ static void assert_documented(const char *page, const struct audit_rule *rule)
 {
     static const char *const words[] = {
         [AUDIT_WARNING] = "warning", [AUDIT_ERROR] = "error", [AUDIT_REFUSAL] = "error, no run"};
-    const char *row = arena_printf(arena, "\n| `%s` | %s |", rule->id, words[rule->severity]);
+    const char *row = arena_printf(arena, "\n| `%s` | %s |", rule->id,
+                                   rule->severity == AUDIT_NOTE ? "note" : words[rule->severity]);
 
     ck_assert_msg(strstr(page, row) != NULL, "docs/doctor.md lacks the row%s", row);
 }
@@ -536,7 +613,8 @@ START_TEST(each_rule_has_an_example_and_a_row_in_the_docs)
             assert_documented(text, rule);
         }
     for (const char *at = text; (at = strstr(at + 1, "` | ")) != NULL;)
-        rows += strncmp(at, "` | warning", 11) == 0 || strncmp(at, "` | error", 9) == 0;
+        rows += strncmp(at, "` | warning", 11) == 0 || strncmp(at, "` | error", 9) == 0 ||
+                strncmp(at, "` | note", 8) == 0;
     ck_assert_uint_eq(rows, rules);
 }
 END_TEST
@@ -562,6 +640,8 @@ START_TEST(an_older_agent_hides_only_what_it_does_not_report)
     ck_assert_str_eq(find("write-cache", false)->node, "n2");
     ck_assert_str_eq(find("write-cache", false)->text, "it went wrong");
     ck_assert_ptr_nonnull(find("agent-certificate-expiring", false));
+    spoil_if(true, &facts->nodes[STANDBY].facts[FACT_REWIND]);
+    ck_assert(find("rewind-login", false) != NULL && find("rewind-login", true) == NULL);
     ck_assert_ptr_nonnull(find("agent-version", true));
     ck_assert_ptr_nonnull(find("fsync", true));
 }
@@ -608,6 +688,8 @@ START_TEST(the_preflight_applies_only_its_own_rules)
     ck_assert_uint_eq(findings.count, 2);
     ck_assert_str_eq(findings.items[0].rule->id, "data_checksums");
     ck_assert_str_eq(findings.items[1].rule->id, "fsync");
+    weak_promise(true);
+    ck_assert_uint_eq(audit_preflight(facts, FACT_TOPOLOGY).count, 0);
 }
 END_TEST
 
@@ -685,6 +767,39 @@ START_TEST(sync_sets)
 }
 END_TEST
 
+START_TEST(the_worst_finding_comes_first)
+{
+    const char *ids = "";
+
+    ca_expiring(true);
+    restart_timeout(true);
+    no_watchdog(true);
+    set(STANDBY, "fsync", "off");
+    answer(PRIMARY, FACT_REWIND, LOGINS("'error': 'no'"));
+    const struct audit_findings findings = audit_all(facts);
+    for (size_t i = 0; i < findings.count; i++)
+        ids = arena_printf(arena, "%s %s", ids, findings.items[i].rule->id);
+    ck_assert_str_eq(ids, " fsync rewind-login no-watchdog ca-expiring restart-timeout");
+}
+END_TEST
+
+START_TEST(the_fix_fits_the_refusal_of_a_possible_primary)
+{
+    answer(PRIMARY, FACT_REWIND, "{'credential': 'none', 'hba_source': 'dcs'}");
+    answer(PRIMARY, FACT_REWIND, LOGINS("'error': 'no pg_hba.conf entry'"));
+    const char *fix = find("rewind-login", true)->fix;
+    ck_assert_ptr_nonnull(
+        strstr(fix, "`host postgres rw ADDRESS/32 md5` first in postgresql.pg_hba with"));
+    ck_assert_ptr_nonnull(strstr(fix, "authentication.rewind.password"));
+    answer(PRIMARY, FACT_REWIND, LOGINS("'error': 'password authentication failed'"));
+    ck_assert_ptr_null(strstr(find("rewind-login", true)->fix, "pg_hba"));
+    facts->state.members[STANDBY].never_promoted = true;
+    facts->state.members[OTHER_STANDBY].running = false;
+    ck_assert_ptr_null(find("rewind-login", true));
+    ck_assert_str_eq(find("rewind-login", false)->text, "n3 is not a running member");
+}
+END_TEST
+
 TEST_MAIN("audit", 20, setup, teardown, a_healthy_cluster_has_no_findings,
           each_example_raises_its_rule_and_the_near_one_does_not,
           each_rule_has_an_example_and_a_row_in_the_docs, without_facts_nothing_is_fine,
@@ -692,4 +807,4 @@ TEST_MAIN("audit", 20, setup, teardown, a_healthy_cluster_has_no_findings,
           without_a_primary_the_standbys_show_the_roles, the_preflight_applies_only_its_own_rules,
           a_copy_must_fit_into_the_recovery,
           a_manager_cannot_rebuild_into_a_tablespace_that_is_left, weaker_than_the_promise,
-          sync_sets)
+          sync_sets, the_worst_finding_comes_first, the_fix_fits_the_refusal_of_a_possible_primary)

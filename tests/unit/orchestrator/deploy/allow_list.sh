@@ -87,10 +87,19 @@ check 'the plan has the list' says 4 '- power-node: "db"*nothing was changed' or
 check 'deploy' says 0 'bmc: ready' ordeal deploy --yes
 check 'a power node is no target' on 13 grep -qx 'target: no' $policy
 check 'only root reads the policy' test "$(on 13 stat -c %a $policy)" = 600
-check 'doctor' says 0 '' ordeal doctor
+check 'doctor' says 0 'wal-g lists no base backup*archive_timeout is off' ordeal doctor
 cp out printed
 check 'doctor finds a list' lacks no-allow-list printed
 check 'a run with WAL-G' says 0 '' ordeal run scenario.yaml -o wal-g
+as_postgres "$bin/psql" -qX -h /tmp -c "ALTER SYSTEM SET archive_timeout = '30min'" -c 'SELECT pg_reload_conf()' >/dev/null
+check 'doctor states the RPO' says 0 'allows an RPO of 30m' ordeal doctor
+cp out printed
+check 'and finds the archive in order' lacks 'backup]\|backup-list\|archiver]\|archive-timeout' printed
+archive_with wal-g $work/bin/wal-g '--version; false'
+as_postgres "$bin/psql" -qX -h /tmp -c "SELECT pg_create_restore_point('p'), pg_switch_wal()" >/dev/null
+has_failed() { [ "$(as_postgres "$bin/psql" -AtX -h /tmp -c 'SELECT failed_count > 0 FROM pg_stat_archiver')" = t ]; }
+for _ in {1..200}; do if has_failed; then break; else sleep 0.05; fi; done
+check 'doctor finds a failing archiver' says 0 'archiver fails on 0000*"archive_rpo_ms": 1800000' ordeal doctor --json
 
 power_password=second-secret
 pgbackrest=(/usr/bin/pgbackrest "--config=$work/pgbackrest.conf" --stanza=main)

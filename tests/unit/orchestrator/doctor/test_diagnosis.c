@@ -68,29 +68,24 @@ START_TEST(a_shared_reason_is_given_once)
 {
     lacks(0, "memory.", "node n1 has no swap");
     lacks(1, "memory.", "node n10 has no swap");
-    ck_assert_uint_eq(occurrences(false, "has no swap"), 1);
-    ck_assert_uint_eq(occurrences(false, " on n1, n10: the node has no swap."), 1);
-    ck_assert_uint_eq(occurrences(false, "memory.oom"), 1);
-    lacks(0, "disk.remove", "device 7:9 is no NVMe");
-    lacks(1, "disk.remove", "device 7:10 is no NVMe");
-    ck_assert_uint_eq(occurrences(false, "disk.remove on n1, n10: device 7:* is no NVMe"), 1);
-    ck_assert_uint_eq(occurrences(true, "disk.remove on n10: device 7:10 is no NVMe"), 1);
-    lacks(1, "disk.remove", "device 7:10 is no SATA");
-    ck_assert_uint_eq(occurrences(false, "disk.remove on n1: device 7:9 is no NVMe"), 1);
+    ck_assert_uint_eq(occurrences(true, "has no swap"), 1);
+    ck_assert_uint_eq(occurrences(true, " on n1, n10: the node has no swap."), 1);
 }
 END_TEST
 
-START_TEST(long_lists_and_expected_reasons_need_verbose)
+START_TEST(notes_and_reasons_need_verbose)
 {
-    lacks(0, "postgres.", "no way");
-    lacks(2, "cpu.", "node c1 is not a database node");
-    lacks(2, "network.partition", "the program nft is not on PATH");
-    ck_assert_uint_eq(occurrences(false, " faults on n1: no way"), 1);
-    ck_assert_uint_eq(occurrences(false, "postgres.vacuum"), 0);
+    lacks(0, "cpu.", "no cgroup");
+    lacks(1, "postgres.", "no way");
+    add("restart-timeout", true, NULL, "slow");
+    ck_assert_uint_eq(occurrences(false, "\nUnavailable faults: cpu."), 1);
+    ck_assert_uint_eq(occurrences(false, "\n0 errors, 0 warnings, 0 not checked\n"), 1);
+    ck_assert_uint_le(occurrences(false, "\n"), 5);
     ck_assert_uint_eq(occurrences(true, "postgres.vacuum"), 3);
-    ck_assert_uint_eq(occurrences(false, "not a database node"), 0);
-    ck_assert_uint_eq(occurrences(true, "not a database node"), 1);
-    ck_assert_uint_eq(occurrences(false, "network.partition on c1: the program nft"), 1);
+    ck_assert_uint_eq(occurrences(true, "note [restart-timeout]: slow"), 1);
+    OWNED_JSON json_t *json = diagnosis_json(diagnosis);
+    ck_assert_int_eq(
+        json_unpack(json, "{s:[!], s:[{}!], s:n}", "findings", "notes", "archive_rpo_ms"), 0);
 }
 END_TEST
 
@@ -101,9 +96,11 @@ START_TEST(findings_are_grouped_and_counted_by_rule)
     add("unlimited-slots", true, "n1", "no limit");
     add("write-cache", false, "n1", "n1: too old");
     add("write-cache", false, "n10", "n10: too old");
-    ck_assert_uint_eq(occurrences(false, "\nerror [fsync] on n1, n10: it is  [2Joff\n  why: "), 1);
+    ck_assert_uint_eq(occurrences(false, "error [fsync] on n1, n10: it is  [2Joff\n  why: "), 1);
     ck_assert_uint_eq(occurrences(false, "  fix: Fix it.\n"), 2);
-    ck_assert_uint_eq(occurrences(false, "Not checked\n  write-cache on n1, n10: too old\n"), 1);
+    ck_assert_uint_eq(occurrences(false, "Fix it.\n\nCluster test: "), 1);
+    ck_assert_uint_eq(occurrences(false, "\nNot checked: write-cache ("), 1);
+    ck_assert_uint_eq(occurrences(true, "Not checked\n  write-cache on n1, n10: too old\n"), 1);
     ck_assert_uint_eq(occurrences(false, "\n1 error, 1 warning, 1 not checked\n"), 1);
 }
 END_TEST
@@ -133,11 +130,11 @@ START_TEST(without_certificates_nothing_counts_as_working)
     diagnosis = doctor_examine(arena, &topology, "doctor-1", false);
     ck_assert_uint_eq(diagnosis_count(diagnosis).errors, 1);
     ck_assert_uint_eq(occurrences(false, "error [connect]: "), 1);
-    ck_assert_uint_eq(occurrences(false, "n1, n10, c1: not checked"), 1);
+    ck_assert_uint_eq(occurrences(true, "n1, n10, c1: not checked"), 1);
 }
 END_TEST
 
 TEST_MAIN("diagnosis", 20, setup, teardown, a_shared_reason_is_given_once,
-          long_lists_and_expected_reasons_need_verbose, findings_are_grouped_and_counted_by_rule,
+          notes_and_reasons_need_verbose, findings_are_grouped_and_counted_by_rule,
           json_has_one_item_for_each_finding_and_fault,
           without_certificates_nothing_counts_as_working)

@@ -1,0 +1,128 @@
+/* SPDX-License-Identifier: MIT */
+/* Rules about the topology's archive: its base backups, and the servers that write to it. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "lib/base/units.h"
+#include "lib/data/json.h"
+#include "orchestrator/audit/audit.h"
+#include "orchestrator/checks/check.h"
+#include "topologies/archive/archiver.h"
+
+enum { MS_PER_HOUR = 3600000 };
+enum { LAG_MAX_S = 60 }; /* PostgreSQL's archiver wakes up at least that often */
+
+static bool has_archive(const struct facts *facts)
+{
+    return facts->topology->archive.tool != NULL;
+}
+
+/* ---- base backups ---- */
+
+static void no_backup(const struct audit *audit)
+{
+    if (json_array_size(audit->fact->json) == 0)
+        audit_found(audit, "%s lists no base backup", audit->topology->archive.tool);
+}
+
+static void old_backup(const struct audit *audit)
+{
+    const char *limit = param_find(check_find("backup")->params, "max-age")->fallback;
+    const json_t *newest = archiver_newest(audit->fact->json, 1);
+    int64_t age_ms = (audit->fact->number - json_number(newest, "ended_s", 0)) * 1000, limit_ms = 0;
+
+    if (newest != NULL && units_duration(limit, &limit_ms, NULL) == STATUS_OK && age_ms > limit_ms)
+        audit_found(audit, "the newest base backup, %s, is %.1fh old, limit %s",
+                    json_text(newest, "name", "?"), (double) age_ms / MS_PER_HOUR, limit);
+}
+
+/* ---- the servers ---- */
+
+static bool has_mode(const struct audit *audit, const char *mode)
+{
+    return strcmp(json_text(json_object_get(audit->fact->json, "settings"), "archive_mode", ""),
+                  mode) == 0;
+}
+
+/* NULL, with an unchecked finding, when the agent did not report it. */
+static const json_t *archiver_of(const struct audit *audit)
+{
+    const json_t *archiver = json_object_get(audit->fact->json, "archiver");
+
+    if (archiver == NULL)
+        audit_unchecked(audit, "the agent did not report the state of the archiver");
+    return archiver;
+}
+
+/* A command that hangs, or is not found, leaves no failure in pg_stat_archiver. */
+static void check_backlog(const struct audit *audit, const json_t *archiver)
+{
+    int64_t count = json_number(archiver, "waiting", 0),
+            age_s = json_number(archiver, "waiting_s", 0);
+    const char *failing = json_text(archiver, "failing", NULL);
+    char age[32];
+
+    if (count > 0 && (failing != NULL || age_s > LAG_MAX_S))
+        audit_found(audit, "the archiver %s%s: %" PRId64 " WAL %s for %s",
+                    failing != NULL ? "fails on " : "lags", failing != NULL ? failing : "", count,
+                    count == 1 ? "file has waited" : "files wait, the oldest",
+                    units_duration_text(age_s * 1000, age, sizeof age));
+}
+
+/* A standby that does not archive may still have the .ready files of its time as primary. */
+static void not_archiving(const struct audit *audit)
+{
+    if (has_mode(audit, "off"))
+        audit_found_with(audit, NULL, "Set archive_mode = on, and restart PostgreSQL.",
+                         "archive_mode is off, but the topology has an archive");
+    else if (!json_flag(audit->fact->json, "in_recovery", false) || has_mode(audit, "always"))
+        check_backlog(audit, archiver_of(audit));
+}
+
+static void no_timeout(const struct audit *audit)
+{
+    if (json_number(archiver_of(audit), "timeout_s", -1) == 0)
+        audit_found(audit,
+                    "archive_timeout is off, so the RPO of the archive has no limit in time");
+}
+
+const struct audit_rule archive_rules[] = {
+    {.id = "archiver",
+     .source = FACT_SERVER,
+     .risk = RISK_RESTORE,
+     .why = "A restore lacks the WAL that is not archived, and a backlog fills the WAL volume.",
+     .fix = "Repair archive_command or the store. The command's errors are in PostgreSQL's log.",
+     .check = not_archiving,
+     .applies = has_archive},
+    {.id = "backup-list",
+     .source = FACT_BACKUPS,
+     .risk = RISK_RESTORE,
+     .of_failure = true,
+     .why = "The base backups cannot be listed, so no scenario can check or restore the archive.",
+     .fix = "Check archive.program and archive.config in the topology, and that the node with the "
+            "role archive (or else client) has both and can read the store.",
+     .check = audit_failure,
+     .applies = has_archive},
+    {.id = "no-backup",
+     .source = FACT_BACKUPS,
+     .risk = RISK_RESTORE,
+     .why = "Nothing can be restored from WAL alone, and the check `backup` fails.",
+     .fix = "Take a base backup, and schedule one a day.",
+     .check = no_backup,
+     .applies = has_archive},
+    {.id = "old-backup",
+     .source = FACT_BACKUPS,
+     .risk = RISK_OUTAGE,
+     .why = "A restore replays all WAL since then, and the check `backup` fails by default.",
+     .fix = "Take a base backup and check their schedule, or set max-age in that check.",
+     .check = old_backup,
+     .applies = has_archive},
+    {.id = "archive-timeout",
+     .source = FACT_SERVER,
+     .risk = RISK_DATA,
+     .why = "A commit is archived only once its WAL segment is full, which can take days.",
+     .fix = "Set archive_timeout to the loss that you accept in a disaster, such as 60s.",
+     .check = no_timeout,
+     .applies = has_archive},
+    {0},
+};
