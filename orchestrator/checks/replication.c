@@ -7,7 +7,6 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "lib/base/owned.h"
 #include "lib/pg/pg.h"
 #include "lib/pg/slot_name.h"
 #include "orchestrator/analysis/ledger/count_text.h"
@@ -217,16 +216,8 @@ static void warn_of_lost_slots(const struct replication *all, struct check_resul
 static bool is_permanent(const struct replication *all, const char *slot)
 {
     const struct event_ha_settings *settings = RECORD_LAST(all->record, ha_settings);
-    OWNED_JSON json_t *names =
-        settings != NULL ? values_member_json(settings->values, "permanent_slots") : NULL;
 
-    for (size_t i = 0; i < json_array_size(names); i++) {
-        const char *name = json_string_value(json_array_get(names, i));
-
-        if (name != NULL && strcmp(name, slot) == 0)
-            return true;
-    }
-    return false;
+    return settings != NULL && values_lists(settings->values, "permanent_slots", slot);
 }
 
 /* Patroni also keeps and advances a slot on the primary for a member that streams from a standby.

@@ -58,6 +58,19 @@ bool values_is_true(struct values values, const char *key)
     return json_is_true(value);
 }
 
+bool values_lists(struct values values, const char *key, const char *text)
+{
+    const json_t *array = find(values.json, key);
+
+    for (size_t i = 0; i < json_array_size(array); i++) {
+        const char *item = json_string_value(json_array_get(array, i));
+
+        if (item != NULL && strcmp(item, text) == 0)
+            return true;
+    }
+    return false;
+}
+
 bool values_has(struct values values, const char *key)
 {
     return find(values.json, key) != NULL;

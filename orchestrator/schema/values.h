@@ -37,6 +37,8 @@ struct opt_real values_real(struct values values, const char *key);
 const char *values_text(struct values values, const char *key);
 bool values_is_true(struct values values, const char *key);
 bool values_has(struct values values, const char *key);
+/* Is that member an array with this string? */
+bool values_lists(struct values values, const char *key, const char *text);
 /* An object or array within; empty when there is none. */
 struct values values_in(struct values values, const char *key);
 bool values_is_object(struct values values);
