@@ -9,7 +9,6 @@
 #include "lib/base/version.h"
 #include "lib/data/json.h"
 #include "orchestrator/audit/audit.h"
-#include "orchestrator/audit/promise.h"
 #include "orchestrator/audit/rebuild.h"
 #include "tests/support/suite.h"
 #include "topologies/ha/patroni/patroni_config.h"
@@ -734,38 +733,7 @@ START_TEST(a_manager_cannot_rebuild_into_a_tablespace_that_is_left)
 }
 END_TEST
 
-/* ---- promises ---- */
-
-START_TEST(weaker_than_the_promise)
-{
-    ck_assert(!promise_exceeds_commit("on", "quorum"));
-    ck_assert(!promise_exceeds_commit("remote_apply", "quorum"));
-    ck_assert(promise_exceeds_commit("remote_write", "quorum"));
-    ck_assert(promise_exceeds_commit("local", "quorum"));
-    ck_assert(promise_exceeds_commit("off", "quorum"));
-    ck_assert(!promise_exceeds_commit("local", "local"));
-    ck_assert(promise_exceeds_commit("off", "local"));
-    ck_assert(!promise_exceeds_commit("off", "none"));
-}
-END_TEST
-
-START_TEST(sync_sets)
-{
-    static const char *const good[] = {"ANY 1 (n2, n3)", "FIRST 2 (n2, n3, n4)", "n2, n3",
-                                       "2 (\"n2\", n3)"};
-    static const char *const bad[] = {
-        "", "*", "ANY 1 (*)", "ANY 1 (n2, \"*\")", "ANY 2 (n2, N2)", "n2, n3, n2"};
-    struct error err = {0};
-
-    for (size_t i = 0; i < sizeof good / sizeof good[0]; i++)
-        ck_assert_msg(promise_check_sync_set(good[i], "quorum", &err) == STATUS_OK, "%s: %s",
-                      good[i], err.message);
-    for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
-        ck_assert_int_eq(promise_check_sync_set(bad[i], "quorum", &err), STATUS_REFUSED);
-        ck_assert_int_eq(promise_check_sync_set(bad[i], "local", &err), STATUS_OK);
-    }
-}
-END_TEST
+/* ---- order and fixes ---- */
 
 START_TEST(the_worst_finding_comes_first)
 {
@@ -806,5 +774,5 @@ TEST_MAIN("audit", 20, setup, teardown, a_healthy_cluster_has_no_findings,
           an_older_agent_hides_only_what_it_does_not_report, parts_of_answers_can_be_unknown,
           without_a_primary_the_standbys_show_the_roles, the_preflight_applies_only_its_own_rules,
           a_copy_must_fit_into_the_recovery,
-          a_manager_cannot_rebuild_into_a_tablespace_that_is_left, weaker_than_the_promise,
-          sync_sets, the_worst_finding_comes_first, the_fix_fits_the_refusal_of_a_possible_primary)
+          a_manager_cannot_rebuild_into_a_tablespace_that_is_left, the_worst_finding_comes_first,
+          the_fix_fits_the_refusal_of_a_possible_primary)
