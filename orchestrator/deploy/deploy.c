@@ -68,23 +68,55 @@ static enum status check_vacant(struct arena *arena, const struct topology_node 
     return STATUS_EXISTS;
 }
 
+/* The name of an earlier node with the same value of this fact, or NULL. */
+static const char *node_with_same(const struct deployment *deployment, size_t index,
+                                  const char *key)
+{
+    const struct site *site = deployment->site;
+    const char *own = inspection_fact(site->arena, &deployment->inspections[index], key, "");
+
+    for (size_t i = 0; i < index; i++)
+        if (strcmp(inspection_fact(site->arena, &deployment->inspections[i], key, "?"), own) == 0)
+            return site->hosts[i].node->name;
+    return NULL;
+}
+
+static enum status check_unshared(const struct deployment *deployment, size_t index,
+                                  struct error *err)
+{
+    static const struct {
+        const char *key, *path;
+    } directories[] = {{"programs-identity", SITE_PROGRAMS},
+                       {"config-identity", SITE_CONFIG},
+                       {"state-identity", SITE_STATE}};
+
+    for (size_t i = 0; i < sizeof directories / sizeof *directories; i++) {
+        const char *other = node_with_same(deployment, index, directories[i].key);
+
+        if (other == NULL)
+            continue;
+        error_set(err, STATUS_CONFLICT, "%s is in a directory that this host shares with %s",
+                  directories[i].path, other);
+        error_hint(err,
+                   "Each agent needs its own files. Mount a local file system on the parent "
+                   "directory of %s on each host.",
+                   directories[i].path);
+        return STATUS_CONFLICT;
+    }
+    return STATUS_OK;
+}
+
 /* A host has one set of paths, and so one agent. */
 static enum status check_distinct(const struct deployment *deployment, size_t index,
                                   struct error *err)
 {
-    const struct site *site = deployment->site;
-    const char *host = inspection_fact(site->arena, &deployment->inspections[index], "host", "");
+    const char *other = node_with_same(deployment, index, "host");
 
-    for (size_t i = 0; i < index; i++) {
-        if (strcmp(inspection_fact(site->arena, &deployment->inspections[i], "host", "?"), host) !=
-            0)
-            continue;
-        error_set(err, STATUS_INVALID, "SSH leads to the same host as for %s",
-                  site->hosts[i].node->name);
-        error_hint(err, "Correct ssh in the topology, or merge the two nodes and their roles.");
-        return STATUS_INVALID;
-    }
-    return STATUS_OK;
+    if (other == NULL)
+        return check_unshared(deployment, index, err);
+    error_set(err, STATUS_INVALID, "SSH leads to the same host as for %s", other);
+    error_hint(err, "Correct ssh in the topology, or merge the two nodes and their roles.");
+    return STATUS_INVALID;
 }
 
 static enum status check_host(const struct deployment *deployment, size_t index, struct error *err)

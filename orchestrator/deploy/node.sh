@@ -33,9 +33,19 @@ sockets() { # PORT
         $2 ~ port && $4 == "01" { print "connected yes" }'
 }
 
-file_system() { # KEY PATH: its free KiB, and whether it runs programs
+# The same on all hosts that see this directory: through one file server, or on one kernel.
+identity() { # DIRECTORY
+    device=$(df -P "$1" | awk 'NR == 2 { print $1 }')
+    case $device in
+    *:/* | //*) echo "$device $(stat -Lc %i "$1")" ;;
+    *) echo "$(cat /proc/sys/kernel/random/boot_id) $(stat -Lc %d:%i "$1")" ;;
+    esac
+}
+
+file_system() { # KEY PATH: its identity, its free KiB, and whether it runs programs
     path=$2
     while [ ! -e "$path" ]; do path=$(dirname "$path"); done
+    echo "$1-identity $(identity "$path")"
     df -Pk "$path" | awk -v key="$1" 'NR == 2 { print key "-free", $4; mount = $6 }
         END { while ((getline <"/proc/mounts") > 0) if ($2 == mount) options = $4
               if (options ~ /(^|,)noexec(,|$)/) print key "-noexec", mount }'
