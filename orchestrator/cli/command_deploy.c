@@ -60,11 +60,14 @@ static int run_undeploy(const struct invocation *invocation)
     OWNED_ARENA struct arena *arena = arena_new();
     struct topology *topology = NULL;
     struct error err = {0};
+    bool has_leftovers = false;
 
-    if (load(arena, invocation, &topology, &err) != STATUS_OK ||
-        undeploy(arena, topology, invocation_flag(invocation, "yes"), &err) != STATUS_OK)
-        return command_fail(&err);
-    return EXIT_PASS;
+    if (load(arena, invocation, &topology, &err) == STATUS_OK &&
+        undeploy(arena, topology, invocation_flag(invocation, "yes"), &has_leftovers, &err) ==
+            STATUS_OK)
+        return EXIT_PASS;
+    int code = command_fail(&err);
+    return has_leftovers ? EXIT_NOT_RECOVERED : code;
 }
 
 static const struct command_option deploy_options[] = {
@@ -106,7 +109,7 @@ const struct command command_undeploy = {
     .text =
         "Shows what it will remove and asks. It works from records on the nodes, so any copy of "
         "the topology file will do. The CA and the certificates on this host stay. It refuses "
-        "while a fault is active.",
+        "while a fault is active. If something remains on a host, it names that and exits with 5.",
     .options = undeploy_options,
     .run = run_undeploy,
 };

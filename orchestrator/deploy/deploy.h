@@ -13,7 +13,8 @@ struct deploy_options {
 
 MUST_CHECK enum status deploy(struct arena *arena, const struct topology *topology,
                               const struct deploy_options *options, struct error *err);
+/* Sets `ret_has_leftovers` if it fails because something remains on some of the hosts. */
 MUST_CHECK enum status undeploy(struct arena *arena, const struct topology *topology, bool yes,
-                                struct error *err);
+                                bool *ret_has_leftovers, struct error *err);
 
 #endif

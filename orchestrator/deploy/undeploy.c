@@ -70,13 +70,13 @@ static enum status apply(const struct removal *removal, struct error *err)
     site_begin_changes();
     fputs("stopping the agents\n", stderr);
     run_where_deployed(removal, SERVICE_COMMAND(site->arena, "stop"), "could not stop the agent");
+    run_where_deployed(removal, SERVICE_COMMAND(site->arena, "remove"),
+                       "could not remove the agent's service");
     fputs("cleaning up PostgreSQL\n", stderr);
     enum status status = database_undeploy(site, removal->database, err);
     if (status != STATUS_OK)
         return status;
     fputs("removing files\n", stderr);
-    run_where_deployed(removal, SERVICE_COMMAND(site->arena, "remove"),
-                       "could not remove the agent's service");
     run_where_deployed(removal, NODE_COMMAND(site->arena, "remove"),
                        "could not remove the agent's files");
     for (size_t i = 0; i < site->count; i++)
@@ -86,8 +86,16 @@ static enum status apply(const struct removal *removal, struct error *err)
     return STATUS_OK;
 }
 
+static bool all_hosts_ok(const struct site *site)
+{
+    for (size_t i = 0; i < site->count; i++)
+        if (!site_host_ok(&site->hosts[i]))
+            return false;
+    return true;
+}
+
 enum status undeploy(struct arena *arena, const struct topology *topology, bool yes,
-                     struct error *err)
+                     bool *ret_has_leftovers, struct error *err)
 {
     struct removal removal = {0};
     enum status status = site_open(arena, topology, &removal.site, err);
@@ -106,6 +114,9 @@ enum status undeploy(struct arena *arena, const struct topology *topology, bool 
     status = consent_ask("Undeploy?", yes, err);
     if (status == STATUS_OK && !yes) /* a run may have started in the meantime */
         status = inspect(&removal, err);
-    return status == STATUS_OK ? site_report_unfinished(removal.site, apply(&removal, err), err)
-                               : status;
+    if (status != STATUS_OK)
+        return status;
+    status = apply(&removal, err);
+    *ret_has_leftovers = status == STATUS_OK && !all_hosts_ok(removal.site);
+    return site_report_unfinished(removal.site, status, err);
 }

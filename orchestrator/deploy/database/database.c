@@ -71,6 +71,7 @@ enum status database_plan_undeploy(struct site *site, struct database_plan **ret
         status = roles_plan_drop(plan, text, err);
     if (status != STATUS_OK)
         return status;
+    leftovers_describe(plan, text);
     hba_plan_removal(plan, text);
     passwords_describe_removal(plan, text);
     return STATUS_OK;
@@ -82,10 +83,13 @@ enum status database_undeploy(struct site *site, struct database_plan *plan, str
 
     if (plan->primary == NULL)
         return STATUS_OK;
+    leftovers_record(plan);
     enum status status = roles_drop(plan, err);
     if (status != STATUS_OK)
         return status;
+    leftovers_find(plan);
     hba_remove(plan);
+    leftovers_report(plan);
     for (size_t i = 0; i < site->count; i++)
         commands[i] = host_files(plan, "clean_up", NULL, NULL);
     hosts_run(plan, commands, "could not remove the password files");

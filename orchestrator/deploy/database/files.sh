@@ -8,6 +8,7 @@
 #   hba PATH         a pg_hba.conf that gets its rules
 #   patroni PATH     a configuration file of Patroni that does
 #   dcs -            Patroni's dynamic configuration does
+#   dropped OBJECT   a role or database that undeploy drops on the primary
 records=$1
 shift
 
@@ -36,6 +37,11 @@ record() { # KIND PATH
     ! grep -sqxF "$1 $2" "$records" || return 0
     lines=$([ ! -f "$records" ] || cat "$records" && printf '%s %s' "$1" "$2")
     printf '%s\n' "$lines" | install_file "$records" "$(printf '%s\n' "$lines" | wc -c)"
+}
+
+forget() { # KIND PATH
+    grep -sqxF "$1 $2" "$records" || return 0
+    grep -vxF "$1 $2" "$records" | install_file "$records" "$(grep -vxF "$1 $2" "$records" | wc -c)"
 }
 
 # Prints the records, and "file NUMBER FIRST-LINE" for each path on stdin that exists.

@@ -370,15 +370,12 @@ static bool changes_in_dcs(const struct database_host *host)
 void hba_apply(struct database_plan *plan)
 {
     FOR_EACH_HOST (plan, host) {
-        struct remote_command record =
-            host_files(plan, "record", (const char *[3]){"dcs", "-"}, "");
-
         if (changes_in(host, HBA_IN_FILE))
             edit_file(plan, host, "hba", hba_file(host));
         if (changes_in(host, HBA_IN_PATRONI_FILE))
             edit_file(plan, host, "patroni", host->hba.patroni_file);
         if (changes_in(host, HBA_IN_DCS))
-            host_run(plan, host, &record, "could not write the record of changes");
+            host_record(plan, host, "dcs", "-");
     }
     edit_dcs(plan, changes_in_dcs);
     wake_patroni(plan);
@@ -434,7 +431,8 @@ static bool has_hba_records(const struct database_host *host)
 {
     for (size_t i = 0; i < json_array_size(host->records); i++) {
         const char *line = json_string_value(json_array_get(host->records, i));
-        if (value_after(line, "password") == NULL && value_after(line, "directory") == NULL)
+        if (value_after(line, "hba") != NULL || value_after(line, "patroni") != NULL ||
+            value_after(line, "dcs") != NULL)
             return true;
     }
     return false;
@@ -491,6 +489,23 @@ static void edit_marked_files(struct database_plan *plan, const char *kind)
         }
 }
 
+/* Without the record of the DCS, a later undeploy needs no Patroni on a member that is down. */
+static void confirm_removal(struct database_plan *plan)
+{
+    find_marked_files(plan);
+    FOR_EACH_HOST (plan, host) {
+        struct remote_command forget =
+            host_files(plan, "forget", (const char *[3]){"dcs", "-"}, NULL);
+
+        if (json_array_size(host->hba.marked) > 0) {
+            error_set(&host->site->error, STATUS_FAILED, "still has Ordeal's pg_hba rules in%s",
+                      strchrnul(marked_line(host, 0), ' '));
+            suggest_rules(plan, &host->site->error);
+        }
+        host_run(plan, host, &forget, NULL);
+    }
+}
+
 /* What is still marked after Patroni has written its files is a file or a copy that it leaves. */
 void hba_remove(struct database_plan *plan)
 {
@@ -501,4 +516,5 @@ void hba_remove(struct database_plan *plan)
     find_marked_files(plan);
     edit_marked_files(plan, "hba");
     reload_servers(plan);
+    confirm_removal(plan);
 }

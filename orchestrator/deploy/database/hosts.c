@@ -6,6 +6,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/embed.h"
 #include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "orchestrator/deploy/database/plan.h"
 #include "orchestrator/discovery/node_access.h"
 
@@ -96,6 +97,25 @@ bool host_run(const struct database_plan *plan, struct database_host *host,
     remote_run_all(plan->arena, command, 1);
     take_result(host, command, doing);
     return command->error.code == STATUS_OK;
+}
+
+void host_record(const struct database_plan *plan, struct database_host *host, const char *kind,
+                 const char *value)
+{
+    struct remote_command record = host_files(plan, "record", (const char *[3]){kind, value}, NULL);
+
+    host_run(plan, host, &record, "could not write the record of changes");
+}
+
+json_t *host_recorded(const struct database_plan *plan, const struct database_host *host,
+                      const char *kind)
+{
+    json_t *values = json_own(plan->arena, json_array());
+
+    FOR_EACH_TEXT (host->records, line)
+        if (value_after(line, kind) != NULL)
+            list_add(values, value_after(line, kind));
+    return values;
 }
 
 bool hosts_pause(int64_t deadline_ns)

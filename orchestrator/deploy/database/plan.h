@@ -43,6 +43,7 @@ struct database_host {
     json_t *server; /* the result of the query in survey.c; NULL without a running server */
     struct error server_error; /* undeploy: why `server` is NULL */
     bool awaits_roles;         /* a delayed standby that has yet to replay them */
+    const char *leftovers;     /* undeploy: the roles and databases that remain, and why; or NULL */
     struct {
         bool change;
         json_t *marked; /* undeploy: lines "KIND PATH" of the files that have Ordeal's rules */
@@ -71,6 +72,19 @@ struct database_plan {
     for (struct database_host *host = (plan)->hosts; (host) < (plan)->hosts + (plan)->count;       \
          (host)++)
 
+/* The strings of a JSON array, which is evaluated once. `break` does not leave the loop. */
+#define FOR_EACH_TEXT(list, text)                                                                  \
+    for (struct text_cursor text##_at = {(list), 0};                                               \
+         text##_at.index < json_array_size(text##_at.items); text##_at.index++)                    \
+        for (const char *text =                                                                    \
+                 json_string_value(json_array_get(text##_at.items, text##_at.index));              \
+             (text) != NULL; (text) = NULL)
+
+struct text_cursor {
+    const json_t *items;
+    size_t index;
+};
+
 /* ---- hosts.c ---- */
 
 /* Whether the host has no error and one of these roles. */
@@ -87,6 +101,12 @@ struct remote_command host_sql(const struct database_plan *plan, const char *dat
 /* Runs a command; a failure is the host's, with `doing` as its context. */
 bool host_run(const struct database_plan *plan, struct database_host *host,
               struct remote_command *command, const char *doing);
+/* Adds a line to the host's record file. */
+void host_record(const struct database_plan *plan, struct database_host *host, const char *kind,
+                 const char *value);
+/* The values of the records of this kind that the host had at the start. */
+json_t *host_recorded(const struct database_plan *plan, const struct database_host *host,
+                      const char *kind);
 /* Room for one command for each host. */
 struct remote_command *hosts_commands(const struct database_plan *plan);
 /*
@@ -115,6 +135,8 @@ void survey_addresses(struct database_plan *plan);
 
 /* ---- roles.c ---- */
 
+/* The names that have DATABASE_MARK in a server's "roles" or "databases". */
+json_t *roles_deployed(struct arena *arena, const json_t *server, const char *catalog);
 MUST_CHECK enum status roles_plan(struct database_plan *plan, struct error *err);
 void roles_describe(const struct database_plan *plan, struct buffer *text);
 /* Returns when the standbys have replayed the change; a delayed one gets `awaits_roles`. */
@@ -122,6 +144,16 @@ MUST_CHECK enum status roles_create(struct database_plan *plan, struct error *er
 MUST_CHECK enum status roles_plan_drop(const struct database_plan *plan, struct buffer *text,
                                        struct error *err);
 MUST_CHECK enum status roles_drop(struct database_plan *plan, struct error *err);
+
+/* ---- leftovers.c ---- */
+
+void leftovers_describe(const struct database_plan *plan, struct buffer *text);
+/* Before the drop, so that a later undeploy knows what a stopped member may have. */
+void leftovers_record(struct database_plan *plan);
+/* Waits for the members that can catch up, and sets `leftovers` of the others. */
+void leftovers_find(struct database_plan *plan);
+/* Makes them the hosts' errors. */
+void leftovers_report(struct database_plan *plan);
 
 /* ---- passwords.c ---- */
 

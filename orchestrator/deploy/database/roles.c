@@ -33,10 +33,10 @@ static const json_t *entry(const struct database_plan *plan, const char *catalog
     return json_object_get(json_object_get(plan->primary->server, catalog), name);
 }
 
-static json_t *deployed(const struct database_plan *plan, const char *catalog)
+json_t *roles_deployed(struct arena *arena, const json_t *server, const char *catalog)
 {
-    json_t *names = json_own(plan->arena, json_array());
-    json_t *entries = json_object_get(plan->primary->server, catalog), *value;
+    json_t *names = json_own(arena, json_array());
+    json_t *entries = json_object_get(server, catalog), *value;
     const char *name;
 
     json_object_foreach(entries, name, value)
@@ -45,6 +45,11 @@ static json_t *deployed(const struct database_plan *plan, const char *catalog)
             list_add(names, name);
     }
     return names;
+}
+
+static json_t *deployed(const struct database_plan *plan, const char *catalog)
+{
+    return roles_deployed(plan->arena, plan->primary->server, catalog);
 }
 
 static enum status run_sql(struct database_plan *plan, const char *database, const char *sql,

@@ -124,13 +124,15 @@ in_the_file() {
     ! in_dcs pg_hba || fail "a pg_hba key was created"
     has_no_rules pg-01 "$yml"
 
-    echo "undeploy finds copies, and does not wait for a synchronous standby"
+    echo "undeploy finds copies, and names the standbys that lag"
     patronictl reinit --force --wait staging pg-03
     staging healthy
     has_rules pg-03 "$data/pg_hba.conf" || fail "the base backup has no rules"
     walreceivers STOP
-    undeploy
+    expect 5 site undeploy --yes
+    says 'pg-02: still has role ordeal_'
     walreceivers CONT
+    undeploy
     is_as before
     ! staging on pg-03 sh -c "grep -l '$mark' $data/pg_hba*" || fail "a copy still has the rules"
 
