@@ -14,8 +14,9 @@
 struct database_plan;
 
 /* Changes nothing. Appends one line to `text` for each change that database_deploy() will make. */
-MUST_CHECK enum status database_plan_deploy(struct site *site, struct database_plan **ret_plan,
-                                            struct buffer *text, struct error *err);
+MUST_CHECK enum status database_plan_deploy(struct site *site, bool allow_passwords,
+                                            struct database_plan **ret_plan, struct buffer *text,
+                                            struct error *err);
 /*
  * Makes the changes and confirms them by logging in from each node. SITE_CONFIG, SITE_RECORDS and
  * SITE_PROGRAMS/ordeald exist on every host that has no error. Unless the user has `agreed`, it

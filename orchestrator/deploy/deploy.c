@@ -268,7 +268,8 @@ static enum status plan(struct deployment *deployment, struct changes *changes, 
     if (status == STATUS_OK)
         status = list_files(deployment, err);
     if (status == STATUS_OK)
-        status = database_plan_deploy(site, &deployment->database, &database, err);
+        status = database_plan_deploy(site, deployment->options->allow_passwords,
+                                      &deployment->database, &database, err);
     status = site_report_unchanged(site, status, err);
     if (status != STATUS_OK)
         return status;

@@ -6,9 +6,10 @@
 #include "topologies/topology.h"
 
 struct deploy_options {
-    bool yes;          /* do not ask */
-    bool renew;        /* issue all certificates again */
-    const char *agent; /* directory of the agent's programs; NULL: this program's */
+    bool yes;             /* do not ask */
+    bool renew;           /* issue all certificates again */
+    bool allow_passwords; /* add rules even where only certificates are admitted */
+    const char *agent;    /* directory of the agent's programs; NULL: this program's */
 };
 
 MUST_CHECK enum status deploy(struct arena *arena, const struct topology *topology,

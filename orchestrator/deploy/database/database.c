@@ -8,12 +8,14 @@ static bool has_database(const struct database_plan *plan)
     return topology_first(plan->topology, ROLE_DATABASE) != NULL;
 }
 
-enum status database_plan_deploy(struct site *site, struct database_plan **ret_plan,
-                                 struct buffer *text, struct error *err)
+enum status database_plan_deploy(struct site *site, bool allow_passwords,
+                                 struct database_plan **ret_plan, struct buffer *text,
+                                 struct error *err)
 {
     struct database_plan *plan = survey_cluster(site, true);
 
     *ret_plan = plan;
+    plan->allow_passwords = allow_passwords;
     if (!has_database(plan))
         return STATUS_OK;
     enum status status = survey_primary(plan, err);
@@ -30,7 +32,7 @@ enum status database_plan_deploy(struct site *site, struct database_plan **ret_p
     roles_describe(plan, text);
     passwords_describe(plan, text);
     hba_describe(plan, text);
-    return STATUS_OK;
+    return certificate_guard(plan, err);
 }
 
 enum status database_deploy(struct site *site, struct database_plan *plan, bool agreed,

@@ -124,6 +124,7 @@ void hba_read(struct database_plan *plan)
         for (size_t j = 0; j < json_array_size(rules); j++)
             list_add(plan->rules, json_string_value(json_array_get(rules, j)));
     }
+    plan->earlier_rules = json_own(plan->arena, json_copy(plan->rules));
 }
 
 /* ---- where the rules are kept ---- */
@@ -248,6 +249,9 @@ void hba_describe(const struct database_plan *plan, struct buffer *text)
                     arena_printf(plan->arena, "put %zu pg_hba rule%s for Ordeal's roles first in",
                                  count, count == 1 ? "" : "s"),
                     places, in_dcs, text);
+    if (in_dcs || json_object_size(places) > 0)
+        FOR_EACH_TEXT (plan->rules, rule)
+            buffer_printf(text, "  %s\n", rule);
 }
 
 /* ---- changes ---- */

@@ -116,16 +116,55 @@ static bool takes_password(const json_t *rule)
                      (const char *[]){"scram-sha-256", "md5", "password", "trust", NULL});
 }
 
-bool hba_admits(const json_t *rules, const struct hba_login *login)
+const char *hba_method(const json_t *rules, const struct hba_login *login)
 {
     for (size_t i = 0; i < json_array_size(rules); i++) {
         const json_t *rule = json_array_get(rules, i);
         enum match match = match_rule(rule, login);
 
         if (match == MATCH_YES || (match == MATCH_MAYBE && takes_password(rule)))
-            return takes_password(rule);
+            return takes_password(rule) ? json_text(rule, "auth_method", NULL) : NULL;
     }
-    return false;
+    return NULL;
+}
+
+bool hba_admits(const json_t *rules, const struct hba_login *login)
+{
+    return hba_method(rules, login) != NULL;
+}
+
+/* "" if the field is a list of several. */
+static const char *only_name(const json_t *rule, const char *field)
+{
+    const json_t *names = json_object_get(rule, field);
+
+    return json_array_size(names) == 1 ? json_string_value(json_array_get(names, 0)) : "";
+}
+
+static bool admits_remote_clients(const json_t *rule, const json_t *own_roles)
+{
+    return !is_one_of(json_text(rule, "address", ""),
+                      (const char *[]){"", "127.0.0.0", "127.0.0.1", "::1", "localhost", "samehost",
+                                       NULL}) &&
+           strcmp(json_text(rule, "auth_method", ""), "reject") != 0 &&
+           strcmp(only_name(rule, "database"), "replication") != 0 &&
+           json_object_get(own_roles, only_name(rule, "user_name")) == NULL;
+}
+
+bool hba_requires_certificates(const json_t *rules, const json_t *own_roles)
+{
+    bool found = false;
+
+    for (size_t i = 0; i < json_array_size(rules); i++) {
+        const json_t *rule = json_array_get(rules, i);
+
+        if (json_flag(rule, "clientcert", false) ||
+            strcmp(json_text(rule, "auth_method", ""), "cert") == 0)
+            found = true;
+        else if (admits_remote_clients(rule, own_roles))
+            return false;
+    }
+    return found;
 }
 
 bool hba_mentions_tls(const json_t *rules)

@@ -20,6 +20,13 @@ struct hba_login {
  * rule that only the server can match, as by host name, counts if it admits; logging in decides.
  */
 bool hba_admits(const json_t *rules, const struct hba_login *login);
+/* The method of the rule that admits it, or NULL. */
+const char *hba_method(const json_t *rules, const struct hba_login *login);
+/*
+ * Whether clients on other hosts need a certificate. Rules without one do not count if they are
+ * only for replication, or only for a role that is a key of the object `own_roles`.
+ */
+bool hba_requires_certificates(const json_t *rules, const json_t *own_roles);
 /* Whether some rule depends on TLS. */
 bool hba_mentions_tls(const json_t *rules);
 /* A marked line of pg_hba.conf. */

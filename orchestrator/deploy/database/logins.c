@@ -305,8 +305,10 @@ static bool try_logins(struct database_plan *plan, bool may_correct)
 enum status logins_confirm(struct database_plan *plan, bool agreed, struct error *err)
 {
     for (int round = 0; try_logins(plan, round < CORRECTIONS_MAX); round++) {
-        enum status status = consent_ask("Change the pg_hba rules?", agreed || round > 0, err);
+        enum status status = certificate_guard(plan, err);
 
+        if (status == STATUS_OK)
+            status = consent_ask("Change the pg_hba rules?", agreed || round > 0, err);
         if (status != STATUS_OK)
             return status;
         hba_locate(plan);

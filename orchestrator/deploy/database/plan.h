@@ -64,8 +64,10 @@ struct database_plan {
     struct account accounts[ACCOUNT_COUNT];
     const char *database; /* the workload's */
     bool create_database;
-    json_t *rules;             /* the marked rules that a changed place gets */
-    bool endpoint_was_refused; /* and a rule was added for it */
+    json_t *rules;               /* the marked rules that a changed place gets */
+    const json_t *earlier_rules; /* those of them that the servers had at the start */
+    bool allow_passwords;        /* also where the rules admit only certificates */
+    bool endpoint_was_refused;   /* and a rule was added for it */
 };
 
 #define FOR_EACH_HOST(plan, host)                                                                  \
@@ -173,6 +175,11 @@ void hba_describe(const struct database_plan *plan, struct buffer *text);
 void hba_apply(struct database_plan *plan);
 void hba_plan_removal(struct database_plan *plan, struct buffer *text);
 void hba_remove(struct database_plan *plan);
+
+/* ---- certificate_guard.c ---- */
+
+/* Refuses planned rules that would admit passwords where only certificates are admitted. */
+MUST_CHECK enum status certificate_guard(const struct database_plan *plan, struct error *err);
 
 /* ---- logins.c ---- */
 
