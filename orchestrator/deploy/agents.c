@@ -287,3 +287,46 @@ enum status agents_confirm(struct site *site, const json_t **policies, struct er
     cluster_free(cluster);
     return STATUS_OK;
 }
+
+static const char *api_problem(struct arena *arena, struct cluster *cluster, const char *node,
+                               int64_t deadline_ns)
+{
+    enum { HTTP_UNAUTHORIZED = 401, HTTP_FORBIDDEN = 403 };
+    struct error error = {0};
+    json_t *answer = NULL;
+
+    if (cluster_wait_connected(cluster, node, deadline_ns, &error) != STATUS_OK ||
+        cluster_call(cluster, node, "ha.request", json_pack("{s:s}", "path", "/patroni"),
+                     CONFIRM_MS, &answer, &error) != STATUS_OK)
+        return arena_strdup(arena, error.message);
+    int64_t status = json_number(json_own(arena, answer), "status", 0);
+    if (status != HTTP_UNAUTHORIZED && status != HTTP_FORBIDDEN &&
+        json_is_object(json_object_get(answer, "body")))
+        return NULL;
+    return arena_printf(
+        arena, "GET /patroni returned HTTP status %" PRId64 " and no member's state", status);
+}
+
+const char **agents_api_problems(const struct site *site, const bool *asked)
+{
+    const char **problems = arena_array(site->arena, site->count, sizeof *problems);
+    struct cluster *cluster = NULL;
+    struct error error = {0};
+
+    if (site->topology->ha.api.port == 0)
+        return problems;
+    enum status status =
+        cluster_new(site->topology, &(struct cluster_options){.run = "deploy"}, &cluster, &error);
+    int64_t deadline_ns = deadline_in_ms(CONFIRM_MS);
+    for (size_t i = 0; i < site->count; i++)
+        if (asked[i] && (site->hosts[i].node->roles & ROLE_DATABASE) != 0)
+            problems[i] = status == STATUS_OK ? api_problem(site->arena, cluster,
+                                                            site->hosts[i].node->name, deadline_ns)
+                                              : arena_strdup(site->arena, error.message);
+    /* A session that is still opening would not be closed. */
+    for (size_t i = 0; status == STATUS_OK && i < site->count; i++)
+        if (asked[i])
+            status = cluster_wait_connected(cluster, site->hosts[i].node->name, deadline_ns, NULL);
+    cluster_free(cluster);
+    return problems;
+}

@@ -30,5 +30,7 @@ void agents_start(struct site *site, const struct inspection *inspections,
  */
 MUST_CHECK enum status agents_confirm(struct site *site, const json_t **policies,
                                       struct error *err);
+/* For each database node in `asked`: why its agent cannot use Patroni's API, or NULL. */
+const char **agents_api_problems(const struct site *site, const bool *asked);
 
 #endif

@@ -371,10 +371,34 @@ static bool advise(const struct site *site, const struct topology_node *node, co
     return !json_is_array(allowed);
 }
 
+static const bool *find_ready(const struct deployment *deployment, struct changes *advice)
+{
+    const struct site *site = deployment->site;
+    bool *ready = arena_array(site->arena, site->count, sizeof *ready);
+
+    for (size_t i = 0; i < site->count; i++)
+        ready[i] = site_host_ok(&site->hosts[i]) &&
+                   advise(site, site->hosts[i].node, deployment->policies[i], advice);
+    const char **problems = agents_api_problems(site, ready);
+    for (size_t i = 0; i < site->count; i++) {
+        if (problems[i] == NULL)
+            continue;
+        ready[i] = false;
+        changes_add(
+            site->arena, advice, site->hosts[i].node->name,
+            terminal_plain(arena_printf(site->arena,
+                                        "The agent cannot use Patroni's API: %s. Check Patroni and "
+                                        "the topology's section `ha`, and run deploy again.",
+                                        problems[i])));
+    }
+    return ready;
+}
+
 static void print_outcome(const struct deployment *deployment)
 {
     const struct site *site = deployment->site;
     struct changes advice = {0};
+    const bool *ready = find_ready(deployment, &advice);
 
     for (size_t i = 0; i < site->count; i++) {
         const char *policy =
@@ -382,8 +406,8 @@ static void print_outcome(const struct deployment *deployment)
 
         if (!site_host_ok(&site->hosts[i]))
             continue;
-        bool ready = advise(site, site->hosts[i].node, deployment->policies[i], &advice);
-        printf("%s: %s%s\n", site->hosts[i].node->name, ready ? "ready" : "deployed, but not ready",
+        printf("%s: %s%s\n", site->hosts[i].node->name,
+               ready[i] ? "ready" : "deployed, but not ready",
                strcmp(policy, "other") == 0 ? "; its own policy was kept" : "");
     }
     changes_print(&advice);
