@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * What `deploy` adds to PostgreSQL and `undeploy` removes: roles, the workload's database, password
- * files and pg_hba rules. Each step can be repeated, also after it was interrupted.
+ * files, pg_hba rules and PgBouncer's entries. Each step can be repeated, also after it was
+ * interrupted.
  *
  * A failure of one host goes into that host's `error`; the status is for the cluster as a whole.
  */

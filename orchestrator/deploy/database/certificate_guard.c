@@ -3,7 +3,8 @@
 #include <string.h>
 
 #include "lib/data/json.h"
-#include "orchestrator/deploy/database/plan.h"
+#include "orchestrator/deploy/database/pooler.h"
+#include "orchestrator/deploy/database/pooler_text.h"
 
 /* `rows` are the rules in force, and `earlier` the marked lines among them. */
 static bool opens(const struct database_plan *plan, const json_t *rows, const json_t *planned,
@@ -41,5 +42,9 @@ enum status certificate_guard(const struct database_plan *plan, struct error *er
         if (host->hba.change &&
             opens(plan, json_object_get(host->server, "hba"), plan->rules, plan->earlier_rules))
             return refuse("PostgreSQL", host, err);
+    FOR_EACH_POOLER (plan, pooler)
+        if (pooler->hba != NULL &&
+            opens(plan, pooler_hba_rows(plan->arena, pooler->hba->found), pooler->hba->shown, NULL))
+            return refuse("PgBouncer", pooler->host, err);
     return STATUS_OK;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/deploy/database.h"
 
-#include "orchestrator/deploy/database/plan.h"
+#include "orchestrator/deploy/database/pooler.h"
 
 static bool has_database(const struct database_plan *plan)
 {
@@ -27,11 +27,13 @@ enum status database_plan_deploy(struct site *site, bool allow_passwords,
         return status;
     survey_addresses(plan);
     hba_read(plan);
+    poolers_plan(plan);
     logins_plan(plan);
     hba_locate(plan);
     roles_describe(plan, text);
     passwords_describe(plan, text);
     hba_describe(plan, text);
+    poolers_describe(plan, text);
     return certificate_guard(plan, err);
 }
 
@@ -46,6 +48,7 @@ enum status database_deploy(struct site *site, struct database_plan *plan, bool 
     if (status != STATUS_OK)
         return status;
     hba_apply(plan);
+    poolers_apply(plan);
     return logins_confirm(plan, agreed, err);
 }
 
@@ -75,6 +78,7 @@ enum status database_plan_undeploy(struct site *site, struct database_plan **ret
         return status;
     leftovers_describe(plan, text);
     hba_plan_removal(plan, text);
+    poolers_plan_removal(plan, text);
     passwords_describe_removal(plan, text);
     return STATUS_OK;
 }
@@ -90,6 +94,7 @@ enum status database_undeploy(struct site *site, struct database_plan *plan, str
     if (status != STATUS_OK)
         return status;
     leftovers_find(plan);
+    poolers_remove(plan);
     hba_remove(plan);
     leftovers_report(plan);
     for (size_t i = 0; i < site->count; i++)

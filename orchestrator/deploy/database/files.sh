@@ -8,6 +8,10 @@
 #   hba PATH         a pg_hba.conf that gets its rules
 #   patroni PATH     a configuration file of Patroni that does
 #   dcs -            Patroni's dynamic configuration does
+#   pooler PATH      a file of PgBouncer that gets marked lines
+#   created PATH     one that deploy created for them
+#   reload PATH      the PgBouncer with this configuration has yet to be reloaded
+#   advised TEXT     the user was told to change a pooler by hand
 #   dropped OBJECT   a role or database that undeploy drops on the primary
 records=$1
 shift
@@ -85,6 +89,17 @@ get() { # PATH
     cat "$1"
 }
 
+get_if_present() { [ ! -f "$1" ] || get "$1"; }
+
+create() ( # PATH OWNER: an empty file that only its owner can read
+    ! exists "$1" || fail "$1 was created meanwhile"
+    record created "$1"
+    umask 077
+    set -C
+    exec 3>"$1"
+    chown "$2" /proc/self/fd/3
+)
+
 # Reads what `get` printed, with the new text. KIND is "-" for a change that needs no record.
 replace() { # PATH SIZE KIND
     IFS= read -r checksum
@@ -107,8 +122,11 @@ marked() { # MARK
 }
 
 clean_up() {
-    { recorded hba && recorded patroni; } | while IFS= read -r path; do
+    { recorded hba && recorded patroni && recorded pooler; } | while IFS= read -r path; do
         ! exists "$path" || rm -f "$(readlink -f "$path").ordeal-new"
+    done
+    recorded created | while IFS= read -r path; do
+        [ -s "$path" ] || rm -f "$path"
     done
     recorded password | while IFS= read -r path; do
         rm -f "$path" "$path.ordeal-new"

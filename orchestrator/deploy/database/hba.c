@@ -210,13 +210,6 @@ void hba_locate(struct database_plan *plan)
 
 /* ---- the plan's text ---- */
 
-static void add_place(json_t *places, const char *place, const struct database_host *host)
-{
-    if (json_object_get(places, place) == NULL)
-        json_object_set_new_nocheck(places, place, json_array());
-    list_add(json_object_get(places, place), host->name);
-}
-
 static void describe_places(const struct database_plan *plan, const char *change, json_t *places,
                             bool in_dcs, struct buffer *text)
 {
@@ -241,9 +234,9 @@ void hba_describe(const struct database_plan *plan, struct buffer *text)
     FOR_EACH_HOST (plan, host) {
         in_dcs |= changes_in(host, HBA_IN_DCS);
         if (changes_in(host, HBA_IN_FILE))
-            add_place(places, hba_file(host), host);
+            group_host(places, hba_file(host), host);
         if (changes_in(host, HBA_IN_PATRONI_FILE))
-            add_place(places, host->hba.patroni_file, host);
+            group_host(places, host->hba.patroni_file, host);
     }
     describe_places(plan,
                     arena_printf(plan->arena, "put %zu pg_hba rule%s for Ordeal's roles first in",
@@ -478,7 +471,7 @@ void hba_plan_removal(struct database_plan *plan, struct buffer *text)
         in_dcs |= is_recorded_in_dcs(host);
         for (size_t i = 0; changes(host) && i < json_array_size(host->hba.marked); i++)
             if (!is_managed(host) || value_after(marked_line(host, i), "patroni") != NULL)
-                add_place(places, strchrnul(marked_line(host, i), ' ') + 1, host);
+                group_host(places, strchrnul(marked_line(host, i), ' ') + 1, host);
     }
     describe_places(plan, "remove Ordeal's pg_hba rules from", places, in_dcs, text);
 }

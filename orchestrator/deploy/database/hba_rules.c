@@ -176,7 +176,7 @@ bool hba_mentions_tls(const json_t *rules)
     return false;
 }
 
-static const char *token(struct arena *arena, const char *name)
+const char *hba_token(struct arena *arena, const char *name)
 {
     bool is_plain = name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_")] == '\0' &&
                     !is_one_of(name, (const char *[]){"all", "replication", "sameuser", "samerole",
@@ -187,9 +187,10 @@ static const char *token(struct arena *arena, const char *name)
 
 const char *hba_rule(struct arena *arena, const struct hba_login *login)
 {
-    const char *database = login->database == NULL ? "replication" : token(arena, login->database);
+    const char *database =
+        login->database == NULL ? "replication" : hba_token(arena, login->database);
     const char *names = arena_printf(arena, "%s %s", login->any_database ? "all" : database,
-                                     token(arena, login->user));
+                                     hba_token(arena, login->user));
 
     if (login->address == NULL)
         return arena_printf(arena, "local %s scram-sha-256 " HBA_MARK, names);

@@ -29,6 +29,8 @@ const char *hba_method(const json_t *rules, const struct hba_login *login);
 bool hba_requires_certificates(const json_t *rules, const json_t *own_roles);
 /* Whether some rule depends on TLS. */
 bool hba_mentions_tls(const json_t *rules);
+/* The name, in double quotes if it needs them. */
+const char *hba_token(struct arena *arena, const char *name);
 /* A marked line of pg_hba.conf. */
 const char *hba_rule(struct arena *arena, const struct hba_login *login);
 /* Whether a rule can name this role or database. */

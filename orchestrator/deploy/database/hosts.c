@@ -118,6 +118,29 @@ json_t *host_recorded(const struct database_plan *plan, const struct database_ho
     return values;
 }
 
+const struct database_host *host_at(const struct database_plan *plan, const char *address)
+{
+    FOR_EACH_HOST (plan, host)
+        if (strcmp(address, host->name) == 0 || strcmp(address, host->site->node->address) == 0 ||
+            (host->address != NULL && strcmp(address, host->address) == 0))
+            return host;
+    return NULL;
+}
+
+int64_t endpoint_port(const struct database_plan *plan)
+{
+    const struct topology *topology = plan->topology;
+
+    return topology->endpoint.port != 0 ? topology->endpoint.port : topology->database.port;
+}
+
+void group_host(json_t *groups, const char *key, const struct database_host *host)
+{
+    if (json_object_get(groups, key) == NULL)
+        json_object_set_new_nocheck(groups, key, json_array());
+    list_add(json_object_get(groups, key), host->name);
+}
+
 bool hosts_pause(int64_t deadline_ns)
 {
     if (deadline_passed(deadline_ns))

@@ -8,13 +8,14 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/os/host_lookup.h"
 #include "orchestrator/deploy/consent.h"
 #include "orchestrator/deploy/database/hba_text.h"
-#include "orchestrator/deploy/database/plan.h"
+#include "orchestrator/deploy/database/pooler.h"
 #include "orchestrator/discovery/node_access.h"
 
 /* Several, for a proxy with more than one source address, or a pooler that is slow to try again. */
-enum { CORRECTIONS_MAX = 3, LOGINS_FOR_EACH_SERVER = 6 };
+enum { CORRECTIONS_MAX = 3, TEXT_MAX = 64 * 1024 };
 
 enum route { ROUTE_DIRECT, ROUTE_SOCKET, ROUTE_ENDPOINT };
 
@@ -23,6 +24,7 @@ struct login {
     const char *database; /* NULL: replication */
     enum route route;
     struct database_host *server; /* NULL through the endpoint */
+    struct pooler *pooler;        /* tested in place of the endpoint, or NULL */
 };
 
 struct logins {
@@ -32,39 +34,46 @@ struct logins {
 
 static void add(const struct database_plan *plan, struct logins *logins, struct login login)
 {
-    if (plan->accounts[login.account].user != NULL)
-        logins->items[logins->count++] = login;
+    if (plan->accounts[login.account].user == NULL)
+        return;
+    logins->items =
+        arena_grow(plan->arena, logins->items, logins->count, logins->count + 1, sizeof login);
+    logins->items[logins->count++] = login;
 }
 
 /* Without a replication user, a standby that Ordeal rebuilds uses the superuser. */
 static void add_direct(const struct database_plan *plan, struct logins *logins,
                        const struct database_host *from, struct database_host *to)
 {
-    add(plan, logins, (struct login){ACCOUNT_SUPERUSER, "postgres", ROUTE_DIRECT, to});
-    add(plan, logins, (struct login){ACCOUNT_SUPERUSER, plan->database, ROUTE_DIRECT, to});
-    add(plan, logins, (struct login){ACCOUNT_WORKLOAD, plan->database, ROUTE_DIRECT, to});
-    add(plan, logins, (struct login){ACCOUNT_REPLICATION, NULL, ROUTE_DIRECT, to});
+    add(plan, logins, (struct login){ACCOUNT_SUPERUSER, "postgres", ROUTE_DIRECT, to, NULL});
+    add(plan, logins, (struct login){ACCOUNT_SUPERUSER, plan->database, ROUTE_DIRECT, to, NULL});
+    add(plan, logins, (struct login){ACCOUNT_WORKLOAD, plan->database, ROUTE_DIRECT, to, NULL});
+    add(plan, logins, (struct login){ACCOUNT_REPLICATION, NULL, ROUTE_DIRECT, to, NULL});
     if (plan->accounts[ACCOUNT_SUPERUSER].origin == ORIGIN_OTHER)
         return; /* the agent can do without the next two, and deploy could not admit them */
     if (plan->accounts[ACCOUNT_REPLICATION].user == NULL &&
         (from->site->node->roles & ROLE_DATABASE) != 0)
-        add(plan, logins, (struct login){ACCOUNT_SUPERUSER, NULL, ROUTE_DIRECT, to});
+        add(plan, logins, (struct login){ACCOUNT_SUPERUSER, NULL, ROUTE_DIRECT, to, NULL});
     if (from == to && json_text(to->server, "socket", "")[0] == '/')
-        add(plan, logins, (struct login){ACCOUNT_SUPERUSER, "postgres", ROUTE_SOCKET, to});
+        add(plan, logins, (struct login){ACCOUNT_SUPERUSER, "postgres", ROUTE_SOCKET, to, NULL});
 }
 
 static struct logins logins_of(const struct database_plan *plan, const struct database_host *from)
 {
     unsigned roles = from->site->node->roles;
-    struct logins logins = {.items =
-                                arena_array(plan->arena, plan->count * LOGINS_FOR_EACH_SERVER + 1,
-                                            sizeof *logins.items)};
+    struct logins logins = {0};
 
     FOR_EACH_HOST (plan, to)
         if ((roles & (ROLE_DATABASE | ROLE_CLIENT)) != 0 && host_serves(to) && !to->awaits_roles)
             add_direct(plan, &logins, from, to);
     if ((roles & ROLE_CLIENT) != 0 && plan->topology->endpoint.address != NULL)
-        add(plan, &logins, (struct login){ACCOUNT_WORKLOAD, plan->database, ROUTE_ENDPOINT, NULL});
+        add(plan, &logins,
+            (struct login){ACCOUNT_WORKLOAD, plan->database, ROUTE_ENDPOINT, NULL, NULL});
+    FOR_EACH_POOLER (plan, pooler)
+        if (pooler->host == from && host_serves(from) && !from->awaits_roles &&
+            pooler_test_address(plan, pooler) != NULL)
+            add(plan, &logins,
+                (struct login){ACCOUNT_WORKLOAD, plan->database, ROUTE_ENDPOINT, NULL, pooler});
     return logins;
 }
 
@@ -128,6 +137,47 @@ static void predict(struct database_plan *plan, const struct login *login, const
     login->server->hba.change = true;
 }
 
+/* PgBouncer makes one attempt, and whether that uses TLS by default depends on its version. */
+static bool admits_pooler(const json_t *server, const struct pooler *pooler, struct hba_login login)
+{
+    const json_t *rules = json_object_get(server, "hba");
+    const char *mode = pooler_setting(pooler, "server_tls_sslmode", NULL);
+    bool admitted = hba_admits(rules, &login);
+
+    login.tls = json_flag(server, "tls", false);
+    return admitted && (mode != NULL || hba_admits(rules, &login));
+}
+
+static void predict_pooler(struct database_plan *plan, const struct pooler *pooler,
+                           struct database_host *to)
+{
+    const struct login login = {ACCOUNT_WORKLOAD, plan->database, ROUTE_DIRECT, to, NULL};
+    bool prefers_tls = strcasecmp(pooler_setting(pooler, "server_tls_sslmode", ""), "prefer") == 0;
+
+    FOR_EACH_TEXT (pooler_sources(plan, pooler, to), address) {
+        struct hba_login seen = seen_by_server(plan, &login, address[0] != '\0' ? address : NULL);
+
+        seen.tls = pooler_requires_tls(pooler, "server_tls_sslmode") ||
+                   (prefers_tls && json_flag(to->server, "tls", false));
+        if (!host_serves(to) || !may_add_rule(plan, &login) ||
+            admits_pooler(to->server, pooler, seen))
+            continue;
+        list_add(plan->rules, hba_rule(plan->arena, &seen));
+        to->hba.change = true;
+    }
+}
+
+/* A client on the member that holds a virtual IP connects from that address. */
+static void predict_virtual_ip(struct database_plan *plan, struct database_host *host)
+{
+    const char *address = plan->topology->endpoint.address;
+
+    if (host_serves(host) && host_is(host, ROLE_CLIENT) && address != NULL &&
+        host_is_numeric(address) && endpoint_port(plan) == plan->topology->database.port)
+        predict(plan, &(struct login){ACCOUNT_WORKLOAD, plan->database, ROUTE_DIRECT, host, NULL},
+                address);
+}
+
 void logins_plan(struct database_plan *plan)
 {
     bool has_workload = plan->accounts[ACCOUNT_WORKLOAD].user != NULL;
@@ -140,9 +190,14 @@ void logins_plan(struct database_plan *plan)
                 predict(plan, &logins.items[i], from->address);
         FOR_EACH_HOST (plan, to)
             if (has_workload && (from->site->node->roles & ROLE_PROXY) != 0 && host_serves(to))
-                predict(plan, &(struct login){ACCOUNT_WORKLOAD, plan->database, ROUTE_DIRECT, to},
+                predict(plan,
+                        &(struct login){ACCOUNT_WORKLOAD, plan->database, ROUTE_DIRECT, to, NULL},
                         from->address);
+        predict_virtual_ip(plan, from);
     }
+    FOR_EACH_POOLER (plan, pooler)
+        FOR_EACH_HOST (plan, to)
+            predict_pooler(plan, pooler, to);
 }
 
 /* ---- confirmation ---- */
@@ -151,6 +206,8 @@ static const char *host_of(const struct database_plan *plan, const struct login 
 {
     const struct database_host *server = login->server;
 
+    if (login->pooler != NULL)
+        return pooler_test_address(plan, login->pooler);
     if (server == NULL)
         return plan->topology->endpoint.address;
     if (login->route == ROUTE_SOCKET)
@@ -163,13 +220,15 @@ static json_t *target_json(const struct database_plan *plan, const struct login 
     const struct topology *topology = plan->topology;
     const struct account *account = &plan->accounts[login->account];
     bool pooled = login->route == ROUTE_ENDPOINT;
-    json_int_t port =
-        pooled && topology->endpoint.port != 0 ? topology->endpoint.port : topology->database.port;
+    json_int_t port = pooled ? endpoint_port(plan) : topology->database.port;
 
+    if (login->pooler != NULL)
+        port = pooler_port(login->pooler);
     return json_pack("{s:s, s:I, s:s, s:s*, s:s*, s:s*, s:b, s:b}", "host", host_of(plan, login),
                      "port", port, "user", account->user, "password_file", account->file,
-                     "database", login->database, "ssl_root", topology->database.ssl_root,
-                     "replication", login->database == NULL, "pooled", pooled);
+                     "database", login->database, "ssl_root",
+                     login->pooler == NULL ? topology->database.ssl_root : NULL, "replication",
+                     login->database == NULL, "pooled", pooled);
 }
 
 static struct remote_command check_command(const struct database_plan *plan,
@@ -200,6 +259,36 @@ static bool is_own_refusal(const struct database_host *from, const struct login 
             (login->route == ROUTE_DIRECT && from->address != NULL));
 }
 
+/* The server has refused a pooler on its Unix socket. */
+static bool is_socket_refusal(const struct error *refusal)
+{
+    return strstr(refusal->message, "[local]") != NULL ||
+           strstr(refusal->message, "Peer authentication") != NULL;
+}
+
+/* Such as a pooler's auth_user, for which a rule for Ordeal's role does nothing. */
+static bool names_other_role(const struct database_plan *plan, const struct login *login,
+                             const struct error *refusal)
+{
+    return strstr(refusal->message, "user \"") != NULL &&
+           strstr(refusal->message, arena_printf(plan->arena, "user \"%s\"",
+                                                 plan->accounts[login->account].user)) == NULL;
+}
+
+/* A failed auth_query may leave the client without an answer. */
+static bool suspect_lookup(const struct database_plan *plan, const struct login *login,
+                           const struct error *refusal)
+{
+    bool found = false;
+    bool connected = endpoint_answered(refusal) || strstr(refusal->message, "timed out") != NULL;
+
+    FOR_EACH_POOLER (plan, pooler)
+        if (pooler->looks_up_user &&
+            (login->pooler == pooler || (login->pooler == NULL && connected)))
+            found = pooler->lookup_failed = true;
+    return found;
+}
+
 static bool correct(struct database_plan *plan, const struct database_host *from,
                     const struct login *login, const struct error *refusal)
 {
@@ -207,9 +296,14 @@ static bool correct(struct database_plan *plan, const struct database_host *from
     struct hba_login seen = seen_by_server(plan, login, address != NULL ? address : from->address);
 
     /* After a refusal, PgBouncer lets its clients wait for server_login_retry. */
-    if (login->route == ROUTE_ENDPOINT && refusal->code == STATUS_UNREACHABLE)
-        return plan->endpoint_was_refused;
-    if (!may_add_rule(plan, login) || (address == NULL && !is_own_refusal(from, login, refusal)))
+    if (login->route == ROUTE_ENDPOINT && ((address == NULL && !is_socket_refusal(refusal)) ||
+                                           names_other_role(plan, login, refusal)))
+        return plan->endpoint_was_refused || suspect_lookup(plan, login, refusal);
+    if (login->route == ROUTE_ENDPOINT)
+        seen.address = address;
+    else if (address == NULL && !is_own_refusal(from, login, refusal))
+        return false;
+    if (!may_add_rule(plan, login))
         return false;
     /* A pooler has its own settings for TLS. The second wording is that of PostgreSQL 13. */
     if (login->route == ROUTE_ENDPOINT && !has_sqlstate(refusal, "28000"))
@@ -225,24 +319,13 @@ static bool correct(struct database_plan *plan, const struct database_host *from
     return true;
 }
 
-static void explain(const struct database_plan *plan, const struct database_host *from,
+static void explain(const struct database_plan *plan, struct database_host *from,
                     const struct login *login, struct error *error)
 {
     const struct account *account = &plan->accounts[login->account];
 
-    if (login->route == ROUTE_ENDPOINT && plan->endpoint_was_refused)
-        error_hint(error, "A rule for the endpoint was added, but a pooler may repeat a refusal "
-                          "for a while. Run deploy again.");
-    else if (login->route == ROUTE_ENDPOINT && error->code == STATUS_UNREACHABLE &&
-             strstr(error->message, "FATAL") == NULL)
-        error_hint(error, "Check the topology's endpoint, and that it leads to the primary.");
-    else if (login->route == ROUTE_ENDPOINT)
-        error_hint(error,
-                   "Direct logins work. If the endpoint is a pooler with its own lists, add "
-                   "database %s and user %s, whose password is in %s. If it is a proxy, admit its "
-                   "address in pg_hba.conf. Then run deploy again.",
-                   plan->database, account->user,
-                   account->file != NULL ? account->file : "no file");
+    if (login->route == ROUTE_ENDPOINT)
+        endpoint_advise(plan, from, login->pooler, error);
     else if (error->code == STATUS_UNREACHABLE && strstr(error->message, "password") == NULL)
         error_hint(error, "Every node must reach PostgreSQL on every database node. Check "
                           "listen_addresses, database.port and the firewall.");
@@ -302,17 +385,31 @@ static bool try_logins(struct database_plan *plan, bool may_correct)
     return again;
 }
 
+static void correct_poolers(struct database_plan *plan)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(TEXT_MAX);
+
+    poolers_replace_lookups(plan);
+    poolers_describe(plan, &text);
+    fputs(buffer_text(&text), stderr);
+}
+
 enum status logins_confirm(struct database_plan *plan, bool agreed, struct error *err)
 {
     for (int round = 0; try_logins(plan, round < CORRECTIONS_MAX); round++) {
+        correct_poolers(plan);
         enum status status = certificate_guard(plan, err);
 
         if (status == STATUS_OK)
-            status = consent_ask("Change the pg_hba rules?", agreed || round > 0, err);
+            status = consent_ask(json_equal(plan->rules, plan->earlier_rules)
+                                     ? "Make these changes?"
+                                     : "Change the pg_hba rules?",
+                                 agreed || round > 0, err);
         if (status != STATUS_OK)
             return status;
         hba_locate(plan);
         hba_apply(plan);
+        poolers_apply(plan);
     }
     return STATUS_OK;
 }

@@ -89,6 +89,20 @@ static enum status no_file(const struct account *account, struct error *err)
     return STATUS_INVALID;
 }
 
+/* A pooler needs the server's own verifier, with the same salt. */
+static enum status choose_verifier(const struct database_plan *plan, struct account *account,
+                                   struct error *err)
+{
+    char *fresh = arena_alloc(plan->arena, SCRAM_SECRET_SIZE);
+
+    account->verifier = account->set_password ? fresh : verifier_of(plan, account);
+    for (const struct account *earlier = plan->accounts; earlier < account; earlier++)
+        if (earlier->set_password && same(earlier->user, account->user))
+            account->verifier = earlier->verifier;
+    return account->set_password ? scram_secret(account->password, SCRAM_ITERATIONS, fresh, err)
+                                 : STATUS_OK;
+}
+
 /* Accounts that share a role or a file share the password, and the first of a role sets it. */
 static enum status choose(struct database_plan *plan, enum account_kind kind, struct error *err)
 {
@@ -111,7 +125,7 @@ static enum status choose(struct database_plan *plan, enum account_kind kind, st
         return STATUS_SYSTEM;
     account->set_password =
         sets && !scram_secret_matches(verifier_of(plan, account), account->password);
-    return STATUS_OK;
+    return choose_verifier(plan, account, err);
 }
 
 static void want(struct password_file *file, const char *password)

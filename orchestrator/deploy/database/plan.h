@@ -23,7 +23,8 @@ struct account {
     const char *user, *file; /* NULL: not in the topology */
     enum origin origin;      /* of the role */
     const char *password;
-    bool set_password; /* the role is missing, or has another one */
+    const char *verifier; /* of the password, as the servers will have it */
+    bool set_password;    /* the role is missing, or has another one */
 };
 
 struct password_file {
@@ -44,6 +45,7 @@ struct database_host {
     struct error server_error; /* undeploy: why `server` is NULL */
     bool awaits_roles;         /* a delayed standby that has yet to replay them */
     const char *leftovers;     /* undeploy: the roles and databases that remain, and why; or NULL */
+    struct pooler_file *pooler_files; /* the one that was read last comes first */
     struct {
         bool change;
         json_t *marked; /* undeploy: lines "KIND PATH" of the files that have Ordeal's rules */
@@ -64,6 +66,7 @@ struct database_plan {
     struct account accounts[ACCOUNT_COUNT];
     const char *database; /* the workload's */
     bool create_database;
+    struct pooler *poolers;
     json_t *rules;               /* the marked rules that a changed place gets */
     const json_t *earlier_rules; /* those of them that the servers had at the start */
     bool allow_passwords;        /* also where the rules admit only certificates */
@@ -117,6 +120,11 @@ struct remote_command *hosts_commands(const struct database_plan *plan);
  */
 void hosts_run(const struct database_plan *plan, struct remote_command *commands,
                const char *doing);
+/* The node with this name or address, or NULL. */
+const struct database_host *host_at(const struct database_plan *plan, const char *address);
+int64_t endpoint_port(const struct database_plan *plan);
+/* Adds the host's name to the list that the object `groups` has for `key`. */
+void group_host(json_t *groups, const char *key, const struct database_host *host);
 /* Waits a moment; false once the deadline has passed. */
 bool hosts_pause(int64_t deadline_ns);
 
@@ -180,6 +188,14 @@ void hba_remove(struct database_plan *plan);
 
 /* Refuses planned rules that would admit passwords where only certificates are admitted. */
 MUST_CHECK enum status certificate_guard(const struct database_plan *plan, struct error *err);
+
+/* ---- endpoint_advice.c ---- */
+
+/* Whether the login was refused, as opposed to getting no answer. */
+bool endpoint_answered(const struct error *error);
+/* Sets the hint for a login through `tested`, or with NULL through the endpoint. */
+void endpoint_advise(const struct database_plan *plan, struct database_host *from,
+                     const struct pooler *tested, struct error *error);
 
 /* ---- logins.c ---- */
 

@@ -8,7 +8,6 @@
 #include "lib/base/quote.h"
 #include "lib/base/units.h"
 #include "lib/data/json.h"
-#include "lib/pgwire/scram.h"
 #include "orchestrator/deploy/database/plan.h"
 #include "orchestrator/discovery/node_access.h"
 #include "topologies/ha/layout.h"
@@ -132,18 +131,14 @@ void roles_describe(const struct database_plan *plan, struct buffer *text)
 }
 
 /* The server gets a verifier, so that no password can reach its log. */
-static enum status append_role(const struct database_plan *plan, const struct account *account,
-                               struct buffer *sql, struct error *err)
+static void append_role(const struct database_plan *plan, const struct account *account,
+                        struct buffer *sql)
 {
     const char *role = quote_identifier(plan->arena, account->user);
-    char verifier[SCRAM_SECRET_SIZE];
-    enum status status = scram_secret(account->password, SCRAM_ITERATIONS, verifier, err);
 
-    if (status == STATUS_OK)
-        buffer_printf(sql, "%s ROLE %s %s PASSWORD '%s'; COMMENT ON ROLE %s IS '%s';\n",
-                      account->origin == ORIGIN_MISSING ? "CREATE" : "ALTER", role,
-                      attributes_of(plan, account->user), verifier, role, DATABASE_MARK);
-    return status;
+    buffer_printf(sql, "%s ROLE %s %s PASSWORD '%s'; COMMENT ON ROLE %s IS '%s';\n",
+                  account->origin == ORIGIN_MISSING ? "CREATE" : "ALTER", role,
+                  attributes_of(plan, account->user), account->verifier, role, DATABASE_MARK);
 }
 
 /* Nobody can connect to it, and so prevent the renaming, before it is complete. */
@@ -240,15 +235,14 @@ enum status roles_create(struct database_plan *plan, struct error *err)
 {
     OWNED_BUFFER struct buffer roles = BUFFER(SQL_MAX);
     OWNED_BUFFER struct buffer sql = BUFFER(SQL_MAX);
-    enum status status = STATUS_OK;
     const char *lsn = "";
 
     mark_delayed(plan);
     for (const struct account *at = plan->accounts; at < plan->accounts + ACCOUNT_API; at++)
-        if (at->user != NULL && at->set_password && status == STATUS_OK)
-            status = append_role(plan, at, &roles, err);
-    if (status != STATUS_OK || (roles.length == 0 && !plan->create_database))
-        return status;
+        if (at->user != NULL && at->set_password)
+            append_role(plan, at, &roles);
+    if (roles.length == 0 && !plan->create_database)
+        return STATUS_OK;
     buffer_printf(&sql, "BEGIN; %s COMMIT;\n", buffer_text(&roles));
     if (plan->create_database)
         append_database(plan, &sql);
