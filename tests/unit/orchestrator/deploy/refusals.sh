@@ -1,0 +1,46 @@
+#!/bin/bash
+# SPDX-License-Identifier: MIT
+# tier: full
+# Hosts that share /opt, servers that admit only certificates, and an API that the agent cannot use.
+# shellcheck disable=SC2317 # cases are called through check
+# shellcheck source=tests/support/deploy_hosts.sh
+. "$(dirname "$0")/../../../support/deploy_hosts.sh"
+
+mkdir shared
+for number in 1 2; do on $number mount --bind $work/shared /opt; done
+check 'a shared /opt' gives 4 'db2: /opt/ordeal*shares with db1*nothing was changed' deploy --yes
+for number in 1 2; do on $number umount -l /opt; done
+
+for number in 1 2; do
+    as_postgres $number openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=db \
+        -keyout /srv/data/server.key -out /srv/data/server.crt 2>/dev/null
+    printf '%s\n' 'ssl = on' "ssl_ca_file = 'server.crt'" >>host$number/data/postgresql.conf
+done
+for method in cert 'md5 clientcert=verify-full'; do
+    hba 'host all all 127.0.0.1/32 md5' "hostssl all all 192.0.2.0/25 $method" 'host all all all reject'
+    check "$method" gives 4 'only with a certificate*nothing was changed*--allow-passwords' deploy --yes
+done
+check 'nothing was changed' is_clean
+check 'with the flag' gives 0 'hostssl all ordeal_admin' deploy --yes --allow-passwords
+check 'an upgrade needs no flag' gives 0 'db1: ready' deploy --yes --renew
+
+printf 'listen direct\n bind :5000\n server db1 192.0.2.1:5432\n' >haproxy.cfg
+/usr/sbin/haproxy -D -f haproxy.cfg >haproxy.log 2>&1
+topology 'address: 192.0.2.254, port: 5000'
+check 'a rule after a refused login needs it' gives 4 '192.0.2.254/32*--allow-passwords' deploy --yes
+check 'and is not added' not grep 192.0.2.254 host?/data/pg_hba.conf
+
+# A file server answers for Patroni on db1. Without policies, deploy lists the topology's files anew.
+remove_policies() { for number in 1 2 3; do on $number rm /var/lib/ordeal/policy.yaml; done; }
+remove_policies
+echo '{"state": "running"}' >host1/patroni
+on 1 python3 -m http.server -d /srv 8008 >api.log 2>&1 &
+eventually listens 1 8008
+topology 'hosts: [db1, db2]' 'manager: patroni'
+check 'an API that does not answer' gives 0 "db1: ready*db2: deployed, but not ready*Patroni's API" deploy --yes
+remove_policies
+topology 'hosts: [db1, db2]' 'manager: patroni, tls: true, ca: /srv/missing.crt'
+check 'a missing file' gives 0 "db1: deployed, but not ready*Patroni's API*missing.crt" deploy --yes
+check 'undeploy needs no flag' gives 0 'db1: removed' undeploy --yes
+check 'nothing is left' is_clean
+finish
