@@ -189,14 +189,6 @@ void hba_remove(struct database_plan *plan);
 /* Refuses planned rules that would admit passwords where only certificates are admitted. */
 MUST_CHECK enum status certificate_guard(const struct database_plan *plan, struct error *err);
 
-/* ---- endpoint_advice.c ---- */
-
-/* Whether the login was refused, as opposed to getting no answer. */
-bool endpoint_answered(const struct error *error);
-/* Sets the hint for a login through `tested`, or with NULL through the endpoint. */
-void endpoint_advise(const struct database_plan *plan, struct database_host *from,
-                     const struct pooler *tested, struct error *error);
-
 /* ---- logins.c ---- */
 
 /* Adds to plan->rules what the servers' rules do not admit, and sets hba.change. */

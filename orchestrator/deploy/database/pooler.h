@@ -82,4 +82,12 @@ void poolers_plan_removal(struct database_plan *plan, struct buffer *text);
 /* Also reminds the user of entries that were made by hand. */
 void poolers_remove(struct database_plan *plan);
 
+/* ---- endpoint_advice.c ---- */
+
+/* Whether the login was refused, as opposed to getting no answer. */
+bool endpoint_answered(const struct error *error);
+/* Sets the hint for a login through `tested`, or with NULL through the endpoint. */
+void endpoint_advise(const struct database_plan *plan, struct database_host *from,
+                     const struct pooler *tested, struct error *error);
+
 #endif
