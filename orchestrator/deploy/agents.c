@@ -323,10 +323,6 @@ const char **agents_api_problems(const struct site *site, const bool *asked)
             problems[i] = status == STATUS_OK ? api_problem(site->arena, cluster,
                                                             site->hosts[i].node->name, deadline_ns)
                                               : arena_strdup(site->arena, error.message);
-    /* A session that is still opening would not be closed. */
-    for (size_t i = 0; status == STATUS_OK && i < site->count; i++)
-        if (asked[i])
-            status = cluster_wait_connected(cluster, site->hosts[i].node->name, deadline_ns, NULL);
     cluster_free(cluster);
     return problems;
 }
