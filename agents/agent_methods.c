@@ -16,7 +16,7 @@
 #include "lib/data/json.h"
 #include "lib/rpc/pem.h"
 
-enum { POWER_TIMEOUT_MS = 120000, FINGERPRINT_TIMEOUT_MS = 20000 };
+enum { POWER_TIMEOUT_MS = 120000, FINGERPRINT_TIMEOUT_MS = 120000 };
 
 static enum status check_protocol(const json_t *params, struct error *err)
 {

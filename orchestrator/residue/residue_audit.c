@@ -5,7 +5,8 @@
 #include "lib/base/owned.h"
 #include "lib/pg/setting_secrets.h"
 
-enum { ASK_MS = 15000, AGAIN_MS = 500, TRIES = 6 };
+enum { ASK_MS = 120000 }; /* a login to each database, on a server that may be slow */
+enum { AGAIN_MS = 500, TRIES = 6 };
 
 struct cluster_request *residue_ask(const struct residue_audit *audit, const char *method,
                                     const json_t *params, const bool *skip)
