@@ -42,7 +42,9 @@ static const char *const fetch[] = {CALL_WORDS,       "--pg1-path={data}", "--ty
 /* The configuration may map tablespaces and links, such as pg_wal, to where a server has them. */
 static const char *const aside[] = {"--tablespace-map-all={data}-tablespaces",
                                     "--reset-tablespace-map", "--no-link-all", "--reset-link-map",
-                                    NULL};
+                                    /* a restore empties the spool, which may be that of a server */
+                                    "--spool-path={data}-tablespaces",
+                                    "--lock-path={data}-tablespaces", "--log-level-file=off", NULL};
 
 /* 072 is HostInvalidError: "backup command must be run on the repository host". */
 static void advise(struct error *err)
