@@ -218,6 +218,11 @@ static enum status plan_probes(struct load_plan *plan, const json_t *values, uns
     int64_t interval_ms = json_number(values, "direct_interval_ms", 0);
     const json_t *nodes = json_object_get(values, "nodes");
 
+    if (plan->login_timeout_ms > LOGIN_TIMEOUT_MS) { /* all logins at once would lock others out */
+        warm->delay_ms = plan->login_timeout_ms;
+        kept->delay_ms = 2 * plan->login_timeout_ms;
+        made->delay_ms = 3 * plan->login_timeout_ms;
+    }
     plan_warm(plan, warm, values, &next);
     plan_fresh(plan, made, &next);
     for (size_t i = 0; nodes == NULL && i < plan->endpoint_count; i++)

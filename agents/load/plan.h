@@ -49,7 +49,8 @@ struct load_group {
 };
 
 struct load_worker_plan {
-    unsigned number; /* of the file: NODE-worker-NUMBER.ledger */
+    int64_t delay_ms; /* until it starts */
+    unsigned number;  /* of the file: NODE-worker-NUMBER.ledger */
     const char *path;
     size_t group_count;
     struct load_group groups[LOAD_GROUPS_MAX];

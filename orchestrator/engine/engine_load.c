@@ -14,7 +14,7 @@
 
 enum { PREPARE_MS = 30000, START_MS = 30000, FIRST_ACK_MS = 20000, STOP_MARGIN_MS = 20000 };
 enum { OF_LATE_MS = 2000 }; /* ten load.status */
-enum { STALLED_MS = 1000 };
+enum { STALLED_MS = 1000, PROBE_WORKERS = 3 };
 
 /* ---- what the client nodes say ---- */
 
@@ -160,6 +160,7 @@ struct probe_view load_view(const struct engine *engine, const struct ha_state *
     return (struct probe_view){.state = state,
                                .durability = engine->ha.topology->promise.durability,
                                .silent_ms = last_ns == 0 ? -1 : (now_ns - last_ns) / NS_PER_MS,
+                               .slow_ms = engine->ha.slow_poll_ms,
                                .rate = told ? load_rate(engine) : -1,
                                .p99_us = told && acknowledged ? worst_p99_us(engine) : -1};
 }
@@ -175,7 +176,8 @@ bool load_stalled(const struct engine *engine)
         running = running || (load->running && !load->ended &&
                               now_ns - load->told_ns < OF_LATE_MS * NS_PER_MS);
     }
-    return running && last_ns != 0 && now_ns - last_ns >= STALLED_MS * NS_PER_MS;
+    return running && last_ns != 0 &&
+           now_ns - last_ns >= (STALLED_MS + engine->ha.slow_poll_ms) * NS_PER_MS;
 }
 
 struct writes load_writes(const struct engine *engine)
@@ -187,7 +189,7 @@ struct writes load_writes(const struct engine *engine)
         return (struct writes){.state = WRITES_UNKNOWN};
     if (load_last_ack_ns(engine) == 0)
         return (struct writes){.state = WRITES_AWAITED};
-    if (view.silent_ms >= STALLED_MS)
+    if (view.silent_ms >= STALLED_MS + view.slow_ms)
         return (struct writes){.state = WRITES_UNAVAILABLE, .unavailable_ms = view.silent_ms};
     return (struct writes){.state = WRITES_AVAILABLE, .rate = view.rate};
 }
@@ -482,6 +484,8 @@ enum status load_baseline(struct engine *engine, struct error *err)
 
     if (status == STATUS_TIMEOUT)
         load_explain_timeout(engine, err);
+    if (status == STATUS_OK && engine->loads[0].slow) /* they start one login timeout apart */
+        status = cluster_pause(engine->cluster, PROBE_WORKERS * engine->ha.slow_poll_ms, err);
     if (status != STATUS_OK)
         return status;
     struct load_mark from = load_mark(engine);

@@ -15,7 +15,7 @@ static const double not_known = NAN;
 
 static double writes_available(const struct probe_view *view)
 {
-    return view->silent_ms >= 0 && view->silent_ms < AVAILABLE_MS ? 1 : 0;
+    return view->silent_ms >= 0 && view->silent_ms < AVAILABLE_MS + view->slow_ms ? 1 : 0;
 }
 
 static double writes_rate(const struct probe_view *view)
