@@ -11,6 +11,7 @@
 #   on HOST COMMAND...    Runs as root on a host.
 #   sql STATEMENT [DB]    Runs as postgres on the primary.
 #   primary               Prints the primary's name; pg-01 at first.
+#   endpoint              Prints the ADDRESS:PORT of the clients.
 #   healthy               Waits for a primary, two streaming standbys and HAProxy.
 #   snapshot HOST         Prints files, mounts, processes, units, roles, databases and Patroni's
 #                         dynamic configuration, without logs and data. Compare two with diff.
@@ -34,6 +35,7 @@
 # var/log/patroni.log.
 #
 # Environment of up, with the default first:
+#   STAGING_SHAPE=own|autobase|pigsty|debian   a file in shapes/ then says what differs
 #   STAGING_HBA=dcs|yml|file          where the pg_hba rules are kept
 #   STAGING_SUDO=nopasswd|password
 #   STAGING_API=open|password         whether Patroni's REST API needs a password for changes
@@ -155,12 +157,12 @@ make_host() {
         make_volume "$1"
         make_database_root "$1"
     else
-        make_bare_root "$1"
+        make_client_root "$1"
     fi
 }
 
 start_haproxy() {
-    haproxy_cfg 5000 5432 8008 "inter $(is_machine "$machine" && echo 3 || echo 1)s fall 2 rise 1" >"$root/app-01/haproxy.cfg"
+    haproxy_cfg 5000 "$port" "$api_port" "inter $(is_machine "$machine" && echo 3 || echo 1)s fall 2 rise 1" >"$root/app-01/haproxy.cfg"
     setsid nsenter -t "$(pid_of app-01)" -n haproxy -db -f "$root/app-01/haproxy.cfg" \
         </dev/null >>"$root/app-01/haproxy.log" 2>&1 &
     echo $! >"$root/app-01/haproxy"
@@ -168,7 +170,7 @@ start_haproxy() {
 
 at_boot() {
     apply_firewall "$1"
-    [ "$1" != app-01 ] || start_haproxy
+    [ "$(address_of "$1")" != "${endpoint%:*}" ] || start_haproxy
 }
 
 has_sshd() { [ -n "$(nsenter -t "$(pid_of "$1")" -n ss -Hltn 'sport = 22')" ]; }
@@ -279,14 +281,14 @@ do_firewall() {
 
 sql_on() { # HOST STATEMENT [DATABASE]
     on_host "$1" setpriv --reuid postgres --regid postgres --init-groups \
-        "$bin/psql" -XAtq -v ON_ERROR_STOP=1 -d "${3:-postgres}" -c "$2"
+        "$bin/psql" -XAtq -v ON_ERROR_STOP=1 -p "$port" -d "${3:-postgres}" -c "$2"
 }
 
 api() { # HOST PATH
     if is_machine "$1"; then
         in_switch curl -fs --noproxy '*' -m 5 "http://$(address_of "$1"):8008/$2"
     else
-        alive "$1" && nsenter -t "$(pid_of "$1")" -n curl -fs --noproxy '*' -m 5 "http://127.0.0.1:8008/$2"
+        alive "$1" && nsenter -t "$(pid_of "$1")" -n curl -fks --noproxy '*' -m 5 "$api_scheme://$(address_of "$1"):$api_port/$2"
     fi
 }
 
@@ -353,7 +355,7 @@ database_state() { # HOST
         UNION ALL SELECT format('setting %s', s) FROM pg_db_role_setting s
         UNION ALL SELECT format('schema %s %s', nspname, nspacl) FROM pg_namespace WHERE nspname !~ '^pg_'
         UNION ALL SELECT format('extension %s', extname) FROM pg_extension ORDER BY 1"
-    on_host "$1" sed 's/^/pg_hba /' "$data/pg_hba.conf"
+    on_host "$1" sed 's/^/pg_hba /' "$config/pg_hba.conf"
     api "$1" config | python3 -m json.tool --sort-keys | sed 's/^/patroni /'
 }
 
@@ -378,6 +380,7 @@ do_up() {
     local host names=() started=()
     [ ! -e "$root/switch" ] || die "$root has been used; up needs an empty directory"
     [ -x "$venv/bin/patroni" ] || die "Patroni is not installed; run: make patroni"
+    keep_option SHAPE own autobase pigsty debian
     keep_option HBA dcs yml file
     keep_option SUDO nopasswd password
     keep_option API open password
@@ -396,6 +399,7 @@ do_up() {
     done
     for host in "${started[@]}"; do wait "$host"; done
     do_healthy
+    provision >/dev/null
     do_sql "CREATE ROLE shop LOGIN PASSWORD 'shop-secret'"
     do_sql "CREATE DATABASE shop OWNER shop"
 }
@@ -411,6 +415,7 @@ do_down() {
     [ ! -s "$root/cgroup" ] || remove_cgroup "$(cat "$root/cgroup")"
 }
 
+do_endpoint() { echo "$endpoint"; }
 do_off() { power_off "$1"; }
 do_on() { if [ $# -eq 1 ]; then power_on "$1"; else on_host "$@"; fi; }
 
@@ -423,5 +428,8 @@ do_reboot() {
     power_on "$1"
 }
 
+shape=$here/shapes/$(option SHAPE 2>/dev/null || echo "${STAGING_SHAPE-own}").sh
+# shellcheck source=/dev/null
+if [ -e "$shape" ]; then . "$here/shapes/parts.sh"; . "$shape"; fi
 [ "$(type -t "do_${2-}")" = function ] || die "unknown action '${2-}'; see the top of $0"
 "do_$2" "${@:3}"

@@ -1,8 +1,17 @@
 # SPDX-License-Identifier: MIT
-# shellcheck shell=bash disable=SC2154
+# shellcheck shell=bash disable=SC2154,SC2034
 # The root file systems of the hosts of staging.sh, which sources this.
 bin=/usr/lib/postgresql/15/bin
 data=$home/15/staging
+config=$data
+port=5432
+api_scheme=http
+api_port=8008
+endpoint=10.92.0.9:5000
+
+# For a shape: further files of a member, and what follows once the cluster runs.
+add_shape() { :; }
+provision() { :; }
 
 # Before the overlay is mounted. A directory that is made again later is empty. A path is hidden
 # even if it does not exist, because this machine may get it while the host runs.
@@ -74,7 +83,7 @@ INIT
     } | put "$1" /usr/sbin/init 755
 }
 
-make_bare_root() {
+make_client_root() {
     local lower
     lower=$("$here/bare-root" openssh-server sudo)
     mount_root "$1" "$lower"
@@ -149,6 +158,7 @@ add_patroni() { # HOST
     [ "$(option HBA)" != file ] || put "$1" /etc/patroni/write-hba 755 <<SCRIPT
 #!/bin/sh
 echo '$(hba_rules)' >$data/pg_hba.conf
+$bin/pg_ctl -s -D $data reload
 SCRIPT
     in_root "$1" chown -R postgres: /etc/patroni
     in_root "$1" install -d -o etcd -m 700 /var/lib/etcd
@@ -193,15 +203,20 @@ RestartSec=1
 UNIT
 }
 
-make_database_root() {
-    local entry others=() etcd patroni='/usr/local/bin/patroni /etc/patroni/patroni.yml'
+overlay_this_machine() { # HOST
+    local entry others=()
     for entry in /*; do [[ $entry =~ ^/(s?bin|etc|lib.*|usr|var)$ ]] || others+=("$entry"); done
     hide "$1" "${here%/tests/*}" "${others[@]}" /usr/local /var/{cache,log,tmp} /var/lib/{ordeal,postgresql,etcd} \
-        /etc/{ordeal,postgresql,patroni,ssh,sudoers.d,fstab} /etc/cron.d/ordeald
+        /etc/{ordeal,postgresql,patroni,pgbouncer,ssh,sudoers.d,fstab} /etc/cron.d/ordeald
     mount_root "$1" /
     in_root "$1" mkdir -p /{dev,home,mnt,opt,proc,root,run,srv,sys} /var/{cache,log} "$home"
     in_root "$1" mkdir -m 1777 /tmp /var/tmp
     add_logins "$1"
+}
+
+make_database_root() {
+    local etcd patroni='/usr/local/bin/patroni /etc/patroni/patroni.yml'
+    overlay_this_machine "$1"
     add_patroni "$1"
     etcd="/usr/bin/etcd --data-dir /var/lib/etcd $(etcd_options "${1#pg-0}")"
     if is_machine "$machine"; then
@@ -210,6 +225,7 @@ make_database_root() {
     if has_systemd "$1"; then
         add_systemd "$1" "$etcd" "$patroni"
         in_root "$1" ln -sf /usr/lib/systemd/systemd /usr/sbin/init
+        add_shape "$1"
     else
         add_plain_init "$1" <<INIT
 mount -o noinit_itable $(cat "$root/$1/device") $home

@@ -1,0 +1,29 @@
+# SPDX-License-Identifier: MIT
+# shellcheck shell=bash disable=SC2154,SC2034
+# Debian's packages, with the configuration that pg_createconfig_patroni writes: port 5433, no
+# password for postgres, and a pg_hba in the DCS that admits only replication from the network.
+# Patroni therefore cannot rewind a former primary. Any member may be the first primary.
+port=5433
+api_port=8009
+config=/etc/postgresql/15/staging
+
+make_database_root() {
+    local lower
+    lower=$("$here/bare-root" systemd-sysv dbus openssh-server sudo postgresql-15 patroni python3-etcd etcd-server \
+        nftables iproute2 procps e2fsprogs)
+    mount_root "$1" "$lower"
+    add_logins "$1"
+    put "$1" /etc/patroni/dcs.yml <<<'etcd3: { hosts: "10.92.0.1:2379,10.92.0.2:2379,10.92.0.3:2379" }'
+    add_systemd "$1" "/usr/bin/etcd --data-dir /var/lib/etcd $(etcd_options "${1#pg-0}")" /bin/true
+    add_unit "$1" set-up.service <<UNIT
+[Unit]
+Before=patroni@15-staging.service
+Wants=patroni@15-staging.service
+RequiresMountsFor=$home
+[Service]
+Type=oneshot
+ExecStart=/usr/bin/install -d -o postgres -g postgres $home /run/postgresql
+ExecStart=-/usr/bin/pg_createconfig_patroni --hostip=$(address_of "$1") --network=10.92.0.0/24 --port=$port 15 staging
+UNIT
+    in_root "$1" rm /etc/systemd/system/{,multi-user.target.wants/}patroni-staging.service
+}

@@ -1,0 +1,61 @@
+# SPDX-License-Identifier: MIT
+# shellcheck shell=bash disable=SC2154,SC2034
+# What the shapes of staging.sh share. A shape replaces some of its variables and functions.
+STAGING_INIT=systemd
+virtual_ip=10.92.0.100
+
+is_healthy() {
+    sleep 0.5
+    [ "$(do_sql "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'")" = 2 ] &&
+        in_switch "$bin/pg_isready" -t 2 -h "${endpoint%:*}" -p "${endpoint#*:}"
+}
+
+issue_certificate() { # HOST DIRECTORY
+    local new=(openssl req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256) file
+    (
+        flock 9
+        [ -e "$root/ca.crt" ] || "${new[@]}" -subj /CN=staging -keyout "$root/ca.key" -out "$root/ca.crt"
+    ) 9>"$root/ca.lock" 2>/dev/null
+    "${new[@]}" -subj "/CN=$1" -CA "$root/ca.crt" -CAkey "$root/ca.key" -addext basicConstraints=CA:false \
+        -addext "subjectAltName=DNS:$1,DNS:localhost,IP:127.0.0.1,IP:$(address_of "$1")" \
+        -keyout "$root/$1/server.key" -out "$root/$1/server.crt" 2>/dev/null
+    for file in "$root/ca.crt" "$root/$1"/server.{crt,key}; do put "$1" "$2/${file##*/}" 600 <"$file"; done
+    in_root "$1" chown -R postgres: "$2"
+}
+
+add_service() { # HOST NAME USER COMMAND [LINE...]
+    printf '%s\n' '[Unit]' After=patroni-staging.service '[Service]' "User=$3" "ExecStart=$4" Restart=always "${@:5}" |
+        add_unit "$1" "$2.service"
+}
+
+add_pgbouncer() { # HOST; pgbouncer.ini on stdin
+    put "$1" /etc/pgbouncer/pgbouncer.ini 640
+    in_root "$1" chown -R postgres: /etc/pgbouncer
+    add_service "$1" pgbouncer postgres '/usr/sbin/pgbouncer /etc/pgbouncer/pgbouncer.ini'
+}
+
+# HAProxy leads to the members' poolers, and keepalived gives one running HAProxy the virtual IP.
+add_balancer() { # HOST CHECK_OPTIONS
+    haproxy_cfg "${endpoint#*:}" 6432 8008 "$2" | put "$1" /etc/haproxy/haproxy.cfg
+    add_service "$1" haproxy root '/usr/sbin/haproxy -Ws -f /etc/haproxy/haproxy.cfg' KillMode=mixed
+    put "$1" /etc/keepalived/keepalived.conf <<CONF
+vrrp_script haproxy_runs {
+    script "/usr/bin/pgrep -x haproxy"
+    user root
+    interval 2
+    weight 2
+}
+vrrp_instance endpoint {
+    interface eth0
+    virtual_router_id 100
+    advert_int 2
+    virtual_ipaddress {
+        $virtual_ip
+    }
+    track_script {
+        haproxy_runs
+    }
+}
+CONF
+    add_service "$1" keepalived root '/usr/sbin/keepalived --dont-fork --vrrp'
+}
