@@ -18,6 +18,7 @@ enum {
     QUERY_MS = 2000,
     FIRST_QUERY_MS = 10000, /* of a session, which fills its caches and plans the statement */
     REST_FACTOR = 10,
+    SLOW_MS = 300, /* such a server gets as long for each sample: a new login would cost it more */
     REST_MAX_MS = 5000,
     QUERY_MAX = 16 * 1024,
     STACK_SIZE = 512 * 1024
@@ -126,7 +127,8 @@ static enum status ask(struct views *views, struct error *err)
     enum status status = first ? connect_to_server(views, err) : STATUS_OK;
     struct line *line = &views->line;
     int64_t begun_ns = clock_boot_ns();
-    int64_t deadline_ns = deadline_in_ms(first ? FIRST_QUERY_MS : QUERY_MS);
+    int64_t deadline_ns =
+        deadline_in_ms(first || views->fastest_ms > SLOW_MS ? FIRST_QUERY_MS : QUERY_MS);
 
     stream_begin(line, begun_ns);
     if (status == STATUS_OK)
@@ -139,8 +141,9 @@ static enum status ask(struct views *views, struct error *err)
     stream_put(views->stream, begun_ns, true, line);
     views->down = false;
     read_server_time(views);
-    if (!first)
-        plan_rest(views, (clock_boot_ns() - begun_ns) / NS_PER_MS);
+    int64_t took_ms = (clock_boot_ns() - begun_ns) / NS_PER_MS;
+    if (!first || took_ms > QUERY_MS / 2)
+        plan_rest(views, took_ms);
     return STATUS_OK;
 }
 

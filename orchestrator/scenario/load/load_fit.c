@@ -8,7 +8,7 @@
 enum {
     SLOW_LOGIN_MS = 200,        /* both are ten times what a server usually takes */
     SLOW_STATEMENT_US = 250,    /* the default probes then take almost half of a core */
-    STATEMENTS_PER_WRITE = 200, /* a write costs about 35, and may use a sixth of the server */
+    STATEMENTS_PER_WRITE = 400, /* a write costs about 35, and may use a tenth of the server */
     STATEMENTS_PER_LOGIN = 200, /* with its first write, which fills the caches of the backend */
     FEW_CONNECTIONS = 2
 };
@@ -39,8 +39,8 @@ bool load_fit_probes(json_t *probes, int64_t login_ms)
 {
     if (login_ms <= SLOW_LOGIN_MS)
         return false;
-    at_least(probes, "interval_ms", login_ms);
-    at_least(probes, "direct_interval_ms", 2 * login_ms);
+    at_least(probes, "interval_ms", 2 * login_ms);
+    at_least(probes, "direct_interval_ms", 4 * login_ms);
     at_most(probes, "connections", FEW_CONNECTIONS);
     return true;
 }

@@ -26,7 +26,7 @@ START_TEST(probes_follow_the_login_time)
     ck_assert_int_eq(load_fit_timeout_ms(200), 1000);
     ck_assert(load_fit_probes(probes, 1000));
     ck_assert_int_eq(load_fit_timeout_ms(1000), 5000);
-    ck_assert_int_eq(json_number(probes, "interval_ms", 0), 1000);
+    ck_assert_int_eq(json_number(probes, "interval_ms", 0), 2000);
     ck_assert_int_eq(json_number(probes, "direct_interval_ms", 0), 5000);
     ck_assert_int_eq(json_number(probes, "connections", 0), 2);
 }
@@ -40,7 +40,7 @@ START_TEST(the_workload_follows_the_statement_time)
         OWNED_JSON json_t *workload = json_pack("{s:i, s:f}", "clients", 8, "rate", rates[i][0]);
 
         ck_assert(!load_fit_workload(workload, 250, 1));
-        ck_assert(load_fit_workload(workload, 5000, 3));
+        ck_assert(load_fit_workload(workload, 2500, 3));
         ck_assert_double_eq(json_number_value(json_object_get(workload, "rate")), rates[i][1]);
         ck_assert_int_eq(json_number(workload, "clients", 0), 3);
     }
