@@ -30,7 +30,8 @@ static char *systemd_cgroup(struct arena *arena, const char *root, pid_t pid)
 
     file_read_text(arena_printf(arena, "%s/proc/%d/cgroup", root, pid), text + 1, sizeof text - 1);
     const char *line = strstr(text, ":name=systemd:");
-    line = line != NULL ? line : strstr(text, "\n0::");
+    /* a container also shows the hierarchy of its host's systemd, in which it is the root */
+    line = line != NULL && strstr(text, ":name=systemd:/\n") == NULL ? line : strstr(text, "\n0::");
     const char *path = line != NULL ? strchr(line, '/') : NULL;
     return arena_strndup(arena, path != NULL ? path : "", path != NULL ? strcspn(path, "\n") : 0);
 }
