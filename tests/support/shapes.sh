@@ -6,7 +6,7 @@
 snapshot() { # NAME
     local host
     for host in "${hosts[@]}"; do staging snapshot "$host" | sed "s/^/$host: /"; done |
-        grep -vE "pgpass|/postgresql\.conf|\.backup'|process root pgrep" >"$work/$1"
+        grep -vE "pgpass|PGSQL|/postgresql\.conf|\.backup'|process root pgrep" >"$work/$1"
 }
 
 deploy_shape() { # SHAPE; leaves the output of doctor

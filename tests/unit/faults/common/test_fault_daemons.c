@@ -366,6 +366,7 @@ START_TEST(dcs_hosts_without_an_agent_are_cut)
     ck_assert_int_eq(net_call(NULL, "10.9.0.3", DCS_PORT), TCP_SILENT);
     ck_assert_int_eq(net_call(NULL, "10.9.0.2", DCS_PORT), TCP_SILENT);
     ck_assert_int_ne(net_call(NULL, "10.9.0.2", DCS_PORT + 1), TCP_SILENT);
+    ck_assert_int_eq(net_call(NULL, "127.0.0.1", DCS_PORT), TCP_SILENT); /* as a Consul agent */
     drive_undo(partition, &context, record);
     ck_assert_int_eq(net_call(NULL, "10.9.0.2", DCS_PORT), TCP_CONNECTED);
     drive_expect_invalid(partition, "{'peers': ['n2'], 'only': 'dcs', 'port': 1}", "port");

@@ -283,7 +283,8 @@ static struct run_builder *undone_slowly(const char *fault, int64_t last_ms)
 
 START_TEST(the_limit_counts_from_the_last_boot)
 {
-    expect(undone_slowly("node.power-loss", 7500), 1000, VERDICT_PASS, NULL);
+    expect(undone_slowly("node.power-loss", 7500), 1000, VERDICT_PASS,
+           "s outside the expected stall, limit 1s");
     expect(undone_slowly("node.power-loss", 6500), 1000, VERDICT_FAIL, NULL);
     expect(undone_slowly("process.freeze", 7500), 1000, VERDICT_FAIL, NULL);
 }

@@ -106,6 +106,66 @@ START_TEST(a_set_that_ends_before_the_archive)
 }
 END_TEST
 
+static void archived_until(int64_t at_ms)
+{
+    char lsn[PG_LSN_TEXT_SIZE];
+
+    pg_lsn_text(run_lsn(at_ms), lsn);
+    json_object_set_new(run_find_where(run, "restore", "node", "c1"), "archived_lsn",
+                        json_string(lsn));
+}
+
+/* The failover is at 5 s. The old timeline's last segment reaches further than that. */
+START_TEST(a_restore_that_follows_the_abandoned_timeline)
+{
+    restored(END_MS);
+    archived_until(2000);
+    expect(5500, 0, 0, VERDICT_PASS, "were not archived yet");
+    /* commits are missing before the fork, or after some of the new timeline */
+    for (int64_t until_ms = 4000; until_ms <= 8000; until_ms += 4000) {
+        setup();
+        restored(END_MS);
+        archived_until(2000);
+        expect(until_ms, 0, 0, VERDICT_FAIL, "from before the end of the archive");
+    }
+}
+END_TEST
+
+START_TEST(a_new_timeline_that_is_archived_must_be_followed)
+{
+    restored(END_MS);
+    archived_until(8000);
+    expect(5500, 0, 0, VERDICT_FAIL, "from before the end of the archive");
+}
+END_TEST
+
+START_TEST(no_segment_was_completed_during_the_run)
+{
+    restored(0);
+    expect(0, 0, 0, VERDICT_PASS, "restored 0 of");
+}
+END_TEST
+
+static void expect_said(const char *words, enum verdict verdict)
+{
+    restored(LATER_MS);
+    json_object_set_new(run_find_where(run, "restore", "node", "c1"), "archiver_error",
+                        json_string(words));
+    expect(END_MS, 0, 0, verdict, words);
+}
+
+START_TEST(the_archiver_is_quoted)
+{
+    expect_said("ERROR: Archive '000000020000000000000004' does not exist", VERDICT_FAIL);
+}
+END_TEST
+
+START_TEST(the_restoring_node_is_not_the_cluster)
+{
+    expect_said("ERROR: rename: invalid cross-device link", VERDICT_INCONCLUSIVE);
+}
+END_TEST
+
 START_TEST(a_restore_that_failed_is_a_failure)
 {
     run_event_in_time(run, 11900, "restore",
@@ -325,13 +385,15 @@ TEST_MAIN("check restore", 20, setup, NULL, all_up_to_the_end_came_back,
           a_commit_that_does_not_come_back, a_restore_that_opens_short,
           one_that_ends_within_the_last_segment, one_that_opens_before_the_run_began,
           a_last_record_may_go_on_behind_the_archive, nobody_knows_how_far_the_archive_should_go,
-          a_store_that_was_not_slow, a_restore_that_takes_too_long,
-          half_a_transaction_that_comes_back, a_set_that_ends_before_the_archive,
-          a_restore_that_failed_is_a_failure, one_that_could_not_be_tried_shows_nothing,
-          a_recovery_that_ends_segments_too_early, a_recovery_that_lacks_the_segment_under_way,
-          a_point_that_was_reached, a_recovery_that_ends_before_its_point,
-          commits_from_behind_the_end, a_restored_server_that_is_damaged,
-          an_examination_that_could_not_be_made_is_told,
+          a_restore_that_follows_the_abandoned_timeline,
+          a_new_timeline_that_is_archived_must_be_followed, no_segment_was_completed_during_the_run,
+          the_archiver_is_quoted, the_restoring_node_is_not_the_cluster, a_store_that_was_not_slow,
+          a_restore_that_takes_too_long, half_a_transaction_that_comes_back,
+          a_set_that_ends_before_the_archive, a_restore_that_failed_is_a_failure,
+          one_that_could_not_be_tried_shows_nothing, a_recovery_that_ends_segments_too_early,
+          a_recovery_that_lacks_the_segment_under_way, a_point_that_was_reached,
+          a_recovery_that_ends_before_its_point, commits_from_behind_the_end,
+          a_restored_server_that_is_damaged, an_examination_that_could_not_be_made_is_told,
           an_archive_that_ends_before_the_run_shows_nothing, without_a_restore_nothing_is_known,
           a_damaged_ledger_is_no_pass, a_set_that_differs_from_its_event_is_no_loss,
           the_primary_was_not_read, an_unknown_segment_size_proves_nothing)

@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: MIT */
+/* tier: fast */
+/* The headline names the cause, and the summary says what the cluster did. */
+#include <check.h>
+
+#include "lib/base/owned.h"
+#include "orchestrator/engine/control/log_cause.h"
+#include "tests/support/runs/run_result.h"
+#include "tests/support/suite.h"
+
+/* The former primary n1 keeps a transaction of the old timeline. */
+static struct run_builder *diverged(const char *missing)
+{
+    struct run_builder *run = run_standard(&(struct run_plan){0});
+
+    run_present(run, "n1", RUN_OLD_PROBE, run_first(run, RUN_OLD_PROBE, LEDGER_IN_DOUBT));
+    run_drop(run, "recovered");
+    run_event_in_time(run, 11000, "recovery.timeout",
+                      json_pack("{s:i, s:[{s:s, s:s}], s:s, s:s}", "ms", 1000, "missing", "node",
+                                missing, "text", "not streaming", "text", "", "whose", "Patroni"));
+    run_event_in_time(run, 11900, "member.error",
+                      json_pack("{s:s, s:s, s:s, s:s}", "node", missing, "file", "logs/x.log",
+                                "text", "FATAL: refused", "repair", "rebuild it"));
+    return run;
+}
+
+START_TEST(a_member_that_cannot_rejoin_leads)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct result *result = run_result(arena, diverged("n1"));
+
+    expect_words(result->reason, "recovery: not recovered in time: n1");
+    expect_words(result->reason, "logs/x.log: FATAL: refused. To repair n1, rebuild it");
+    expect_words(run_report(result, &report_summary), "cluster failed over from n1 to n2");
+}
+END_TEST
+
+START_TEST(damage_elsewhere_is_not_its_consequence)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct run_builder *lost = diverged("n1");
+
+    run_absent(lost, "n2", 1, 100);
+    expect_words(run_result(arena, lost)->reason, "durability: ");
+    expect_words(run_result(arena, diverged("n3"))->reason, "durability: n1 has 1 transaction");
+}
+END_TEST
+
+static const char *response_to(struct arena *arena, const char *started)
+{
+    struct run_builder *run = run_standard(&(struct run_plan){.no_failover = true});
+
+    run_drop(run, "member");
+    for (int i = 0; i < 2; i++)
+        run_event_in_time(run, 1000 + 9000 * i, "member",
+                          json_pack("{s:s, s:s, s:s*}", "node", "n1", "role", "primary", "started",
+                                    i == 0 ? "1" : started));
+    return run_report(run_result(arena, run), &report_summary);
+}
+
+START_TEST(a_restart_in_place_is_named)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    expect_words(response_to(arena, "2"), "cluster restarted n1 in place");
+    expect_words(response_to(arena, "1"), "cluster kept n1 as primary");
+    expect_words(response_to(arena, NULL), "cluster did not fail over");
+}
+END_TEST
+
+START_TEST(the_refused_login_outranks_what_follows_it)
+{
+    struct log_cause cause = {0};
+
+    log_cause_read(&cause, "a", "FATAL:  the database system is starting up\n");
+    ck_assert_ptr_null(cause.file);
+    log_cause_read(&cause, "b",
+                   "psycopg2.OperationalError: failed: FATAL:  no pg_hba.conf entry\n");
+    log_cause_read(&cause, "c",
+                   "LOG:  new timeline 2 forked off current database system timeline 1\n");
+    ck_assert_str_eq(cause.file, "b");
+    ck_assert_str_eq(cause.text, "FATAL:  no pg_hba.conf entry");
+    expect_words(log_cause_repair(&cause), "rewind user");
+}
+END_TEST
+
+TEST_MAIN("first cause", 60, NULL, NULL, a_member_that_cannot_rejoin_leads,
+          damage_elsewhere_is_not_its_consequence, a_restart_in_place_is_named,
+          the_refused_login_outranks_what_follows_it)
