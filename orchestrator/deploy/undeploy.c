@@ -117,6 +117,6 @@ enum status undeploy(struct arena *arena, const struct topology *topology, bool 
     if (status != STATUS_OK)
         return status;
     status = apply(&removal, err);
-    *ret_has_leftovers = status == STATUS_OK && !all_hosts_ok(removal.site);
+    *ret_has_leftovers = status != STATUS_OK || !all_hosts_ok(removal.site);
     return site_report_unfinished(removal.site, status, err);
 }

@@ -94,8 +94,8 @@ enum status database_undeploy(struct site *site, struct database_plan *plan, str
     if (status != STATUS_OK)
         return status;
     leftovers_find(plan);
-    poolers_remove(plan);
     hba_remove(plan);
+    poolers_remove(plan);
     leftovers_report(plan);
     for (size_t i = 0; i < site->count; i++)
         commands[i] = host_files(plan, "clean_up", NULL, NULL);

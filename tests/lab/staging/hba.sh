@@ -156,7 +156,7 @@ in_the_file() {
     deploy
     staging sql 'CREATE SCHEMA left_behind AUTHORIZATION ordeal_load' shop
     staging sql 'CREATE SCHEMA elsewhere AUTHORIZATION ordeal_load'
-    expect 4 site undeploy --yes
+    expect 5 site undeploy --yes
     says 'role "ordeal_load" cannot be dropped'
     staging sql 'DROP SCHEMA elsewhere'
     undeploy
