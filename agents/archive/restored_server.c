@@ -96,8 +96,10 @@ const char *restored_server_advice(const char *log)
     for (size_t i = 0; i < sizeof causes / sizeof causes[0]; i++)
         if (strstr(log, causes[i].sign) != NULL)
             return causes[i].advice;
-    return program_error_is_local(log) ? "Check the restoring node and \"archive: scratch\"."
-                                       : NULL;
+    OWNED_ARENA struct arena *arena = arena_new();
+    return program_error_is_local(restored_server_last_fetch(arena, log))
+               ? "Check the restoring node and \"archive: scratch\"."
+               : NULL;
 }
 
 const char *restored_server_last_fetch(struct arena *arena, const char *log)

@@ -307,6 +307,13 @@ static const char *time_failure(const struct restoring *all)
     return NULL;
 }
 
+/* The primary had archived every segment that it had completed. */
+static bool none_was_waiting(const struct event_restore *event)
+{
+    return archived_lsn(event) != 0 &&
+           event->server_lsn < archived_lsn(event) + (uint64_t) event->segment_bytes;
+}
+
 /* Why a restore without a failure is no pass; NULL: it is one. */
 static const char *doubt_of(const struct restoring *all, const struct tokens *tokens)
 {
@@ -316,7 +323,7 @@ static const char *doubt_of(const struct restoring *all, const struct tokens *to
     tokens_holes(tokens, &holes);
     if (holes.count > 0)
         return reasons_text(&holes);
-    if (all->expected == 0 || (all->back == 0 && archived_lsn(event) == 0))
+    if (all->expected == 0 || (all->back == 0 && !none_was_waiting(event)))
         return "the archive ends before the first commit of the run";
     if (event->slowed_bytes.known && event->slowed_bytes.value == 0)
         return "the rate limit had no effect: the archiver bypassed the proxy of the object store";

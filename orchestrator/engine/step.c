@@ -267,6 +267,12 @@ static void inject_all(struct step_run *run, const struct target_nodes *nodes, j
     if (process != NULL && usage_matters(target))
         json_object_set_new(params, "process", json_string(process));
     run->unused = usage_lack(target, scope, nodes);
+    /* with another member down, any member may decide the quorum */
+    for (const struct injection *other = run->engine->injections; other != NULL;
+         other = other->next)
+        if (!other->over && (other->node->roles & nodes->nodes[0]->roles & ROLE_DCS) != 0 &&
+            (outlook_impact(run->step) & outlook_impact(other->run->step) & IMPACT_DCS) != 0)
+            run->unused = NULL;
     announce(run, nodes, params, state);
     run->open = run->asking = nodes->count;
     for (size_t i = 0; i < nodes->count; i++)

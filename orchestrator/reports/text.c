@@ -286,6 +286,11 @@ void text_figures(const struct text *text)
         put_commits(text, &figures->commits);
     if (figures->commits.counted && result->run->topology.promise.durability == PROMISE_LOCAL)
         put_rpo(text, &figures->commits);
+    if (figures->restore.unarchived.known)
+        text_entry(text, "archive RPO",
+                   "%s: %" PRId64 " commits were not archived when the load ended",
+                   text_seconds(text, figures->restore.unarchived.ns),
+                   figures->restore.unarchived.transactions);
 }
 
 /* A command is never wrapped or shortened: it will be copied. */

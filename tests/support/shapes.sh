@@ -2,11 +2,11 @@
 # shellcheck shell=bash disable=SC2154
 # A user's way through a cluster of external/shapes, without any edit. Sourced after staging.sh.
 
-# A failover rewrites these, whoever caused it.
+# Without what Patroni, PostgreSQL and WAL-G write after a failover or a read of the archive.
 snapshot() { # NAME
     local host
     for host in "${hosts[@]}"; do staging snapshot "$host" | sed "s/^/$host: /"; done |
-        grep -vE "pgpass|PGSQL|/postgresql\.conf|\.backup'|process root pgrep" >"$work/$1"
+        grep -vE "pgpass|walg_decompressor_cache|PGSQL|/postgresql\.conf|\.backup'|process root pgrep" >"$work/$1"
 }
 
 deploy_shape() { # SHAPE; leaves the output of doctor

@@ -31,10 +31,13 @@ static bool needs_segments(const struct injection *injection)
            (injection->result != NULL || !step->fault->holds);
 }
 
-/* A switch would shorten the loss that is held against that limit. */
-static bool judges_rpo(const struct engine *engine)
+/* A switch would shorten the loss of a cluster that comes back from its archive. */
+static bool may_restore(const struct engine *engine)
 {
-    return json_number(json_object_get(engine->scenario->checks, "durability"), "rpo", 0) > 0;
+    for (size_t i = 0; i < engine->scenario->step_count; i++)
+        if (outlook_erases(&engine->scenario->steps[i]))
+            return true;
+    return false;
 }
 
 static json_t *request(const struct engine *engine)
@@ -57,7 +60,9 @@ static void note_waiting(struct engine *engine, const char *oldest)
 {
     struct archive_traffic *traffic = &engine->archive.traffic;
 
-    if (strcmp(oldest, traffic->waiting) != 0)
+    /* the first one has waited since the poll before, which switched it */
+    if (oldest[0] == '\0' || (traffic->waiting[0] != '\0' ? strcmp(oldest, traffic->waiting) != 0
+                                                          : traffic->next_switch_ns == 0))
         traffic->stalls_ns = deadline_in_ms(STALL_MS);
     snprintf(traffic->waiting, sizeof traffic->waiting, "%s", oldest);
     for (struct injection *injection = engine->injections; injection != NULL;
@@ -76,7 +81,7 @@ static void on_backlog(void *argument, enum status status, const json_t *result,
     (void) error;
     if (status == STATUS_OK)
         note_waiting(engine, json_text(result, "oldest", ""));
-    if (status != STATUS_OK || traffic->waiting[0] != '\0' || judges_rpo(engine) ||
+    if (status != STATUS_OK || traffic->waiting[0] != '\0' || may_restore(engine) ||
         !deadline_passed(traffic->next_switch_ns)) {
         traffic->asked = NULL;
         return;

@@ -11,18 +11,21 @@ static const char correct[] = "correct that";
 /* Causes come before their consequences: a server that was not rewound cannot stream. */
 static const struct log_sign {
     const char *line, *quote; /* what the line contains; where the quotation begins */
-    const char *repair;
+    const char *repair;       /* NULL: the line is about a client */
 } signs[] = {
-    {"No space left on device", "could not ", "free some space"},
     {"", "pg_basebackup: error: ", correct},
     {"", "pg_rewind: error: ", correct},
     {"", "pg_rewind: fatal: ", correct},
     {"OperationalError", "FATAL: ", admit},
     {"OperationalError", "fe_sendauth: ", admit},
+    {"No space left on device", "could not ", "free some space"},
     {"", "PANIC: ", correct},
     {"is not a child of", "requested timeline ", "rewind it"},
     {"forked off", "new timeline ", "rewind it"},
     {"has already been removed", "requested WAL segment ", "give it that WAL from the archive"},
+    {"", "FATAL:  could not ", correct},
+    {"authentication failed", "FATAL: ", NULL},
+    {"pg_hba.conf", "FATAL: ", NULL},
     {"", "FATAL: ", correct},
 };
 
@@ -49,6 +52,8 @@ void log_cause_read(struct log_cause *cause, const char *file, const char *line)
 
         if (quote == NULL || strstr(line, sign->line) == NULL || is_routine(line))
             continue;
+        if (sign->repair == NULL)
+            return;
         *cause = (struct log_cause){.sign = sign, .file = file};
         snprintf(cause->text, sizeof cause->text, "%.*s", (int) strcspn(quote, "\r\n"), quote);
         return;

@@ -21,11 +21,12 @@ static const char *rebuild_text(struct engine *engine, const struct ha_state *st
     const char *scope =
         json_text(json_object_get(primary->state, "settings"), "cluster_name", "CLUSTER");
     if (command == NULL)
-        return arena_printf(engine->arena, ", or rebuild it from a base backup of %s",
+        return arena_printf(engine->arena,
+                            ", or keep a copy of its data and rebuild it from a base backup of %s",
                             primary->node->name);
-    return arena_printf(engine->arena, ", or rebuild it with `%s %s %s`", command,
-                        quote_shell(engine->arena, scope),
-                        quote_shell(engine->arena, node->application_name));
+    return arena_printf(
+        engine->arena, ", or keep a copy of its data and rebuild it with `%s %s %s`", command,
+        quote_shell(engine->arena, scope), quote_shell(engine->arena, node->application_name));
 }
 
 void member_errors_note(struct engine *engine, const struct ha_state *state, const json_t *missing)

@@ -3,11 +3,17 @@
 
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 
-enum { ASK_MS = 5000, HOPS_MAX = 3, OF_PRIMARY = 1000 /* what its connections weigh */ };
+enum {
+    ASK_MS = 5000,
+    HOPS_MAX = 3,
+    END_SIZE = 320,
+    OF_PRIMARY = 1000 /* what its connections weigh */
+};
 
 static const char *const proxies[] = {"haproxy", "pgbouncer", NULL};
 static const char *const stores[] = {"etcd", "consul", NULL};
@@ -115,12 +121,31 @@ static int64_t weight_of(const json_t *path, json_t *accepted)
     for (const struct topology_node *node = (scope)->topology->nodes;                              \
          (node) < (scope)->topology->nodes + (scope)->topology->node_count; (node)++)
 
+static bool is_endpoint(const struct topology *topology, const struct topology_node *node)
+{
+    return topology->endpoint.address != NULL && node->address != NULL &&
+           strcmp(topology->endpoint.address, node->address) == 0;
+}
+
+/* They have the endpoint's port if that is PostgreSQL's. */
+static void drop_direct_probes(const struct target_scope *scope, json_t *path)
+{
+    char end[END_SIZE];
+
+    EACH_NODE (node, scope) {
+        snprintf(end, sizeof end, "%s %" PRId64, node->address, scope->topology->database.port);
+        if ((node->roles & ROLE_DATABASE) != 0 && !is_endpoint(scope->topology, node) &&
+            json_object_size(path) > 1)
+            json_object_del(path, end);
+    }
+}
+
 static void begin_at_users(const struct target_scope *scope, bool dcs, json_t *path)
 {
     const struct topology *topology = scope->topology;
     int64_t port =
         topology->endpoint.address != NULL ? topology->endpoint.port : topology->database.port;
-    char endpoint[320];
+    char endpoint[END_SIZE];
 
     EACH_NODE (node, scope)
         if (dcs)
@@ -130,6 +155,7 @@ static void begin_at_users(const struct target_scope *scope, bool dcs, json_t *p
             extend(path, ends_of(scope, node, "all", "opened"), port, 1);
     if (dcs || topology->endpoint.address == NULL)
         return;
+    drop_direct_probes(scope, path);
     snprintf(endpoint, sizeof endpoint, "%s %" PRId64, topology->endpoint.address, port);
     if (json_object_size(path) == 0) /* no workload is running */
         json_object_set_new(path, endpoint, json_integer(1));
@@ -175,8 +201,10 @@ static int64_t preferred(const struct target_scope *scope, const struct topology
 int64_t usage_of(const struct target *target, const struct target_scope *scope,
                  const struct topology_node *node)
 {
-    if (!usage_matters(target) || json_object_get(scope->connections, node->name) == NULL)
+    if (!usage_matters(target))
         return USAGE_UNKNOWN;
+    if (json_object_get(scope->connections, node->name) == NULL)
+        return !means_dcs(target) && is_endpoint(scope->topology, node) ? 1 : USAGE_UNKNOWN;
     const char *process = usage_process(target, scope->connections, node);
     const char *const *daemons = means_dcs(target) ? stores : proxies;
     OWNED_JSON json_t *path = json_object();
@@ -195,16 +223,24 @@ int64_t usage_of(const struct target *target, const struct target_scope *scope,
 const char *usage_lack(const struct target *target, const struct target_scope *scope,
                        const struct target_nodes *nodes)
 {
-    size_t members = topology_dcs_hosts(scope->topology);
+    bool dcs = means_dcs(target);
+    size_t all = dcs ? topology_dcs_hosts(scope->topology) : 0;
+    int64_t most = USAGE_IDLE;
 
     for (size_t i = 0; i < nodes->count; i++)
-        if (usage_of(target, scope, nodes->nodes[i]) >= USAGE_UNKNOWN)
-            return NULL;
-    if (!means_dcs(target))
-        return "no connection of the clients led through it";
+        most = MAX(most, usage_of(target, scope, nodes->nodes[i]));
     EACH_NODE (node, scope)
-        members += (node->roles & ROLE_DCS) != 0;
-    return 2 * nodes->count >= members
+        all += (node->roles & (dcs ? ROLE_DCS : ROLE_PROXY)) != 0;
+    if (!usage_matters(target) || most > USAGE_UNKNOWN)
+        return NULL;
+    if (dcs)
+        return most == USAGE_UNKNOWN || 2 * nodes->count >= all
+                   ? NULL
+                   : "Patroni was not connected to it, and the DCS kept its quorum";
+    if (most == USAGE_IDLE)
+        return "no connection of the clients led through it";
+    return nodes->count >= all || target->nodes != NULL
                ? NULL
-               : "Patroni was not connected to it, and the DCS kept its quorum";
+               : "its agent did not report whether the clients use it; upgrade the agents, or name "
+                 "the node";
 }

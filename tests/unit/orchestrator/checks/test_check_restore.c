@@ -143,6 +143,14 @@ START_TEST(no_segment_was_completed_during_the_run)
 {
     restored(0);
     expect(0, 0, 0, VERDICT_PASS, "restored 0 of");
+
+    char lsn[PG_LSN_TEXT_SIZE]; /* one was, and it is still waiting */
+    pg_lsn_text(run_lsn(0) + SEGMENT, lsn);
+    setup();
+    restored(0);
+    json_object_set_new(run_find_where(run, "restore", "node", "c1"), "server_lsn",
+                        json_string(lsn));
+    expect(0, 0, 0, VERDICT_INCONCLUSIVE, "ends before the first commit");
 }
 END_TEST
 

@@ -104,6 +104,15 @@ START_TEST(behind_a_load_balancer_that_is_no_node)
 }
 END_TEST
 
+START_TEST(older_agents_do_not_show_which_proxy_is_used)
+{
+    json_object_del(connections, "lb");
+    json_object_clear(inside(connections, "n3"));
+    expect("role=proxy,process=haproxy", "lb", false);
+    expect("node=lb,process=haproxy", "lb", true);
+}
+END_TEST
+
 START_TEST(the_etcd_member_of_the_primary)
 {
     has("n1", "patroni", "opened", "10.0.0.12 2379");
@@ -130,6 +139,7 @@ START_TEST(the_server_behind_a_consul_agent)
 }
 END_TEST
 
-TEST_MAIN("usage", 10, setup, teardown, the_clients_proxy_and_the_primarys_pooler,
-          an_endpoint_that_bypasses_every_proxy, behind_a_load_balancer_that_is_no_node,
-          the_etcd_member_of_the_primary, the_server_behind_a_consul_agent)
+TEST_MAIN("usage", 10, setup, teardown, older_agents_do_not_show_which_proxy_is_used,
+          the_clients_proxy_and_the_primarys_pooler, an_endpoint_that_bypasses_every_proxy,
+          behind_a_load_balancer_that_is_no_node, the_etcd_member_of_the_primary,
+          the_server_behind_a_consul_agent)
