@@ -8,6 +8,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "topologies/archive/backup_list.h"
 #include "topologies/archive/wal_g_settings.h"
 
 #define CALL "{program} --config {config} "
@@ -78,6 +79,21 @@ static void add_places(json_t *spec, json_t *places)
     }
 }
 
+/* `st cat` does not know LATEST. Without any backup, backup-fetch will say so. */
+static enum status name_latest(struct arena *arena, struct archive_use *use,
+                               const struct archiver_asker *asker, struct error *err)
+{
+    json_t *backups = json_own(arena, json_array());
+    OWNED_JSON json_t *result = NULL;
+    enum status status =
+        asker->ask(asker->argument, archiver_argv(use->archiver->list, use), &result, err);
+
+    if (status == STATUS_OK)
+        status = backup_list_read(use->archiver, json_text(result, "text", ""), backups, err);
+    use->backup = json_text(archiver_newest(backups, 1), "name", NULL);
+    return status;
+}
+
 /*
  * For a backup and for each one that it is a delta of, backup-fetch creates the original locations
  * of the tablespaces, and links to them in the original data directory. In 3.0.7, --restore-spec
@@ -89,6 +105,9 @@ static enum status find_places(const struct archive_use *use, const struct archi
     OWNED_ARENA struct arena *arena = arena_new();
     struct archive_use of = *use;
 
+    if (use->backup != NULL && strcmp(use->backup, use->archiver->latest) == 0 &&
+        name_latest(arena, &of, asker, err) != STATUS_OK)
+        return error_context(err, "could not find the latest backup");
     for (int i = 0; i < DELTAS_MAX && of.backup != NULL; i++) {
         json_t *sentinel = NULL;
         enum status status = read_sentinel(&of, asker, &sentinel, err);
