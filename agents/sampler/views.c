@@ -19,7 +19,7 @@ enum {
     FIRST_QUERY_MS = 10000, /* of a session, which fills its caches and plans the statement */
     REST_FACTOR = 10,
     SLOW_MS = 300, /* such a server gets as long for each sample: a new login would cost it more */
-    REST_MAX_MS = 5000,
+    REST_MAX_MS = 20000,
     QUERY_MAX = 16 * 1024,
     STACK_SIZE = 512 * 1024
 };

@@ -418,7 +418,7 @@ enum status runbook_recover(struct runbook *runbook, int64_t deadline_ns, struct
             return status;
         if (deadline_passed(deadline_ns))
             return give_up(runbook, &why, err);
-        status = cluster_pause(runbook->ha->cluster, PASS_MS, err);
+        status = cluster_pause(runbook->ha->cluster, PASS_MS + runbook->ha->slow_poll_ms, err);
         if (status != STATUS_OK)
             return status;
     }
