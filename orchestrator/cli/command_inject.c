@@ -15,7 +15,6 @@
 #include "orchestrator/cli/single_fault.h"
 #include "orchestrator/scenario/owners.h"
 #include "orchestrator/scenario/suggestion.h"
-#include "orchestrator/scenario/usage/usage.h"
 #include "topologies/ha/ha.h"
 
 enum { HOLD_MIN_MS = 100 };

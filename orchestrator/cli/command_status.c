@@ -10,8 +10,8 @@
 #include "lib/pg/pg.h"
 #include "orchestrator/cli/files.h"
 #include "orchestrator/scenario/owners.h"
-#include "orchestrator/scenario/role_text.h"
 #include "topologies/ha/ha.h"
+#include "topologies/ha/role_text.h"
 
 enum { LIST_MS = 5000 };
 

@@ -66,6 +66,7 @@ void connections_refresh(struct engine *engine);
 
 /* ---- archive_traffic.c ---- */
 
+struct ha_state;
 struct injection;
 void archive_traffic_poll(struct engine *engine, const struct ha_state *state);
 /* At its undo: journals that a fault on the store had no effect, if the archiver never waited. */

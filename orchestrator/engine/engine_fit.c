@@ -8,7 +8,6 @@
 #include "lib/data/json.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/scenario/step_outlook.h"
-#include "orchestrator/scenario/usage/usage.h"
 
 /* ---- before the preflight ---- */
 

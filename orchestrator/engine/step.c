@@ -10,7 +10,6 @@
 #include "lib/data/json.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/scenario/step_outlook.h"
-#include "orchestrator/scenario/usage/usage.h"
 #include "topologies/ha/blast_radius.h"
 
 enum { SURVEY_MS = 1500, SURVEY_AGAIN_MS = 4000 };

@@ -6,8 +6,8 @@
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
 #include "lib/data/wrap.h"
-#include "orchestrator/scenario/role_text.h"
 #include "orchestrator/scenario/step_outlook.h"
+#include "topologies/ha/role_text.h"
 
 enum { TEXT_BYTES = 65536, INDENT = 11, WIDTH = 100 };
 

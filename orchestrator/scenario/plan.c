@@ -9,7 +9,6 @@
 #include "lib/data/json.h"
 #include "lib/data/wrap.h"
 #include "orchestrator/scenario/step_outlook.h"
-#include "orchestrator/scenario/usage/usage.h"
 #include "topologies/ha/blast_radius.h"
 
 enum { VALUE_COLUMN = 11, LINE_WIDTH = 100 };

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* The cluster that a plan is about: who is what, and who would do what to it. */
 #include "orchestrator/scenario/plan.h"
-#include "orchestrator/scenario/role_text.h"
+#include "topologies/ha/role_text.h"
 
 static const char *role_of(const struct topology_node *node, const struct ha_state *state)
 {

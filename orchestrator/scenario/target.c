@@ -6,9 +6,8 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/param.h"
-#include "orchestrator/scenario/role_text.h"
-#include "orchestrator/scenario/usage/usage.h"
 #include "topologies/ha/quorum.h"
+#include "topologies/ha/role_text.h"
 
 /* ---- roles ---- */
 

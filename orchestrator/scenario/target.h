@@ -62,7 +62,7 @@ struct target_scope {
     const struct ha_state *at_start;            /* of the method; NULL: that is now */
     const struct topology_node *const *exclude; /* not these */
     size_t exclude_count;
-    const json_t *connections; /* see usage/usage.h; may be NULL */
+    const json_t *connections; /* node.connections by node, or NULL */
     uint64_t *random;          /* state of the generator; moved on by each choice */
 };
 
@@ -104,5 +104,24 @@ json_t *target_json(const struct target *target);
 const char *target_text(struct arena *arena, const struct target *target);
 /* splitmix64: one seed gives one sequence on every machine. */
 uint64_t random_next(uint64_t *state);
+
+/* ---- target_usage.c: which proxies, poolers and DCS members are in use ---- */
+
+/* Below the positive values, which grow with the number of connections. */
+enum { USAGE_NO_DAEMON = -2, USAGE_IDLE = -1, USAGE_UNKNOWN = 0 };
+
+/* Does the target mean a proxy, a pooler or a DCS member, by its role or its process? */
+bool usage_matters(const struct target *target);
+/* Asks all nodes; the arena owns the result. An older agent has no entry. */
+json_t *usage_ask(struct arena *arena, struct cluster *cluster, const struct topology *topology);
+/* How much that daemon on the node is used. */
+int64_t usage_of(const struct target *target, const struct target_scope *scope,
+                 const struct topology_node *node);
+/* Why a fault on these nodes reaches no user; NULL if it may. */
+const char *usage_lack(const struct target *target, const struct target_scope *scope,
+                       const struct target_nodes *nodes);
+/* The target's process on that node. With the role dcs, etcd also stands for Consul. */
+const char *usage_process(const struct target *target, const json_t *connections,
+                          const struct topology_node *node);
 
 #endif

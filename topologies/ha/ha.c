@@ -180,7 +180,7 @@ static json_t *state_params(const struct ha *ha)
 {
     return ha->slow_poll_ms == 0
                ? NULL
-               : json_pack("{s:I}", "timeout_ms", (json_int_t) (2 * ha->slow_poll_ms));
+               : json_pack("{s:I}", "timeout_ms", 2 * (json_int_t) ha->slow_poll_ms);
 }
 
 /* A connection that is known to be lost is not waited for. */

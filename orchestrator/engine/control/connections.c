@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Keeps engine->connections current while a step on a proxy or a DCS member is still to come. */
 #include "orchestrator/engine/engine_state.h"
-#include "orchestrator/scenario/usage/usage.h"
 
 enum { ASK_MS = 3000 };
 

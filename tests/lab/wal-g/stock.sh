@@ -37,9 +37,9 @@ restore_by_hand() { # prints how many of the workload's transactions the archive
         pg_ctl -s -D hand stop; rm -r hand' sh "$walg --config $config"
 }
 
-# The load fills a segment. Without the check `archive` none is switched, so the archive stays as it is.
+# The load fills a segment. The checks `archive` and `integrity` would switch the next one afterward.
 rpo() {
-    sed 's/rows: 2/rows: 20/; s/^  durability:.*/&\n  restore: {}/' scenarios/baseline.yaml >"$work/rpo.yaml"
+    sed 's/rows: 2/rows: 20/; s/^  integrity:/  restore:/' scenarios/baseline.yaml >"$work/rpo.yaml"
     sed -i 's/^baseline:.*/baseline: { for: 15s }/' "$work/rpo.yaml"
     expect 0 "$ordeal" run "$work/rpo.yaml" -t "$topology" -o "$work/rpo"
     says "restored $(restore_by_hand) of [0-9]+ acknowledged commits.* were not archived yet; archive_timeout is off"

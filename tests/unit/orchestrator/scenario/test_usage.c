@@ -4,7 +4,7 @@
 #include <check.h>
 
 #include "lib/data/json.h"
-#include "orchestrator/scenario/usage/usage.h"
+#include "orchestrator/scenario/target.h"
 #include "tests/support/runs/model_cluster.h"
 #include "tests/support/suite.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* The role of a member or a node, as users read it. */
-#ifndef ORDEAL_ORCHESTRATOR_SCENARIO_ROLE_TEXT_H
-#define ORDEAL_ORCHESTRATOR_SCENARIO_ROLE_TEXT_H
+#ifndef ORDEAL_TOPOLOGIES_HA_ROLE_TEXT_H
+#define ORDEAL_TOPOLOGIES_HA_ROLE_TEXT_H
 
 #include "topologies/ha/ha.h"
 

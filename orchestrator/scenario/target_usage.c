@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#include "orchestrator/scenario/usage/usage.h"
+/* Follows the TCP connections from the clients or from Patroni to the daemons that they use. */
+#include "orchestrator/scenario/target.h"
 
 #include <inttypes.h>
 #include <string.h>

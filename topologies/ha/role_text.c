@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "orchestrator/scenario/role_text.h"
+#include "topologies/ha/role_text.h"
 
 const char *role_text_of_member(const struct ha_member *member)
 {
