@@ -328,6 +328,16 @@ START_TEST(a_backup_in_a_failover_storage)
 }
 END_TEST
 
+START_TEST(the_latest_backup_without_its_name)
+{
+    add_tablespace("extra", EXTRA);
+    back_up();
+    archive_and_stop();
+    use.backup = use.archiver->latest;
+    restores();
+}
+END_TEST
+
 START_TEST(a_damaged_description_of_a_backup_is_a_failure)
 {
     if (use.archiver->find_places == NULL)
@@ -490,6 +500,7 @@ static int run_with(const char *name, const char *path)
                                   inside_the_data_directory_and_in_place,
                                   dropped_after_the_backup,
                                   created_after_the_backup,
+                                  the_latest_backup_without_its_name,
                                   a_delta_of_a_backup_with_other_tablespaces,
                                   a_backup_in_a_failover_storage,
                                   a_damaged_description_of_a_backup_is_a_failure,
