@@ -315,7 +315,7 @@ static int64_t detect_ms(const struct runbook *runbook)
 {
     int64_t ms = runbook->ha->topology->ha.detect_ms;
 
-    return ms > 0 ? ms : 1000;
+    return (ms > 0 ? ms : 1000) + runbook->ha->slow_poll_ms; /* a reduced load writes that rarely */
 }
 
 bool runbook_sees_writes(const struct runbook *runbook, int64_t grace_ms)
@@ -336,7 +336,7 @@ static enum status attend_calm(struct runbook *runbook, struct error *err)
 
     runbook->alarmed = false;
     forget_said(runbook);
-    if (clock_boot_ns() - runbook->looked_ns < every_ms * NS_PER_MS)
+    if (clock_boot_ns() - runbook->looked_ns < (every_ms + runbook->ha->slow_poll_ms) * NS_PER_MS)
         return STATUS_OK;
     enum status status = runbook_look(runbook, arena, &state, err);
     if (status != STATUS_OK)
