@@ -16,7 +16,6 @@ deploy_shape() { # SHAPE; leaves the output of doctor
     expect 0 site deploy --yes
     [ "$(grep -c ': ready$' "$work/out")" = 4 ] || { cat "$work/out"; fail "a host is not ready"; }
     expect 0 site doctor
-    ! grep '^Not checked.*failover' "$work/out" || fail "init has not described the endpoint"
 }
 
 smoke() {

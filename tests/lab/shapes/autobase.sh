@@ -10,6 +10,7 @@ has_endpoint() { [ -n "$(staging on "$1" ip address show to "$(staging endpoint 
 find_proxies() { if has_endpoint pg-02; then used=pg-02 spare=pg-03; else used=pg-03 spare=pg-02; fi; }
 
 deploy_shape autobase
+says '^0 errors, .* 0 not checked'
 for seed in {1..10}; do
     find_proxies
     expect 0 site run proxy-restart --seed "$seed"

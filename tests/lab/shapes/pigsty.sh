@@ -7,6 +7,7 @@
 . tests/support/shapes.sh
 
 deploy_shape pigsty
+says '^0 errors, .* 0 not checked'
 sed 's/process: haproxy/process: pgbouncer/' scenarios/proxy-restart.yaml >"$root/runner/pooler.yaml"
 expect 0 site run pooler.yaml
 says "process.kill on $(staging primary) "
