@@ -3,6 +3,7 @@
 # Debian's packages, with the configuration that pg_createconfig_patroni writes: port 5433, no
 # password for postgres, and a pg_hba in the DCS that admits only replication from the network.
 # Patroni therefore cannot rewind a former primary. Any member may be the first primary.
+# It uses etcd's API v2: with etcd3, Patroni 3.0.2 takes the leader key back after a partition.
 port=5433
 api_port=8009
 config=/etc/postgresql/15/staging
@@ -13,8 +14,8 @@ make_database_root() {
         nftables iproute2 procps e2fsprogs)
     mount_root "$1" "$lower"
     add_logins "$1"
-    put "$1" /etc/patroni/dcs.yml <<<'etcd3: { hosts: "10.92.0.1:2379,10.92.0.2:2379,10.92.0.3:2379" }'
-    add_systemd "$1" "/usr/bin/etcd --data-dir /var/lib/etcd $(etcd_options "${1#pg-0}")" /bin/true
+    put "$1" /etc/patroni/dcs.yml <<<'etcd: { hosts: "10.92.0.1:2379,10.92.0.2:2379,10.92.0.3:2379" }'
+    add_systemd "$1" "/usr/bin/etcd --enable-v2 --data-dir /var/lib/etcd $(etcd_options "${1#pg-0}")" /bin/true
     add_unit "$1" set-up.service <<UNIT
 [Unit]
 Before=patroni@15-staging.service
