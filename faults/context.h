@@ -37,7 +37,8 @@ struct fault_context {
     const struct fault_database *database; /* NULL: no PostgreSQL known */
     const struct fault_archive *archive;   /* NULL: none */
     struct fault_ha ha;
-    pid_t own_session; /* backend of Ordeal's that only looks: the last to be chosen; 0: none */
+    const char *endpoint; /* the host that clients connect to; NULL: the members themselves */
+    pid_t own_session;    /* backend of Ordeal's that only looks: the last to be chosen; 0: none */
     const char *control_address; /* the orchestrator's end of the control connection */
     int control_port;            /* the agent's listening port */
     /* [{node, client?, server?, port?}]: the nodes that are controlled through SSH; NULL: none */

@@ -55,6 +55,8 @@ json_t *fault_context_json(const struct session *session)
         json_object_set_new(json, "restart", fault_restart_json(session));
     if (session->ha_json != NULL)
         json_object_set_new(json, "ha", json_deep_copy(session->ha_json));
+    if (session->endpoint_address != NULL)
+        json_object_set_new(json, "endpoint", json_string(session->endpoint_address));
     if (session->tunnels != NULL)
         json_object_set_new(json, "tunnels", json_deep_copy(session->tunnels));
     if (session->volumes != NULL)
@@ -142,6 +144,7 @@ enum status fault_context_read(struct arena *arena, const json_t *json, const ch
         .archive = read_archive(arena, json_object_get(json, "archive")),
         .control_address = json_text(json, "control_address", NULL),
         .control_port = (int) json_number(json, "control_port", 0),
+        .endpoint = json_text(json, "endpoint", NULL),
         .tunnels = json_object_get(json, "tunnels"),
         .peer_count = json_array_size(peers),
         .volume_count = json_object_size(volumes),

@@ -13,6 +13,7 @@
 #include "faults/network/dcs_link.h"
 #include "faults/network/nft.h"
 #include "faults/network/ssh_hops.h"
+#include "faults/network/virtual_ip.h"
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
@@ -40,10 +41,12 @@ struct partition {
     const json_t *hops; /* ssh_hops.h */
     int witness_port;   /* instead of the agent's port, which is firewalled; 0: that one */
     bool in, out, reject;
-    bool everybody;    /* also who is no node of the topology */
-    int port;          /* 0: everything */
-    bool served_here;  /* port: the node listens on it */
-    bool served_there; /* port: one of the peers accepted a connection */
+    bool everybody;         /* also who is no node of the topology */
+    bool hears_vrrp;        /* virtual_ip.h */
+    const char *virtual_ip; /* that this node holds and must not announce; or NULL */
+    int port;               /* 0: everything */
+    bool served_here;       /* port: the node listens on it */
+    bool served_there;      /* port: one of the peers accepted a connection */
     int dcs_port;
     bool any_dcs;           /* dcs_port is also cut on hosts that the topology does not know */
     bool relayed_dcs;       /* and on loopback, where a Consul agent or an etcd proxy may listen */
@@ -97,6 +100,8 @@ static enum status read_record(struct arena *arena, const json_t *record,
         .out = strcmp(direction, "in") != 0,
         .reject = strcmp(json_text(record, "action", ""), "reject") == 0,
         .everybody = json_flag(record, "everybody", false),
+        .hears_vrrp = json_flag(record, "hears_vrrp", false),
+        .virtual_ip = json_text(record, "virtual_ip", NULL),
         .port = (int) json_number(record, "port", 0),
         .served_here = json_flag(record, "served_here", false),
         .served_there = json_flag(record, "served_there", false),
@@ -112,6 +117,8 @@ static enum status read_record(struct arena *arena, const json_t *record,
         return STATUS_INVALID;
     if (tcp_address_family(partition->control_address) == 0 || partition->control_port <= 0)
         return error_set(err, STATUS_INVALID, "record: no control connection to exempt");
+    if (partition->virtual_ip != NULL && tcp_address_family(partition->virtual_ip) == 0)
+        return error_set(err, STATUS_INVALID, "record: virtual_ip is not a numeric IP address");
     enum status status = ssh_hops_check(partition->hops, err);
     return status == STATUS_OK ? read_peers(arena, json_object_get(record, "peers"), partition, err)
                                : status;
@@ -173,6 +180,8 @@ static void write_chain(const struct partition *partition, bool input, struct bu
     ssh_hops_write(partition->hops, script);
     /* as ARP is not touched, so its sister: the exempted connection may need it */
     buffer_puts(script, "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept\n");
+    if (partition->hears_vrrp && input)
+        buffer_puts(script, VIRTUAL_IP_VRRP " accept\n");
     /* what the reject rules answer must come through: to ourselves, and to the peer */
     if (partition->reject && input)
         buffer_printf(script, "iif \"lo\" %saccept\n",
@@ -227,6 +236,7 @@ static enum status write_ruleset(const struct partition *partition, struct buffe
     buffer_printf(script, "table inet %s {\n", partition->table);
     write_objects(partition, script);
     buffer_puts(script, "}\n");
+    virtual_ip_write(partition->table, partition->virtual_ip, script);
     if (script->overflow)
         return error_set(err, STATUS_INVALID, "too many peers: the ruleset exceeds %d bytes",
                          SCRIPT_MAX);
@@ -264,7 +274,7 @@ static size_t rules_expected(const struct partition *partition)
     size_t of_peer = !link && (partition->port != 0 || partition->reject) ? 2 : 1;
     size_t both = 2 + ssh_hops_rules(partition->hops) + partition->count * of_peer +
                   (partition->everybody || link || partition->any_dcs ? 1 : 0);
-    size_t incoming = both + (partition->reject ? 1 : 0);
+    size_t incoming = both + (partition->reject ? 1 : 0) + (partition->hears_vrrp ? 1 : 0);
     size_t outgoing = both + (partition->reject ? 3 : 0);
 
     return (partition->in ? incoming : 0) + (partition->out ? outgoing : 0) +
@@ -342,6 +352,16 @@ static enum status add_ssh(const struct fault_context *context, json_t *record, 
     return ssh_hops_record(context, record, err);
 }
 
+static bool reaches_no_node(const struct fault_context *context,
+                            const struct partition_order *order, const json_t *peers)
+{
+    for (size_t i = 0; i < context->peer_count; i++)
+        if (strcmp(context->peers[i].name, context->node) != 0 &&
+            !has_address(peers, context->peers[i].address))
+            return false;
+    return order->port == 0 && !order->dcs_only && strcmp(order->direction, "in") != 0;
+}
+
 enum status partition_record(const struct fault_context *context,
                              const struct partition_order *order, json_t **ret_record,
                              struct error *err)
@@ -372,6 +392,11 @@ enum status partition_record(const struct fault_context *context,
         json_object_update_new(record, json_pack("{s:b, s:b}", "any_dcs", true, "relayed_dcs",
                                                  !dcs_link_has_local_etcd()));
     enum status status = add_peers(context, order, record, err);
+    if (context->endpoint != NULL &&
+        reaches_no_node(context, order, json_object_get(record, "peers"))) {
+        json_object_set_new(record, "hears_vrrp", json_true());
+        virtual_ip_record(context, record);
+    }
     if (status == STATUS_OK && order->dcs_only)
         status = dcs_link_record(context, record, err);
     if (status == STATUS_OK)
@@ -554,6 +579,7 @@ enum status partition_undo(const struct fault_context *context, const json_t *re
     if (nft_check_name(table, err) != STATUS_OK)
         return STATUS_INVALID;
     nft_write_removal(table, &script);
+    virtual_ip_write_removal(table, json_text(record, "virtual_ip", NULL), &script);
     enum status status = nft_apply(buffer_text(&script), context->deadline_ns, err);
     KILL_POINT("inside-undo");
     return status;

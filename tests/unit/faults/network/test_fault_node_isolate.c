@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
 /* What node.isolate adds to the rules of network.partition, which has a test of its own. */
+#include <arpa/inet.h>
 #include <check.h>
+#include <poll.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #include "faults/fault.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/os/process.h"
 #include "tests/support/faults/fault_drive.h"
 #include "tests/support/faults/net_lab.h"
 #include "tests/support/postgres/throwaway_postgres.h"
@@ -82,12 +85,76 @@ START_TEST(nobody_is_seen_but_the_orchestrator)
 }
 END_TEST
 
+static bool succeeds_on(const struct net_node *node, const char *script, const char *address)
+{
+    const char *const argv[] = {"sh", "-c", script, address, NULL};
+    int back = net_enter(node);
+    enum status status =
+        process_run(&(struct process_spec){.argv = argv, .timeout_ms = 10000}, NULL, NULL);
+
+    net_leave(back);
+    return status == STATUS_OK;
+}
+
+static bool is_announced(const char *address)
+{
+    ck_assert(succeeds_on(&n2, "ip neighbor flush to $0", address));
+    net_call(&n2, address, DATABASE_PORT);
+    return succeeds_on(&n2, "ip neighbor show to $0 | grep -q lladdr", address);
+}
+
+static bool hears_vrrp(void)
+{
+    const struct sockaddr_in to = {.sin_family = AF_INET, .sin_addr = {inet_addr("10.9.0.1")}};
+    OWNED_FD int receiver = socket(AF_INET, SOCK_RAW, 112);
+    int back = net_enter(&n2);
+    OWNED_FD int sender = socket(AF_INET, SOCK_RAW, 112);
+
+    net_leave(back);
+    ck_assert_int_eq(sendto(sender, "x", 1, 0, (const struct sockaddr *) &to, sizeof to), 1);
+    return poll(&(struct pollfd){.fd = receiver, .events = POLLIN}, 1, 400) == 1;
+}
+
+START_TEST(the_holder_stops_announcing_the_virtual_ip)
+{
+    const char *const addresses[] = {"10.9.0.100", "fd09::100"};
+
+    for (size_t i = 0; i < 2; i++) {
+        context.endpoint = addresses[i];
+        ck_assert(succeeds_on(NULL, "ip address add $0 dev br0 nodad", addresses[i]));
+        OWNED_JSON json_t *record = drive_prepare(fault, &context, "{}");
+        drive_inject(fault, &context, record);
+        drive_expect(fault, &context, record, EFFECT_ACTIVE);
+        ck_assert(!is_announced(addresses[i]));
+        ck_assert(is_announced("10.9.0.1"));
+        ck_assert(i == 1 || !hears_vrrp());
+        drive_undo(fault, &context, record);
+        ck_assert(is_announced(addresses[i]));
+        ck_assert(!succeeds_on(NULL, "nft list tables | grep -q $0", "ordeal"));
+    }
+}
+END_TEST
+
+START_TEST(a_backup_still_hears_the_holder)
+{
+    context.endpoint = "10.9.0.101";
+    OWNED_JSON json_t *record = drive_prepare(fault, &context, "{}");
+
+    drive_inject(fault, &context, record);
+    drive_expect(fault, &context, record, EFFECT_ACTIVE);
+    ck_assert(hears_vrrp());
+    drive_undo(fault, &context, record);
+}
+END_TEST
+
 int main(void)
 {
     const char *why = throwaway_isolate();
-    const TTest *const tests[] = {nobody_is_seen_but_the_orchestrator};
+    const TTest *const tests[] = {nobody_is_seen_but_the_orchestrator,
+                                  the_holder_stops_announcing_the_virtual_ip,
+                                  a_backup_still_hears_the_holder};
 
     if (why == NULL)
         net_hub_up();
-    return run_suite_unless(why, "fault node.isolate", 60, setup, teardown, tests, 1);
+    return run_suite_unless(why, "fault node.isolate", 60, setup, teardown, tests, 3);
 }

@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: MIT */
+#include "faults/network/virtual_ip.h"
+
+#include <ifaddrs.h>
+#include <netdb.h>
+#include <string.h>
+
+#include "faults/common/needs.h"
+#include "faults/common/tcp_probe.h"
+#include "lib/base/clock.h"
+#include "lib/base/owned.h"
+#include "lib/os/host_lookup.h"
+
+enum { LOOKUP_MS = 2000 };
+
+static bool is_local(const char *address)
+{
+    struct ifaddrs *all = NULL;
+    char text[NI_MAXHOST];
+    bool found = false;
+
+    if (getifaddrs(&all) != 0)
+        return false;
+    for (const struct ifaddrs *entry = all; entry != NULL && !found; entry = entry->ifa_next)
+        found = entry->ifa_addr != NULL &&
+                getnameinfo(entry->ifa_addr, sizeof(struct sockaddr_in6), text, sizeof text, NULL,
+                            0, NI_NUMERICHOST) == 0 &&
+                strcmp(text, address) == 0;
+    freeifaddrs(all);
+    return found;
+}
+
+void virtual_ip_record(const struct fault_context *context, json_t *record)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *own = context_address(context, context->node);
+    struct host_lookup lookup = {.host = context->endpoint};
+
+    if (lookup.host == NULL || own == NULL)
+        return;
+    host_lookup_all(arena, &lookup, 1, deadline_in_ms(LOOKUP_MS));
+    const char *address = lookup.count > 0 ? lookup.addresses[0] : own;
+    if (strcmp(address, own) != 0 && !host_is_loopback(address) && is_local(address))
+        json_object_set_new(record, "virtual_ip", json_string(address));
+}
+
+static const char *family_of(const char *address)
+{
+    return tcp_address_family(address) == AF_INET6 ? "ip6" : "ip";
+}
+
+void virtual_ip_write(const char *table, const char *address, struct buffer *script)
+{
+    if (address == NULL)
+        return;
+    const char *family = family_of(address);
+    virtual_ip_write_removal(table, address, script);
+    buffer_printf(script,
+                  "table %s %s {\n"
+                  "chain in {\ntype filter hook input priority 0\n" VIRTUAL_IP_VRRP " drop\n}\n"
+                  "chain out {\ntype filter hook output priority 0\n" VIRTUAL_IP_VRRP " drop\n",
+                  family, table);
+    if (tcp_address_family(address) == AF_INET6)
+        buffer_printf(script,
+                      "ip6 saddr %s icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert }",
+                      address);
+    else
+        buffer_printf(script,
+                      "}\n}\ntable arp %s {\nchain out {\ntype filter hook output priority 0\n"
+                      "arp saddr ip %s",
+                      table, address);
+    buffer_puts(script, " drop\n}\n}\n");
+}
+
+void virtual_ip_write_removal(const char *table, const char *address, struct buffer *script)
+{
+    if (address == NULL)
+        return;
+    buffer_printf(script, "table %s %s\ndelete table %s %s\n", family_of(address), table,
+                  family_of(address), table);
+    if (tcp_address_family(address) != AF_INET6)
+        buffer_printf(script, "table arp %s\ndelete table arp %s\n", table, table);
+}

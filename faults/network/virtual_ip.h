@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Keeps a node that is cut off from all others from claiming the endpoint's virtual IP. Rules that
+ * match a peer's address stop neither ARP nor VRRP's multicast, so the node would attract the
+ * clients' packets and drop them, which no lost link does.
+ *
+ * keepalived announces the address through a packet socket, which nftables cannot filter before
+ * Linux 5.16. It is therefore given no reason to: a backup still hears the holder, and the holder
+ * hears no successor.
+ */
+#ifndef ORDEAL_FAULTS_VIRTUAL_IP_H
+#define ORDEAL_FAULTS_VIRTUAL_IP_H
+
+#include "faults/context.h"
+#include "lib/base/buffer.h"
+
+#define VIRTUAL_IP_VRRP "meta l4proto 112"
+
+/* Adds `virtual_ip` to a partition's record, if this node holds the endpoint as a second address.
+ */
+void virtual_ip_record(const struct fault_context *context, json_t *record);
+/* The tables that silence the holder, and their removal. Nothing if `address` is NULL. */
+void virtual_ip_write(const char *table, const char *address, struct buffer *script);
+void virtual_ip_write_removal(const char *table, const char *address, struct buffer *script);
+
+#endif
