@@ -20,6 +20,7 @@ enum audit_risk {
     RISK_OTHER,
     RISK_OUTAGE,
     RISK_DATA,
+    RISK_SPLIT_BRAIN,
     RISK_RESTORE, /* the archive is of no use already */
     RISK_MEMBER   /* an ordinary failover costs a member until it is repaired by hand */
 };

@@ -3,6 +3,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/audit/audit.h"
+#include "orchestrator/audit/promise.h"
 
 static double seconds(int64_t ms)
 {
@@ -105,7 +106,13 @@ static void no_watchdog(const struct audit *audit)
     if (!ha->settings.watchdog_known)
         audit_unchecked(audit, "the HA manager is not ready");
     else if (ha->settings.watchdog_ms == 0)
-        audit_found(audit, "%s has no watchdog open on the primary", ha->driver->whose);
+        audit_found(
+            audit, "%s has no watchdog open on the primary%s", ha->driver->whose,
+            promise_needs_standby(audit->topology->promise.durability)
+                ? ""
+                : ", and commits need no standby: a primary that resumes after a hang acknowledges "
+                  "writes beside its successor, which fails primary-freeze. Either a watchdog or "
+                  "synchronous replication prevents that");
 }
 
 /* ---- the DCS ---- */
@@ -216,7 +223,7 @@ const struct audit_rule manager_rules[] = {
      .applies = promises_failover},
     {.id = "no-watchdog",
      .source = FACT_MANAGER_SETTINGS,
-     .risk = RISK_DATA,
+     .risk = RISK_SPLIT_BRAIN,
      .why = "If the HA manager hangs, the primary keeps running while a standby is promoted.",
      .fix = "Load a watchdog driver (`modprobe softdog`), let the HA manager's user write to "
             "/dev/watchdog, and set watchdog.mode to automatic or required.",

@@ -9,6 +9,8 @@ snapshot() { # NAME
         grep -vE "pgpass|walg_decompressor_cache|PGSQL|/postgresql\.conf|\.backup'|process root pgrep" >"$work/$1"
 }
 
+has_endpoint() { [ -n "$(staging on "$1" ip address show to "$(staging endpoint | cut -d : -f 1)")" ]; }
+
 deploy_shape() { # SHAPE; leaves the output of doctor
     STAGING_SHAPE=$1 staging_up
     snapshot before
@@ -18,9 +20,17 @@ deploy_shape() { # SHAPE; leaves the output of doctor
     expect 0 site doctor
 }
 
-smoke() {
-    expect 0 site run smoke -o smoke
-    sed -n '/^$/q; s/^/table: /p' "$work/out"
+# No shape has a watchdog or synchronous replication. Whether the thawed primary of primary-freeze
+# commits before Patroni demotes it is a race; doctor predicts that failure, and no other may occur.
+smoke() { # after doctor
+    head -n 1 "$work/out" | grep -q '^warning \[no-watchdog\]' || fail "doctor does not begin with the watchdog"
+    says 'primary-freeze'
+    site run smoke -o smoke >"$work/out" || says '^primary-freeze +fail '
+    sed '/^$/Q; s/^/table: /' "$work/out"
+    ! sed '1d; /^$/Q' "$work/out" | grep -vE '^primary-freeze +fail |^[a-z-]+ +(pass|skipped) ' ||
+        fail "these scenarios did not pass"
+    user report smoke/05-primary-freeze >"$work/out" || true
+    says '^PASS|^FAIL +single-writer: two writers'
 }
 
 leaves_nothing() {

@@ -6,7 +6,6 @@
 . tests/support/staging.sh "$1"
 . tests/support/shapes.sh
 
-has_endpoint() { [ -n "$(staging on "$1" ip address show to "$(staging endpoint | cut -d : -f 1)")" ]; }
 find_proxies() { if has_endpoint pg-02; then used=pg-02 spare=pg-03; else used=pg-03 spare=pg-02; fi; }
 
 deploy_shape autobase
@@ -26,5 +25,6 @@ if command -v wal-g >/dev/null; then
     expect 0 site run archive-hang
     says 'archive_timeout is 30m'
 fi
+expect 0 site doctor
 smoke
 leaves_nothing

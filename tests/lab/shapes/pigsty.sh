@@ -11,5 +11,17 @@ says '^0 errors, .* 0 not checked'
 sed 's/process: haproxy/process: pgbouncer/' scenarios/proxy-restart.yaml >"$root/runner/pooler.yaml"
 expect 0 site run pooler.yaml
 says "process.kill on $(staging primary) "
+expect 0 site doctor
 smoke
+
+# With the change that doctor names, and with the virtual IP on the primary that is cut off.
+primary=$(staging primary)
+expect 0 staging on "$primary" patronictl -c /etc/patroni/patroni.yml edit-config -s synchronous_mode=true --force
+for host in pg-0{1,2,3}; do [ "$host" = "$primary" ] || staging on "$host" systemctl stop keepalived; done
+until_ok 20 has_endpoint "$primary"
+for host in pg-0{1,2,3}; do staging on "$host" systemctl start keepalived; done
+staging healthy
+expect 0 site run primary-partition
+expect 0 site run primary-freeze
+expect 0 staging on "$primary" patronictl -c /etc/patroni/patroni.yml edit-config -s synchronous_mode=null --force
 leaves_nothing
