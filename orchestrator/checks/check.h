@@ -26,6 +26,7 @@ struct check_result {
     json_t *details;         /* object, only for result.json; nothing else reads it */
     json_t *unjudged;        /* array of strings: what it could not evaluate */
     json_t *warnings;        /* array of strings; also in the details */
+    bool leads;              /* a failure that explains those of other checks */
     bool follows;            /* a failure that comes from a member that has not recovered */
     bool of_growth;          /* it depends on how long the workload ran, such as used space */
     struct figures *figures; /* set by the caller, and shared by all checks of the run */

@@ -414,6 +414,7 @@ static const char *writers_text(const struct single_writer *all)
 
 static void conclude(struct single_writer *all)
 {
+    all->result->leads = all->wrong.count > 0;
     if (all->wrong.count > 0)
         check_conclude(all->result, VERDICT_FAIL, "%s", reasons_text(&all->wrong));
     else if (all->doubtful.count > 0)

@@ -230,7 +230,7 @@ static void put_outage(const struct text *text, const struct availability *write
     const char *length = text_seconds(text, writes->outage_ns);
 
     if (writes->response != NULL)
-        text_entry(text, "cluster", "%s", writes->response);
+        text_entry(text, "response", "%s", writes->response);
     if (!writes->interrupted)
         text_entry(text, "outage", "none");
     else if (writes->open)

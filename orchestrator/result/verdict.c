@@ -321,6 +321,9 @@ static enum run_verdict decide(struct result *result)
 static const struct result_check *deciding_check(const struct result *result)
 {
     EACH (slot, result->checks)
+        if (result->verdict == RUN_FAIL && slot->counts && slot->result.leads)
+            return slot;
+    EACH (slot, result->checks)
         if (result->verdict == RUN_FAIL && slot->counts && slot->result.verdict == VERDICT_FAIL &&
             !slot->result.follows)
             return slot;

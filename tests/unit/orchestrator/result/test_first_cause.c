@@ -31,7 +31,7 @@ START_TEST(a_member_that_cannot_rejoin_leads)
 
     expect_words(result->reason, "recovery: not recovered in time: n1");
     expect_words(result->reason, "logs/x.log: FATAL: refused. To repair n1, rebuild it");
-    expect_words(run_report(result, &report_summary), "cluster failed over from n1 to n2");
+    expect_words(run_report(result, &report_summary), "response failed over from n1 to n2");
 }
 END_TEST
 
@@ -43,6 +43,16 @@ START_TEST(damage_elsewhere_is_not_its_consequence)
     run_absent(lost, "n2", 1, 100);
     expect_words(run_result(arena, lost)->reason, "durability: ");
     expect_words(run_result(arena, diverged("n3"))->reason, "durability: n1 has 1 transaction");
+}
+END_TEST
+
+START_TEST(two_writers_lead_the_commits_that_they_lose)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct run_builder *run = run_standard(&(struct run_plan){.old_writer_until = 7000});
+
+    run_absent(run, "n2", 1, 100);
+    expect_words(run_result(arena, run)->reason, "single-writer: two writers");
 }
 END_TEST
 
@@ -62,9 +72,9 @@ START_TEST(a_restart_in_place_is_named)
 {
     OWNED_ARENA struct arena *arena = arena_new();
 
-    expect_words(response_to(arena, "2"), "cluster restarted n1 in place");
-    expect_words(response_to(arena, "1"), "cluster kept n1 as primary");
-    expect_words(response_to(arena, NULL), "cluster did not fail over");
+    expect_words(response_to(arena, "2"), "response restarted n1 in place");
+    expect_words(response_to(arena, "1"), "response kept n1 as primary");
+    expect_words(response_to(arena, NULL), "response did not fail over");
 }
 END_TEST
 
@@ -85,5 +95,5 @@ START_TEST(the_refused_login_outranks_what_follows_it)
 END_TEST
 
 TEST_MAIN("first cause", 60, NULL, NULL, a_member_that_cannot_rejoin_leads,
-          damage_elsewhere_is_not_its_consequence, a_restart_in_place_is_named,
-          the_refused_login_outranks_what_follows_it)
+          damage_elsewhere_is_not_its_consequence, two_writers_lead_the_commits_that_they_lose,
+          a_restart_in_place_is_named, the_refused_login_outranks_what_follows_it)
