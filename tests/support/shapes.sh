@@ -27,7 +27,7 @@ smoke() { # after doctor
     says 'primary-freeze'
     site run smoke -o smoke >"$work/out" || says '^primary-freeze +fail '
     sed '/^$/Q; s/^/table: /' "$work/out"
-    ! sed '1d; /^$/Q' "$work/out" | grep -vE '^primary-freeze +fail |^[a-z-]+ +(pass|skipped) ' ||
+    ! sed '1d; /^$/Q' "$work/out" | grep -vE '^ |^primary-freeze +fail |^[a-z-]+ +(pass|skipped) ' ||
         fail "these scenarios did not pass"
     user report smoke/05-primary-freeze >"$work/out" || true
     says '^PASS|^FAIL +single-writer: two writers'
