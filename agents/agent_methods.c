@@ -9,14 +9,13 @@
 #include "agents/core/policy.h"
 #include "agents/core/power.h"
 #include "agents/core/spool.h"
-#include "agents/fingerprint/fingerprint.h"
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/base/version.h"
 #include "lib/data/json.h"
 #include "lib/rpc/pem.h"
 
-enum { POWER_TIMEOUT_MS = 120000, FINGERPRINT_TIMEOUT_MS = 120000 };
+enum { POWER_TIMEOUT_MS = 120000 };
 
 static enum status check_protocol(const json_t *params, struct error *err)
 {
@@ -188,17 +187,5 @@ const struct method agent_methods[] = {
                                              {"timeout_ms", 'i', false},
                                              {0}},
      .call = power},
-    {.name = "node.fingerprint",
-     .job = true,
-     .timeout_ms = FINGERPRINT_TIMEOUT_MS,
-     .params =
-         (const struct method_param[]){
-             {"run", 's', false}, {"keep", 'b', false}, {"kept", 'b', false}, {0}},
-     .call = node_fingerprint},
-    {.name = "node.forget",
-     .job = true,
-     .timeout_ms = FINGERPRINT_TIMEOUT_MS,
-     .params = (const struct method_param[]){{"run", 's', true}, {"of", 's', false}, {0}},
-     .call = node_forget},
     {0},
 };

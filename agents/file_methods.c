@@ -116,14 +116,13 @@ static enum status open_file(const char *spool, const char *name, int *ret_fd, s
 
 static enum status file_read(const struct method_call *call, json_t **ret_result, struct error *err)
 {
-    const char *name = json_text(call->params, "name", "");
-    int64_t offset = json_number(call->params, "offset", 0);
+    const struct file_read_request *request = call->request;
+    const char *name = request->name;
+    int64_t offset = request->offset;
     OWNED_FD int fd = -1;
     struct stat info;
-    enum status status = open_file(call->session->spool, name, &fd, &info, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(open_file(call->session->spool, name, &fd, &info, err));
     if (offset < 0)
         return error_set(err, STATUS_INVALID, "invalid offset %lld", (long long) offset);
     OWNED_MEMORY unsigned char *data = malloc(READ_MAX);
@@ -192,13 +191,7 @@ void spool_remove_empty(const char *state_folder, const char *run)
 }
 
 const struct method file_methods[] = {
-    {.name = "file.list",
-     .params = (const struct method_param[]){{"run", 's', true}, {0}},
-     .call = file_list},
-    {.name = "file.read",
-     .params =
-         (const struct method_param[]){
-             {"run", 's', true}, {"name", 's', true}, {"offset", 'i', true}, {0}},
-     .call = file_read},
+    {.name = "file.list", .call = file_list},
+    {.name = "file.read", .call = file_read},
     {0},
 };

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "agents/core/agent.h"
+#include "agents/core/method_table.h"
 #include "lib/base/clock.h"
 #include "lib/base/file.h"
 #include "lib/base/log.h"
@@ -222,19 +223,16 @@ static size_t job_count(const struct agent *agent)
     return count;
 }
 
-static enum status fork_job(struct agent *agent, const struct method *method, const json_t *params,
+static enum status fork_job(const struct method *method, const struct method_call *call,
                             int64_t timeout_ms, struct job *job, struct error *err)
 {
     int ends[2];
 
     if (pipe2(ends, O_CLOEXEC) != 0)
         return error_system(err, "could not create a pipe");
-    struct child_work work = {.method = method,
-                              .call = {.session = agent->session,
-                                       .state_folder = agent->options->state,
-                                       .params = params,
-                                       .deadline_ns = deadline_in_ms(timeout_ms)},
-                              .output = ends[1]};
+    struct child_work work = {.method = method, .call = *call, .output = ends[1]};
+    work.call.agent = NULL;
+    work.call.deadline_ns = deadline_in_ms(timeout_ms);
     enum status status = process_fork(run_child, &work, &job->process, err);
     close(ends[1]);
     if (status != STATUS_OK) {
@@ -246,9 +244,11 @@ static enum status fork_job(struct agent *agent, const struct method *method, co
     return STATUS_OK;
 }
 
-enum status job_start(struct agent *agent, const struct method *method, const json_t *params,
-                      int64_t *ret_job, struct error *err)
+enum status job_start(const struct method *method, const struct method_call *call, int64_t *ret_job,
+                      struct error *err)
 {
+    struct agent *agent = call->agent;
+    const json_t *params = call->params;
     int64_t timeout_ms = timeout_of(method, params);
 
     if (job_count(agent) >= JOBS_MAX)
@@ -262,7 +262,7 @@ enum status job_start(struct agent *agent, const struct method *method, const js
                         .method = method,
                         .output = -1,
                         .said = BUFFER(RPC_FRAME_MAX - ENVELOPE_BYTES)};
-    enum status status = fork_job(agent, method, params, timeout_ms, job, err);
+    enum status status = fork_job(method, call, timeout_ms, job, err);
     if (status != STATUS_OK) {
         free(job);
         return status;
@@ -295,6 +295,6 @@ void jobs_call_off(struct agent *agent, const char *method, const char *uid)
 void jobs_kill(struct agent *agent)
 {
     for (struct job *job = agent->jobs; job != NULL; job = job->next)
-        if (!job->method->no_session)
+        if (!method_has(job->method, NO_SESSION))
             give_up(job);
 }

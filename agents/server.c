@@ -220,34 +220,30 @@ enum status agent_open_session(struct agent *agent, const json_t *params, struct
 
 /* --- requests -------------------------------------------------------------------------------- */
 
-static enum status call_method(struct agent *agent, const struct method *method,
-                               const json_t *params, json_t **ret_result, struct error *err)
+static enum status call_method(const struct method *method, const struct method_call *call,
+                               json_t **ret_result, struct error *err)
 {
-    struct method_call call = {.agent = agent,
-                               .session = agent->session,
-                               .state_folder = agent->options->state,
-                               .params = params};
+    struct agent *agent = call->agent;
+    const char *run = values_text((struct values){call->params}, "run");
     int64_t job = 0;
 
-    if (!method->no_session && (agent->session == NULL || agent->serving->id != agent->owner))
-        return error_set(err, STATUS_REFUSED, "%s needs a session; open one first", method->name);
-    const char *run = json_text(params, "run", NULL);
-    if (!method->no_session && run != NULL && strcmp(run, agent->session->run) != 0)
-        return error_set(err, STATUS_CONFLICT,
-                         "%s was requested for run %s, but the open session belongs to run %s",
-                         method->name, run, agent->session->run);
-    enum status status =
-        permission_of_method(agent->options->state, agent->session, method->name, params, err);
-    if (status != STATUS_OK)
-        return status;
-    if (!method->job)
-        return method->call(&call, ret_result, err);
+    if (!method_has(method, NO_SESSION)) {
+        if (agent->session == NULL || agent->serving->id != agent->owner)
+            return error_set(err, STATUS_REFUSED, "%s needs a session; open one first",
+                             method->name);
+        if (run != NULL && strcmp(run, agent->session->run) != 0)
+            return error_set(err, STATUS_CONFLICT,
+                             "%s was requested for run %s, but the open session belongs to run %s",
+                             method->name, run, agent->session->run);
+    }
+    TRY(permission_of_method(call->state_folder, call->session, method->name, call->params, err));
+    if (!method_has(method, JOB))
+        return method->call(call, ret_result, err);
     if (method->before != NULL)
-        method->before(&call);
-    status = job_start(agent, method, params, &job, err);
-    if (status == STATUS_OK)
-        *ret_result = json_pack("{s:I}", "job", (json_int_t) job);
-    return status;
+        method->before(call);
+    TRY(job_start(method, call, &job, err));
+    *ret_result = json_pack("{s:I}", "job", (json_int_t) job);
+    return STATUS_OK;
 }
 
 /* The answer to a request; NULL for a notification, which agents ignore. */
@@ -257,7 +253,11 @@ static json_t *carry_out(struct agent *agent, const json_t *message)
     const char *name = json_text(message, "method", "");
     const json_t *given = json_object_get(message, "params");
     OWNED_JSON json_t *none = json_object();
-    const json_t *params = given != NULL ? given : none;
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct method_call call = {.agent = agent,
+                               .session = agent->session,
+                               .state_folder = agent->options->state,
+                               .params = given != NULL ? given : none};
     const struct method *method = method_find(name);
     struct error err = {0};
     json_t *result = NULL;
@@ -268,9 +268,9 @@ static json_t *carry_out(struct agent *agent, const json_t *message)
         error_set(&err, STATUS_UNSUPPORTED, "this agent has no method '%.64s'", name);
         return rpc_error(id, RPC_CODE_METHOD, &err);
     }
-    if (method_check(method, params, &err) != STATUS_OK)
+    if (method_read(arena, method, &call, &err) != STATUS_OK)
         return rpc_error(id, RPC_CODE_PARAMS, &err);
-    if (call_method(agent, method, params, &result, &err) != STATUS_OK)
+    if (call_method(method, &call, &result, &err) != STATUS_OK)
         return rpc_error(id, RPC_CODE_FAILED, &err);
     return rpc_result(id, result);
 }

@@ -72,8 +72,8 @@ const char *agent_serving_run(struct agent *agent);
 void agent_end_session(struct agent *agent);
 
 /* Fork a child for a job method; its id goes to the caller at once, its result later. */
-MUST_CHECK enum status job_start(struct agent *agent, const struct method *method,
-                                 const json_t *params, int64_t *ret_job, struct error *err);
+MUST_CHECK enum status job_start(const struct method *method, const struct method_call *call,
+                                 int64_t *ret_job, struct error *err);
 /* Those of the session, without a word to anybody. An emergency stop or a recovery goes on. */
 void jobs_kill(struct agent *agent);
 /*

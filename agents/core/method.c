@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "lib/base/owned.h"
+
 #define METHODS(table) extern const struct method table[];
 #include "agents/core/methods.def"
 #undef METHODS
@@ -89,6 +91,11 @@ static enum status check_given(const struct method *method, const json_t *params
 
 enum status method_check(const struct method *method, const json_t *params, struct error *err)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
+    const void *request;
+
+    if (protocol_find(method->name) != NULL)
+        return protocol_read_request(arena, protocol_find(method->name), params, &request, err);
     enum status status = check_given(method, params, err);
     const struct method_param *param = method->params;
 
@@ -97,4 +104,20 @@ enum status method_check(const struct method *method, const json_t *params, stru
             status = error_set(err, STATUS_INVALID, "%s: parameter '%s' is missing", method->name,
                                param->name);
     return status;
+}
+
+enum status method_read(struct arena *arena, const struct method *method, struct method_call *call,
+                        struct error *err)
+{
+    if (protocol_find(method->name) == NULL)
+        return method_check(method, call->params, err);
+    return protocol_read_request(arena, protocol_find(method->name), call->params, &call->request,
+                                 err);
+}
+
+bool method_has(const struct method *method, enum protocol_flag flag)
+{
+    if (protocol_find(method->name) == NULL)
+        return flag == JOB ? method->job : method->no_session;
+    return (protocol_find(method->name)->flags & flag) != 0;
 }

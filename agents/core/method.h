@@ -11,6 +11,7 @@
 
 #include "agents/core/session.h"
 #include "lib/os/loop.h"
+#include "lib/protocol/protocol.h"
 
 struct agent;
 
@@ -18,7 +19,8 @@ struct method_call {
     struct agent *agent;           /* inline methods only: NULL in a job */
     const struct session *session; /* NULL only for methods with no_session */
     const char *state_folder;      /* of the agent */
-    const json_t *params;
+    const void *request;           /* the method's struct NAME_request */
+    const json_t *params;          /* the same as it was received */
     int64_t deadline_ns; /* jobs: params.timeout_ms from now, or the method's own timeout */
 };
 

@@ -209,3 +209,21 @@ enum status node_fingerprint(const struct method_call *call, json_t **ret_result
     *ret_result = json_incref(result);
     return STATUS_OK;
 }
+
+enum { FINGERPRINT_TIMEOUT_MS = 120000 };
+
+const struct method fingerprint_methods[] = {
+    {.name = "node.fingerprint",
+     .job = true,
+     .timeout_ms = FINGERPRINT_TIMEOUT_MS,
+     .params =
+         (const struct method_param[]){
+             {"run", 's', false}, {"keep", 'b', false}, {"kept", 'b', false}, {0}},
+     .call = node_fingerprint},
+    {.name = "node.forget",
+     .job = true,
+     .timeout_ms = FINGERPRINT_TIMEOUT_MS,
+     .params = (const struct method_param[]){{"run", 's', true}, {"of", 's', false}, {0}},
+     .call = node_forget},
+    {0},
+};

@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <limits.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -72,4 +73,19 @@ int deadline_left_ms(int64_t deadline_ns)
         return 0;
     left = (left + NS_PER_MS - 1) / NS_PER_MS;
     return left > INT_MAX ? INT_MAX : (int) left;
+}
+
+void sleep_ms(int64_t ms)
+{
+    poll(NULL, 0, ms < 0 ? 0 : ms > INT_MAX ? INT_MAX : (int) ms);
+}
+
+bool wait_more(int64_t deadline_ns, int64_t interval_ms)
+{
+    int left_ms = deadline_left_ms(deadline_ns);
+
+    if (left_ms == 0)
+        return false;
+    sleep_ms(interval_ms < left_ms ? interval_ms : left_ms);
+    return true;
 }

@@ -55,4 +55,17 @@ static inline bool deadline_passed(int64_t deadline_ns)
     return clock_boot_ns() >= deadline_ns;
 }
 
+/* Sleeps for `ms`, or until a signal is handled. */
+void sleep_ms(int64_t ms);
+
+/*
+ * For waiting on a condition: false if the deadline has passed. Otherwise sleeps for `interval_ms`,
+ * at most until the deadline, so that the condition is tested once more at the deadline.
+ *
+ *     while (!is_ready())
+ *         if (!wait_more(deadline_ns, 20))
+ *             return error_set(err, STATUS_TIMEOUT, ...);
+ */
+MUST_CHECK bool wait_more(int64_t deadline_ns, int64_t interval_ms);
+
 #endif

@@ -7,6 +7,7 @@
  * functions of the orchestrator and the request handlers of the agent print. Outputs of a function
  * that failed are untouched.
  *
+ *     TRY(thing_check(path, err));
  *     if (thing_open(path, &thing, err) != STATUS_OK)
  *         return error_context(err, "preparing node %s", node);
  *
@@ -39,6 +40,14 @@ enum status {
     STATUS_ABORTED,     /* a stop condition, guard or operator ended it */
     STATUS_INTERNAL     /* a bug in Ordeal */
 };
+
+/* Returns from the calling function if `call` fails. Cleanup attributes still run. */
+#define TRY(call)                                                                                  \
+    do {                                                                                           \
+        enum status failure_ = (call);                                                             \
+        if (failure_ != STATUS_OK)                                                                 \
+            return failure_;                                                                       \
+    } while (0)
 
 struct error {
     enum status code;

@@ -7,30 +7,7 @@
 #include "orchestrator/cli/command.h"
 #include "orchestrator/record/events.h"
 
-enum { WIDTH = 100, KEY_WIDTH = 28 };
-
-static void put_fields(struct buffer *text, const struct schema *schema, int indent)
-{
-    static const char *const presences[] = {[SCHEMA_REQUIRED] = "",
-                                            [SCHEMA_ON_SUCCESS] = ", unless it failed",
-                                            [SCHEMA_NULLABLE] = " or null",
-                                            [SCHEMA_OPTIONAL] = ", optional"};
-
-    for (const struct schema_field *field = schema->fields; field->key != NULL; field++) {
-        OWNED_BUFFER struct buffer words = BUFFER(1024);
-
-        buffer_puts(&words, schema_type_name(field->type));
-        for (size_t i = 1; field->words != NULL && field->words[i] != NULL; i++)
-            buffer_printf(&words, "%s%s%s", i == 1 ? " (" : ", ", field->words[i],
-                          field->words[i + 1] == NULL ? ")" : "");
-        buffer_printf(&words, "%s%s%s", presences[field->presence],
-                      field->help[0] == '\0' ? "" : ": ", field->help);
-        buffer_printf(text, "%*s%-*s ", indent, "", KEY_WIDTH - indent - 1, field->key);
-        wrap_text(text, buffer_text(&words), KEY_WIDTH, WIDTH);
-        if (field->of != NULL)
-            put_fields(text, field->of(), indent + 2);
-    }
-}
+enum { WIDTH = 100 };
 
 static void put_event(struct buffer *text, const struct event_type *type)
 {
@@ -55,7 +32,7 @@ static int run_events(const struct invocation *invocation)
             continue;
         put_event(&text, &event_types[kind]);
         if (name != NULL || invocation_flag(invocation, "verbose"))
-            put_fields(&text, event_types[kind].schema(), 2);
+            schema_describe(event_types[kind].schema(), 2, &text);
     }
     fputs(buffer_text(&text), stdout);
     return EXIT_PASS;

@@ -3,9 +3,9 @@
 #ifndef ORDEAL_ORCHESTRATOR_EXPLORE_CATALOG_H
 #define ORDEAL_ORCHESTRATOR_EXPLORE_CATALOG_H
 
+#include "lib/schema/schema.h"
 #include "orchestrator/doctor/doctor.h"
 #include "orchestrator/scenario/scenario.h"
-#include "orchestrator/schema/schema.h"
 
 /* A variant of a fault's descriptor, on one role. */
 struct choice {

@@ -5,14 +5,14 @@
 
 #define EVENT(name, key, help, ...) OBJECT(event_##name, __VA_ARGS__)
 #define SCHEMA_FILE "orchestrator/record/events.def"
-#include "orchestrator/schema/schema_tables.def"
+#include "lib/schema/schema_tables.def"
 
 const struct event_type event_types[EVENT_KINDS] = {
 #define WORDS(...)
 #define OBJECT(...)
 #define EVENT(name, key, help, ...) {key, help, event_##name##_schema},
 #define SCHEMA_FILE "orchestrator/record/events.def"
-#include "orchestrator/schema/schema_expand.def"
+#include "lib/schema/schema_expand.def"
 };
 
 enum event_kind event_kind_of(const char *name)

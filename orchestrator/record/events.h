@@ -3,14 +3,14 @@
 #ifndef ORDEAL_ORCHESTRATOR_RECORD_EVENTS_H
 #define ORDEAL_ORCHESTRATOR_RECORD_EVENTS_H
 
-#include "orchestrator/schema/schema.h"
+#include "lib/schema/schema.h"
 
 enum event_kind {
 #define WORDS(...)
 #define OBJECT(...)
 #define EVENT(name, ...) EVENT_##name,
 #define SCHEMA_FILE "orchestrator/record/events.def"
-#include "orchestrator/schema/schema_expand.def"
+#include "lib/schema/schema_expand.def"
     EVENT_KINDS
 };
 
@@ -25,7 +25,7 @@ struct event {
 
 #define EVENT(name, key, help, ...) OBJECT(event_##name, struct event head; __VA_ARGS__)
 #define SCHEMA_FILE "orchestrator/record/events.def"
-#include "orchestrator/schema/schema_structs.def"
+#include "lib/schema/schema_structs.def"
 
 /* An event as its own struct; NULL when it is of another kind. */
 #define EVENT_AS(event, name) ((const struct event_##name *) event_if_kind(event, EVENT_##name))

@@ -7,10 +7,10 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
-#include "orchestrator/schema/schema_text.h"
+#include "lib/schema/schema_text.h"
 
 #define SCHEMA_FILE "orchestrator/record/archive.def"
-#include "orchestrator/schema/schema_tables.def"
+#include "lib/schema/schema_tables.def"
 
 /* This and the next function return the problem of the line, or NULL. */
 static const char *read_segment(struct arena *arena, const char *text,

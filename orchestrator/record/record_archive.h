@@ -6,7 +6,7 @@
 #include "orchestrator/record/record.h"
 
 #define SCHEMA_FILE "orchestrator/record/archive.def"
-#include "orchestrator/schema/schema_structs.def"
+#include "lib/schema/schema_structs.def"
 
 #define RECORD_ARCHIVE_FILE "ledger/archive.jsonl"
 

@@ -13,10 +13,10 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "orchestrator/schema/schema_text.h"
+#include "lib/schema/schema_text.h"
 
 #define SCHEMA_FILE "orchestrator/record/samples.def"
-#include "orchestrator/schema/schema_tables.def"
+#include "lib/schema/schema_tables.def"
 
 enum {
     GAP_PERIODS = 3, /* the sampler's own limit for the distance between two samples */

@@ -15,7 +15,7 @@
 #include "orchestrator/record/record.h"
 
 #define SCHEMA_FILE "orchestrator/record/samples.def"
-#include "orchestrator/schema/schema_structs.def"
+#include "lib/schema/schema_structs.def"
 
 struct sample_line {
     int64_t ns; /* client node's clock */

@@ -5,8 +5,8 @@
 #include <unistd.h>
 
 #include "lib/base/owned.h"
+#include "lib/schema/schema_text.h"
 #include "orchestrator/record/record_samples.h"
-#include "orchestrator/schema/schema_text.h"
 
 /* Parsed samples that a stream keeps for other cursors: 4.5 hours of PostgreSQL's views. */
 enum { KEPT_SAMPLES = 16384 };

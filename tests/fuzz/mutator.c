@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "orchestrator/schema/schema.h"
+#include "lib/schema/schema.h"
 #include "tests/fuzz/harness.h"
 
 enum { NUMBER_SIZE = 32 };

@@ -306,7 +306,12 @@ static void on_message(void *argument, struct rpc *rpc, json_t *message)
     if (link_answer(link, message))
         return;
     const char *method = json_text(message, "method", NULL);
-    if (method != NULL && options->events.notification != NULL)
+    const struct protocol_method *known = method != NULL ? protocol_find(method) : NULL;
+    struct error error = {0};
+    if (known != NULL &&
+        protocol_check_reply(known, json_object_get(message, "params"), false, &error) != STATUS_OK)
+        link_lost(link, &error);
+    else if (method != NULL && options->events.notification != NULL)
         options->events.notification(options->argument, link->node, method,
                                      json_object_get(message, "params"));
 }

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/pg/setting_secrets.h"
 #include "topologies/cluster/cluster_link.h"
@@ -152,8 +153,14 @@ static bool names_job(const json_t *result, int64_t *ret_job)
 /* Every result passes here, from an agent of any release, before anything can record it. */
 static void answer_result(struct pending *pending, json_t *result)
 {
+    const struct protocol_method *method = protocol_find(pending->method);
+    struct error error = {0};
+
     setting_secrets_hide(result);
-    finish(pending, STATUS_OK, result, NULL);
+    if (method != NULL && protocol_check_reply(method, result, false, &error) != STATUS_OK)
+        fail(pending, &error);
+    else
+        finish(pending, STATUS_OK, result, NULL);
 }
 
 static void answer_response(struct link *link, const json_t *message)
@@ -365,6 +372,18 @@ enum status cluster_call(struct cluster *cluster, const char *node, const char *
         *ret_result = request.result;
     else
         json_decref(request.result);
+    return STATUS_OK;
+}
+
+enum status cluster_call_typed(struct arena *arena, struct cluster *cluster, const char *node,
+                               const struct protocol_method *method, json_t *params,
+                               int64_t timeout_ms, void *ret_reply, struct error *err)
+{
+    OWNED_JSON json_t *result = NULL;
+
+    TRY(cluster_call(cluster, node, method->name, params, timeout_ms, &result, err));
+    const void *reply = protocol_reply(arena, method, result);
+    memcpy(ret_reply, &reply, sizeof reply);
     return STATUS_OK;
 }
 

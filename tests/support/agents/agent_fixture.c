@@ -21,6 +21,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/rpc/rpc.h"
+#include "tests/support/agents/direct_call.h"
 #include "tests/support/pki.h"
 
 enum { PATIENCE_MS = 10000, HANDSHAKE_MS = 5000 };
@@ -363,6 +364,7 @@ enum status agent_try(struct agent_peer *peer, const char *method, json_t *param
     json_t *result = json_object_get(answer, "result");
     int64_t job = json_number(result, "job", 0);
     if (job == 0) {
+        assert_reply(method, result);
         *ret_result = json_incref(result);
         return STATUS_OK;
     }
@@ -373,6 +375,7 @@ enum status agent_try(struct agent_peer *peer, const char *method, json_t *param
     if (json_object_get(outcome, "error") != NULL)
         return json_to_error(json_object_get(outcome, "error"), err);
     *ret_result = json_incref(json_object_get(outcome, "result"));
+    assert_reply(method, *ret_result);
     return STATUS_OK;
 }
 

@@ -24,6 +24,7 @@
 #include "lib/os/process.h"
 #include "lib/pg/pg.h"
 #include "lib/pg/pg_processes.h"
+#include "tests/support/agents/direct_call.h"
 #include "tests/support/postgres/postgres_version.h"
 
 #define OWNER "postgres"
@@ -482,26 +483,6 @@ static const struct method *find_method(const char *name)
     return NULL;
 }
 
-static void check_params(const struct method *method, const char *run, json_t *params)
-{
-    const char *key;
-    json_t *value;
-
-    json_object_foreach(params, key, value)
-    {
-        const struct method_param *param = method->params;
-        while (param->name != NULL && strcmp(param->name, key) != 0)
-            param++;
-        ck_assert_msg(param->name != NULL, "%s has no parameter %s", method->name, key);
-    }
-    for (const struct method_param *param = method->params; param->name != NULL; param++) {
-        if (strcmp(param->name, "run") == 0)
-            json_object_set_new(params, "run", json_string(run));
-        ck_assert_msg(!param->required || json_object_get(params, param->name) != NULL,
-                      "%s needs %s", method->name, param->name);
-    }
-}
-
 enum status postgres_fixture_try(struct postgres_fixture *fixture, size_t server,
                                  const char *method_name, json_t *params, json_t **ret_result,
                                  struct error *err)
@@ -509,8 +490,9 @@ enum status postgres_fixture_try(struct postgres_fixture *fixture, size_t server
     const struct method *method = find_method(method_name);
     OWNED_JSON json_t *owned = params != NULL ? params : json_object();
 
-    check_params(method, fixture->run, owned);
-    ck_assert(method->job);
+    if (strcmp(method_name, "postgres.state") != 0 &&
+        strcmp(method_name, "postgres.preflight") != 0)
+        json_object_set_new(owned, "run", json_string(fixture->run));
     int64_t timeout_ms = method->timeout_ms;
     if (json_is_integer(json_object_get(owned, "timeout_ms")))
         timeout_ms = json_integer_value(json_object_get(owned, "timeout_ms"));
@@ -519,7 +501,7 @@ enum status postgres_fixture_try(struct postgres_fixture *fixture, size_t server
         .params = owned,
         .deadline_ns = deadline_in_ms(timeout_ms),
     };
-    return method->call(&call, ret_result, err);
+    return direct_call(method, call, ret_result, err);
 }
 
 json_t *postgres_fixture_call(struct postgres_fixture *fixture, size_t server, const char *method,

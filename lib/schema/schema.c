@@ -1,9 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-#include "orchestrator/schema/schema.h"
+#include "lib/schema/schema.h"
 
 #include <string.h>
 
+#include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/data/wrap.h"
 #include "lib/pg/pg.h"
+
+enum { WIDTH = 100, KEY_WIDTH = 28 };
 
 /* Where a value stands; it becomes text only for a problem. */
 struct place {
@@ -81,7 +86,7 @@ static bool has_type(const json_t *json, enum schema_type type)
     case SCHEMA_TEXT:
     case SCHEMA_LSN:
     case SCHEMA_ONE_OF:
-        return json_is_string(json);
+        return json_is_string(json) && strlen(json_string_value(json)) == json_string_length(json);
     case SCHEMA_INT:
         return json_is_integer(json);
     case SCHEMA_REAL:
@@ -312,4 +317,56 @@ bool schema_read(const struct schema *schema, const json_t *json, void *out,
                  const struct schema_reader *reader)
 {
     return read_object(schema, json, out, NULL, reader);
+}
+
+struct first_problem {
+    bool strict;
+    const char *key, *text;
+};
+
+static void keep_first(void *argument, enum schema_problem problem, const char *key,
+                       const char *text)
+{
+    struct first_problem *first = argument;
+
+    if (first->key == NULL && (problem == SCHEMA_UNREADABLE || first->strict))
+        *first = (struct first_problem){first->strict, key, text};
+}
+
+enum status schema_load(struct arena *arena, const struct schema *schema, const json_t *json,
+                        const char *what, bool strict, void *out, struct error *err)
+{
+    struct first_problem first = {.strict = strict};
+
+    if (!json_is_object(json))
+        return error_set(err, STATUS_INVALID, "%s is not an object", what);
+    json_own(arena, json_incref((json_t *) (uintptr_t) json));
+    memset(out, 0, schema->size);
+    schema_read(schema, json, out, &(struct schema_reader){arena, keep_first, &first});
+    if (first.key != NULL)
+        return error_set(err, STATUS_INVALID, "%s: \"%.100s\" %s", what, first.key, first.text);
+    return STATUS_OK;
+}
+
+void schema_describe(const struct schema *schema, int indent, struct buffer *text)
+{
+    static const char *const presences[] = {[SCHEMA_REQUIRED] = "",
+                                            [SCHEMA_ON_SUCCESS] = ", unless it failed",
+                                            [SCHEMA_NULLABLE] = " or null",
+                                            [SCHEMA_OPTIONAL] = ", optional"};
+
+    for (const struct schema_field *field = schema->fields; field->key != NULL; field++) {
+        OWNED_BUFFER struct buffer words = BUFFER(1024);
+
+        buffer_puts(&words, schema_type_name(field->type));
+        for (size_t i = 1; field->words != NULL && field->words[i] != NULL; i++)
+            buffer_printf(&words, "%s%s%s", i == 1 ? " (" : ", ", field->words[i],
+                          field->words[i + 1] == NULL ? ")" : "");
+        buffer_printf(&words, "%s%s%s", presences[field->presence],
+                      field->help[0] == '\0' ? "" : ": ", field->help);
+        buffer_printf(text, "%*s%-*s ", indent, "", KEY_WIDTH - indent - 1, field->key);
+        wrap_text(text, buffer_text(&words), KEY_WIDTH, WIDTH);
+        if (field->of != NULL)
+            schema_describe(field->of(), indent + 2, text);
+    }
 }

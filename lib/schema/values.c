@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "orchestrator/schema/values.h"
+#include "lib/schema/values.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -3,8 +3,8 @@
  * Values that may be unknown, and objects whose members a descriptor defines: the parameters of a
  * fault or a check, the numbers that a fault observed. No accessor has a default.
  */
-#ifndef ORDEAL_ORCHESTRATOR_SCHEMA_VALUES_H
-#define ORDEAL_ORCHESTRATOR_SCHEMA_VALUES_H
+#ifndef ORDEAL_LIB_SCHEMA_VALUES_H
+#define ORDEAL_LIB_SCHEMA_VALUES_H
 
 #include <jansson.h>
 #include <stdbool.h>

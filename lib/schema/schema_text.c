@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "orchestrator/schema/schema_text.h"
+#include "lib/schema/schema_text.h"
 
 #include <string.h>
 

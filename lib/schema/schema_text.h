@@ -7,10 +7,10 @@
  * it also has the key "*", a LIST of it is written as an object, and "*" is the name of each
  * member.
  */
-#ifndef ORDEAL_ORCHESTRATOR_SCHEMA_SCHEMA_TEXT_H
-#define ORDEAL_ORCHESTRATOR_SCHEMA_SCHEMA_TEXT_H
+#ifndef ORDEAL_LIB_SCHEMA_SCHEMA_TEXT_H
+#define ORDEAL_LIB_SCHEMA_SCHEMA_TEXT_H
 
-#include "orchestrator/schema/schema.h"
+#include "lib/schema/schema.h"
 
 /* Fills the zeroed `out`. Returns the first problem, or NULL. The schema must not have VALUES. */
 const char *schema_read_text(const struct schema *schema, const char *text, struct arena *arena,

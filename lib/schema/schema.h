@@ -31,13 +31,14 @@
  * null. ON_SUCCESS: required, unless the object has `error` or `skipped`; test those first.
  * FIELD(presence, type, member, key, help) is for a key that is no C name.
  */
-#ifndef ORDEAL_ORCHESTRATOR_SCHEMA_SCHEMA_H
-#define ORDEAL_ORCHESTRATOR_SCHEMA_SCHEMA_H
+#ifndef ORDEAL_LIB_SCHEMA_SCHEMA_H
+#define ORDEAL_LIB_SCHEMA_SCHEMA_H
 
 #include <stddef.h>
 
 #include "lib/base/arena.h"
-#include "orchestrator/schema/values.h"
+#include "lib/base/buffer.h"
+#include "lib/schema/values.h"
 
 struct texts {
     size_t count;
@@ -103,9 +104,18 @@ struct schema_reader {
  */
 bool schema_read(const struct schema *schema, const json_t *json, void *out,
                  const struct schema_reader *reader);
+/*
+ * The same with one error, "WHAT: \"KEY\" is missing", for the first problem. Unknown keys are one
+ * only if `strict`. `out` refers to the arena, which keeps a reference to `json`.
+ */
+MUST_CHECK enum status schema_load(struct arena *arena, const struct schema *schema,
+                                   const json_t *json, const char *what, bool strict, void *out,
+                                   struct error *err);
 bool schema_in_range(int64_t value, int64_t most);
 /* NULL when the schema has no such key. */
 const struct schema_field *schema_find(const struct schema *schema, const char *key);
+/* A line for each field, nested ones included, for `ordeal events` and `ordeal protocol`. */
+void schema_describe(const struct schema *schema, int indent, struct buffer *text);
 /* "a string", "an integer" ... */
 const char *schema_type_name(enum schema_type type);
 
