@@ -16,7 +16,7 @@
 #include "lib/data/json.h"
 
 /* What bears the name now. */
-struct schema {
+struct own_schema {
     bool exists, of_this_run;
     char run[128];  /* whose it is; "" when it does not exist */
     char aside[32]; /* the name under which it would be kept: no other has it */
@@ -33,11 +33,11 @@ static enum status refuse_foreign(PGconn *connection, const char *comment, struc
 }
 
 static enum status look(PGconn *connection, const struct method_call *call,
-                        struct schema *ret_schema, struct error *err)
+                        struct own_schema *ret_schema, struct error *err)
 {
     static const char mark[] = POSTGRES_SCHEMA_MARK;
     OWNED_PG_RESULT PGresult *result = NULL;
-    struct schema schema = {0};
+    struct own_schema schema = {0};
     enum status status =
         pg_query(connection,
                  "SELECT coalesce(obj_description(oid, 'pg_namespace'), ''), 'ordeal_' || oid"
@@ -61,7 +61,7 @@ static enum status look(PGconn *connection, const struct method_call *call,
 
 /* One message of several statements is one transaction. */
 static enum status create(PGconn *connection, const struct method_call *call,
-                          const struct schema *other, struct error *err)
+                          const struct own_schema *other, struct error *err)
 {
     OWNED_BUFFER struct buffer sql = BUFFER(8192);
     OWNED_BUFFER struct buffer mark = BUFFER(1024);
@@ -92,7 +92,7 @@ static enum status create(PGconn *connection, const struct method_call *call,
 static enum status make(PGconn *connection, const struct method_call *call, json_t **ret_result,
                         struct error *err)
 {
-    struct schema schema = {0};
+    struct own_schema schema = {0};
     enum status status = look(connection, call, &schema, err);
 
     if (status == STATUS_OK && !schema.of_this_run)
