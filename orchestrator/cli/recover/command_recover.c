@@ -88,7 +88,7 @@ static bool recover_each(struct arena *arena, struct cluster *cluster,
 }
 
 /* A node that cannot be compared is not confirmed clean. */
-static void audit(struct arena *arena, const struct recover_request *request, bool *ret_clean)
+static void audit(struct arena *arena, const struct recover_target *request, bool *ret_clean)
 {
     bool clean = false;
     struct error error = {0};
@@ -100,7 +100,7 @@ static void audit(struct arena *arena, const struct recover_request *request, bo
     *ret_clean = *ret_clean && clean;
 }
 
-static enum status recover_nodes(struct arena *arena, const struct recover_request *request,
+static enum status recover_nodes(struct arena *arena, const struct recover_target *request,
                                  int *ret_exit_code, struct error *err)
 {
     const struct topology *topology = request->topology;
@@ -128,7 +128,7 @@ static enum status recover_topology(struct arena *arena, const struct invocation
 {
     struct topology *topology = NULL;
     enum status status = files_topology(arena, invocation, &topology, err);
-    const struct recover_request request = {.topology = topology,
+    const struct recover_target request = {.topology = topology,
                                             .accept = invocation_flag(invocation, "accept")};
 
     return status == STATUS_OK ? recover_nodes(arena, &request, ret_exit_code, err) : status;
@@ -139,7 +139,7 @@ static enum status recover_finished(struct arena *arena, const struct invocation
                                     const struct topology *topology, const struct record *record,
                                     int *ret_exit_code, struct error *err)
 {
-    const struct recover_request request = {.topology = topology,
+    const struct recover_target request = {.topology = topology,
                                             .accept = invocation_flag(invocation, "accept"),
                                             .finished = record->start};
     enum status status = engine_check_topology(topology, record, err);

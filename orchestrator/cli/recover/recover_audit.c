@@ -135,7 +135,7 @@ static void drop_tables(const struct residue_audit *audit, const struct event_ru
         printf("could NOT drop the workload's tables: %s\n", error.message);
 }
 
-enum status recover_audit(struct arena *arena, const struct recover_request *request,
+enum status recover_audit(struct arena *arena, const struct recover_target *request,
                           bool *ret_clean, struct error *err)
 {
     const struct topology *topology = request->topology;

@@ -10,7 +10,7 @@
 #include "orchestrator/record/record.h"
 #include "topologies/topology.h"
 
-struct recover_request {
+struct recover_target {
     const struct topology *topology;
     bool accept;
     const struct event_run_start *finished; /* a run whose tables are dropped first, or NULL */
@@ -20,7 +20,7 @@ struct recover_request {
  * No run may be under way. Prints what is left with the commands that remove it, and forgets the
  * state from before where a node is clean, or, with `accept`, everywhere.
  */
-MUST_CHECK enum status recover_audit(struct arena *arena, const struct recover_request *request,
+MUST_CHECK enum status recover_audit(struct arena *arena, const struct recover_target *request,
                                      bool *ret_clean, struct error *err);
 
 #endif
