@@ -178,6 +178,15 @@ $(BUILD)/ordeal-ssh: $(SSH_OBJECTS) $(ARCHIVE)
 
 $(BUILD)/orchestrator/reports/html/report_html.o: override CPPFLAGS += -DDYGRAPHS='"$(DYGRAPHS)"'
 $(BUILD)/orchestrator/reports/html/report_html.o: $(wildcard $(DYGRAPHS))
+
+# The commit is part of the version. Its file changes only when the commit does.
+COMMIT ?= $(or $(shell git describe --always --abbrev=8 --exclude='*' --dirty=.dirty 2>/dev/null),unknown)
+$(BUILD)/commit: FORCE
+	@mkdir -p $(@D); echo '$(COMMIT)' | cmp -s - $@ || echo '$(COMMIT)' >$@
+$(BUILD)/lib/base/version.o: $(BUILD)/commit
+$(BUILD)/lib/base/version.o: private override CPPFLAGS += -DORDEAL_COMMIT='"$(COMMIT)"'
+FORCE:
+
 $(BUILD)/orchestrator/deploy/agents.o: packaging/ordeald.service
 
 $(BUILD)/ordeal-s3: $(S3_OBJECTS) $(ARCHIVE)

@@ -17,30 +17,16 @@
 
 enum { POWER_TIMEOUT_MS = 120000 };
 
-static enum status check_protocol(const json_t *params, struct error *err)
-{
-    int64_t protocol = json_number(params, "protocol", 0);
-
-    if (protocol == RPC_PROTOCOL)
-        return STATUS_OK;
-    error_set(err, STATUS_PROTOCOL,
-              "the orchestrator uses protocol version %lld, but this agent uses version %d",
-              (long long) protocol, RPC_PROTOCOL);
-    error_hint(err, "Install the same version of ordeal and ordeald.");
-    return STATUS_PROTOCOL;
-}
-
 static enum status hello(const struct method_call *call, json_t **ret_result, struct error *err)
 {
     const struct agent *agent = call->agent;
+    const struct hello_request *request = call->request;
     int64_t days = 0;
-    enum status status = check_protocol(call->params, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(session_check_protocol(request->protocol, err));
     *ret_result =
         json_pack("{s:s, s:s, s:i, s:s, s:I, s:I}", "node", agent->options->node, "version",
-                  ORDEAL_VERSION, "protocol", RPC_PROTOCOL, "boot_id", agent->boot_id, "boot_ns",
+                  ordeal_version, "protocol", RPC_PROTOCOL, "boot_id", agent->boot_id, "boot_ns",
                   (json_int_t) clock_boot_ns(), "wall_ns", (json_int_t) clock_wall_ns());
     json_object_set_new(*ret_result, "policy", policy_summary(call->state_folder));
     if (pem_days_left(SSL_CTX_get0_certificate(agent->tls), &days))
@@ -61,14 +47,10 @@ static enum status session_open(const struct method_call *call, json_t **ret_res
                                 struct error *err)
 {
     struct agent *agent = call->agent;
-    enum status status = check_protocol(call->params, err);
 
-    if (status == STATUS_OK)
-        status = agent_open_session(agent, call->params, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(agent_open_session(agent, call, err));
     *ret_result = json_pack("{s:s, s:s, s:s, s:o}", "node", agent->options->node, "version",
-                            ORDEAL_VERSION, "boot_id", agent->boot_id, "open", open_uids(agent));
+                            ordeal_version, "boot_id", agent->boot_id, "open", open_uids(agent));
     return STATUS_OK;
 }
 
@@ -77,10 +59,11 @@ static enum status session_close(const struct method_call *call, json_t **ret_re
                                  struct error *err)
 {
     struct agent *agent = call->agent;
+    const struct session_close_request *request = call->request;
     enum status status = STATUS_OK;
 
     (void) ret_result;
-    if (json_flag(call->params, "purge", false))
+    if (request->purge)
         status = spool_remove(call->state_folder, call->session->run, err);
     else
         spool_remove_empty(call->state_folder, call->session->run);
@@ -94,13 +77,15 @@ static enum status session_tunnels(const struct method_call *call, json_t **ret_
                                    struct error *err)
 {
     struct session *session = call->agent->session;
-    const json_t *tunnels = json_object_get(call->params, "tunnels");
+    const struct session_tunnels_request *request = call->request;
+    const json_t *tunnels = values_in((struct values){call->params}, "tunnels").json;
 
     (void) ret_result;
-    for (size_t i = 0; i < json_array_size(tunnels); i++)
-        if (session_peer(session, json_text(json_array_get(tunnels, i), "node", "")) == NULL)
+    EACH (tunnel, request->tunnels)
+        if (session_peer(session, tunnel->node) == NULL)
             return error_set(err, STATUS_INVALID,
-                             "session.tunnels: item %zu names no node among the peers", i + 1);
+                             "session.tunnels: item %td names no node among the peers",
+                             tunnel - request->tunnels.items + 1);
     if (!json_equal(session->tunnels, tunnels))
         session->tunnels = json_own(session->arena, json_deep_copy(tunnels));
     return STATUS_OK;
@@ -122,7 +107,8 @@ static json_t *faults_of_run(const struct agent *agent, const char *run)
 static enum status heartbeat(const struct method_call *call, json_t **ret_result, struct error *err)
 {
     struct agent *agent = call->agent;
-    int64_t lease_ms = json_number(call->params, "lease_ms", call->session->lease_ms);
+    const struct heartbeat_request *request = call->request;
+    int64_t lease_ms = request->lease_ms.known ? request->lease_ms.value : call->session->lease_ms;
 
     if (lease_ms < LEASE_MIN_MS || lease_ms > LEASE_MAX_MS)
         return error_set(err, STATUS_INVALID, "lease_ms: %lld is not between %d and %d",
@@ -138,54 +124,20 @@ static enum status heartbeat(const struct method_call *call, json_t **ret_result
 
 static enum status power(const struct method_call *call, json_t **ret_result, struct error *err)
 {
-    const char *word = json_text(call->params, "word", "");
-    const char *node = json_text(call->params, "node", "");
+    const struct power_request *request = call->request;
     struct power power = power_of_session(call->session);
-    enum status status = power_call(&power, word, node, call->deadline_ns, err);
 
-    if (status == STATUS_OK)
-        *ret_result = json_pack("{s:I}", "done_ns", (json_int_t) clock_boot_ns());
-    return status;
+    TRY(power_call(&power, request->word, request->node, call->deadline_ns, err));
+    *ret_result = json_pack("{s:I}", "done_ns", (json_int_t) clock_boot_ns());
+    return STATUS_OK;
 }
 
 const struct method agent_methods[] = {
-    {.name = "hello",
-     .no_session = true,
-     .params = (const struct method_param[]){{"protocol", 'i', true}, {0}},
-     .call = hello},
-    {.name = "session.open",
-     .no_session = true,
-     .params = (const struct method_param[]){{"protocol", 'i', true},
-                                             {"run", 's', true},
-                                             {"lease_ms", 'i', true},
-                                             {"node", 'o', true},
-                                             {"peers", 'a', true},
-                                             {"database", 'n', true},
-                                             {"power", 'n', true},
-                                             {"endpoint", 'o', true},
-                                             {"archive", 'n', false},
-                                             {"ha", 'o', false},
-                                             {"logs", 'o', false},
-                                             {"production", 'b', false},
-                                             {0}},
-     .call = session_open},
-    {.name = "session.close",
-     .params = (const struct method_param[]){{"run", 's', true}, {"purge", 'b', false}, {0}},
-     .call = session_close},
-    {.name = "session.tunnels",
-     .params = (const struct method_param[]){{"run", 's', true}, {"tunnels", 'a', true}, {0}},
-     .call = session_tunnels},
-    {.name = "heartbeat",
-     .params = (const struct method_param[]){{"run", 's', true}, {"lease_ms", 'i', false}, {0}},
-     .call = heartbeat},
-    {.name = "power",
-     .job = true,
-     .timeout_ms = POWER_TIMEOUT_MS,
-     .params = (const struct method_param[]){{"run", 's', true},
-                                             {"node", 's', true},
-                                             {"word", 's', true},
-                                             {"timeout_ms", 'i', false},
-                                             {0}},
-     .call = power},
+    {.name = "hello", .call = hello},
+    {.name = "session.open", .call = session_open},
+    {.name = "session.close", .call = session_close},
+    {.name = "session.tunnels", .call = session_tunnels},
+    {.name = "heartbeat", .call = heartbeat},
+    {.name = "power", .timeout_ms = POWER_TIMEOUT_MS, .call = power},
     {0},
 };

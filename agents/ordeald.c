@@ -296,7 +296,7 @@ int main(int argc, char **argv)
     if (argc == 2 && strcmp(argv[1], "--help") == 0)
         return fputs(usage_text, stdout) < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
     if (argc == 2 && strcmp(argv[1], "--version") == 0)
-        return puts("ordeald " ORDEAL_VERSION) < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
+        return printf("ordeald %s\n", ordeal_version) < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
     add_tools_to_path(arena);
     if (argc == 2 && strcmp(argv[1], "--undo") == 0)
         return run_undo();

@@ -145,20 +145,16 @@ static enum status check_volume(const struct agent *agent, const char *name, con
     return STATUS_OK;
 }
 
-static enum status check_volumes(const struct agent *agent, const json_t *params, struct error *err)
+static enum status check_volumes(const struct agent *agent, struct values volumes,
+                                 struct error *err)
 {
-    json_t *volumes = json_object_get(json_object_get(params, "node"), "volumes");
-    const char *name;
-    json_t *path;
+    for (const char *name = NULL; (name = values_next_key(volumes, name)) != NULL;) {
+        const char *path = json_string_value(json_object_get(volumes.json, name));
 
-    json_object_foreach(volumes, name, path)
-    {
-        if (!json_is_string(path))
+        if (path == NULL)
             return error_set(err, STATUS_INVALID, "session.open: volume '%.64s' is not a path",
                              name);
-        enum status status = check_volume(agent, name, json_string_value(path), err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(check_volume(agent, name, path, err));
     }
     return STATUS_OK;
 }
@@ -175,42 +171,39 @@ static void adopt(struct agent *agent)
     loop_remove(agent->loop, agent->lonely);
 }
 
-static enum status new_session(struct agent *agent, const json_t *params, struct error *err)
+static enum status new_session(struct agent *agent, const struct method_call *call,
+                               struct error *err)
 {
+    const struct session_open_request *request = call->request;
     struct session *session = NULL;
-    enum status status = check_volumes(agent, params, err);
 
-    if (status == STATUS_OK)
-        status = session_new(agent->options->state, params, &session, err);
-    if (status != STATUS_OK)
-        return status;
-    if (strcmp(session->node, agent->options->node) != 0) {
-        status = error_set(err, STATUS_REFUSED, "this is node %s, not %s", agent->options->node,
-                           session->node);
-        session_free(session);
-        return status;
-    }
+    if (strcmp(request->node.name, agent->options->node) != 0)
+        return error_set(err, STATUS_REFUSED, "this is node %s, not %s", agent->options->node,
+                         request->node.name);
+    TRY(check_volumes(agent, request->node.volumes, err));
+    TRY(session_new(agent->options->state, call->params, &session, err));
     if (agent->session != NULL)
         agent_end_session(agent);
     agent->session = session;
-    agent->session_params = json_deep_copy(params);
+    agent->session_params = json_deep_copy(call->params);
     adopt(agent);
     log_line(LOG_INFO, "opened a session for run %s from %s", session->run,
              session->control_address);
     return STATUS_OK;
 }
 
-enum status agent_open_session(struct agent *agent, const json_t *params, struct error *err)
+enum status agent_open_session(struct agent *agent, const struct method_call *call,
+                               struct error *err)
 {
-    const char *run = json_text(params, "run", "");
+    const char *run = ((const struct session_open_request *) call->request)->run;
 
     if (agent->session == NULL)
-        return new_session(agent, params, err);
+        return new_session(agent, call, err);
     if (strcmp(agent->session->run, run) != 0) {
-        enum status status = refuse_second(agent, err);
-        return status == STATUS_OK ? new_session(agent, params, err) : status;
+        TRY(refuse_second(agent, err));
+        return new_session(agent, call, err);
     }
-    if (!json_equal(agent->session_params, params))
+    if (!json_equal(agent->session_params, call->params))
         return error_set(err, STATUS_CONFLICT,
                          "run %s is already open on this node with different parameters", run);
     adopt(agent);

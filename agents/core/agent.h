@@ -65,7 +65,7 @@ struct agent {
 
 struct connection *agent_connection(struct agent *agent, int64_t id);
 /* Open, or come back to, the session on the connection that is being served. */
-MUST_CHECK enum status agent_open_session(struct agent *agent, const json_t *params,
+MUST_CHECK enum status agent_open_session(struct agent *agent, const struct method_call *call,
                                           struct error *err);
 /* The run whose orchestrator is connected now, or NULL. */
 const char *agent_serving_run(struct agent *agent);

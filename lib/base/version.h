@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* The version that every program of Ordeal says of itself. */
 #ifndef ORDEAL_LIB_VERSION_H
 #define ORDEAL_LIB_VERSION_H
 
 #define ORDEAL_VERSION "0.1"
+
+/* The release and the commit, as in "0.1+6f6187e4". Programs, runs and certificates state this. */
+extern const char ordeal_version[];
 
 #endif

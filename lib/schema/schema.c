@@ -29,12 +29,12 @@ static bool read_object(const struct schema *schema, const json_t *json, void *o
 const char *schema_type_name(enum schema_type type)
 {
     static const char *const names[] = {
-        [SCHEMA_TEXT] = "a string",    [SCHEMA_INT] = "an integer",
-        [SCHEMA_REAL] = "a number",    [SCHEMA_FLAG] = "a boolean",
-        [SCHEMA_LSN] = "an LSN",       [SCHEMA_ONE_OF] = "a string",
-        [SCHEMA_SET_OF] = "an array",  [SCHEMA_TEXTS] = "an array of strings",
-        [SCHEMA_VALUES] = "an object", [SCHEMA_A] = "an object",
-        [SCHEMA_LIST] = "an array"};
+        [SCHEMA_TEXT] = "a string",       [SCHEMA_INT] = "an integer",
+        [SCHEMA_REAL] = "a number",       [SCHEMA_FLAG] = "a boolean",
+        [SCHEMA_LSN] = "an LSN",          [SCHEMA_ONE_OF] = "a string",
+        [SCHEMA_SET_OF] = "an array",     [SCHEMA_TEXTS] = "an array of strings",
+        [SCHEMA_VALUES] = "an object",    [SCHEMA_A] = "an object",
+        [SCHEMA_VALUE_LIST] = "an array", [SCHEMA_LIST] = "an array"};
 
     return names[type];
 }
@@ -95,6 +95,7 @@ static bool has_type(const json_t *json, enum schema_type type)
         return json_is_boolean(json);
     case SCHEMA_SET_OF:
     case SCHEMA_TEXTS:
+    case SCHEMA_VALUE_LIST:
     case SCHEMA_LIST:
         return json_is_array(json);
     case SCHEMA_VALUES:
@@ -137,7 +138,7 @@ static bool read_set(const char *const *words, const json_t *json, unsigned *set
 static bool read_texts(const json_t *json, struct texts *texts, const struct place *place,
                        const struct schema_reader *reader)
 {
-    const char **items = arena_array(reader->arena, json_array_size(json), sizeof *items);
+    const char **items = arena_array(reader->arena, json_array_size(json) + 1, sizeof *items);
 
     for (size_t i = 0; i < json_array_size(json); i++) {
         const char *text = json_string_value(json_array_get(json, i));
@@ -242,6 +243,7 @@ static bool read_value(const struct schema_field *field, const json_t *json, voi
     case SCHEMA_TEXTS:
         return read_texts(json, out, place, reader);
     case SCHEMA_VALUES:
+    case SCHEMA_VALUE_LIST:
         *(struct values *) out = (struct values){json};
         return true;
     case SCHEMA_A:

@@ -20,6 +20,7 @@
  *     SET_OF(w)  unsigned, 1 << word for each one      0
  *     TEXTS      struct texts                          empty
  *     VALUES     struct values                         empty
+ *     VALUE_LIST the same, of an array                 empty
  *     A(o)       struct o                              const struct o *, NULL
  *     LIST(o)    {count, const struct o *items}        empty
  *
@@ -42,7 +43,7 @@
 
 struct texts {
     size_t count;
-    const char *const *items;
+    const char *const *items; /* ends with NULL, like an argv; NULL if the member is absent */
 };
 
 /* Iterates over anything with `count` and `items`; `item` is a pointer. */
@@ -60,6 +61,7 @@ enum schema_type {
     SCHEMA_SET_OF,
     SCHEMA_TEXTS,
     SCHEMA_VALUES,
+    SCHEMA_VALUE_LIST,
     SCHEMA_A,
     SCHEMA_LIST
 };

@@ -354,7 +354,7 @@ int command_main(int argc, char **argv)
     if (strcmp(argv[1], "--completion") == 0)
         return print(manual_completion);
     if (strcmp(argv[1], "--version") == 0) {
-        puts("ordeal " ORDEAL_VERSION);
+        printf("ordeal %s\n", ordeal_version);
         return EXIT_PASS;
     }
     const struct command *command = find_command(argc - 1, argv + 1, &words);

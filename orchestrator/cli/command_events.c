@@ -1,45 +1,74 @@
 /* SPDX-License-Identifier: MIT */
-/* `ordeal events [NAME]`: the format of the journal, from the table that writes and reads it. */
+/* `ordeal events` and `ordeal protocol`: two formats, from the tables that write and read them. */
 #include <stdio.h>
+#include <string.h>
 
 #include "lib/base/owned.h"
 #include "lib/data/wrap.h"
+#include "lib/protocol/protocol.h"
 #include "orchestrator/cli/command.h"
 #include "orchestrator/record/events.h"
 
-enum { WIDTH = 100 };
+enum { WIDTH = 100, NAME_WIDTH = 22 };
 
-static void put_event(struct buffer *text, const struct event_type *type)
+/* Prints the text. It is empty if the invocation names something that the table lacks. */
+static int print(const struct buffer *text, const struct invocation *invocation, const char *kind,
+                 const char *command)
 {
-    buffer_printf(text, "%-18s", type->name);
-    wrap_text(text, type->help, 18, WIDTH);
+    struct error err = {0};
+
+    fputs(buffer_text(text), stdout);
+    if (text->length > 0)
+        return EXIT_PASS;
+    error_set(&err, STATUS_USAGE, "there is no %s %s", kind, invocation_argument(invocation, 0));
+    error_hint(&err, "`ordeal %s` lists them.", command);
+    return command_fail(&err);
+}
+
+/* Adds the entry's line if it was asked for, and returns whether its members were, too. */
+static bool put_entry(struct buffer *text, const struct invocation *invocation, const char *name,
+                      const char *help)
+{
+    bool named = invocation_count(invocation) == 1;
+
+    if (named && strcmp(invocation_argument(invocation, 0), name) != 0)
+        return false;
+    buffer_printf(text, "%-*s ", NAME_WIDTH - 1, name);
+    wrap_text(text, help, NAME_WIDTH, WIDTH);
+    return named || invocation_flag(invocation, "verbose");
 }
 
 static int run_events(const struct invocation *invocation)
 {
     OWNED_BUFFER struct buffer text = BUFFER(1 << 20);
-    const char *name =
-        invocation_count(invocation) == 1 ? invocation_argument(invocation, 0) : NULL;
-    struct error err = {0};
 
-    if (name != NULL && event_kind_of(name) == EVENT_KINDS) {
-        error_set(&err, STATUS_USAGE, "there is no event %s", name);
-        error_hint(&err, "`ordeal events` lists them.");
-        return command_fail(&err);
-    }
-    for (enum event_kind kind = 0; kind < EVENT_KINDS; kind++) {
-        if (name != NULL && kind != event_kind_of(name))
+    for (const struct event_type *type = event_types; type < event_types + EVENT_KINDS; type++)
+        if (put_entry(&text, invocation, type->name, type->help))
+            schema_describe(type->schema(), 2, &text);
+    return print(&text, invocation, "event", "events");
+}
+
+static int run_protocol(const struct invocation *invocation)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(1 << 20);
+
+    for (size_t i = 0; i < METHOD_COUNT; i++) {
+        const struct protocol_method *method = &protocol_methods[i];
+
+        if (!put_entry(&text, invocation, method->name, method->help))
             continue;
-        put_event(&text, &event_types[kind]);
-        if (name != NULL || invocation_flag(invocation, "verbose"))
-            schema_describe(event_types[kind].schema(), 2, &text);
+        if ((method->flags & NOTIFIED) == 0)
+            buffer_printf(&text, "  request%s%s\n", (method->flags & JOB) != 0 ? ", a job" : "",
+                          (method->flags & NO_SESSION) != 0 ? ", needs no session" : "");
+        schema_describe(method->request(), 4, &text);
+        buffer_puts(&text, (method->flags & NOTIFIED) != 0 ? "  notification\n" : "  reply\n");
+        schema_describe(method->reply(), 4, &text);
     }
-    fputs(buffer_text(&text), stdout);
-    return EXIT_PASS;
+    return print(&text, invocation, "method", "protocol");
 }
 
 static const struct command_option options[] = {
-    {.name = "verbose", .letter = 'v', .help = "show the members of every event"},
+    {.name = "verbose", .letter = 'v', .help = "show the members of every entry"},
     {.name = NULL},
 };
 
@@ -54,4 +83,15 @@ const struct command command_events = {
             "boot clock in ns), event (its name) and the members of that event.",
     .options = options,
     .run = run_events,
+};
+
+const struct command command_protocol = {
+    .name = "protocol",
+    .arguments = "[METHOD]",
+    .minimum = 0,
+    .maximum = 1,
+    .summary = "list the agent's methods, or describe one",
+    .text = "Members whose names end in _ns are times on the node's boot clock.",
+    .options = options,
+    .run = run_protocol,
 };

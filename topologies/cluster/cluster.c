@@ -114,15 +114,18 @@ static void on_beat(void *argument, enum status status, const json_t *result,
         return;
     }
     const struct cluster_options *options = &link->cluster->options;
-    const json_t *halted = json_object_get(result, "halted");
-    int64_t boot_ns = json_number(result, "boot_ns", 0), received_ns = clock_boot_ns();
-    if (json_is_object(halted) && options->events.notification != NULL)
-        options->events.notification(options->argument, link->node, "node.halted", halted);
+    if (options->no_session)
+        return;
+    int64_t received_ns = clock_boot_ns();
     int64_t wall_ns = clock_wall_ns() - (received_ns - link->beat_sent_ns) / 2;
-    link->wall_ahead_ms = json_number(result, "wall_ns", wall_ns) / NS_PER_MS - wall_ns / NS_PER_MS;
-    if (boot_ns != 0)
-        estimate_clock(link, link->beat_sent_ns, received_ns, boot_ns);
-    tell_heartbeat(link, silence_ns(link, received_ns), json_number(result, "guardian_ns", -1));
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct heartbeat_reply *beat = REPLY_OF(arena, heartbeat, result);
+    if (beat->halted.json != NULL && options->events.notification != NULL)
+        options->events.notification(options->argument, link->node, "node.halted",
+                                     values_in(beat->source, "halted").json);
+    link->wall_ahead_ms = beat->wall_ns / NS_PER_MS - wall_ns / NS_PER_MS;
+    estimate_clock(link, link->beat_sent_ns, received_ns, beat->boot_ns);
+    tell_heartbeat(link, silence_ns(link, received_ns), beat->guardian_ns);
     if (link->quick_beats > 0 && link->state == LINK_READY) {
         link->quick_beats--;
         send_beat(link);
@@ -236,15 +239,17 @@ static void on_session(void *argument, enum status status, const json_t *result,
 
 static enum status check_hello(struct link *link, const json_t *result, struct error *err)
 {
-    const char *node = json_text(result, "node", "");
-    const char *boot_id = json_text(result, "boot_id", "");
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct hello_reply *hello = REPLY_OF(arena, hello, result);
+    const char *boot_id = hello->boot_id;
 
-    if (strcmp(node, link->node->name) != 0)
+    snprintf(link->version, sizeof link->version, "%s", hello->version);
+    if (strcmp(hello->node, link->node->name) != 0)
         return error_set(err, STATUS_PROTOCOL,
-                         "the agent at this address identifies itself as \"%s\"", node);
-    if (json_number(result, "protocol", 0) != RPC_PROTOCOL) {
+                         "the agent at this address identifies itself as \"%s\"", hello->node);
+    if (hello->protocol != RPC_PROTOCOL) {
         error_set(err, STATUS_PROTOCOL, "the agent uses protocol version %" PRId64 ", expected %d",
-                  json_number(result, "protocol", 0), RPC_PROTOCOL);
+                  hello->protocol, RPC_PROTOCOL);
         error_hint(err, "Install the same version of ordeal and ordeald.");
         return STATUS_PROTOCOL;
     }
@@ -299,21 +304,8 @@ static void on_ready(void *argument, struct rpc *rpc)
 
 static void on_message(void *argument, struct rpc *rpc, json_t *message)
 {
-    struct link *link = argument;
-    const struct cluster_options *options = &link->cluster->options;
-
     (void) rpc;
-    if (link_answer(link, message))
-        return;
-    const char *method = json_text(message, "method", NULL);
-    const struct protocol_method *known = method != NULL ? protocol_find(method) : NULL;
-    struct error error = {0};
-    if (known != NULL &&
-        protocol_check_reply(known, json_object_get(message, "params"), false, &error) != STATUS_OK)
-        link_lost(link, &error);
-    else if (method != NULL && options->events.notification != NULL)
-        options->events.notification(options->argument, link->node, method,
-                                     json_object_get(message, "params"));
+    link_receive(argument, message);
 }
 
 static void on_closed(void *argument, struct rpc *rpc, const struct error *reason)

@@ -42,6 +42,8 @@ struct cluster_events {
      */
     void (*heartbeat)(void *argument, const struct topology_node *node, int64_t took_ns,
                       int64_t guardian_ns);
+    /* A reply or notification does not fit the protocol. Its request fails, too. */
+    void (*invalid_reply)(void *argument, const struct error *reason);
 };
 
 /* An agent that does not answer a heartbeat for so long is given up, and dialled again. */
@@ -81,6 +83,8 @@ const char *cluster_run(const struct cluster *cluster);
 MUST_CHECK enum status cluster_wait_connected(struct cluster *cluster, const char *node,
                                               int64_t deadline_ns, struct error *err);
 bool cluster_connected(const struct cluster *cluster, const char *node);
+/* If the node's agent has another version: adds both versions to `err`, and how to upgrade. */
+void cluster_explain_version(const struct cluster *cluster, const char *node, struct error *err);
 /* Has the control connection to this node gone through SSH, or can it go no other way? */
 bool cluster_uses_ssh(const struct cluster *cluster, const char *node);
 /* Why a node is not connected although SSH was tried; NULL if it is connected or SSH was not. */

@@ -3,11 +3,13 @@
  * Requests to agents and who waits for them. A request ends once: by its answer, by the end of its
  * job, by its deadline or with its connection.
  */
+#include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/version.h"
 #include "lib/data/json.h"
 #include "lib/pg/setting_secrets.h"
 #include "topologies/cluster/cluster_link.h"
@@ -121,96 +123,96 @@ static struct pending *find_pending(const struct link *link, int64_t id, int64_t
     return NULL;
 }
 
-static void answer_error(struct pending *pending, const json_t *carrier)
+void cluster_explain_version(const struct cluster *cluster, const char *node, struct error *err)
 {
-    struct error error = {0};
+    const char *version = cluster_link(cluster, node)->version;
 
-    json_to_error(carrier, &error);
-    if (error.code == STATUS_OK)
-        error.code = STATUS_PROTOCOL;
-    fail(pending, &error);
+    if (version[0] == '\0' || strcmp(version, ordeal_version) == 0)
+        return;
+    error_context(err, "the agent has version %s, and the orchestrator %s", version,
+                  ordeal_version);
+    error_hint(err, "Run `ordeal deploy` to upgrade the agents.");
 }
 
-/* The agent's last words: why it closes the connection. */
-static void answer_farewell(struct link *link, const json_t *carrier)
+/* Of a response, whose `data` has the error, or of job.done. */
+static struct error read_error(const struct link *link, const json_t *carrier)
 {
     const json_t *data = json_object_get(carrier, "data");
+    int64_t code = json_number(carrier, "code", 0);
     struct error error = {0};
 
     json_to_error(json_is_object(data) ? data : carrier, &error);
-    link_lost(link, &error);
+    if (error.code == STATUS_OK)
+        error.code = STATUS_PROTOCOL;
+    if (code == RPC_CODE_METHOD || code == RPC_CODE_PARAMS)
+        cluster_explain_version(link->cluster, link->node->name, &error);
+    return error;
 }
 
-/* {"job": N} and nothing else: the result comes later. */
-static bool names_job(const json_t *result, int64_t *ret_job)
+/* Every reply and notification passes here before anything can use or record it. */
+static enum status check_reply(const struct link *link, const char *name, json_t *reply,
+                               struct error *err)
 {
-    if (json_object_size(result) != 1 || !json_is_integer(json_object_get(result, "job")))
-        return false;
-    *ret_job = json_number(result, "job", 0);
-    return *ret_job != 0;
+    const struct cluster_options *options = &link->cluster->options;
+    const struct protocol_method *method = protocol_find(name);
+
+    setting_secrets_hide(reply);
+    if (method == NULL || protocol_check_reply(method, reply, false, err) == STATUS_OK)
+        return STATUS_OK;
+    cluster_explain_version(link->cluster, link->node->name, err);
+    error_context(err, "%s: %s", link->node->name, name);
+    if (options->events.invalid_reply != NULL)
+        options->events.invalid_reply(options->argument, err);
+    return STATUS_PROTOCOL;
 }
 
-/* Every result passes here, from an agent of any release, before anything can record it. */
-static void answer_result(struct pending *pending, json_t *result)
+/* `outcome` is a response or the parameters of job.done. Without `pending`, its caller gave up. */
+static void answer(struct pending *pending, const json_t *outcome)
 {
-    const struct protocol_method *method = protocol_find(pending->method);
+    const json_t *failure = json_object_get(outcome, "error");
+    json_t *result = json_object_get(outcome, "result");
     struct error error = {0};
 
-    setting_secrets_hide(result);
-    if (method != NULL && protocol_check_reply(method, result, false, &error) != STATUS_OK)
+    if (pending == NULL)
+        return;
+    if (failure != NULL) {
+        error = read_error(pending->link, failure);
         fail(pending, &error);
-    else
+    } else if (pending->job == 0 && json_object_size(result) == 1 &&
+               json_number(result, "job", 0) != 0) {
+        pending->job = json_number(result, "job", 0);
+    } else if (check_reply(pending->link, pending->method, result, &error) != STATUS_OK) {
+        finish(pending, error.code, NULL, &error);
+    } else {
         finish(pending, STATUS_OK, result, NULL);
-}
-
-static void answer_response(struct link *link, const json_t *message)
-{
-    struct pending *pending = find_pending(link, json_number(message, "id", 0), 0);
-    const json_t *error = json_object_get(message, "error");
-
-    if (error != NULL && json_is_null(json_object_get(message, "id"))) {
-        answer_farewell(link, error);
-        return;
     }
-    if (pending == NULL)
-        return; /* its caller gave up */
-    if (error != NULL) {
-        const json_t *data = json_object_get(error, "data");
-        answer_error(pending, json_is_object(data) ? data : error);
-        return;
-    }
-    json_t *result = json_object_get(message, "result");
-    if (!names_job(result, &pending->job))
-        answer_result(pending, result);
 }
 
-static void answer_job(struct link *link, const json_t *params)
+void link_receive(struct link *link, const json_t *message)
 {
-    int64_t job = json_number(params, "job", 0);
-    struct pending *pending = job != 0 ? find_pending(link, 0, job) : NULL;
-    const json_t *error = json_object_get(params, "error");
-
-    if (pending == NULL)
-        return;
-    if (json_is_object(error))
-        answer_error(pending, error);
-    else
-        answer_result(pending, json_object_get(params, "result"));
-}
-
-bool link_answer(struct link *link, const json_t *message)
-{
+    const struct cluster_options *options = &link->cluster->options;
     const char *method = json_text(message, "method", NULL);
+    json_t *params = json_object_get(message, "params");
+    struct error error = {0};
 
-    if (method == NULL) {
-        answer_response(link, message);
-        return true;
+    if (method == NULL && json_is_null(json_object_get(message, "id"))) {
+        /* The agent says why it closes the connection. */
+        error = read_error(link, json_object_get(message, "error"));
+        link_lost(link, &error);
+        return;
     }
-    if (strcmp(method, "job.done") != 0)
-        return false;
-    const json_t *params = json_object_get(message, "params");
-    answer_job(link, params);
-    return json_object_get(params, "output") == NULL; /* that is for whoever keeps the logs */
+    if (method == NULL) {
+        answer(find_pending(link, json_number(message, "id", 0), 0), message);
+        return;
+    }
+    if (strcmp(method, "job.done") == 0) {
+        answer(find_pending(link, 0, json_number(params, "job", 0)), params);
+        if (json_object_get(params, "output") == NULL) /* that goes to the run's logs */
+            return;
+    }
+    if (check_reply(link, method, params, &error) == STATUS_OK &&
+        options->events.notification != NULL)
+        options->events.notification(options->argument, link->node, method, params);
 }
 
 /* ---- callers ---- */
@@ -254,8 +256,7 @@ void cluster_post(struct cluster *cluster, const char *node, const char *method,
 {
     struct link *link = cluster_link(cluster, node);
 
-    if (link == NULL)
-        abort(); /* names come from the topology; another one is a bug of the caller */
+    assert(link != NULL);
     if (link->state == LINK_READY) {
         link_request(link, method, params, timeout_ms, done, argument);
         return;

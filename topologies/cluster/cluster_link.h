@@ -61,6 +61,7 @@ struct link {
     int64_t silent_since_ns; /* the agent was lost, and owes an answer since then; 0: it does not */
     int quick_beats;         /* left to send at once, for a first estimate of the clock */
     char boot_id[BOOT_ID_SIZE];
+    char version[64]; /* of the agent; empty before its first hello */
     bool clock_known;
     int64_t offset_ns, error_ns, estimated_ns;
     int64_t wall_ahead_ms; /* of its wall clock, at the last heartbeat */
@@ -96,8 +97,8 @@ MUST_CHECK enum status cluster_resolve(struct cluster *cluster, struct error *er
 /* Send on this link whatever its state; calls `done` once, later. */
 void link_request(struct link *link, const char *method, json_t *params, int64_t timeout_ms,
                   request_done *done, void *argument);
-/* A response or job.done; false when the message is something else. */
-bool link_answer(struct link *link, const json_t *message);
+/* Checks a response or notification against the protocol, and passes it on. */
+void link_receive(struct link *link, const json_t *message);
 /* Everything that waits for this link fails with this reason. */
 void link_fail_requests(struct link *link, const struct error *reason);
 /* The connection is over or unusable; another attempt follows unless the session was closed. */

@@ -88,17 +88,16 @@ START_TEST(unknown_things_are_refused)
 {
     ck_assert_str_eq(agent_refusal(peer, "shell", NULL),
                      "unsupported: this agent has no method 'shell'");
-    ck_assert_str_eq(agent_refusal(peer, "hello", NULL),
-                     "invalid: hello: parameter 'protocol' is missing");
+    ck_assert_str_eq(agent_refusal(peer, "hello", NULL), "invalid: hello: \"protocol\" is missing");
     ck_assert_str_eq(agent_refusal(peer, "hello", json_pack("{s:s}", "protocol", "1")),
-                     "invalid: hello: parameter 'protocol' is not an integer");
+                     "invalid: hello: \"protocol\" is not an integer");
     ck_assert_str_eq(
         agent_refusal(peer, "hello", json_pack("{s:i, s:i}", "protocol", 1, "debug", 1)),
-        "invalid: hello: unknown parameter 'debug'");
+        "invalid: hello: \"debug\" is unknown");
     open_session(peer, "run-1");
     ck_assert_str_eq(
         agent_refusal(peer, "file.list", json_pack("{s:s%}", "run", "run-1\0x", (size_t) 7)),
-        "invalid: file.list: parameter 'run' is not text");
+        "invalid: file.list: \"run\" is not a string");
 }
 END_TEST
 

@@ -99,7 +99,9 @@ static bool serve_session(struct fake *fake, const char *method, const json_t *m
         if (fake->refuse_session)
             answer_failure(fake, message, STATUS_CONFLICT, "run x is active here");
         else
-            answer(fake, message, json_object());
+            answer(fake, message,
+                   json_pack("{s:s, s:s, s:s, s:[]}", "node", fake->name, "version", "1", "boot_id",
+                             "b", "open"));
     } else if (strcmp(method, "session.close") == 0) {
         fake->closed++;
         answer(fake, message, json_object());
@@ -107,7 +109,9 @@ static bool serve_session(struct fake *fake, const char *method, const json_t *m
         fake->heartbeats++;
         if (!fake->mute_heartbeats)
             answer(fake, message,
-                   json_pack("{s:I, s:i}", "boot_ns", (json_int_t) skewed_ns(), "guardian_ns", 42));
+                   json_pack("{s:I, s:I, s:s, s:[], s:n, s:i}", "boot_ns", (json_int_t) skewed_ns(),
+                             "wall_ns", (json_int_t) clock_wall_ns(), "boot_id", "b", "faults",
+                             "halted", "guardian_ns", 42));
     } else {
         return false;
     }
