@@ -2,6 +2,11 @@
 /*
  * What the checks `latency` and `throughput` have in common: one measure of the workload's service,
  * at the end of the load and while faults hold, in percent of that of the baseline.
+ *
+ * The error of a p99 is its sampling error: the number of slower writes varies by its square root.
+ * That of a rate is the standard error of the mean of 250 ms intervals. `during` runs from the
+ * observed effect of a fault until its undo begins, and includes writes that were due then and
+ * answered later; with only one-shot faults it is inconclusive.
  */
 #ifndef ORDEAL_ORCHESTRATOR_CHECKS_AGAINST_BASELINE_H
 #define ORDEAL_ORCHESTRATOR_CHECKS_AGAINST_BASELINE_H

@@ -3,6 +3,11 @@
  * The archive has no hole: from the base backup to the last finished segment each one is there
  * once, whole, of this server, and goes on where the one before it ended, through every failover;
  * and so is the history file of each timeline. By what the objects hold, never by counters.
+ *
+ * If the primary still has a segment, both copies must be equal up to their last record. When the
+ * archive is read through restore_command, a file that the archiver repeatedly fails to fetch while
+ * it fetches others is damaged, and other errors are inconclusive. Duplicates are not seen that
+ * way, and of other timelines only the next one.
  */
 #include <inttypes.h>
 #include <stdio.h>

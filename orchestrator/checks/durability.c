@@ -3,7 +3,14 @@
  * Every acknowledged commit is there, and nothing is there that was not committed.
  *
  * The ledgers say what each client meant and was told; the present sets say what each node holds
- * after the run. docs/verdicts.md has the definitions.
+ * after the run.
+ *
+ * A transaction with wrong rows does not also count as lost. A read counts only if it came before
+ * any newer timeline was promoted or acknowledged a write. Under `local`, losing a commit made with
+ * synchronous_commit = off fails. `promote: allow-loss` is named as a cause, but still breaks the
+ * promise. If the warning of a weak commit would have been hidden, the check is inconclusive. The
+ * ledger of a worker that is reported dead may be cut off; the transactions that it had reserved
+ * are then in doubt.
  */
 #include <inttypes.h>
 #include <string.h>

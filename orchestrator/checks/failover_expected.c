@@ -1,5 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* Did a failover happen when, and only when, the scenario expects one? */
+/*
+ * Did a failover happen when, and only when, the scenario expects one?
+ *
+ * Faults of one step, or within one outage, share a failover. One without a fault since the
+ * previous failover always fails the check. A new timeline on the same node is a restart in place,
+ * which neither satisfies `failover: yes` nor violates `failover: no`. A switchover counts like a
+ * one-shot fault, and a refused one never passes.
+ */
 #include <string.h>
 
 #include "orchestrator/analysis/outage/endpoint_cause.h"

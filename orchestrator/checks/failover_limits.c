@@ -1,5 +1,19 @@
 /* SPDX-License-Identifier: MIT */
-/* Each outage against its limit, and whether the evidence for that is complete. */
+/*
+ * Each outage against its limit, and whether the evidence for that is complete.
+ *
+ * Under `writes: stall` and `may-stall` the limit counts from the end of the fault: its undo, the
+ * last boot that the undo causes, or for a one-shot fault the first sign that one of its nodes is
+ * back. Under `stall`, a commit fails the check if those nodes were still seen down after it, and
+ * makes it inconclusive if it came more than 2.5 s before their return.
+ *
+ * After a failover or an outage, the workload clients that committed before must commit again
+ * within the length of the outage plus 2 s. None is a failure; only some is inconclusive.
+ *
+ * Each end of a gap between new connections is uncertain by one period of their probe. The gap is
+ * an outage if an attempt failed or timed out, and it outlasted that of established sessions by
+ * more than one period.
+ */
 #include <inttypes.h>
 
 #include "lib/base/clock.h"

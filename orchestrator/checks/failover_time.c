@@ -3,6 +3,18 @@
  * How long writes were unavailable, and how long a failover took, with the error of both.
  *
  * All instants are on the client node's clock. Each time is an interval (interval.h).
+ *
+ * An outage lasted at most as long as its gap, or longer if the acknowledgement before it was read
+ * late. It lasted at least as long as the gap without the stalls of the load and without the
+ * uncertainty of its two ends (outage_edges.c). It ended between the last failed attempt and the
+ * start of the first successful write; that interval is the error of its end.
+ *
+ * A gap is called an outage if writes never resumed. Otherwise it must exceed three probe intervals
+ * without the stalls, and reach `blind-after` or contain a failed attempt or a new timeline.
+ *
+ * A failover counts from the onset of the last fault that began between the previous failover and
+ * the end of writes; a step that expects a failover takes precedence. A fault that builds up, such
+ * as memory pressure, counts from the former primary's last commit in the final history.
  */
 #include <string.h>
 

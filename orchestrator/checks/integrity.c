@@ -3,6 +3,10 @@
  * Pages, backups and indexes are sound: pg_checksums on every stopped standby, a verified base
  * backup of the primary, amcheck on the declared scope. The run did the work within its budget;
  * this judges what it recorded, and misses what it did not.
+ *
+ * A step that is missing, ends with an error, exceeds the budget or examines nothing is
+ * inconclusive. An error of amcheck is a finding only if its SQLSTATE is of class XX or says that a
+ * file is missing.
  */
 #include <inttypes.h>
 #include <string.h>

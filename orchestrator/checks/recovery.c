@@ -2,6 +2,10 @@
 /*
  * Every member is back: streaming on the final timeline, slots active, and not short of memory any
  * more, within the bound.
+ *
+ * If the samples end before the memory of a node is back, the check fails when `max` has passed by
+ * then, and is otherwise inconclusive. A node without samples of the second before the first fault,
+ * or of 2 s of the recovery, is listed as not evaluated.
  */
 #include "lib/base/clock.h"
 #include "lib/base/units.h"

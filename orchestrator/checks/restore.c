@@ -6,6 +6,11 @@
  *
  * A commit's own position is not known. It lies behind the one that its transaction read, and
  * before those that were read by transactions which began after its acknowledgement.
+ *
+ * A commit that may lie on either side of the restore's end is ignored. The check is inconclusive
+ * if more than one complete segment was waiting to be archived, or if `rate` is set and no data
+ * passed the proxy. The run switches the segment every 5 s while a fault on the archive is active,
+ * unless one is waiting or the scenario erases a volume.
  */
 #include <inttypes.h>
 #include <stdio.h>

@@ -7,6 +7,17 @@
  * sending and its acknowledgement, so a writer certainly wrote after another one began only when
  * it was *sent* a commit after the other's first acknowledgement: an answer that was delayed by a
  * freeze is no second writer. What may have happened in gaps of the probes is in second_writer.h.
+ *
+ * Weak commits count as acknowledged. In a gap, only these rule a node out as a writer:
+ * - A session found it in recovery, and the same postmaster rejected a later probe with 25006.
+ * - Consecutive process samples show a startup process and no WAL writer, or no running server.
+ * - A fault that powers it off or freezes all of PostgreSQL was observed as active, or it was
+ *   fenced by power, and neither the undo nor the recovery had begun.
+ * - Consecutive samples show a primary that needs a synchronous standby, has none and writes no
+ *   WAL.
+ *
+ * A fault or fence is no evidence if the server answered a probe meanwhile, or once a later step
+ * acts on the node. The clock error is taken off both ends of each period.
  */
 #include <inttypes.h>
 #include <sys/param.h>
