@@ -13,6 +13,7 @@
 
 #include "faults/fault.h"
 #include "lib/base/owned.h"
+#include "lib/base/units.h"
 #include "tests/support/suite.h"
 
 #define FOLDER "docs/faults"
@@ -69,6 +70,18 @@ static void read_list(const char *name, const char *heading, struct buffer *list
     }
 }
 
+/* With its unit, as a scenario would give it. */
+static void write_limit(const struct param *param, int64_t limit, struct buffer *row)
+{
+    OWNED_JSON json_t *value = json_integer(limit);
+    char text[32];
+
+    if (param->type == PARAM_DURATION)
+        buffer_puts(row, units_duration_text(limit, text, sizeof text));
+    else
+        param_text(param, value, row);
+}
+
 static void write_type(const struct param *param, struct buffer *row)
 {
     buffer_puts(row, param_type_name(param->type));
@@ -77,11 +90,14 @@ static void write_type(const struct param *param, struct buffer *row)
         for (const char *c = param->choices; *c != '\0'; c++)
             buffer_printf(row, "%s%.1s", *c == '|' ? ", " : "", *c == '|' ? "" : c);
     }
-    if (param->maximum == INT64_MAX)
-        buffer_printf(row, ", at least %lld", (long long) param->minimum);
-    else if (param->minimum != 0 || param->maximum != 0)
-        buffer_printf(row, ", %lld to %lld", (long long) param->minimum,
-                      (long long) param->maximum);
+    if (param->minimum == 0 && param->maximum == 0)
+        return;
+    buffer_puts(row, param->maximum == INT64_MAX ? ", at least " : ", ");
+    write_limit(param, param->minimum, row);
+    if (param->maximum != INT64_MAX) {
+        buffer_puts(row, " to ");
+        write_limit(param, param->maximum, row);
+    }
 }
 
 static void write_item(const struct param *param, struct buffer *list)
