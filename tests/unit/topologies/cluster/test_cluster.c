@@ -140,7 +140,7 @@ static void serve(struct fake *fake, const char *method, const json_t *message)
         fake->rpc = NULL;
     } else if (strcmp(method, "shout") == 0) {
         answer(fake, message, json_object());
-        notify(fake, "load.status", json_pack("{s:i}", "acked", 5));
+        notify(fake, "shouted", json_pack("{s:i}", "acked", 5));
     } else {
         answer_failure(fake, message, STATUS_NOT_FOUND, "no such method");
     }
@@ -655,7 +655,7 @@ START_TEST(notifications_reach_the_run)
     ck_assert_int_eq(cluster_call(cluster, "n2", "shout", NULL, 1000, NULL, &err), STATUS_OK);
     ck_assert_int_eq(cluster_wait(cluster, notified, NULL, deadline_in_ms(WAIT_MS), &err),
                      STATUS_OK);
-    ck_assert_str_eq(last_notification, "n2 load.status 5");
+    ck_assert_str_eq(last_notification, "n2 shouted 5");
     stop();
 }
 END_TEST
