@@ -134,8 +134,7 @@ static int serve(void *argument)
         int64_t took_ms = (clock_boot_ns() - began_ns) / NS_PER_MS;
         if (took_ms < QUICK_QUERY_MS && deadline_passed(keep_until_ns))
             break;
-        poll(NULL, 0,
-             took_ms < REST_MAX_MS / REST_FACTOR ? (int) took_ms * REST_FACTOR : REST_MAX_MS);
+        sleep_ms(took_ms < REST_MAX_MS / REST_FACTOR ? took_ms * REST_FACTOR : REST_MAX_MS);
     }
     return 0;
 }

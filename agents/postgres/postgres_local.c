@@ -3,7 +3,6 @@
 
 #include <fcntl.h>
 #include <limits.h>
-#include <poll.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,11 +31,8 @@ enum status postgres_connect(const struct session *session, const char *address,
     if (database != NULL)
         target.database = database;
     target.application = "ordeal-control";
-    enum status status = pg_connect(&target, deadline_ns, &connection, err);
-    if (status == STATUS_OK)
-        status = pg_query(connection, "SET synchronous_commit = local", deadline_ns, NULL, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(pg_connect(&target, deadline_ns, &connection, err));
+    TRY(pg_query(connection, "SET synchronous_commit = local", deadline_ns, NULL, err));
     *ret_connection = connection;
     connection = NULL;
     return STATUS_OK;
@@ -52,20 +48,16 @@ enum status postgres_in_recovery(PGconn *connection, int64_t deadline_ns, bool *
                                  struct error *err)
 {
     char text[8];
-    enum status status = pg_query_text(connection, "SELECT pg_is_in_recovery()", deadline_ns, text,
-                                       sizeof text, err);
 
-    if (status == STATUS_OK)
-        *ret_in_recovery = text[0] == 't';
-    return status;
+    TRY(pg_query_text(connection, "SELECT pg_is_in_recovery()", deadline_ns, text, sizeof text,
+                      err));
+    *ret_in_recovery = text[0] == 't';
+    return STATUS_OK;
 }
 
 bool postgres_wait_turn(int64_t deadline_ns)
 {
-    if (deadline_passed(deadline_ns))
-        return false;
-    poll(NULL, 0, TURN_MS);
-    return true;
+    return wait_more(deadline_ns, TURN_MS);
 }
 
 int64_t postgres_deadline(int64_t deadline_ns, int64_t ms)
@@ -321,10 +313,8 @@ enum status postgres_require_stopped(const struct session *session, struct error
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct pg_processes processes = {0};
-    enum status status = pg_processes_list(arena, session->database.data, &processes, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(pg_processes_list(arena, session->database.data, &processes, err));
     if (processes.count == 0)
         return STATUS_OK;
     error_set(err, STATUS_REFUSED, "PostgreSQL is running in %s: %s, pid %d",

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Methods of the agent that control the PostgreSQL of its node (docs/protocol.md). All are
- * jobs: they block until call->deadline_ns at most. The tables are in postgres_methods.c.
+ * Methods of the agent that control the PostgreSQL of its node (lib/protocol/postgres.def). All are
+ * jobs: they block until call->deadline_ns at most.
  */
 #ifndef ORDEAL_AGENTS_POSTGRES_METHODS_H
 #define ORDEAL_AGENTS_POSTGRES_METHODS_H
@@ -9,7 +9,6 @@
 #include "agents/core/method.h"
 
 extern const struct method postgres_methods[];
-extern const struct method postgres_check_methods[];
 
 #define POSTGRES_METHOD(name)                                                                      \
     MUST_CHECK enum status name(const struct method_call *call, json_t **ret_result,               \
@@ -34,6 +33,26 @@ POSTGRES_METHOD(postgres_checksums);
 POSTGRES_METHOD(postgres_verify);
 POSTGRES_METHOD(postgres_amcheck);
 POSTGRES_METHOD(postgres_prepare);
+
+/*
+ * For other parts of the agent; each gives the reply of the method that is named.
+ * postgres.state: the server has `ask_ms` to answer, and at least 2 s.
+ */
+MUST_CHECK enum status postgres_describe(const struct session *session, int64_t ask_ms,
+                                         int64_t deadline_ns, json_t **ret_result,
+                                         struct error *err);
+/* postgres.tokens: without `compare_index`, `agree` is false. */
+MUST_CHECK enum status postgres_read_tokens(const struct session *session, bool compare_index,
+                                            int64_t deadline_ns, json_t **ret_result,
+                                            struct error *err);
+/* postgres.checksums */
+MUST_CHECK enum status postgres_check_pages(const struct session *session, const char *scope,
+                                            int64_t deadline_ns, json_t **ret_result,
+                                            struct error *err);
+/* postgres.amcheck: `restored` data was written on another host, whose collations may differ. */
+MUST_CHECK enum status postgres_check_relations(const struct session *session, const char *database,
+                                                bool restored, int64_t deadline_ns,
+                                                json_t **ret_result, struct error *err);
 
 /* In the agent, before each postgres.state: keeps a session on a server that was slow. */
 void postgres_state_before(const struct method_call *call);

@@ -113,28 +113,22 @@ static enum status ask_server(const struct method_call *call, json_t **ret_facts
 {
     OWNED_PG PGconn *connection = NULL;
     char pause[32] = "";
-    enum status status =
-        postgres_connect(call->session, NULL, NULL, call->deadline_ns, &connection, err);
 
-    if (status == STATUS_OK)
-        status = pg_query(connection, "RESET synchronous_commit", call->deadline_ns, NULL, err);
-    if (status == STATUS_OK)
-        status = postgres_query_json(connection, server_query, call->deadline_ns, ret_facts, err);
-    if (status == STATUS_OK) {
-        add_alter_system(call, connection, *ret_facts);
-        add_archiver(call, connection, *ret_facts);
-    }
-    if (status == STATUS_OK && json_flag(*ret_facts, "in_recovery", false))
-        status = pg_query_text(connection,
-                               PQserverVersion(connection) >= 140000
-                                   ? "SELECT pg_get_wal_replay_pause_state()"
-                                   : "SELECT CASE WHEN pg_is_wal_replay_paused() THEN 'paused'"
-                                     " ELSE 'not paused' END",
-                               call->deadline_ns, pause, sizeof pause, err);
-    if (status == STATUS_OK)
-        json_object_set_new(*ret_facts, "replay_pause",
-                            pause[0] != '\0' ? json_string(pause) : json_null());
-    return status;
+    TRY(postgres_connect(call->session, NULL, NULL, call->deadline_ns, &connection, err));
+    TRY(pg_query(connection, "RESET synchronous_commit", call->deadline_ns, NULL, err));
+    TRY(postgres_query_json(connection, server_query, call->deadline_ns, ret_facts, err));
+    add_alter_system(call, connection, *ret_facts);
+    add_archiver(call, connection, *ret_facts);
+    if (json_flag(*ret_facts, "in_recovery", false))
+        TRY(pg_query_text(connection,
+                          PQserverVersion(connection) >= 140000
+                              ? "SELECT pg_get_wal_replay_pause_state()"
+                              : "SELECT CASE WHEN pg_is_wal_replay_paused() THEN 'paused'"
+                                " ELSE 'not paused' END",
+                          call->deadline_ns, pause, sizeof pause, err));
+    json_object_set_new(*ret_facts, "replay_pause",
+                        pause[0] != '\0' ? json_string(pause) : json_null());
+    return STATUS_OK;
 }
 
 /* What only the workload's database knows; its absence shows in the workload's login. */
@@ -143,14 +137,10 @@ static enum status ask_database(const struct method_call *call, json_t *facts, s
     const struct session *session = call->session;
     OWNED_PG PGconn *connection = NULL;
     OWNED_JSON json_t *answer = NULL;
-    enum status status = postgres_connect(session, NULL, session->database.workload_database,
-                                          call->deadline_ns, &connection, err);
 
-    if (status == STATUS_OK)
-        status = postgres_query_json(connection, workload_database_query, call->deadline_ns,
-                                     &answer, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(postgres_connect(session, NULL, session->database.workload_database, call->deadline_ns,
+                         &connection, err));
+    TRY(postgres_query_json(connection, workload_database_query, call->deadline_ns, &answer, err));
     json_array_extend(json_object_get(facts, "own_settings"), json_object_get(answer, "functions"));
     json_object_del(answer, "functions");
     json_object_update(facts, answer);
@@ -162,11 +152,11 @@ static enum status log_in(const struct method_call *call, enum session_user user
 {
     struct pg_target target = session_target(call->session, call->session->address, user);
     OWNED_PG PGconn *connection = NULL;
-    enum status status = pg_connect(&target, call->deadline_ns, &connection, err);
 
-    if (status == STATUS_OK && user == SESSION_WORKLOAD)
-        status = postgres_query_json(connection, workload_query, call->deadline_ns, ret_view, err);
-    return status;
+    TRY(pg_connect(&target, call->deadline_ns, &connection, err));
+    if (user == SESSION_WORKLOAD)
+        TRY(postgres_query_json(connection, workload_query, call->deadline_ns, ret_view, err));
+    return STATUS_OK;
 }
 
 static void add_login(const struct method_call *call, enum session_user user, const char *name,
@@ -178,10 +168,10 @@ static void add_login(const struct method_call *call, enum session_user user, co
 
     if (view != NULL)
         json_object_set_new(facts, "workload", view);
-    json_array_append_new(json_object_get(facts, "logins"),
-                          json_pack("{s:s, s:b, s:o}", "user", name, "ok", status == STATUS_OK,
-                                    "error",
-                                    status == STATUS_OK ? json_null() : json_string(err.message)));
+    json_array_append_new(
+        json_object_get(facts, "logins"),
+        json_pack("{s:s, s:b, s:o}", "user", name, "ok", status == STATUS_OK, "error",
+                  status == STATUS_OK ? json_null() : json_lossy_string(err.message)));
 }
 
 static void add_logins(const struct method_call *call, json_t *facts)

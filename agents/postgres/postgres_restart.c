@@ -32,10 +32,8 @@ static const char *owed_name(struct arena *arena, const struct session *session)
 static enum status owe_start(int runs, const char *name, struct error *err)
 {
     char boot_id[BOOT_ID_SIZE];
-    enum status status = clock_boot_id(boot_id, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(clock_boot_id(boot_id, err));
     OWNED_FD int file = openat(runs, name, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (file < 0 || write(file, boot_id, strlen(boot_id)) != (ssize_t) strlen(boot_id))
         return error_system(err, "could not record the pending restart of PostgreSQL");
@@ -70,23 +68,16 @@ bool postgres_restart_prevented(const struct session *session, int *lock)
     return true;
 }
 
-/* The methods that an HA manager calls, with their service commands and their patience. */
-static enum status call(enum status (*method)(const struct method_call *call, json_t **ret_result,
-                                              struct error *err),
-                        const struct session *session, int64_t deadline_ns, struct error *err)
-{
-    OWNED_JSON json_t *params = json_object(), *result = NULL;
-    struct method_call request = {.session = session, .params = params, .deadline_ns = deadline_ns};
-
-    return method(&request, &result, err);
-}
-
 enum status postgres_restart(const struct session *session, int64_t deadline_ns, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_FD int runs = open_runs(session);
     const char *owed = owed_name(arena, session);
-    enum status status = STATUS_OK;
+    /* The methods that an HA manager calls, with their service commands and their patience. */
+    struct method_call call = {.session = session,
+                               .request = &(struct postgres_stop_request){0},
+                               .deadline_ns = deadline_ns};
+    OWNED_JSON json_t *stopped = NULL, *started = NULL;
 
     if (runs < 0)
         return error_system(err, "could not open the parent directory of %s", session->spool);
@@ -94,14 +85,12 @@ enum status postgres_restart(const struct session *session, int64_t deadline_ns,
         return error_set(err, STATUS_CONFLICT, "PostgreSQL on %s is being restarted or fenced",
                          session->node);
     if (pg_postmaster(session->database.data) != 0) {
-        status = owe_start(runs, owed, err);
-        if (status == STATUS_OK)
-            status = call(postgres_stop, session, deadline_ns, err);
+        TRY(owe_start(runs, owed, err));
+        TRY(postgres_stop(&call, &stopped, err));
     } else if (!start_is_owed(runs, owed))
         return STATUS_OK;
-    if (status == STATUS_OK)
-        status = call(postgres_start, session, deadline_ns, err);
-    if (status == STATUS_OK)
-        unlinkat(runs, owed, 0);
-    return status;
+    call.request = &(struct postgres_start_request){0};
+    TRY(postgres_start(&call, &started, err));
+    unlinkat(runs, owed, 0);
+    return STATUS_OK;
 }

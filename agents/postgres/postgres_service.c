@@ -24,7 +24,6 @@
 #include "agents/service/manager.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "lib/os/cgroup.h"
 #include "lib/os/program_output.h"
 
@@ -55,9 +54,10 @@ static enum status wait_all_gone(const struct session *session, int64_t deadline
         OWNED_ARENA struct arena *arena = arena_new();
         OWNED_BUFFER struct buffer text = BUFFER(1024);
         struct pg_processes processes = {0};
-        enum status status = list(arena, session, &processes, err);
-        if (status != STATUS_OK || processes.count == 0)
-            return status;
+
+        TRY(list(arena, session, &processes, err));
+        if (processes.count == 0)
+            return STATUS_OK;
         if (process_wait_gone(processes.items[0].id, deadline_ns, NULL) == STATUS_OK)
             continue;
         name_processes(&processes, &text);
@@ -81,10 +81,7 @@ static enum status prepare_log(const struct session *session, const char *path, 
 {
     uid_t uid = 0;
     gid_t gid = 0;
-    enum status status = postgres_owner(session, &uid, &gid, err);
-
-    if (status != STATUS_OK)
-        return status;
+    TRY(postgres_owner(session, &uid, &gid, err));
     OWNED_FD int fd = open(path, O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (fd < 0 || fchown(fd, uid, gid) != 0)
         return error_system(err, "could not create the server log %s", path);
@@ -315,7 +312,8 @@ enum status postgres_stop(const struct method_call *call, json_t **ret_result, s
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const struct session *session = call->session;
-    const char *mode = json_text(call->params, "mode", "fast");
+    const struct postgres_stop_request *request = call->request;
+    const char *mode = request->mode != NULL ? request->mode : "fast";
     struct pg_processes processes = {0};
 
     if (strcmp(mode, "smart") != 0 && strcmp(mode, "fast") != 0 && strcmp(mode, "immediate") != 0)
@@ -474,9 +472,10 @@ static enum status kill_for_good(const struct session *session, int64_t deadline
 {
     for (;;) {
         bool last = postgres_restart_prevented(session, lock);
-        enum status status = kill_all(session, deadline_ns, killed, hanging, err);
-        if (status != STATUS_OK || last)
-            return status;
+
+        TRY(kill_all(session, deadline_ns, killed, hanging, err));
+        if (last)
+            return STATUS_OK;
         if (!postgres_wait_turn(deadline_ns))
             return error_set(err, STATUS_TIMEOUT, "another process keeps restarting the server");
     }

@@ -11,7 +11,6 @@
 #include "agents/postgres/postgres_slots.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 
 static bool same_state(enum status status, const struct error *err, const char *sqlstate)
 {
@@ -55,15 +54,8 @@ static enum status drop_if_lost(PGconn *connection, const char *name, int64_t de
 enum status postgres_slot_ensure(PGconn *connection, const char *name, int64_t deadline_ns,
                                  struct error *err)
 {
-    enum status status = drop_if_lost(connection, name, deadline_ns, err);
-
-    return status == STATUS_OK ? create(connection, name, true, deadline_ns, err) : status;
-}
-
-static enum status create_unreserved(PGconn *connection, const char *name, int64_t deadline_ns,
-                                     struct error *err)
-{
-    return create(connection, name, false, deadline_ns, err);
+    TRY(drop_if_lost(connection, name, deadline_ns, err));
+    return create(connection, name, true, deadline_ns, err);
 }
 
 /* A slot in use (55006) is free when its walsender has ended: wait for that. */
@@ -89,45 +81,15 @@ static enum status drop(PGconn *connection, const char *name, int64_t deadline_n
     return STATUS_OK;
 }
 
-static bool contains(const json_t *names, const char *name)
+static bool contains(struct texts names, const char *name)
 {
-    size_t i;
-    const json_t *item;
-
-    json_array_foreach(names, i, item)
-    {
-        if (strcmp(json_string_value(item), name) == 0)
+    EACH (item, names)
+        if (strcmp(*item, name) == 0)
             return true;
-    }
     return false;
 }
 
-typedef enum status slot_action(PGconn *connection, const char *name, int64_t deadline_ns,
-                                struct error *err);
-
-/* For each name in the parameter `key`. */
-static enum status for_each(const struct method_call *call, PGconn *connection, const char *key,
-                            slot_action *action, struct error *err)
-{
-    const json_t *names = json_object_get(call->params, key);
-    enum status status = STATUS_OK;
-    size_t i;
-    const json_t *item;
-
-    json_array_foreach(names, i, item)
-    {
-        if (!json_is_string(item))
-            return error_set(err, STATUS_INVALID, "%s[%zu] is not a valid slot name", key, i);
-    }
-    json_array_foreach(names, i, item)
-    {
-        if (status == STATUS_OK)
-            status = action(connection, json_string_value(item), call->deadline_ns, err);
-    }
-    return status;
-}
-
-static enum status drop_others(PGconn *connection, const json_t *keep, int64_t deadline_ns,
+static enum status drop_others(PGconn *connection, struct texts keep, int64_t deadline_ns,
                                json_t *dropped, struct error *err)
 {
     OWNED_PG_RESULT PGresult *result = NULL;
@@ -148,31 +110,33 @@ static enum status drop_others(PGconn *connection, const json_t *keep, int64_t d
     return status;
 }
 
+static enum status update(const struct method_call *call, json_t *dropped, json_t **ret_slots,
+                          struct error *err)
+{
+    const struct postgres_slots_request *request = call->request;
+    OWNED_PG PGconn *connection = NULL;
+
+    TRY(postgres_connect(call->session, NULL, NULL, call->deadline_ns, &connection, err));
+    EACH (name, request->ensure)
+        TRY(postgres_slot_ensure(connection, *name, call->deadline_ns, err));
+    EACH (name, request->unreserved)
+        TRY(create(connection, *name, false, call->deadline_ns, err));
+    EACH (name, request->drop)
+        TRY(drop(connection, *name, call->deadline_ns, err));
+    if (request->drop_others)
+        TRY(drop_others(connection, request->ensure, call->deadline_ns, dropped, err));
+    return postgres_query_json(
+        connection,
+        "SELECT coalesce(json_agg(json_build_object('name', slot_name, 'active', active,"
+        " 'restart_lsn', restart_lsn::text) ORDER BY slot_name), '[]') FROM pg_replication_slots",
+        call->deadline_ns, ret_slots, err);
+}
+
 enum status postgres_slots(const struct method_call *call, json_t **ret_result, struct error *err)
 {
-    const json_t *ensure = json_object_get(call->params, "ensure");
-    OWNED_JSON json_t *dropped = json_array();
-    OWNED_JSON json_t *slots = NULL;
-    OWNED_PG PGconn *connection = NULL;
-    enum status status =
-        postgres_connect(call->session, NULL, NULL, call->deadline_ns, &connection, err);
+    OWNED_JSON json_t *dropped = json_array(), *slots = NULL;
 
-    if (status == STATUS_OK)
-        status = for_each(call, connection, "ensure", postgres_slot_ensure, err);
-    if (status == STATUS_OK)
-        status = for_each(call, connection, "unreserved", create_unreserved, err);
-    if (status == STATUS_OK)
-        status = for_each(call, connection, "drop", drop, err);
-    if (status == STATUS_OK && json_flag(call->params, "drop_others", false))
-        status = drop_others(connection, ensure, call->deadline_ns, dropped, err);
-    if (status == STATUS_OK)
-        status = postgres_query_json(
-            connection,
-            "SELECT coalesce(json_agg(json_build_object('name', slot_name, 'active', active,"
-            " 'restart_lsn', restart_lsn::text) ORDER BY slot_name), '[]')"
-            " FROM pg_replication_slots",
-            call->deadline_ns, &slots, err);
-    if (status != STATUS_OK)
+    if (update(call, dropped, &slots, err) != STATUS_OK)
         return error_context(err, "could not update the replication slots on %s",
                              call->session->node);
     *ret_result = json_pack("{s:O, s:O}", "slots", slots, "dropped", dropped);

@@ -26,11 +26,11 @@ static enum status require_standby(const struct method_call *call, PGconn *conne
                                    struct error *err)
 {
     bool in_recovery = false;
-    enum status status = postgres_in_recovery(connection, call->deadline_ns, &in_recovery, err);
 
-    if (status == STATUS_OK && !in_recovery)
+    TRY(postgres_in_recovery(connection, call->deadline_ns, &in_recovery, err));
+    if (!in_recovery)
         return error_set(err, STATUS_REFUSED, "PostgreSQL on %s is a primary", call->session->node);
-    return status;
+    return STATUS_OK;
 }
 
 static enum status alter_system(PGconn *connection, const char *setting, const char *value,
@@ -73,11 +73,8 @@ static enum status read_conninfo(PGconn *connection, int64_t deadline_ns,
 static enum status set_conninfo(PGconn *connection, const char *conninfo, int64_t deadline_ns,
                                 struct error *err)
 {
-    enum status status = alter_system(connection, "primary_conninfo", conninfo, deadline_ns, err);
-
-    return status == STATUS_OK
-               ? reload_until(connection, "primary_conninfo", conninfo, deadline_ns, err)
-               : status;
+    TRY(alter_system(connection, "primary_conninfo", conninfo, deadline_ns, err));
+    return reload_until(connection, "primary_conninfo", conninfo, deadline_ns, err);
 }
 
 struct receiver_view {
@@ -92,17 +89,14 @@ static enum status view_receiver(PGconn *connection, int64_t deadline_ns,
 {
     OWNED_PG_RESULT PGresult *result = NULL;
     struct receiver_view view = {0};
-    enum status status =
-        pg_query(connection,
+
+    TRY(pg_query(connection,
                  "SELECT (SELECT coalesce(status, 'starting') FROM pg_stat_wal_receiver LIMIT 1),"
                  " EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'walreceiver'),"
                  " pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn(),"
                  " EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'startup'"
-                 "  AND wait_event IN ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream'))",
-                 deadline_ns, &result, err);
-
-    if (status != STATUS_OK)
-        return status;
+                 " AND wait_event IN ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream'))",
+                 deadline_ns, &result, err));
     snprintf(view.status, sizeof view.status, "%s", PQgetvalue(result, 0, 0));
     view.receiving = PQgetvalue(result, 0, 1)[0] == 't' || view.status[0] != '\0';
     snprintf(view.receive_lsn, sizeof view.receive_lsn, "%s", PQgetvalue(result, 0, 2));
@@ -132,9 +126,7 @@ static enum status wait_still(PGconn *connection, int64_t deadline_ns, struct re
     int64_t still_ns = deadline_in_ms(STILL_MS);
 
     do {
-        enum status status = view_receiver(connection, deadline_ns, view, err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(view_receiver(connection, deadline_ns, view, err));
         if (view->receiving || !position_known(view) || strcmp(replayed, view->replay_lsn) != 0)
             still_ns = deadline_in_ms(STILL_MS);
         else if (deadline_passed(still_ns))
@@ -157,21 +149,17 @@ static enum status wait_still(PGconn *connection, int64_t deadline_ns, struct re
 static enum status stop_receiver(const struct method_call *call, PGconn *connection,
                                  json_t **ret_result, struct error *err)
 {
+    const struct postgres_receiver_request *request = call->request;
     struct receiver_view view = {0};
     OWNED_JSON json_t *state = NULL;
     char current[CONNINFO_SIZE];
-    enum status status = read_conninfo(connection, call->deadline_ns, current, err);
 
-    if (status == STATUS_OK)
-        status = postgres_upstream_save(call->session, current, err);
-    if (status == STATUS_OK)
-        status = set_conninfo(connection, "", call->deadline_ns, err);
-    if (status == STATUS_OK)
-        status = wait_still(connection, call->deadline_ns, &view, err);
-    if (status == STATUS_OK)
-        status = postgres_state(call, &state, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(read_conninfo(connection, call->deadline_ns, current, err));
+    TRY(postgres_upstream_save(call->session, current, err));
+    TRY(set_conninfo(connection, "", call->deadline_ns, err));
+    TRY(wait_still(connection, call->deadline_ns, &view, err));
+    TRY(postgres_describe(call->session, request->timeout_ms.value / 2, call->deadline_ns, &state,
+                          err));
     *ret_result =
         json_pack("{s:n, s:b, s:s, s:s, s:O, s:O}", "source", "streaming", 0, "receive_lsn",
                   view.receive_lsn, "replay_lsn", view.replay_lsn, "lsn",
@@ -186,25 +174,18 @@ static enum status point_receiver(const struct method_call *call, PGconn *connec
     const struct session *session = call->session;
     const struct fault_peer *peer = NULL;
     const char *passfile = NULL;
-    const char *slot = json_text(call->params, "slot", postgres_slot_name(arena, session));
+    const struct postgres_receiver_request *request = call->request;
+    const char *slot = request->slot != NULL ? request->slot : postgres_slot_name(arena, session);
     char current[CONNINFO_SIZE];
     struct receiver_view view = {0};
-    enum status status = postgres_peer(session, source, &peer, err);
 
-    if (status == STATUS_OK)
-        status = postgres_passfile(arena, session, &passfile, err);
-    if (status == STATUS_OK)
-        status = read_conninfo(connection, call->deadline_ns, current, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(postgres_peer(session, source, &peer, err));
+    TRY(postgres_passfile(arena, session, &passfile, err));
+    TRY(read_conninfo(connection, call->deadline_ns, current, err));
     const char *conninfo = postgres_upstream(arena, call, peer, current, passfile);
-    status = alter_system(connection, "primary_slot_name", slot, call->deadline_ns, err);
-    if (status == STATUS_OK)
-        status = set_conninfo(connection, conninfo, call->deadline_ns, err);
-    if (status == STATUS_OK)
-        status = view_receiver(connection, call->deadline_ns, &view, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(alter_system(connection, "primary_slot_name", slot, call->deadline_ns, err));
+    TRY(set_conninfo(connection, conninfo, call->deadline_ns, err));
+    TRY(view_receiver(connection, call->deadline_ns, &view, err));
     postgres_upstream_forget(session);
     *ret_result = json_pack("{s:s, s:b, s:s, s:s}", "source", source, "streaming",
                             strcmp(view.status, "streaming") == 0, "receive_lsn", view.receive_lsn,
@@ -215,7 +196,8 @@ static enum status point_receiver(const struct method_call *call, PGconn *connec
 enum status postgres_receiver(const struct method_call *call, json_t **ret_result,
                               struct error *err)
 {
-    const char *source = json_text(call->params, "source", NULL);
+    const struct postgres_receiver_request *request = call->request;
+    const char *source = request->source;
     OWNED_PG PGconn *connection = NULL;
     enum status status =
         postgres_connect(call->session, NULL, NULL, call->deadline_ns, &connection, err);
@@ -237,11 +219,9 @@ static enum status current_timeline(PGconn *connection, int64_t deadline_ns, uin
                                     struct error *err)
 {
     char name[32];
-    enum status status = pg_query_text(connection, "SELECT pg_walfile_name(pg_current_wal_lsn())",
-                                       deadline_ns, name, sizeof name, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(pg_query_text(connection, "SELECT pg_walfile_name(pg_current_wal_lsn())", deadline_ns, name,
+                      sizeof name, err));
     name[8] = '\0';
     *ret_timeline = (uint32_t) strtoul(name, NULL, 16);
     return STATUS_OK;
@@ -301,10 +281,9 @@ static enum status mark_last_segment(const struct method_call *call, PGconn *con
         arena_printf(arena, "%08X", (unsigned) json_number(fork, "timeline", 0)), last_byte};
 
     pg_lsn_text(pg_lsn_parse(fork_lsn(history)) - 1, last_byte);
-    enum status status =
-        pg_query_params(connection, unmarked, 2, values, call->deadline_ns, &names, err);
-    if (status != STATUS_OK || PQntuples(names) == 0)
-        return status;
+    TRY(pg_query_params(connection, unmarked, 2, values, call->deadline_ns, &names, err));
+    if (PQntuples(names) == 0)
+        return STATUS_OK;
     return postgres_write_file(call->session,
                                arena_printf(arena, "%s/pg_wal/archive_status/%s.ready",
                                             call->session->database.data, PQgetvalue(names, 0, 0)),
@@ -343,13 +322,9 @@ enum status postgres_promoted(const struct method_call *call, json_t **ret_resul
 {
     OWNED_PG PGconn *connection = NULL;
     uint32_t timeline = 0;
-    enum status status =
-        postgres_connect(call->session, NULL, NULL, call->deadline_ns, &connection, err);
 
-    if (status == STATUS_OK)
-        status = current_timeline(connection, call->deadline_ns, &timeline, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(postgres_connect(call->session, NULL, NULL, call->deadline_ns, &connection, err));
+    TRY(current_timeline(connection, call->deadline_ns, &timeline, err));
     json_decref(follow_up(call, connection, timeline));
     *ret_result = json_object();
     return STATUS_OK;

@@ -77,11 +77,6 @@ static void set(json_t *object, const char *key, json_t *value)
     json_object_set_new(object, key, value);
 }
 
-static uint32_t largest(uint32_t a, int64_t b)
-{
-    return b > (int64_t) a ? (uint32_t) b : a;
-}
-
 /* Birth time and inode of PG_VERSION: a restart and a rewind keep the file, a rebuild does not. */
 static json_t *incarnation(const struct session *session)
 {
@@ -171,10 +166,8 @@ static enum status describe_processes(const struct session *session, json_t *sta
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct pg_processes processes = {0};
-    enum status status = pg_processes_list(arena, session->database.data, &processes, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(pg_processes_list(arena, session->database.data, &processes, err));
     const struct pg_process *postmaster = postgres_postmaster(&processes);
     char letter = postmaster != NULL ? process_state(postmaster->id) : 0;
     bool frozen =
@@ -264,13 +257,12 @@ static void set_position(const struct session *session, json_t *state, const jso
     uint32_t timeline = 0;
 
     if (json_flag(answer, "in_recovery", false)) {
-        timeline = largest(timeline, json_number(answer, "checkpoint_timeline", 0));
-        timeline = largest(timeline, json_number(answer, "recovery_timeline", 0));
-        timeline =
-            largest(timeline, json_number(json_object_get(answer, "receiver"), "timeline", 0));
-        timeline = largest(timeline,
-                           postgres_segment_timeline(
-                               session, lsn, (uint64_t) json_number(answer, "segment_bytes", 0)));
+        int64_t control = MAX(json_number(answer, "checkpoint_timeline", 0),
+                              json_number(answer, "recovery_timeline", 0));
+        int64_t received = json_number(json_object_get(answer, "receiver"), "timeline", 0);
+        int64_t stored = postgres_segment_timeline(
+            session, lsn, (uint64_t) json_number(answer, "segment_bytes", 0));
+        timeline = (uint32_t) MAX(control, MAX(received, stored));
     } else {
         char digits[9] = "";
         snprintf(digits, sizeof digits, "%s", json_text(answer, "wal_file", ""));
@@ -352,35 +344,30 @@ static json_t *blank_state(void)
         "time");
 }
 
-enum status postgres_state(const struct method_call *call, json_t **ret_result, struct error *err)
+enum status postgres_describe(const struct session *session, int64_t ask_ms, int64_t deadline_ns,
+                              json_t **ret_result, struct error *err)
 {
-    const struct session *session = call->session;
-    int64_t ask_ms = MAX(ASK_MS, json_number(call->params, "timeout_ms", 0) / 2);
-    int64_t deadline_ns = postgres_deadline(call->deadline_ns, ask_ms);
+    int64_t answer_ns = postgres_deadline(deadline_ns, MAX(ASK_MS, ask_ms));
     OWNED_JSON json_t *state = blank_state();
     OWNED_JSON json_t *answer = NULL;
     struct error why = {0};
     bool may_answer = false;
 
-    enum status status = describe_processes(session, state, &may_answer, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(describe_processes(session, state, &may_answer, err));
     bool exists = file_exists(session, "PG_VERSION") && !postgres_half_restored(session);
     set(state, "data_exists", json_boolean(exists));
     set(state, "room_bytes", room(session));
     if (exists)
         set(state, "incarnation", incarnation(session));
-    if (may_answer && ask(session, deadline_ns, &answer, &why) == STATUS_OK) {
+    if (may_answer && ask(session, answer_ns, &answer, &why) == STATUS_OK) {
         take_answer(session, state, answer);
     } else {
         /* looked at again: it may have been frozen or have ended since */
-        set(state, "error", why.message[0] != '\0' ? json_string(why.message) : json_null());
+        set(state, "error", why.message[0] != '\0' ? json_lossy_string(why.message) : json_null());
         set(state, "refusal", why.detail[0] != '\0' ? json_string(why.detail) : json_null());
-        status = describe_processes(session, state, &may_answer, err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(describe_processes(session, state, &may_answer, err));
         if (exists)
-            describe_disk(session, state, postgres_deadline(call->deadline_ns, ASK_MS));
+            describe_disk(session, state, postgres_deadline(deadline_ns, ASK_MS));
     }
     set(state, "at_ns", json_integer(clock_boot_ns()));
     *ret_result = json_incref(state);

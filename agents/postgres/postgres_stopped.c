@@ -2,7 +2,6 @@
 #include "agents/postgres/postgres_stopped.h"
 
 #include <dirent.h>
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -83,7 +82,7 @@ static bool archive_it(const struct session *session, const char *command, const
     for (int tries = 0; tries < TRIES && !deadline_passed(deadline_ns); tries++) {
         if (archive_one(session, command, entry, deadline_ns))
             return true;
-        poll(NULL, 0, BETWEEN_MS); /* the pace of trying */
+        sleep_ms(BETWEEN_MS);
     }
     return false;
 }

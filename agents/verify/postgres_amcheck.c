@@ -23,21 +23,18 @@ static enum status query_flag(PGconn *connection, const char *sql, int64_t deadl
                               bool *ret_flag, struct error *err)
 {
     char text[8] = "";
-    enum status status = pg_query_text(connection, sql, deadline_ns, text, sizeof text, err);
 
-    if (status == STATUS_OK)
-        *ret_flag = text[0] == 't';
-    return status;
+    TRY(pg_query_text(connection, sql, deadline_ns, text, sizeof text, err));
+    *ret_flag = text[0] == 't';
+    return STATUS_OK;
 }
 
 /* In a schema of our own, by which a leftover is known to be ours. */
 static enum status make_extension(PGconn *connection, int64_t deadline_ns, struct error *err)
 {
     bool in_recovery = false;
-    enum status status = postgres_in_recovery(connection, deadline_ns, &in_recovery, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(postgres_in_recovery(connection, deadline_ns, &in_recovery, err));
     if (in_recovery) {
         error_set(err, STATUS_UNSUPPORTED, "extension amcheck is not installed in database %s",
                   PQdb(connection));
@@ -209,15 +206,13 @@ static bool check_relation(struct amcheck *check, const struct relation *relatio
 static enum status find_functions(struct amcheck *check, struct error *err)
 {
     OWNED_PG_RESULT PGresult *row = NULL;
-    enum status status = pg_query(
+
+    TRY(pg_query(
         check->connection,
         "SELECT extnamespace::regnamespace, extversion, EXISTS (SELECT FROM pg_proc WHERE proname ="
         " 'verify_heapam' AND pronamespace = extnamespace) FROM pg_extension"
         " WHERE extname = 'amcheck'",
-        check->deadline_ns, &row, err);
-
-    if (status != STATUS_OK)
-        return status;
+        check->deadline_ns, &row, err));
     if (PQntuples(row) != 1)
         return error_set(err, STATUS_NOT_FOUND, "extension amcheck was dropped");
     check->schema = arena_strdup(check->arena, PQgetvalue(row, 0, 0));
@@ -257,38 +252,37 @@ static enum status check_database(struct amcheck *check, struct error *err)
 static enum status clean_up(const struct session *session, const char *database, struct error *err)
 {
     OWNED_PG PGconn *connection = NULL;
-    enum status status =
-        postgres_connect(session, NULL, database, deadline_in_ms(CLEAN_UP_MS), &connection, err);
 
-    return status == STATUS_OK ? drop_extension(connection, err) : status;
+    TRY(postgres_connect(session, NULL, database, deadline_in_ms(CLEAN_UP_MS), &connection, err));
+    return drop_extension(connection, err);
 }
 
-enum status postgres_amcheck(const struct method_call *call, json_t **ret_result, struct error *err)
+enum status postgres_check_relations(const struct session *session, const char *database,
+                                     bool restored, int64_t deadline_ns, json_t **ret_result,
+                                     struct error *err)
 {
-    const char *database = json_text(call->params, "database", "");
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_PG PGconn *connection = NULL;
     bool ours = false;
-    enum status status =
-        postgres_connect(call->session, NULL, database, call->deadline_ns, &connection, err);
+    enum status status = postgres_connect(session, NULL, database, deadline_ns, &connection, err);
     struct amcheck check = {.connection = connection,
                             .arena = arena,
-                            .deadline_ns = call->deadline_ns,
-                            .restored = json_flag(call->params, "restored", false),
+                            .deadline_ns = deadline_ns,
+                            .restored = restored,
                             .problems = json_own(arena, json_array()),
                             .omitted = json_own(arena, json_array())};
 
     if (status == STATUS_OK)
-        status = ensure_extension(connection, call->deadline_ns, &ours, err);
+        status = ensure_extension(connection, deadline_ns, &ours, err);
     if (status == STATUS_OK)
         status = check_database(&check, err);
     if (ours) {
-        enum status removed = clean_up(call->session, database, status == STATUS_OK ? err : NULL);
+        enum status removed = clean_up(session, database, status == STATUS_OK ? err : NULL);
         status = status == STATUS_OK ? removed : status;
     }
     if (status != STATUS_OK)
         return error_context(err, "could not run amcheck in database %s on %s", database,
-                             call->session->node);
+                             session->node);
     *ret_result = json_pack("{s:I, s:O, s:O}", "relations", check.relations, "problems",
                             check.problems, "omitted", check.omitted);
     return STATUS_OK;

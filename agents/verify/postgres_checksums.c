@@ -141,24 +141,20 @@ static enum status scan_folder(struct scan *scan, struct arena *arena, const cha
         long segment = segment_of(entry->d_name);
         if (segment < 0)
             continue;
-        enum status status = scan_file(scan, arena_printf(arena, "%s/%s", folder, entry->d_name),
-                                       entry->d_name, segment, err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(scan_file(scan, arena_printf(arena, "%s/%s", folder, entry->d_name), entry->d_name,
+                      segment, err));
     }
     return STATUS_OK;
 }
 
-static enum status require_clean(const struct method_call *call, struct error *err)
+static enum status require_clean(const struct session *session, int64_t deadline_ns,
+                                 struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct postgres_control control;
-    enum status status = postgres_require_stopped(call->session, err);
 
-    if (status == STATUS_OK)
-        status = postgres_control(arena, call->session, call->deadline_ns, &control, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(postgres_require_stopped(session, err));
+    TRY(postgres_control(arena, session, deadline_ns, &control, err));
     if (!control.checksums)
         return error_set(err, STATUS_UNSUPPORTED, "the cluster has no data checksums");
     if (strncmp(control.state, "shut down", 9) != 0)
@@ -217,12 +213,12 @@ static enum status scan_database(struct scan *scan, struct arena *arena,
 }
 
 /* The number of a database was noted by the preflight, since a stopped server cannot be asked. */
-static enum status check_database(const struct method_call *call, const char *database,
+static enum status check_database(const struct session *session, const char *database,
                                   struct scan *scan, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *databases = NULL;
-    const char *noted = arena_printf(arena, "%s/databases.json", call->session->spool);
+    const char *noted = arena_printf(arena, "%s/databases.json", session->spool);
     enum status status = json_read_file(noted, &databases, err);
 
     if (status != STATUS_OK) {
@@ -234,7 +230,7 @@ static enum status check_database(const struct method_call *call, const char *da
     if (oid == 0)
         return error_set(err, STATUS_NOT_FOUND,
                          "database \"%s\" did not exist when the run started", database);
-    return scan_database(scan, arena, &call->session->database, oid, err);
+    return scan_database(scan, arena, &session->database, oid, err);
 }
 
 static json_int_t number_after(const char *text, const char *label)
@@ -244,13 +240,13 @@ static json_int_t number_after(const char *text, const char *label)
     return at == NULL ? -1 : strtoll(at + strlen(label), NULL, 10);
 }
 
-static enum status check_all(const struct method_call *call, struct scan *scan, struct error *err)
+static enum status check_all(const struct session *session, struct scan *scan, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const char *argv[] = {postgres_program(arena, call->session, "pg_checksums"), "--check", "-D",
-                          call->session->database.data, NULL};
+    const char *argv[] = {postgres_program(arena, session, "pg_checksums"), "--check", "-D",
+                          session->database.data, NULL};
     OWNED_RESULT struct process_result result = {0};
-    enum status status = postgres_run(call->session, argv, NULL, call->deadline_ns, &result, err);
+    enum status status = postgres_run(session, argv, NULL, scan->deadline_ns, &result, err);
     const char *output = buffer_text(&result.output);
 
     scan->blocks = number_after(output, "Blocks scanned:");
@@ -265,19 +261,18 @@ static enum status check_all(const struct method_call *call, struct scan *scan, 
     return status;
 }
 
-enum status postgres_checksums(const struct method_call *call, json_t **ret_result,
-                               struct error *err)
+enum status postgres_check_pages(const struct session *session, const char *scope,
+                                 int64_t deadline_ns, json_t **ret_result, struct error *err)
 {
-    const char *scope = json_text(call->params, "scope", "all");
     OWNED_JSON json_t *problems = json_array();
-    struct scan scan = {.problems = problems, .deadline_ns = call->deadline_ns};
-    enum status status = require_clean(call, err);
+    struct scan scan = {.problems = problems, .deadline_ns = deadline_ns};
+    enum status status = require_clean(session, deadline_ns, err);
 
     if (status == STATUS_OK)
-        status = strcmp(scope, "all") == 0 ? check_all(call, &scan, err)
-                                           : check_database(call, scope, &scan, err);
+        status = strcmp(scope, "all") == 0 ? check_all(session, &scan, err)
+                                           : check_database(session, scope, &scan, err);
     if (status != STATUS_OK)
-        return error_context(err, "could not verify the checksums on %s (%s)", call->session->node,
+        return error_context(err, "could not verify the checksums on %s (%s)", session->node,
                              scope);
     *ret_result = json_pack("{s:I, s:I, s:s, s:O}", "blocks", scan.blocks, "bad", scan.bad, "scope",
                             scope, "problems", problems);

@@ -201,25 +201,22 @@ static enum status copy_rows(PGconn *connection, const char *source, int64_t dea
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct reader reader = {.fold = fold};
-    enum status status =
-        pg_copy_out(connection, arena_printf(arena, "COPY %s TO STDOUT (FORMAT binary)", source),
-                    deadline_ns, take_message, &reader, err);
 
-    if (status == STATUS_OK && !reader.ended)
-        status = error_set(err, STATUS_PROTOCOL, "the COPY data of ordeal.journal has no trailer");
-    if (status == STATUS_OK && !present_fold_end(fold))
-        status = error_system(err, "could not write the list of commits present on this node");
-    return status;
+    TRY(pg_copy_out(connection, arena_printf(arena, "COPY %s TO STDOUT (FORMAT binary)", source),
+                    deadline_ns, take_message, &reader, err));
+    if (!reader.ended)
+        return error_set(err, STATUS_PROTOCOL, "the COPY data of ordeal.journal has no trailer");
+    if (!present_fold_end(fold))
+        return error_system(err, "could not write the list of commits present on this node");
+    return STATUS_OK;
 }
 
 static enum status run_scan(PGconn *connection, const struct scan *scan, int64_t deadline_ns,
                             struct present_fold *fold, struct error *err)
 {
-    enum status status = pg_query(connection, scan->settings, deadline_ns, NULL, err);
-
-    if (status == STATUS_OK)
-        status = require_plan(connection, scan, deadline_ns, err);
-    return status == STATUS_OK ? copy_rows(connection, IN_ORDER, deadline_ns, fold, err) : status;
+    TRY(pg_query(connection, scan->settings, deadline_ns, NULL, err));
+    TRY(require_plan(connection, scan, deadline_ns, err));
+    return copy_rows(connection, IN_ORDER, deadline_ns, fold, err);
 }
 
 /* --- the file --------------------------------------------------------------------------------- */
@@ -261,17 +258,17 @@ static enum status enter_schema(PGconn *connection, const char *run, int64_t dea
                                 struct error *err)
 {
     char name[POSTGRES_SCHEMA_SIZE], sql[POSTGRES_SCHEMA_SIZE + 32];
-    enum status status = postgres_schema_of(connection, run, deadline_ns, name, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(postgres_schema_of(connection, run, deadline_ns, name, err));
     snprintf(sql, sizeof sql, "SET LOCAL search_path = %s", name);
     return pg_query(connection, sql, deadline_ns, NULL, err);
 }
 
-/* The two folds of one snapshot. */
-struct outcome {
-    uint64_t tokens, rows, odd;
+struct reading {
+    const struct session *session;
+    int64_t deadline_ns;
+    bool compare_index;
+    uint64_t tokens, rows, odd; /* of the sequential scan */
     bool agree;
 };
 
@@ -279,112 +276,81 @@ static enum status read_heap(PGconn *connection, FILE *file, int64_t deadline_ns
                              struct present_fold **ret_fold, struct error *err)
 {
     *ret_fold = present_fold_new_unsorted(write_text, file);
-    enum status status = copy_rows(connection, AS_THEY_LIE, deadline_ns, *ret_fold, err);
-
-    if (status != STATUS_OK || !present_fold_gave_up(*ret_fold))
-        return status;
+    TRY(copy_rows(connection, AS_THEY_LIE, deadline_ns, *ret_fold, err));
+    if (!present_fold_gave_up(*ret_fold))
+        return STATUS_OK;
     present_fold_free(*ret_fold);
     *ret_fold = present_fold_new(write_text, file);
     return run_scan(connection, &sorted, deadline_ns, *ret_fold, err);
 }
 
-static bool wants_index(const struct method_call *call)
+static enum status read_both(PGconn *connection, struct reading *reading, FILE *file,
+                             struct error *err)
 {
-    return json_flag(call->params, "index", true);
-}
-
-static enum status read_both(PGconn *connection, const struct method_call *call, FILE *file,
-                             struct outcome *ret_outcome, struct error *err)
-{
-    int64_t deadline_ns = call->deadline_ns;
+    int64_t deadline_ns = reading->deadline_ns;
     OWNED_FOLD struct present_fold *heap = NULL;
     OWNED_FOLD struct present_fold *index = present_fold_new(NULL, NULL);
-    enum status status = pg_query(connection,
-                                  "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;"
-                                  "SET LOCAL max_parallel_workers_per_gather = 0;"
-                                  "SET LOCAL work_mem = '32MB'",
-                                  deadline_ns, NULL, err);
 
-    if (status == STATUS_OK)
-        status = enter_schema(connection, call->session->run, deadline_ns, err);
-    if (status == STATUS_OK)
-        status = read_heap(connection, file, deadline_ns, &heap, err);
-    if (status == STATUS_OK && wants_index(call))
-        status = run_scan(connection, &by_index, deadline_ns, index, err);
-    if (status == STATUS_OK)
-        status = pg_query(connection, "COMMIT", deadline_ns, NULL, err);
-    if (status != STATUS_OK)
-        return status;
-    *ret_outcome = (struct outcome){
-        .tokens = present_fold_tokens(heap),
-        .rows = present_fold_rows(heap),
-        .odd = present_fold_odd(heap),
-        .agree = present_fold_rows(heap) == present_fold_rows(index) &&
-                 present_fold_sum(heap) == present_fold_sum(index),
-    };
-    return STATUS_OK;
+    TRY(pg_query(connection,
+                 "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;"
+                 "SET LOCAL max_parallel_workers_per_gather = 0; SET LOCAL work_mem = '32MB'",
+                 deadline_ns, NULL, err));
+    TRY(enter_schema(connection, reading->session->run, deadline_ns, err));
+    TRY(read_heap(connection, file, deadline_ns, &heap, err));
+    if (reading->compare_index)
+        TRY(run_scan(connection, &by_index, deadline_ns, index, err));
+    reading->tokens = present_fold_tokens(heap);
+    reading->rows = present_fold_rows(heap);
+    reading->odd = present_fold_odd(heap);
+    reading->agree = reading->compare_index && reading->rows == present_fold_rows(index) &&
+                     present_fold_sum(heap) == present_fold_sum(index);
+    return pg_query(connection, "COMMIT", deadline_ns, NULL, err);
 }
 
-static enum status write_present(const struct method_call *call, const json_t *state,
-                                 const char *path, struct outcome *ret_outcome, struct error *err)
+static enum status write_present(struct reading *reading, const char *path, struct error *err)
 {
-    const struct session *session = call->session;
-    OWNED_FILE FILE *file = fopen(path, "we");
+    const struct session *session = reading->session;
+    int64_t deadline_ns = reading->deadline_ns;
+    OWNED_JSON json_t *state = NULL;
     OWNED_PG PGconn *connection = NULL;
 
+    TRY(postgres_describe(session, deadline_left_ms(deadline_ns) / 2, deadline_ns, &state, err));
+    if (!json_flag(state, "accepting", false))
+        return error_set(err, STATUS_UNREACHABLE, "PostgreSQL is not responding: %s",
+                         json_text(state, "error", "the server is down"));
+    OWNED_FILE FILE *file = fopen(path, "we");
     if (file == NULL)
         return error_system(err, "could not create %s", path);
-    enum status status = postgres_connect(session, NULL, session->database.workload_database,
-                                          call->deadline_ns, &connection, err);
-    if (status == STATUS_OK)
-        status = write_header(file, session, state, err);
-    if (status == STATUS_OK)
-        status = read_both(connection, call, file, ret_outcome, err);
-    if (status == STATUS_OK)
-        status = finish_file(file, ret_outcome->tokens, err);
-    return status;
+    TRY(postgres_connect(session, NULL, session->database.workload_database, deadline_ns,
+                         &connection, err));
+    TRY(write_header(file, session, state, err));
+    TRY(read_both(connection, reading, file, err));
+    return finish_file(file, reading->tokens, err);
 }
 
-/* A standby cancels readers that stand in the way of replay (40001): read again. */
-static enum status attempt(const struct method_call *call, const char *path,
-                           struct outcome *ret_outcome, struct error *err)
-{
-    enum status status = STATUS_OK;
-
-    for (int i = 0; i < ATTEMPTS; i++) {
-        OWNED_JSON json_t *state = NULL;
-        status = postgres_state(call, &state, err);
-        if (status == STATUS_OK && !json_flag(state, "accepting", false))
-            status = error_set(err, STATUS_UNREACHABLE, "PostgreSQL is not responding: %s",
-                               json_text(state, "error", "the server is down"));
-        if (status == STATUS_OK)
-            status = write_present(call, state, path, ret_outcome, err);
-        if (status != STATUS_DATABASE || strcmp(err->detail, "40001") != 0)
-            break;
-    }
-    return status;
-}
-
-enum status postgres_tokens(const struct method_call *call, json_t **ret_result, struct error *err)
+enum status postgres_read_tokens(const struct session *session, bool compare_index,
+                                 int64_t deadline_ns, json_t **ret_result, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const struct session *session = call->session;
     const char *name = arena_printf(arena, "present-%s.tokens", session->node);
     const char *path = arena_printf(arena, "%s/%s", session->spool, name);
     const char *begun = arena_printf(arena, "%s.part", path);
-    struct outcome outcome = {0};
-    enum status status = attempt(call, begun, &outcome, err);
+    struct reading reading = {
+        .session = session, .deadline_ns = deadline_ns, .compare_index = compare_index};
+    enum status status = write_present(&reading, begun, err);
 
+    /* A standby cancels readers that stand in the way of replay (40001): read again. */
+    for (int i = 1; i < ATTEMPTS && status == STATUS_DATABASE && strcmp(err->detail, "40001") == 0;
+         i++)
+        status = write_present(&reading, begun, err);
     if (status == STATUS_OK && rename(begun, path) != 0)
         status = error_system(err, "could not rename %s", begun);
     if (status != STATUS_OK) {
         unlink(begun);
         return error_context(err, "could not read ordeal.journal on %s", session->node);
     }
-    *ret_result =
-        json_pack("{s:s, s:I, s:I, s:I}", "file", name, "tokens", (json_int_t) outcome.tokens,
-                  "rows", (json_int_t) outcome.rows, "odd", (json_int_t) outcome.odd);
-    if (wants_index(call))
-        json_object_set_new(*ret_result, "agree", json_boolean(outcome.agree));
+    *ret_result = json_pack("{s:s, s:I, s:I, s:I, s:b}", "file", name, "tokens",
+                            (json_int_t) reading.tokens, "rows", (json_int_t) reading.rows, "odd",
+                            (json_int_t) reading.odd, "agree", reading.agree);
     return STATUS_OK;
 }

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agents/postgres/postgres_methods.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
@@ -73,8 +74,11 @@ START_TEST(bench_tokens)
                                      deadline_in_ms(SCAN_MS), discard, NULL, NULL),
                          STATUS_OK);
         int64_t between_ns = clock_boot_ns();
-        OWNED_JSON json_t *result = postgres_fixture_call(fixture, 0, "postgres.tokens",
-                                                          json_pack("{s:b}", "index", false));
+        OWNED_JSON json_t *result = NULL;
+        struct error err = {0};
+        ck_assert_int_eq(postgres_read_tokens(postgres_fixture_session(fixture, 0), false,
+                                              deadline_in_ms(SCAN_MS), &result, &err),
+                         STATUS_OK);
         series_add(&reads, clock_boot_ns() - between_ns);
         series_add(&scans, between_ns - begun_ns);
         ck_assert_int_eq(json_number(result, "tokens", 0), TOKENS);

@@ -37,6 +37,7 @@ struct rejoin {
     struct data_layout layout;
     const json_t *sizes; /* of the source, as struct replacement has them */
     struct postgres_left left;
+    struct texts fetch_argv; /* of a rebuild from the archive */
 };
 
 static enum status wait_slot_free(struct rejoin *rejoin, PGconn *connection, struct error *err)
@@ -46,12 +47,13 @@ static enum status wait_slot_free(struct rejoin *rejoin, PGconn *connection, str
 
     do {
         OWNED_PG_RESULT PGresult *result = NULL;
-        enum status status = pg_query_params(
+
+        TRY(pg_query_params(
             connection,
             "SELECT active_pid FROM pg_replication_slots WHERE slot_name = $1 AND active", 1,
-            values, deadline_ns, &result, err);
-        if (status != STATUS_OK || PQntuples(result) == 0)
-            return status;
+            values, deadline_ns, &result, err));
+        if (PQntuples(result) == 0)
+            return STATUS_OK;
     } while (postgres_wait_turn(deadline_ns));
     return error_set(err, STATUS_TIMEOUT, "slot %s is still in use on %s", rejoin->slot,
                      rejoin->source->name);
@@ -67,72 +69,52 @@ static enum status prepare_source(struct rejoin *rejoin, struct error *err)
     int64_t deadline_ns = rejoin->call->deadline_ns;
     OWNED_PG PGconn *connection = NULL;
     bool in_recovery = false;
-    enum status status = postgres_connect(rejoin->session, rejoin->source->address, NULL,
-                                          deadline_ns, &connection, err);
 
-    if (status == STATUS_OK)
-        status = postgres_in_recovery(connection, deadline_ns, &in_recovery, err);
-    if (status == STATUS_OK && in_recovery)
-        status = error_set(err, STATUS_REFUSED, "%s is not a primary", rejoin->source->name);
-    if (status == STATUS_OK)
-        status = postgres_slot_ensure(connection, rejoin->slot, deadline_ns, err);
-    if (status == STATUS_OK)
-        status = wait_slot_free(rejoin, connection, err);
-    if (status == STATUS_OK)
-        status = pg_query(connection, "CHECKPOINT", deadline_ns, NULL, err);
-    return status;
+    TRY(postgres_connect(rejoin->session, rejoin->source->address, NULL, deadline_ns, &connection,
+                         err));
+    TRY(postgres_in_recovery(connection, deadline_ns, &in_recovery, err));
+    if (in_recovery)
+        return error_set(err, STATUS_REFUSED, "%s is not a primary", rejoin->source->name);
+    TRY(postgres_slot_ensure(connection, rejoin->slot, deadline_ns, err));
+    TRY(wait_slot_free(rejoin, connection, err));
+    return pg_query(connection, "CHECKPOINT", deadline_ns, NULL, err);
 }
 
-static enum status begin(struct rejoin *rejoin, int *ret_lock, struct error *err)
+static enum status begin(struct rejoin *rejoin, const char *source, int *ret_lock,
+                         struct error *err)
 {
-    const char *source = json_text(rejoin->call->params, "source", "");
-    enum status status =
-        postgres_files_lock(rejoin->session, rejoin->call->deadline_ns, ret_lock, err);
-
-    if (status == STATUS_OK)
-        status = postgres_require_stopped(rejoin->session, err);
-    if (status == STATUS_OK)
-        status = postgres_lock_files_clear(rejoin->session, rejoin->call->deadline_ns, err);
-    if (status == STATUS_OK)
-        status = postgres_peer(rejoin->session, source, &rejoin->source, err);
-    if (status == STATUS_OK && strcmp(source, rejoin->session->node) == 0)
-        status = error_set(err, STATUS_INVALID, "%s cannot replicate from itself", source);
+    TRY(postgres_files_lock(rejoin->session, rejoin->call->deadline_ns, ret_lock, err));
+    TRY(postgres_require_stopped(rejoin->session, err));
+    TRY(postgres_lock_files_clear(rejoin->session, rejoin->call->deadline_ns, err));
+    TRY(postgres_peer(rejoin->session, source, &rejoin->source, err));
+    if (strcmp(source, rejoin->session->node) == 0)
+        return error_set(err, STATUS_INVALID, "%s cannot replicate from itself", source);
     rejoin->slot = postgres_slot_name(rejoin->arena, rejoin->session);
-    if (status == STATUS_OK)
-        status = postgres_files_parents(rejoin->arena, rejoin->session, err);
-    if (status == STATUS_OK)
-        status = postgres_passfile(rejoin->arena, rejoin->session, &rejoin->passfile, err);
-    if (status == STATUS_OK)
-        status = prepare_source(rejoin, err);
-    if (status == STATUS_OK)
-        status = data_layout_read(rejoin->arena, rejoin->session, &rejoin->layout, err);
-    if (status == STATUS_OK)
-        status = own_files_keep(&rejoin->layout, err);
-    if (status == STATUS_OK)
-        rejoin->left = postgres_stopped_archive(rejoin->session, rejoin->call->deadline_ns);
+    TRY(postgres_files_parents(rejoin->arena, rejoin->session, err));
+    TRY(postgres_passfile(rejoin->arena, rejoin->session, &rejoin->passfile, err));
+    TRY(prepare_source(rejoin, err));
+    TRY(data_layout_read(rejoin->arena, rejoin->session, &rejoin->layout, err));
+    TRY(own_files_keep(&rejoin->layout, err));
+    rejoin->left = postgres_stopped_archive(rejoin->session, rejoin->call->deadline_ns);
     if (rejoin->left.left > 0)
         log_line(LOG_WARNING,
                  "%d WAL files were never archived and will be discarded with the old data",
                  rejoin->left.left);
-    return status;
+    return STATUS_OK;
 }
 
 static enum status finish(struct rejoin *rejoin, struct error *err)
 {
     int64_t deadline_ns = rejoin->call->deadline_ns;
-    enum status status = own_files_restore(&rejoin->layout, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(own_files_restore(&rejoin->layout, err));
     const char *own =
         postgres_stopped_setting(rejoin->arena, rejoin->session, "primary_conninfo", deadline_ns);
     const char *conninfo =
         postgres_upstream(rejoin->arena, rejoin->call, rejoin->source, own, rejoin->passfile);
-    status =
-        postgres_files_make_standby(rejoin->arena, rejoin->session, conninfo, deadline_ns, err);
-    if (status == STATUS_OK)
-        postgres_upstream_forget(rejoin->session);
-    return status;
+    TRY(postgres_files_make_standby(rejoin->arena, rejoin->session, conninfo, deadline_ns, err));
+    postgres_upstream_forget(rejoin->session);
+    return STATUS_OK;
 }
 
 /* The last part of what a program said goes into the detail. */
@@ -203,14 +185,10 @@ static enum status run_with_config(struct rejoin *rejoin, const char *config, st
 static enum status run_rewind(struct rejoin *rejoin, struct error *err)
 {
     const char *config = postgres_stopped_config(rejoin->arena, rejoin->session);
-    enum status status = require_rewindable(rejoin, err);
 
-    if (status == STATUS_OK)
-        status = clean_shutdown(rejoin->session, rejoin->call->deadline_ns, err);
-    if (status == STATUS_OK)
-        status = own_files_make_plain(&rejoin->layout, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(require_rewindable(rejoin, err));
+    TRY(clean_shutdown(rejoin->session, rejoin->call->deadline_ns, err));
+    TRY(own_files_make_plain(&rejoin->layout, err));
     return config != NULL ? run_with_config(rejoin, config, err) : run_pg_rewind(rejoin, err);
 }
 
@@ -223,10 +201,11 @@ static json_t *answer(const struct rejoin *rejoin, const char *how)
 
 enum status postgres_rewind(const struct method_call *call, json_t **ret_result, struct error *err)
 {
+    const struct postgres_rewind_request *request = call->request;
     OWNED_ARENA struct arena *arena = arena_new();
     struct rejoin rejoin = {.call = call, .session = call->session, .arena = arena};
     OWNED_FD int lock = -1;
-    enum status status = begin(&rejoin, &lock, err);
+    enum status status = begin(&rejoin, request->source, &lock, err);
 
     if (status == STATUS_OK)
         status = run_rewind(&rejoin, err);
@@ -253,14 +232,12 @@ static enum status ask_sizes(struct rejoin *rejoin, struct error *err)
     int64_t deadline_ns = rejoin->call->deadline_ns;
     OWNED_PG PGconn *connection = NULL;
     json_t *sizes = NULL;
-    enum status status = postgres_connect(rejoin->session, rejoin->source->address, NULL,
-                                          deadline_ns, &connection, err);
 
-    if (status == STATUS_OK)
-        status = postgres_query_json(connection, query, deadline_ns, &sizes, err);
-    if (status == STATUS_OK)
-        rejoin->sizes = json_own(rejoin->arena, sizes);
-    return status;
+    TRY(postgres_connect(rejoin->session, rejoin->source->address, NULL, deadline_ns, &connection,
+                         err));
+    TRY(postgres_query_json(connection, query, deadline_ns, &sizes, err));
+    rejoin->sizes = json_own(rejoin->arena, sizes);
+    return STATUS_OK;
 }
 
 /* pg_basebackup needs two WAL senders, and pg_hba.conf must let it in. */
@@ -342,13 +319,11 @@ static enum status take_settings(const struct rejoin *rejoin, const char *target
     char *text = arena_alloc(rejoin->arena, SETTINGS_MAX);
     int64_t deadline_ns = rejoin->call->deadline_ns;
     OWNED_PG PGconn *connection = NULL;
-    enum status status = postgres_connect(rejoin->session, rejoin->source->address, NULL,
-                                          deadline_ns, &connection, err);
 
-    if (status == STATUS_OK)
-        status = pg_query_text(connection, question, deadline_ns, text, SETTINGS_MAX, err);
-    return status == STATUS_OK ? postgres_write_file(rejoin->session, path, text, strlen(text), err)
-                               : status;
+    TRY(postgres_connect(rejoin->session, rejoin->source->address, NULL, deadline_ns, &connection,
+                         err));
+    TRY(pg_query_text(connection, question, deadline_ns, text, SETTINGS_MAX, err));
+    return postgres_write_file(rejoin->session, path, text, strlen(text), err);
 }
 
 /*
@@ -358,16 +333,9 @@ static enum status take_settings(const struct rejoin *rejoin, const char *target
 static enum status run_fetch(void *argument, struct error *err)
 {
     struct rejoin *rejoin = argument;
-    const json_t *words = json_object_get(rejoin->call->params, "argv");
-    enum status status = run(rejoin, replace_fetch_argv(&rejoin->layout, words), err);
 
-    return status == STATUS_OK ? take_settings(rejoin, replace_staging(&rejoin->layout), err)
-                               : status;
-}
-
-static bool from_archive(const struct rejoin *rejoin)
-{
-    return json_object_get(rejoin->call->params, "argv") != NULL;
+    TRY(run(rejoin, replace_fetch_argv(&rejoin->layout, rejoin->fetch_argv), err));
+    return take_settings(rejoin, replace_staging(&rejoin->layout), err);
 }
 
 /* Earlier versions made their copy beside the data directory. */
@@ -386,39 +354,39 @@ static enum status remove_leftovers(const struct rejoin *rejoin, struct error *e
     return status;
 }
 
-static enum status run_rebuild(struct rejoin *rejoin, struct error *err)
+static enum status run_rebuild(struct rejoin *rejoin, bool keep_old, struct error *err)
 {
-    enum status status = ask_sizes(rejoin, err);
-    const struct replacement replacement = {
-        .layout = &rejoin->layout,
-        .source = rejoin->sizes,
-        .from_archive = from_archive(rejoin),
-        .keep_old = json_flag(rejoin->call->params, "keep_old", false),
-        .copy = from_archive(rejoin) ? run_fetch : run_basebackup,
-        .argument = rejoin};
+    bool from_archive = rejoin->fetch_argv.count > 0;
 
-    if (status == STATUS_OK)
-        status = require_senders(rejoin, err);
-    if (status == STATUS_OK)
-        status = remove_leftovers(rejoin, err);
-    return status == STATUS_OK ? replace_data(&replacement, err) : status;
+    TRY(ask_sizes(rejoin, err));
+    TRY(require_senders(rejoin, err));
+    TRY(remove_leftovers(rejoin, err));
+    const struct replacement replacement = {.layout = &rejoin->layout,
+                                            .source = rejoin->sizes,
+                                            .from_archive = from_archive,
+                                            .keep_old = keep_old,
+                                            .copy = from_archive ? run_fetch : run_basebackup,
+                                            .argument = rejoin};
+    return replace_data(&replacement, err);
 }
 
 enum status postgres_rebuild(const struct method_call *call, json_t **ret_result, struct error *err)
 {
+    const struct postgres_rebuild_request *request = call->request;
     OWNED_ARENA struct arena *arena = arena_new();
-    struct rejoin rejoin = {.call = call, .session = call->session, .arena = arena};
+    struct rejoin rejoin = {
+        .call = call, .session = call->session, .arena = arena, .fetch_argv = request->argv};
     OWNED_FD int lock = -1;
-    enum status status = begin(&rejoin, &lock, err);
+    enum status status = begin(&rejoin, request->source, &lock, err);
 
     if (status == STATUS_OK)
-        status = run_rebuild(&rejoin, err);
+        status = run_rebuild(&rejoin, request->keep_old, err);
     if (status == STATUS_OK)
         status = finish(&rejoin, err);
     if (status == STATUS_OK)
         status = replace_finish(call->session, err);
     if (status != STATUS_OK)
         return error_context(err, "could not rebuild %s", call->session->node);
-    *ret_result = answer(&rejoin, from_archive(&rejoin) ? "archive" : "rebuild");
+    *ret_result = answer(&rejoin, request->argv.count > 0 ? "archive" : "rebuild");
     return STATUS_OK;
 }

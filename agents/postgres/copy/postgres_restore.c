@@ -22,7 +22,6 @@
 #include "faults/disk/disk.h"
 #include "faults/settings/auto_conf.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 
 /* After a boot without its disks a node has an empty folder where its data were, and has lost
  * nothing. */
@@ -69,14 +68,15 @@ static enum status want_command(const struct method_call *call, struct arena *ar
                                 struct error *err)
 {
     static const char name[] = "restore_command";
+    const struct postgres_restore_request *request = call->request;
     const char *data = call->session->database.data;
     OWNED_BUFFER struct buffer old = BUFFER(AUTO_CONF_MAX), text = BUFFER(AUTO_CONF_MAX);
 
     if (postgres_stopped_setting(arena, call->session, name, call->deadline_ns)[0] != '\0')
         return STATUS_OK;
-    enum status status = auto_conf_read(data, &old, err);
-    auto_conf_replace(buffer_text(&old), name, json_text(call->params, name, ""), &text);
-    return status == STATUS_OK ? auto_conf_write(data, &text, err) : status;
+    TRY(auto_conf_read(data, &old, err));
+    auto_conf_replace(buffer_text(&old), name, request->restore_command, &text);
+    return auto_conf_write(data, &text, err);
 }
 
 struct fetching {
@@ -88,8 +88,8 @@ static enum status run_archiver(void *argument, struct error *err)
 {
     const struct fetching *fetching = argument;
     const struct method_call *call = fetching->call;
-    const char *const *argv =
-        replace_fetch_argv(fetching->layout, json_object_get(call->params, "argv"));
+    const struct postgres_restore_request *request = call->request;
+    const char *const *argv = replace_fetch_argv(fetching->layout, request->argv);
 
     return postgres_run(call->session, argv, NULL, call->deadline_ns, NULL, err);
 }
@@ -106,44 +106,36 @@ static enum status fetch(const struct method_call *call, const struct data_layou
                                             .keep_wal = true,
                                             .copy = run_archiver,
                                             .argument = &fetching};
-    enum status status = own_files_keep(layout, err);
 
-    if (status == STATUS_OK)
-        status = replace_data(&replacement, err);
-    if (status == STATUS_OK)
-        status = own_files_restore(layout, err);
-    if (status == STATUS_OK)
-        status = want_command(call, arena, err);
-    if (status == STATUS_OK)
-        status = postgres_write_file(session, arena_printf(arena, "%s/recovery.signal", data), "",
-                                     0, err);
-    return status == STATUS_OK ? replace_finish(session, err) : status;
+    TRY(own_files_keep(layout, err));
+    TRY(replace_data(&replacement, err));
+    TRY(own_files_restore(layout, err));
+    TRY(want_command(call, arena, err));
+    TRY(postgres_write_file(session, arena_printf(arena, "%s/recovery.signal", data), "", 0, err));
+    return replace_finish(session, err);
 }
 
-enum status postgres_restore(const struct method_call *call, json_t **ret_result, struct error *err)
+static enum status restore(const struct method_call *call, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const struct session *session = call->session;
     struct data_layout layout;
     OWNED_FD int lock = -1;
-    enum status status = postgres_require_stopped(session, err);
 
-    if (status == STATUS_OK)
-        status = postgres_lock_files_clear(session, call->deadline_ns, err);
-    if (status == STATUS_OK)
-        status = check_mounted(session, err);
-    if (status == STATUS_OK)
-        status = postgres_files_parents(arena, session, err);
-    if (status == STATUS_OK)
-        status = postgres_files_lock(session, call->deadline_ns, &lock, err);
-    if (status == STATUS_OK)
-        status = data_layout_read(arena, session, &layout, err);
-    if (status == STATUS_OK)
-        status = check_empty(&layout, err);
-    if (status == STATUS_OK)
-        status = fetch(call, &layout, err);
-    if (status != STATUS_OK)
-        return error_context(err, "could not restore %s", session->node);
+    TRY(postgres_require_stopped(session, err));
+    TRY(postgres_lock_files_clear(session, call->deadline_ns, err));
+    TRY(check_mounted(session, err));
+    TRY(postgres_files_parents(arena, session, err));
+    TRY(postgres_files_lock(session, call->deadline_ns, &lock, err));
+    TRY(data_layout_read(arena, session, &layout, err));
+    TRY(check_empty(&layout, err));
+    return fetch(call, &layout, err);
+}
+
+enum status postgres_restore(const struct method_call *call, json_t **ret_result, struct error *err)
+{
+    if (restore(call, err) != STATUS_OK)
+        return error_context(err, "could not restore %s", call->session->node);
     *ret_result = json_object();
     return STATUS_OK;
 }

@@ -74,15 +74,12 @@ static const char *redirect(const struct data_layout *layout, const char *word)
                         replace_staging(layout));
 }
 
-const char *const *replace_fetch_argv(const struct data_layout *layout, const json_t *words)
+const char *const *replace_fetch_argv(const struct data_layout *layout, struct texts words)
 {
-    const char **argv = arena_array(layout->arena, json_array_size(words) + 1, sizeof *argv);
+    const char **argv = arena_array(layout->arena, words.count + 1, sizeof *argv);
 
-    for (size_t i = 0; i < json_array_size(words); i++) {
-        const char *word = json_string_value(json_array_get(words, i));
-
-        argv[i] = redirect(layout, word != NULL ? word : "");
-    }
+    for (size_t i = 0; i < words.count; i++)
+        argv[i] = redirect(layout, words.items[i]);
     return argv;
 }
 
@@ -234,10 +231,9 @@ static enum status remove_old(const struct work *work, const struct part *part, 
 static enum status give_up_old(const struct work *work, struct error *err)
 {
     const struct session *session = work->layout->session;
-    enum status status =
-        postgres_write_file(session, postgres_files_marker(work->arena, session), "", 0, err);
 
-    return status == STATUS_OK ? each_part(work, remove_old, err) : status;
+    TRY(postgres_write_file(session, postgres_files_marker(work->arena, session), "", 0, err));
+    return each_part(work, remove_old, err);
 }
 
 /* ---- before anything is deleted ---- */
@@ -336,19 +332,13 @@ static bool must_delete_first(const struct work *work)
 
 static enum status prepare(struct work *work, struct error *err)
 {
-    enum status status = adopt_tablespaces(work, err);
-
-    if (status == STATUS_OK)
-        status = data_layout_prepare(work->layout, err);
-    if (status == STATUS_OK)
-        status = data_layout_record(work->layout, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(adopt_tablespaces(work, err));
+    TRY(data_layout_prepare(work->layout, err));
+    TRY(data_layout_record(work->layout, err));
     list_parts(work);
-    status = each_part(work, require_writable, err);
-    if (status == STATUS_OK)
-        status = each_part(work, remove_staging, err);
-    return status == STATUS_OK ? each_part(work, require_space, err) : status;
+    TRY(each_part(work, require_writable, err));
+    TRY(each_part(work, remove_staging, err));
+    return each_part(work, require_space, err);
 }
 
 /* ---- the copy ---- */
@@ -407,8 +397,8 @@ static enum status install_staged(const struct work *work, const struct part *pa
 
     if (copied == NULL || tree_type(copied) != S_IFDIR)
         return STATUS_OK;
-    enum status status = tree_move(copied, part->directory, err);
-    return status == STATUS_OK ? link_tablespace(work, part, err) : status;
+    TRY(tree_move(copied, part->directory, err));
+    return link_tablespace(work, part, err);
 }
 
 static enum status install_data(const struct work *work, const struct part *part, struct error *err)

@@ -10,6 +10,7 @@
 #define ORDEAL_AGENTS_POSTGRES_COPY_REPLACE_H
 
 #include "agents/postgres/copy/data_layout.h"
+#include "lib/schema/schema.h"
 
 struct replacement {
     const struct data_layout *layout;
@@ -27,7 +28,7 @@ const char *replace_staging(const struct data_layout *layout);
 const char *replace_wal_staging(const struct data_layout *layout);
 const char *replace_tablespace_staging(const struct data_layout *layout, const char *oid);
 /* The archiver's argument list, with the staging directory in place of the data directory. */
-const char *const *replace_fetch_argv(const struct data_layout *layout, const json_t *words);
+const char *const *replace_fetch_argv(const struct data_layout *layout, struct texts words);
 
 /*
  * The old data stay until the copy is complete, if both fit. STATUS_REFUSED, with nothing deleted,

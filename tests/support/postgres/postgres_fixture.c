@@ -473,12 +473,9 @@ const struct session *postgres_fixture_session(struct postgres_fixture *fixture,
 
 static const struct method *find_method(const char *name)
 {
-    static const struct method *const tables[] = {postgres_methods, postgres_check_methods};
-
-    for (size_t i = 0; i < 2; i++)
-        for (const struct method *method = tables[i]; method->name != NULL; method++)
-            if (strcmp(method->name, name) == 0)
-                return method;
+    for (const struct method *method = postgres_methods; method->name != NULL; method++)
+        if (strcmp(method->name, name) == 0)
+            return method;
     ck_abort_msg("no method %s", name);
     return NULL;
 }

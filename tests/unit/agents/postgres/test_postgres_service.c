@@ -317,7 +317,7 @@ START_TEST(test_commands_of_the_service)
 {
     struct session session = *postgres_fixture_session(fixture, 0);
     char pg_ctl[128];
-    OWNED_JSON json_t *params = json_object();
+
     OWNED_JSON json_t *stopped = NULL;
     OWNED_JSON json_t *started = NULL;
     struct error err = {0};
@@ -347,8 +347,9 @@ START_TEST(test_commands_of_the_service)
                                  NULL};
     session.database.stop = stop;
     session.database.start = begin;
-    struct method_call method_call = {
-        .session = &session, .params = params, .deadline_ns = deadline_in_ms(20000)};
+    struct method_call method_call = {.session = &session,
+                                      .request = &(struct postgres_stop_request){0},
+                                      .deadline_ns = deadline_in_ms(20000)};
     ck_assert_msg(postgres_stop(&method_call, &stopped, &err) == STATUS_OK, "%s", err.message);
     ck_assert_msg(postgres_start(&method_call, &started, &err) == STATUS_OK, "%s", err.message);
     ck_assert_str_eq(postgres_fixture_query(fixture, 0, "SHOW work_mem"), "7MB");
@@ -361,13 +362,12 @@ START_TEST(test_fence_tells_the_service)
     struct session session = *postgres_fixture_session(fixture, 0);
     const char *told = arena_printf(fixture->arena, "%s.told", session.database.data);
     const char *const stop[] = {"touch", told, NULL};
-    OWNED_JSON json_t *params = json_object();
+
     OWNED_JSON json_t *fenced = NULL;
     struct error err = {0};
 
     session.database.stop = stop;
-    struct method_call method_call = {
-        .session = &session, .params = params, .deadline_ns = deadline_in_ms(20000)};
+    struct method_call method_call = {.session = &session, .deadline_ns = deadline_in_ms(20000)};
     start();
     ck_assert_msg(postgres_fence(&method_call, &fenced, &err) == STATUS_OK, "%s", err.message);
     ck_assert_int_gt(json_number(fenced, "killed", 0), 4);

@@ -11,6 +11,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/pg/pg_processes.h"
+#include "tests/support/agents/direct_call.h"
 #include "tests/support/postgres/postgres_fixture.h"
 
 static struct postgres_fixture *fixture;
@@ -164,13 +165,12 @@ START_TEST(test_no_data_folder)
     const struct session *session = postgres_fixture_session(fixture, 1);
     struct session elsewhere = *session;
     OWNED_JSON json_t *state = NULL;
-    OWNED_JSON json_t *params = json_object();
     struct error err = {0};
 
     elsewhere.database.data = "/tmp/ordeal-there-is-no-such-folder";
-    struct method_call call = {
-        .session = &elsewhere, .params = params, .deadline_ns = deadline_in_ms(5000)};
-    ck_assert_int_eq(postgres_state(&call, &state, &err), STATUS_OK);
+    ck_assert_int_eq(postgres_describe(&elsewhere, 0, deadline_in_ms(5000), &state, &err),
+                     STATUS_OK);
+    assert_reply("postgres.state", state);
     ck_assert(!json_flag(state, "data_exists", true));
     ck_assert(!json_flag(state, "running", true));
     ck_assert(json_is_null(json_object_get(state, "incarnation")));

@@ -51,12 +51,8 @@ static json_t *call(size_t server, const char *method, json_t *params)
 
 static enum status amcheck(bool restored, json_t **ret_result, struct error *err)
 {
-    OWNED_JSON json_t *params = json_pack("{s:s, s:b}", "database", "ordeal", "restored", restored);
-    struct method_call asked = {.session = postgres_fixture_session(fixture, 0),
-                                .params = params,
-                                .deadline_ns = deadline_in_ms(60000)};
-
-    return postgres_amcheck(&asked, ret_result, err);
+    return postgres_check_relations(postgres_fixture_session(fixture, 0), "ordeal", restored,
+                                    deadline_in_ms(60000), ret_result, err);
 }
 
 static size_t count(const json_t *result, const char *list)

@@ -24,6 +24,7 @@
 #include "orchestrator/engine/engine_logs.h"
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/replay/replay.h"
+#include "tests/support/postgres/state_reply.h"
 #include "tests/support/runs/run_parts.h"
 #include "tests/support/suite.h"
 
@@ -107,12 +108,13 @@ static json_t *result_of(struct agent *agent, const char *method, const json_t *
         scene.late_polls = 2;
     }
     if (strcmp(method, "postgres.state") == 0 && index == 0 && scene.late_polls-- > 0)
-        return json_pack("{s:b, s:s}", "running", true, "error", "could not connect: timed out");
+        return state_reply(
+            json_pack("{s:b, s:s}", "running", true, "error", "could not connect: timed out"));
     if (strcmp(method, "postgres.state") == 0)
-        return json_pack("{s:b, s:b, s:i, s:{s:s}, s:[{s:s, s:s}]}", "accepting", true,
-                         "in_recovery", index != scene.primary, "timeline", scene.timeline,
-                         "receiver", "status", "streaming", "standbys", "name",
-                         nodes[1 - scene.primary].name, "state", "streaming");
+        return state_reply(json_pack("{s:b, s:b, s:i, s:{s:s}, s:[{s:s, s:s}]}", "accepting", true,
+                                     "in_recovery", index != scene.primary, "timeline",
+                                     scene.timeline, "receiver", "status", "streaming", "standbys",
+                                     "name", nodes[1 - scene.primary].name, "state", "streaming"));
     if (strcmp(method, "node.permits") == 0)
         return refusals_of(params);
     if (strcmp(method, "fault.inject") == 0) {
