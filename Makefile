@@ -4,9 +4,11 @@
 # make install        install missing packages, build, and install into PREFIX; make uninstall removes it
 # make deb            build the Debian packages ordeal and ordeal-agent in build/; make lintian checks them
 # make demo           install missing packages, build, run four scenarios on a lab, write the HTML report
+# make unit           build, and run the tests that need no root; installs nothing
 # make check          install missing packages, build, run the fast tests, lint the changed files
 # make check-full     run every test with all of its cases, lint all files
 # make check-versions test failover, restore and MultiXacts on PostgreSQL 13 to 18, smoke on 13 and 18
+# make coverage       run the fast tests, and print the share of executed lines by directory
 # make lint           lint all files (tests/lint/run --changed lints only the changed files)
 # make bench          run the benchmarks
 # make mutate         run the mutation tests: every mutant of the checks must fail a test
@@ -20,7 +22,7 @@
 # make postgresql-N   download PostgreSQL N, from 13 to 18, for `ordeal lab up --postgres N`
 # make s3             build the S3 server for topologies/lab-archive-s3.yaml; requires Go
 #
-# T=PATTERN               with check or check-full: run only the matching tests, fast or not
+# T=PATTERN               with check, check-full, unit or coverage: only the matching tests, fast or not
 # VERSIONS="13 18"        with check-versions: only these versions; CASES=failover: only this case
 # SAN=address,undefined   build with these sanitizers, in a separate build directory
 # PREFIX=/usr/local       with install and uninstall, as is DESTDIR; DEPS=no installs no packages
@@ -77,13 +79,14 @@ JOBS := -j$(shell nproc)
 SAN ?=
 T :=
 comma := ,
-BUILD := build$(if $(SAN),-$(subst $(comma),-,$(SAN)))
+COVERAGE :=
+BUILD := build$(if $(SAN),-$(subst $(comma),-,$(SAN)))$(if $(COVERAGE),-coverage)
 MODULES := libpq jansson yaml-0.1 openssl liblz4 libzstd libbrotlidec zlib
 HELPER_MODULES := libcurl libssh2 libnetfilter_queue libmnl
 
 CC ?= gcc
 PKG_CONFIG ?= pkg-config
-OPTIMISE := $(if $(SAN),-O1,-O2)
+OPTIMISE := $(if $(COVERAGE),-O0 --coverage,$(if $(SAN),-O1,-O2))
 # the sanitizers' own checks for NULL make these see paths that are not there
 NOISE := -Wno-format-truncation -Wno-format-overflow -Wno-maybe-uninitialized
 WARNINGS := -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wold-style-definition \
@@ -94,7 +97,8 @@ HARDENING = -fstack-protector-strong -fPIE $(if $(SAN)$(filter -O0,$(OPTIMISE)),
 override CPPFLAGS += -I. -D_GNU_SOURCE
 override CFLAGS += -std=gnu11 -g $(OPTIMISE) $(WARNINGS) $(HARDENING) $(if $(CI),-Werror) \
 	$(if $(SAN),-fsanitize=$(SAN) -fno-omit-frame-pointer)
-override LDFLAGS += -pie -Wl,-z,relro,-z,now $(if $(SAN),-fsanitize=$(SAN))
+override LDFLAGS += -pie -Wl,-z,relro,-z,now $(if $(SAN),-fsanitize=$(SAN)) \
+	$(if $(COVERAGE),--coverage -Wl$(comma)--wrap=_exit)
 MODULE_CFLAGS = $(shell $(PKG_CONFIG) --cflags $(MODULES) 2>/dev/null)
 MODULE_LIBS = $(shell $(PKG_CONFIG) --libs $(MODULES)) -lm
 CHECK_LIBS = $(shell $(PKG_CONFIG) --libs check)
@@ -135,7 +139,7 @@ KILL_SOURCES := lib/base/kill_point.c $(shell grep -l '^\#include "lib/base/kill
 KILL_PROGRAMS := $(addprefix $(KILL)/,ordeal ordeald ordeal-guardian $(HELPERS))
 kill_objects = $(foreach source,$(1),$(if $(filter $(source),$(KILL_SOURCES)),$(KILL),$(BUILD))/$(source:.c=.o))
 
-.PHONY: all deps demo check check-full selected-programs test-programs bench-programs lint bench soak vm mutate patroni s3 clean
+.PHONY: all deps demo unit coverage check check-full selected-programs test-programs bench-programs lint bench soak vm mutate patroni s3 clean
 .DELETE_ON_ERROR:
 .PRECIOUS: $(BUILD)/%.o $(KILL)/%.o
 
@@ -230,6 +234,13 @@ $(TEST_TOOLS): %: %.o $(ARCHIVE)
 	@mkdir -p $(@D)
 	$(LINK) $^ $(MODULE_LIBS) -o $@
 
+$(BUILD)/tests/support/tools/spoiling_ordeal: private override LDFLAGS += -Wl,--wrap=protocol_check_reply
+
+ifneq ($(COVERAGE),)
+$(PROGRAMS) $(UNIT_TESTS) $(TEST_TOOLS) $(KILL)/ordeald $(KILL)/ordeal-guardian $(BUILD)/tests/kill/kill_table \
+	$(BUILD)/tests/bench/bench_evaluate: $(BUILD)/tests/coverage/flush.o
+endif
+
 # What a sanitizer reports in any of them reaches tests/run.
 ifneq ($(SAN),)
 $(PROGRAMS) $(UNIT_TESTS) $(TEST_TOOLS) $(KILL)/ordeald $(KILL)/ordeal-guardian $(BUILD)/tests/kill/kill_table: \
@@ -255,17 +266,32 @@ demo: deps
 	@$(MAKE) $(JOBS) --silent --no-print-directory all
 	@tests/demo $(BUILD)
 
-check: private SELECTION := $(if $(T),TIER= LINT=,TIER=fast LINT=changed)
+# Builds and runs the tests that SELECTION and T choose.
+define run_tests
+@since=$$(date +%s); \
+$(MAKE) $(JOBS) --silent --no-print-directory selected-programs $(ALSO) \
+	SELECTED="$$($(SELECTION) tests/run --list '$(T)' | tr '\n' ' ')" || \
+	{ printf 'FAIL build\n\n0 passed, 1 failed, 0 skipped\n'; exit 1; }; \
+echo "built in $$(($$(date +%s) - since)) s"
+@$(SELECTION) tests/run $(BUILD) '$(T)'
+endef
+
+unit: private SELECTION := TIER=unit LINT=
+unit:
+	$(run_tests)
+
+check: private SELECTION := $(if $(T),TIER= LINT=,TIER=fast LINT=$(if $(COVERAGE),,changed))
 check-full: private SELECTION := TIER= EXTENT=full LINT=$(if $(T),,all)
 check-full: private ALSO := $(if $(T),,bench-programs)
 check check-full: patroni
 	@PACKAGES="$(PACKAGES_TEST) $(if $(T),,$(PACKAGES_LINT))" tests/install-packages
-	@since=$$(date +%s); \
-	$(MAKE) $(JOBS) --silent --no-print-directory selected-programs $(ALSO) \
-		SELECTED="$$($(SELECTION) tests/run --list '$(T)' | tr '\n' ' ')" || \
-		{ printf 'FAIL build\n\n0 passed, 1 failed, 0 skipped\n'; exit 1; }; \
-	echo "built in $$(($$(date +%s) - since)) s"
-	@$(SELECTION) tests/run $(BUILD) '$(T)'
+	$(run_tests)
+
+# Processes of other users write counts, too. The table is printed even if a test fails.
+coverage:
+	@[ ! -d build-coverage ] || find build-coverage -name '*.gcda' -delete
+	@umask 0; $(MAKE) --no-print-directory check COVERAGE=yes; status=$$?; \
+	tests/coverage/report build-coverage && exit $$status
 
 .PHONY: check-versions
 check-versions: deps

@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: MIT */
+/* Child processes end with _exit(), which would drop their counts; the Makefile wraps it. */
+#include <gcov.h>
+
+_Noreturn void __real__exit(int status);
+_Noreturn void __wrap__exit(int status);
+
+void __wrap__exit(int status)
+{
+    __gcov_dump();
+    __real__exit(status);
+}
