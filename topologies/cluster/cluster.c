@@ -120,7 +120,7 @@ static void on_beat(void *argument, enum status status, const json_t *result,
     int64_t wall_ns = clock_wall_ns() - (received_ns - link->beat_sent_ns) / 2;
     OWNED_ARENA struct arena *arena = arena_new();
     const struct heartbeat_reply *beat = REPLY_OF(arena, heartbeat, result);
-    if (beat->halted.json != NULL && options->events.notification != NULL)
+    if (beat->halted != NULL && options->events.notification != NULL)
         options->events.notification(options->argument, link->node, "node.halted",
                                      values_in(beat->source, "halted").json);
     link->wall_ahead_ms = beat->wall_ns / NS_PER_MS - wall_ns / NS_PER_MS;

@@ -129,8 +129,9 @@ void cluster_explain_version(const struct cluster *cluster, const char *node, st
 
     if (version[0] == '\0' || strcmp(version, ordeal_version) == 0)
         return;
-    error_context(err, "the agent has version %s, and the orchestrator %s", version,
-                  ordeal_version);
+    const struct error cause = *err;
+    error_set(err, cause.code, "%s; the agent has version %s, and the orchestrator %s",
+              cause.message, version, ordeal_version);
     error_hint(err, "Run `ordeal deploy` to upgrade the agents.");
 }
 

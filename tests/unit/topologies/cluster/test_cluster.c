@@ -16,6 +16,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/base/version.h"
 #include "lib/data/json.h"
 #include "lib/os/process.h"
 #include "lib/rpc/rpc.h"
@@ -32,7 +33,7 @@ struct fake {
     loop_handle watch;
     struct rpc *rpc;
     int connections, sessions, heartbeats, closed;
-    bool mute_heartbeats, refuse_session;
+    bool mute_heartbeats, refuse_session, is_first_release;
     const char *hello_name, *boot_id;
     json_t *last_params; /* of the last request that is not of the session */
     json_t *session;     /* parameters of the last session.open */
@@ -48,6 +49,7 @@ static SSL_CTX *agent_tls[AGENTS];
 static int connected, lost, clocks;
 static int64_t last_offset_ns, last_error_ns, last_guardian_ns, slowest_ns[AGENTS];
 static char last_notification[64];
+static struct error invalid_reply;
 
 /* ---- fake agent ---- */
 
@@ -59,16 +61,21 @@ static void answer(struct fake *fake, const json_t *request, json_t *result)
                      STATUS_OK);
 }
 
-static void answer_failure(struct fake *fake, const json_t *request, enum status code,
-                           const char *text)
+static void answer_code(struct fake *fake, const json_t *request, int rpc_code, enum status code,
+                        const char *text)
 {
     struct error failure = {0}, err;
 
     error_set(&failure, code, "%s", text);
-    ck_assert_int_eq(rpc_send(fake->rpc,
-                              rpc_error(json_object_get(request, "id"), RPC_CODE_FAILED, &failure),
-                              &err),
-                     STATUS_OK);
+    ck_assert_int_eq(
+        rpc_send(fake->rpc, rpc_error(json_object_get(request, "id"), rpc_code, &failure), &err),
+        STATUS_OK);
+}
+
+static void answer_failure(struct fake *fake, const json_t *request, enum status code,
+                           const char *text)
+{
+    answer_code(fake, request, RPC_CODE_FAILED, code, text);
 }
 
 static void notify(struct fake *fake, const char *method, json_t *params)
@@ -96,7 +103,9 @@ static bool serve_session(struct fake *fake, const char *method, const json_t *m
         fake->sessions++;
         json_decref(fake->session);
         fake->session = json_incref(json_object_get(message, "params"));
-        if (fake->refuse_session)
+        if (fake->is_first_release)
+            answer_code(fake, message, RPC_CODE_PARAMS, STATUS_INVALID, "unknown parameter 'ha'");
+        else if (fake->refuse_session)
             answer_failure(fake, message, STATUS_CONFLICT, "run x is active here");
         else
             answer(fake, message,
@@ -120,7 +129,7 @@ static bool serve_session(struct fake *fake, const char *method, const json_t *m
 
 static void serve(struct fake *fake, const char *method, const json_t *message)
 {
-    if (strcmp(method, "echo") == 0) {
+    if (strcmp(method, "echo") == 0 || strcmp(method, "file.list") == 0) {
         answer(fake, message, json_incref(json_object_get(message, "params")));
     } else if (strcmp(method, "fail") == 0) {
         answer_failure(fake, message, STATUS_DATABASE, "relation is gone");
@@ -140,6 +149,7 @@ static void serve(struct fake *fake, const char *method, const json_t *message)
         fake->rpc = NULL;
     } else if (strcmp(method, "shout") == 0) {
         answer(fake, message, json_object());
+        notify(fake, "fault.undone", json_object());
         notify(fake, "shouted", json_pack("{s:i}", "acked", 5));
     } else {
         answer_failure(fake, message, STATUS_NOT_FOUND, "no such method");
@@ -299,6 +309,12 @@ static void on_heartbeat(void *argument, const struct topology_node *node, int64
     *slowest = took_ns > *slowest ? took_ns : *slowest;
 }
 
+static void on_invalid_reply(void *argument, const struct error *reason)
+{
+    (void) argument;
+    invalid_reply = *reason;
+}
+
 static void start(void)
 {
     struct cluster_options options = {.run = "r-1",
@@ -306,7 +322,8 @@ static void start(void)
                                       .events = {.notification = on_notification,
                                                  .connection = on_connection,
                                                  .clock = on_clock,
-                                                 .heartbeat = on_heartbeat}};
+                                                 .heartbeat = on_heartbeat,
+                                                 .invalid_reply = on_invalid_reply}};
     struct error err = {0};
 
     ck_assert_msg(cluster_new(&topology, &options, &cluster, &err) == STATUS_OK, "%s", err.message);
@@ -545,6 +562,37 @@ START_TEST(refusals_are_named_at_once)
 }
 END_TEST
 
+START_TEST(an_agent_that_is_too_old_is_named_with_both_versions)
+{
+    struct error err = {0};
+
+    fakes[1].is_first_release = true;
+    start();
+    ck_assert_int_eq(cluster_wait_connected(cluster, NULL, deadline_in_ms(WAIT_MS), &err),
+                     STATUS_INVALID);
+    ck_assert_ptr_nonnull(strstr(err.message, "the agent has version 1, and the orchestrator "));
+    ck_assert_ptr_nonnull(strstr(err.message, ordeal_version));
+    ck_assert_str_eq(err.hint, "Run `ordeal deploy` to upgrade the agents.");
+    stop();
+}
+END_TEST
+
+START_TEST(an_invalid_reply_fails_its_call_and_is_reported)
+{
+    struct error err = {0};
+
+    start_connected();
+    ck_assert_int_eq(cluster_call(cluster, "n1", "file.list",
+                                  json_pack("{s:[{s:s}]}", "files", "name", "x"), WAIT_MS, NULL,
+                                  &err),
+                     STATUS_PROTOCOL);
+    ck_assert_ptr_nonnull(
+        strstr(err.message, "n1: file.list: invalid reply: \"files[0].size\" is missing"));
+    ck_assert_str_eq(invalid_reply.message, err.message);
+    stop();
+}
+END_TEST
+
 START_TEST(another_node_behind_the_address)
 {
     struct error err = {0};
@@ -656,6 +704,7 @@ START_TEST(notifications_reach_the_run)
     ck_assert_int_eq(cluster_wait(cluster, notified, NULL, deadline_in_ms(WAIT_MS), &err),
                      STATUS_OK);
     ck_assert_str_eq(last_notification, "n2 shouted 5");
+    ck_assert_ptr_nonnull(strstr(invalid_reply.message, "n2: fault.undone: invalid reply"));
     stop();
 }
 END_TEST
@@ -776,6 +825,8 @@ int main(void)
                                   silence_is_noticed,
                                   a_node_that_booted_was_not_silent,
                                   refusals_are_named_at_once,
+                                  an_agent_that_is_too_old_is_named_with_both_versions,
+                                  an_invalid_reply_fails_its_call_and_is_reported,
                                   another_node_behind_the_address,
                                   nobody_listens,
                                   certificate_of_another_authority,
