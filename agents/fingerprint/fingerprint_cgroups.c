@@ -14,6 +14,7 @@
 #include "agents/fingerprint/fingerprint.h"
 #include "faults/disk/disk_device.h"
 #include "lib/base/owned.h"
+#include "lib/kernel/mounts.h"
 #include "lib/os/cgroup.h"
 #include "lib/pg/pg_processes.h"
 
@@ -32,13 +33,14 @@ struct walk {
 
 static void find_roots(struct walk *walk)
 {
-    OWNED_FILE FILE *mounts = fopen("/proc/self/mounts", "re");
-    char line[4096], point[PATH_MAX / 4], type[64];
+    struct disk_mount *mounts = NULL;
+    size_t count = 0;
 
-    while (mounts != NULL && fgets(line, sizeof line, mounts) != NULL)
-        if (sscanf(line, "%*s %1023s %63s", point, type) == 2 &&
-            strncmp(type, "cgroup", strlen("cgroup")) == 0 && walk->count < ROOTS_MAX)
-            walk->roots[walk->count++] = arena_strdup(walk->arena, point);
+    if (disk_read_mounts(walk->arena, &mounts, &count, NULL) != STATUS_OK)
+        return;
+    for (size_t i = 0; i < count && walk->count < ROOTS_MAX; i++)
+        if (strncmp(mounts[i].type, "cgroup", strlen("cgroup")) == 0)
+            walk->roots[walk->count++] = mounts[i].point;
 }
 
 static bool is_folder(DIR *parent, const struct dirent *entry)

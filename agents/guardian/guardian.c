@@ -28,6 +28,7 @@
 #include "agents/guardian/records.h"
 #include "agents/guardian/supervise.h"
 #include "agents/guardian/writer.h"
+#include "lib/base/clock.h"
 #include "lib/os/own_process.h"
 
 enum { EXIT_USAGE = 64, EXIT_BROKEN = 70, LOCK_PATIENCE_MS = 5000, LOCK_RETRY_MS = 50 };
@@ -176,10 +177,9 @@ static enum status lock_journal(struct guardian *g, struct error *err)
     while (flock(g->journal_fd, LOCK_EX | LOCK_NB) != 0) {
         if (errno != EWOULDBLOCK && errno != EINTR)
             return error_system(err, "could not lock the journal");
-        if (deadline_passed(deadline_ns))
+        if (!wait_more(deadline_ns, LOCK_RETRY_MS))
             return error_set(err, STATUS_CONFLICT, "another guardian is using directory %s",
                              g->options.state);
-        poll(NULL, 0, LOCK_RETRY_MS);
     }
     return STATUS_OK;
 }

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -186,7 +187,7 @@ static void set_lease(struct record *record, int64_t lease_ms)
 {
     int64_t deadline_ns = deadline_in_ms(lease_ms);
 
-    record->deadline_ns = deadline_ns < record->limit_ns ? deadline_ns : record->limit_ns;
+    record->deadline_ns = MIN(deadline_ns, record->limit_ns);
 }
 
 /* One at a time, wherever the other came from. */

@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -64,7 +65,7 @@ static void on_agent_dead(struct guardian *guardian, void *object, short events)
     bool steady = ran_ns >= STEADY_MS * NS_PER_MS || guardian->agent_backoff_ms == 0;
     int64_t doubled_ms = 2 * guardian->agent_backoff_ms;
     int64_t backoff_ms = steady ? BACKOFF_FIRST_MS : doubled_ms;
-    guardian->agent_backoff_ms = backoff_ms < BACKOFF_MAX_MS ? backoff_ms : BACKOFF_MAX_MS;
+    guardian->agent_backoff_ms = MIN(backoff_ms, BACKOFF_MAX_MS);
     guardian->agent_retry_ns = deadline_in_ms(guardian->agent_backoff_ms);
     records_undo_all(guardian, "death");
 }

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -29,12 +30,12 @@ static _Noreturn void run_helper(const struct guardian *guardian, int input, int
 void undo_failed(struct guardian *guardian, struct record *record, const char *reason)
 {
     unsigned earlier = record->attempts > 0 ? record->attempts - 1 : 0;
-    unsigned doublings = earlier < DOUBLINGS_MAX ? earlier : DOUBLINGS_MAX;
+    unsigned doublings = MIN(earlier, DOUBLINGS_MAX);
     int64_t pause_ms = (int64_t) RETRY_FIRST_MS << doublings;
 
     snprintf(record->said, sizeof record->said, "%s", reason);
     record->state = RECORD_FAILED;
-    record->retry_ns = deadline_in_ms(pause_ms < RETRY_MAX_MS ? pause_ms : RETRY_MAX_MS);
+    record->retry_ns = deadline_in_ms(MIN(pause_ms, RETRY_MAX_MS));
     say("fault %s (%s): undo attempt %u failed, retrying in %lld ms: %s", record->uid,
         record->fault, record->attempts, (long long) deadline_left_ms(record->retry_ns), reason);
     clients_changed(guardian, record);

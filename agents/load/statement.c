@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/random.h"
 #include "lib/data/ledger.h"
 #include "lib/pg/pg_session.h"
 
@@ -37,13 +38,10 @@ static void put(struct statement *statement, const char *text)
     statement->length += length;
 }
 
-/* splitmix64, by Vigna (public domain): neighbouring inputs give unlike outputs. */
+/* Neighbouring inputs give unrelated outputs. */
 static uint64_t mix(uint64_t value)
 {
-    value += UINT64_C(0x9E3779B97F4A7C15);
-    value = (value ^ value >> 30) * UINT64_C(0xBF58476D1CE4E5B9);
-    value = (value ^ value >> 27) * UINT64_C(0x94D049BB133111EB);
-    return value ^ value >> 31;
+    return random_next(&value);
 }
 
 /* Sixteen letters of the alphabet a to p from each 64 bits. */

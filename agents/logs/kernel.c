@@ -2,7 +2,6 @@
 #include "agents/logs/kernel.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <string.h>
 #include <time.h>
 
@@ -10,48 +9,16 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/kernel/kmsg.h"
 
-enum { RECORD_BYTES = 8192, NS_PER_US = 1000 };
-
-struct kernel_record {
-    int64_t sequence, us;
-    const char *message;
-    char bytes[RECORD_BYTES];
-};
-
-static int open_ring(void)
-{
-    return open("/dev/kmsg", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-}
-
-/* "priority,sequence,microseconds,flags;message\n". EPIPE: records were overwritten meanwhile. */
-static bool read_record(int fd, struct kernel_record *record)
-{
-    ssize_t length;
-
-    do
-        length = read(fd, record->bytes, sizeof record->bytes - 1);
-    while (length < 0 && errno == EPIPE);
-    if (length <= 0)
-        return false;
-    record->bytes[length] = '\0';
-    record->bytes[strcspn(record->bytes, "\n")] = '\0';
-    char *field = strchr(record->bytes, ',');
-    const char *text = strchr(record->bytes, ';');
-    if (field == NULL || text == NULL)
-        return false;
-    record->sequence = strtoll(field + 1, &field, 10);
-    record->us = strtoll(field + 1, NULL, 10);
-    record->message = text + 1;
-    return true;
-}
+enum { NS_PER_US = 1000 };
 
 json_t *kernel_log_mark(void)
 {
-    OWNED_FD int fd = open_ring();
-    struct kernel_record record = {.sequence = -1};
+    OWNED_FD int fd = kmsg_open();
+    struct kmsg_record record = {.sequence = -1};
 
-    while (fd >= 0 && read_record(fd, &record))
+    while (fd >= 0 && kmsg_next(fd, &record))
         continue;
     return record.sequence < 0 ? NULL
                                : json_pack("{s:I, s:I}", "sequence", (json_int_t) record.sequence,
@@ -77,9 +44,9 @@ static int64_t wall_ns_at_boot(void)
 /* After a reboot the sequence starts again, so the time must match, too. */
 static bool skip_to(int fd, const json_t *mark)
 {
-    struct kernel_record record;
+    struct kmsg_record record;
 
-    while (mark != NULL && read_record(fd, &record))
+    while (mark != NULL && kmsg_next(fd, &record))
         if (record.sequence == json_number(mark, "sequence", -1))
             return record.us == json_number(mark, "us", -1);
     return false;
@@ -88,10 +55,10 @@ static bool skip_to(int fd, const json_t *mark)
 static void copy_rest(int fd, int64_t deadline_ns, struct excerpt *excerpt)
 {
     int64_t boot_ns = wall_ns_at_boot();
-    struct kernel_record record;
+    struct kmsg_record record;
     char when[WALL_TEXT_SIZE];
 
-    while (!deadline_passed(deadline_ns) && read_record(fd, &record)) {
+    while (!deadline_passed(deadline_ns) && kmsg_next(fd, &record)) {
         clock_wall_text(boot_ns + record.us * NS_PER_US, when);
         excerpt_add(excerpt, when, strlen(when));
         excerpt_add(excerpt, " ", 1);
@@ -103,7 +70,7 @@ static void copy_rest(int fd, int64_t deadline_ns, struct excerpt *excerpt)
 enum status kernel_log_read(const json_t *mark, int64_t since_wall_ns, int64_t deadline_ns,
                             struct excerpt *excerpt, struct error *err)
 {
-    OWNED_FD int fd = open_ring();
+    OWNED_FD int fd = kmsg_open();
     int problem = errno;
     bool complete = fd >= 0 && skip_to(fd, mark);
 

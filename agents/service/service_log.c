@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -58,7 +59,7 @@ void service_log_last_line(off_t offset, char *line, size_t size)
 {
     char tail[TAIL_SIZE + 1];
     off_t start = service_log_size() - TAIL_SIZE;
-    ssize_t length = pread(STDERR_FILENO, tail, TAIL_SIZE, start > offset ? start : offset);
+    ssize_t length = pread(STDERR_FILENO, tail, TAIL_SIZE, MAX(start, offset));
 
     tail[length > 0 ? length - 1 : 0] = '\0';
     const char *last = strrchr(tail, '\n');

@@ -69,9 +69,8 @@ static pid_t read_pid(int fd)
 static bool lock_by(int fd, int kind, int64_t deadline_ns)
 {
     while (flock(fd, kind | LOCK_NB) != 0) {
-        if (deadline_passed(deadline_ns))
+        if (!wait_more(deadline_ns, RETRY_MS))
             return false;
-        poll(NULL, 0, RETRY_MS);
     }
     return true;
 }

@@ -8,7 +8,6 @@
  * they were.
  */
 #include <errno.h>
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -168,9 +167,8 @@ static enum status await_proxy(const json_t *burden, int64_t deadline_ns, struct
         if (numbers[PROXY_READY] < 0)
             return error_set(err, STATUS_FAILED, "the proxy is not listening: %s",
                              strerror((int) -numbers[PROXY_READY]));
-        if (deadline_passed(deadline_ns))
+        if (!wait_more(deadline_ns, PACE_MS))
             return error_set(err, STATUS_TIMEOUT, "the proxy is not listening");
-        poll(NULL, 0, PACE_MS);
     }
 }
 

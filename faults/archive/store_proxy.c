@@ -266,14 +266,6 @@ static bool is_hit(struct request *request)
     return (int64_t) ((double) (before + 1) * share) > (int64_t) ((double) before * share);
 }
 
-static void sleep_until(int64_t at_ns)
-{
-    struct timespec instant = {.tv_sec = at_ns / NS_PER_SECOND, .tv_nsec = at_ns % NS_PER_SECOND};
-
-    while (clock_nanosleep(CLOCK_BOOTTIME, TIMER_ABSTIME, &instant, NULL) == EINTR)
-        continue;
-}
-
 /* All connections stand in one line. */
 static void pace(struct request *request, size_t length)
 {
@@ -285,7 +277,7 @@ static void pace(struct request *request, size_t length)
         return;
     do {
         int64_t now = clock_boot_ns();
-        after = (before > now ? before : now) +
+        after = MAX(before, now) +
                 (int64_t) ((double) length * NS_PER_SECOND / (double) request->proxy->rate);
     } while (!atomic_compare_exchange_weak(free_ns, &before, after));
     sleep_until(after);

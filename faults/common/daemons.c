@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "faults/common/daemons.h"
 
-#include <fcntl.h>
 #include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -9,6 +8,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 #include "lib/data/json.h"
+#include "lib/kernel/proc.h"
 #include "lib/pg/pg_processes.h"
 
 enum { TEXT_MAX = 4096 };
@@ -19,10 +19,9 @@ enum { TEXT_MAX = 4096 };
 static const char *read_proc(struct arena *arena, pid_t pid, const char *name)
 {
     char *text = arena_alloc(arena, TEXT_MAX + 2);
-    OWNED_FD int fd =
-        open(arena_printf(arena, "/proc/%d/%s", (int) pid, name), O_RDONLY | O_CLOEXEC);
 
-    return fd >= 0 && read(fd, text, TEXT_MAX) > 0 ? text : "\0";
+    proc_read(pid, name, text, TEXT_MAX + 1);
+    return text;
 }
 
 /* After a package upgrade the link reads "/usr/sbin/haproxy (deleted)". */
@@ -30,7 +29,7 @@ static const char *executable_of(struct arena *arena, pid_t pid)
 {
     char *target = arena_alloc(arena, PATH_MAX);
 
-    if (readlink(arena_printf(arena, "/proc/%d/exe", (int) pid), target, PATH_MAX - 1) < 0)
+    if (!proc_link(pid, "exe", target))
         return "";
     char *deleted = strstr(target, " (deleted)");
     if (deleted != NULL)
@@ -128,14 +127,13 @@ static void append(struct arena *arena, struct daemon_processes *list, struct pr
 enum status daemon_find(struct arena *arena, const char *name, struct daemon_processes *ret_found,
                         struct error *err)
 {
-    OWNED_DIR DIR *proc = opendir("/proc");
+    OWNED_DIR DIR *proc = proc_open();
     struct daemon_processes found = {0};
     struct stat namespace;
 
     if (proc == NULL || stat("/proc/self/ns/pid", &namespace) != 0)
         return error_system(err, "could not read /proc");
-    for (const struct dirent *entry; (entry = readdir(proc)) != NULL;) {
-        pid_t pid = (pid_t) strtol(entry->d_name, NULL, 10);
+    for (pid_t pid; (pid = proc_next(proc)) != 0;) {
         struct process_id id;
         if (pid > 1 && is_in_namespace(pid, &namespace) &&
             process_identify(pid, &id, NULL) == STATUS_OK && runs(pid, name))

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "faults/common/local_server.h"
 
-#include <poll.h>
-
 #include "faults/common/needs.h"
 #include "faults/database.h"
 #include "lib/base/clock.h"
@@ -40,7 +38,7 @@ json_t *local_server_json(const struct fault_context *context)
 enum status local_server_connect(const json_t *server, int64_t deadline_ns, PGconn **ret_connection,
                                  struct error *err)
 {
-    int64_t limit_ns = deadline_in_ms(CONNECT_MS);
+    int64_t limit_ns = deadline_within_ms(deadline_ns, CONNECT_MS);
     struct pg_target target = {
         .host = json_text(server, "address", NULL),
         .port = (int) json_number(server, "port", 0),
@@ -55,8 +53,7 @@ enum status local_server_connect(const json_t *server, int64_t deadline_ns, PGco
         return error_set(err, STATUS_INVALID, "record: no PostgreSQL connection parameters");
     if (target.ssl_root != NULL)
         target.sslmode = "verify-ca";
-    return pg_connect(&target, limit_ns < deadline_ns ? limit_ns : deadline_ns, ret_connection,
-                      err);
+    return pg_connect(&target, limit_ns, ret_connection, err);
 }
 
 enum status local_server_json_query(PGconn *connection, const char *sql, int count,
@@ -81,21 +78,18 @@ enum status local_server_either_way(
     enum status (*on_disk)(const void *argument, int64_t deadline_ns, struct error *err),
     const void *argument, int64_t deadline_ns, struct error *err)
 {
-    int64_t limit_ns = deadline_in_ms(EITHER_WAY_MS);
+    int64_t limit_ns = deadline_within_ms(deadline_ns, EITHER_WAY_MS);
 
-    if (deadline_ns < limit_ns)
-        limit_ns = deadline_ns;
     for (;;) {
         bool running = pg_postmaster(data_directory) != 0;
         enum status status =
             running ? by_server(argument, deadline_ns, err) : on_disk(argument, limit_ns, err);
         if (status == STATUS_OK && (pg_postmaster(data_directory) != 0) == running)
             return STATUS_OK;
-        if (deadline_passed(limit_ns))
+        if (!wait_more(limit_ns, TURN_MS))
             return status == STATUS_OK
                        ? error_set(err, STATUS_TIMEOUT, "PostgreSQL keeps restarting")
                        : status;
-        poll(NULL, 0, TURN_MS); /* the pace of trying */
     }
 }
 

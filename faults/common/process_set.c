@@ -8,6 +8,7 @@
 #include "faults/common/daemons.h"
 #include "faults/common/needs.h"
 #include "faults/common/tcp_probe.h"
+#include "lib/base/random.h"
 #include "lib/data/json.h"
 
 enum { WITNESS_MS = 500, WRITTEN_IN_FULL = 100 };
@@ -103,23 +104,13 @@ static int by_age(const void *left, const void *right)
     return (a->id.pid > b->id.pid) - (a->id.pid < b->id.pid);
 }
 
-/* splitmix64 (Steele, Lea, Flood 2014): enough to draw with, the same on every host. */
-static uint64_t next_random(uint64_t *state)
-{
-    uint64_t z = *state += UINT64_C(0x9e3779b97f4a7c15);
-
-    z = (z ^ (z >> 30)) * UINT64_C(0xbf58476d1ce4e5b9);
-    z = (z ^ (z >> 27)) * UINT64_C(0x94d049bb133111eb);
-    return z ^ (z >> 31);
-}
-
 /* Bring `count` members, drawn without repetition, to the front (Fisher and Yates). */
 static void draw(struct pg_processes *set, size_t count, int64_t seed)
 {
     uint64_t state = (uint64_t) seed;
 
     for (size_t i = 0; i < count && i < set->count; i++) {
-        size_t j = i + (size_t) (next_random(&state) % (set->count - i));
+        size_t j = i + (size_t) (random_next(&state) % (set->count - i));
         struct pg_process taken = set->items[j];
         set->items[j] = set->items[i];
         set->items[i] = taken;

@@ -2,7 +2,6 @@
 #include "faults/common/server_settings.h"
 
 #include <fcntl.h>
-#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -185,10 +184,9 @@ enum status server_settings_reload(PGconn *connection, int64_t deadline_ns, stru
         status = pg_query_text(connection, when, deadline_ns, now, sizeof now, err);
         if (status != STATUS_OK || strcmp(before, now) != 0)
             return status;
-        if (deadline_passed(limit_ns))
+        if (!wait_more(limit_ns, TURN_MS))
             return error_set(err, STATUS_TIMEOUT,
                              "PostgreSQL did not reload its configuration within %d ms", RELOAD_MS);
-        poll(NULL, 0, TURN_MS); /* the pace of looking */
     }
     return status;
 }

@@ -110,8 +110,8 @@ PGconn *server_enter(struct server_watch *watch, int64_t deadline_ns, struct ser
     for (size_t i = 0; i < count && !deadline_passed(deadline_ns); i++) {
         size_t host = (watch->host + i) % count;
         int64_t until_ns = count > 1 ? deadline_in_ms(host_ms) : deadline_ns;
-        PGconn *connection = try_host(watch, &watch->database->hosts[host],
-                                      until_ns < deadline_ns ? until_ns : deadline_ns, ret_look);
+        PGconn *connection =
+            try_host(watch, &watch->database->hosts[host], MIN(until_ns, deadline_ns), ret_look);
         if (connection == NULL)
             continue;
         watch->host = ret_look->host = host;

@@ -197,24 +197,19 @@ static void start_waiting(struct storm *storm, int64_t now_ns)
             seat->stage = FREE;
 }
 
-static int64_t earlier(int64_t one, int64_t other)
-{
-    return one < other ? one : other;
-}
-
 /* An armed clock that rings too early costs one turn; so it is set only to ring earlier. */
 static void set_clock(struct storm *storm, int64_t until_ns)
 {
-    int64_t next_ns = earlier(until_ns, storm->look_ns);
+    int64_t next_ns = MIN(until_ns, storm->look_ns);
 
     if (storm->ready.first != NULL)
         next_ns = 1; /* at once; 0 would disarm the clock */
     else if (storm->waiting.first != NULL)
-        next_ns = earlier(next_ns, storm->waiting.first->due_ns);
+        next_ns = MIN(next_ns, storm->waiting.first->due_ns);
     if (storm->plan->rate > 0 && storm->free.first != NULL)
-        next_ns = earlier(next_ns, storm->start_ns);
+        next_ns = MIN(next_ns, storm->start_ns);
     if (storm->drop != NULL && is_anybody_idle(storm))
-        next_ns = earlier(next_ns, storm->drop_ns);
+        next_ns = MIN(next_ns, storm->drop_ns);
     if (next_ns >= storm->clock_ns && storm->clock_ns > clock_boot_ns())
         return;
     struct itimerspec when = {
@@ -286,7 +281,7 @@ void storm_resize(struct storm *storm, size_t clients)
 {
     size_t before = storm->wanted;
 
-    storm->wanted = clients < storm->plan->clients ? clients : storm->plan->clients;
+    storm->wanted = MIN(clients, storm->plan->clients);
     for (size_t i = before; i < storm->wanted; i++)
         if (storm->seats[i].stage == FREE)
             storm_enqueue(storm, &storm->seats[i], 0);

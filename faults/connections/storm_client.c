@@ -69,7 +69,7 @@ static void enter_session(struct storm *storm)
     if (storm->lost_ns == 0 || (counts->open < storm->before && counts->open < storm->wanted))
         return;
     int64_t back_us = (clock_boot_ns() - storm->lost_ns) / 1000;
-    counts->back_us = back_us > counts->back_us ? back_us : counts->back_us;
+    counts->back_us = MAX(back_us, counts->back_us);
     storm->lost_ns = 0;
 }
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "faults/connections/storm_watch.h"
 
-#include <poll.h>
 #include <signal.h>
 
 #include "lib/base/clock.h"
@@ -99,7 +98,6 @@ int storm_watch(void *argument)
         if (looks++ > 0)
             tell_cost(&first, &now, target->pooled, numbers);
         replicate(&replica, numbers);
-        while (!deadline_passed(next_ns))
-            poll(NULL, 0, deadline_left_ms(next_ns)); /* the pace of looking */
+        sleep_until(next_ns);
     }
 }

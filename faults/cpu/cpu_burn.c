@@ -3,7 +3,6 @@
  * cpu.burn: processes that do nothing but use processor time, beside PostgreSQL or among its own.
  */
 #include <inttypes.h>
-#include <poll.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
@@ -81,10 +80,9 @@ static enum status await_workers(const json_t *burden, int64_t workers, int64_t 
 
         if (status != STATUS_OK || (int64_t) count >= workers)
             return status;
-        if (deadline_passed(deadline_ns))
+        if (!wait_more(deadline_ns, PACE_MS))
             return error_set(err, STATUS_TIMEOUT, "only %zu of %" PRId64 " busy processes started",
                              count, workers);
-        poll(NULL, 0, PACE_MS);
     }
 }
 
@@ -132,7 +130,7 @@ static enum status look(const json_t *record, struct burning *ret_burning, struc
     for (size_t i = 0; i < seen.alive; i++)
         before_ns[i] = used_ns(pids[i]);
     if (seen.alive > 0)
-        poll(NULL, 0, LOOK_MS);
+        sleep_ms(LOOK_MS);
     for (size_t i = 0; i < seen.alive; i++) {
         int64_t more_ns = used_ns(pids[i]) - before_ns[i];
         seen.busy += more_ns > 0;

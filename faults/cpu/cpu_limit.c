@@ -6,13 +6,13 @@
  * PostgreSQL back.
  */
 #include <inttypes.h>
-#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "faults/common/group_settings.h"
 #include "faults/common/needs.h"
 #include "faults/fault.h"
+#include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/os/cgroup.h"
@@ -142,7 +142,7 @@ static enum status look(const json_t *record, const char *group, struct cgroup_c
 
     if (status != STATUS_OK || cpu->throttled > before)
         return status;
-    poll(NULL, 0, (int) (2 * period_us / US_PER_MS));
+    sleep_ms(2 * period_us / US_PER_MS);
     return cgroup_cpu(group, cpu, err);
 }
 

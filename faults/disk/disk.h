@@ -15,6 +15,7 @@
 
 #include "faults/fault.h"
 #include "lib/base/arena.h"
+#include "lib/kernel/mounts.h"
 
 /* The parameter by which a step names its volume. */
 #define DISK_PARAM_VOLUME                                                                          \
@@ -39,13 +40,6 @@ MUST_CHECK enum status disk_open(const char *point, int *ret_fd, struct error *e
 /* Does that to the file system of an open directory; `point` is for messages. */
 MUST_CHECK enum status disk_shut_down(int fd, const char *point, struct error *err);
 
-/* One line of proc(5)'s mountinfo. */
-struct disk_mount {
-    const char *device, *root; /* "259:1"; which folder of the file system it shows */
-    const char *point, *source, *type;
-    const char *options, *super; /* of the mount, and of the file system behind it */
-};
-
 /*
  * The volume of the parameters. STATUS_UNSUPPORTED when this node has none of that name, it is not
  * mounted, or it lies on the root file system and `root_allowed` is false.
@@ -65,15 +59,7 @@ MUST_CHECK enum status disk_open_recorded(const json_t *record, const char **ret
 /* STATUS_UNSUPPORTED for a file system of none of these types (NULL ends them). */
 MUST_CHECK enum status disk_check_type(const struct fault_volume *volume, const char *const *types,
                                        const char *what_cannot_be_done, struct error *err);
-/*
- * A path as mountinfo and swaps of proc(5) have it, in place: blanks, tabs, line ends and
- * backslashes stand there as \ and three octal digits.
- */
-const char *disk_unescape(char *text);
-/* All of them, in the order of mounting; in the arena, as all that follows. */
-MUST_CHECK enum status disk_read_mounts(struct arena *arena, struct disk_mount **ret_mounts,
-                                        size_t *ret_count, struct error *err);
-/* The mount on which a path lies. */
+/* The mount on which a path lies; in the arena. */
 MUST_CHECK enum status disk_find_mount(struct arena *arena, const char *path,
                                        struct disk_mount *ret_mount, struct error *err);
 /* The point of another mount that lies below this one or shows the same device; NULL: none. */

@@ -207,7 +207,7 @@ static int take(int fd, int64_t size, int64_t bytes)
         return errno;
     for (int64_t done = 0; done < bytes;) {
         int64_t left = bytes - done;
-        ssize_t count = pwrite(fd, ones, (size_t) (left < CHUNK ? left : CHUNK), size + done);
+        ssize_t count = pwrite(fd, ones, (size_t) MIN(left, CHUNK), size + done);
         if (count <= 0)
             return errno;
         done += count;
@@ -238,7 +238,7 @@ static int64_t piece(const struct fill *fill, const struct room *room)
 {
     int64_t bytes = room->free - fill->leave;
 
-    return bytes < BLOCK ? BLOCK : bytes;
+    return MAX(bytes, BLOCK);
 }
 
 static enum status take_blocks(const struct fault_context *context, const struct fill *fill,
@@ -323,7 +323,7 @@ static enum status take_inodes(const struct fault_context *context, const struct
         int64_t count = room.free - fill->leave;
         if (count > INODES_STEP)
             context_preparing(context, clock_boot_ns());
-        status = make_files(folder, &number, count < INODES_STEP ? count : INODES_STEP, &fits, err);
+        status = make_files(folder, &number, MIN(count, INODES_STEP), &fits, err);
         if (number <= INODES_STEP)
             KILL_POINT("inside-inject");
     }

@@ -7,7 +7,6 @@
  * half of the time.
  */
 #include <inttypes.h>
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -140,16 +139,12 @@ static bool is_set(const json_t *record, enum disk_limit limit)
 static enum status look(const struct fault_context *context, const json_t *record,
                         struct disk_use use[DISK_LIMITS], struct error *err)
 {
-    enum status status = STATUS_OK;
-
-    for (;;) {
-        for (enum disk_limit limit = 0; limit < DISK_LIMITS && status == STATUS_OK; limit++)
-            status = disk_limits_use(record, limit, &use[limit], err);
-        if (status != STATUS_OK || context->undone || use[0].elapsed_ms >= SETTLE_MS ||
-            deadline_passed(context->deadline_ns))
-            return status;
-        poll(NULL, 0, LOOK_MS); /* the pace of looking */
-    }
+    do {
+        for (enum disk_limit limit = 0; limit < DISK_LIMITS; limit++)
+            TRY(disk_limits_use(record, limit, &use[limit], err));
+    } while (!context->undone && use[0].elapsed_ms < SETTLE_MS &&
+             wait_more(context->deadline_ns, LOOK_MS));
+    return STATUS_OK;
 }
 
 static void describe(const json_t *record, const struct disk_use use[DISK_LIMITS],

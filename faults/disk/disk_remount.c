@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 #include "faults/disk/disk_remount.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/loop.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -22,6 +20,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 #include "lib/data/json.h"
+#include "lib/kernel/proc.h"
 #include "lib/pg/pg_processes.h"
 
 enum { RELEASE_MS = 5000, LOOK_MS = 20, HOLDERS_MAX = 5, TEXT_MAX = 512 };
@@ -172,34 +171,20 @@ static enum status let_clear_itself(const char *source, bool clears, struct erro
 
 /* ---- who holds it ---- */
 
-static bool leads_below(const char *link, const char *point)
-{
-    char target[PATH_MAX];
-    ssize_t length = readlink(link, target, sizeof target - 1);
-
-    if (length < 0)
-        return false;
-    target[length] = '\0';
-    return path_is_within(target, point);
-}
-
 /* By names, which the kernel knows without the dead file system. */
 static bool holds(pid_t pid, const char *point)
 {
     static const char *const links[] = {"cwd", "root", "exe"};
-    char path[PATH_MAX];
-    const struct dirent *entry;
+    char name[NAME_MAX + sizeof "fd/"], target[PATH_MAX];
 
-    for (size_t i = 0; i < sizeof links / sizeof links[0]; i++) {
-        snprintf(path, sizeof path, "/proc/%d/%s", (int) pid, links[i]);
-        if (leads_below(path, point))
+    for (size_t i = 0; i < sizeof links / sizeof links[0]; i++)
+        if (proc_link(pid, links[i], target) && path_is_within(target, point))
             return true;
-    }
-    snprintf(path, sizeof path, "/proc/%d/fd", (int) pid);
-    OWNED_DIR DIR *files = opendir(path);
-    while (files != NULL && (entry = readdir(files)) != NULL) {
-        snprintf(path, sizeof path, "/proc/%d/fd/%s", (int) pid, entry->d_name);
-        if (leads_below(path, point))
+    snprintf(name, sizeof name, "/proc/%d/fd", (int) pid);
+    OWNED_DIR DIR *files = opendir(name);
+    for (const struct dirent *entry; files != NULL && (entry = readdir(files)) != NULL;) {
+        snprintf(name, sizeof name, "fd/%s", entry->d_name);
+        if (proc_link(pid, name, target) && path_is_within(target, point))
             return true;
     }
     return false;
@@ -207,17 +192,12 @@ static bool holds(pid_t pid, const char *point)
 
 static void name_holders(const char *point, struct buffer *text)
 {
-    OWNED_DIR DIR *processes = opendir("/proc");
-    const struct dirent *entry;
+    OWNED_DIR DIR *proc = proc_open();
     size_t count = 0;
 
-    while (processes != NULL && (entry = readdir(processes)) != NULL) {
-        pid_t pid = (pid_t) strtol(entry->d_name, NULL, 10);
-        if (!isdigit((unsigned char) entry->d_name[0]) || !holds(pid, point))
-            continue;
-        if (count++ < HOLDERS_MAX)
+    for (pid_t pid; (pid = proc_next(proc)) != 0;)
+        if (holds(pid, point) && count++ < HOLDERS_MAX)
             buffer_printf(text, "%s%d", text->length == 0 ? "" : ", ", (int) pid);
-    }
     if (text->length == 0)
         buffer_puts(text, "none visible in this namespace");
 }
@@ -386,12 +366,12 @@ enum status disk_remount_shut_down(const json_t *record, struct error *err)
 static enum status unmount(const char *point, int64_t deadline_ns, struct error *err)
 {
     OWNED_BUFFER struct buffer holders = BUFFER(TEXT_MAX);
-    int64_t release_ns = deadline_in_ms(RELEASE_MS);
+    int64_t release_ns = deadline_within_ms(deadline_ns, RELEASE_MS);
 
     while (umount2(point, UMOUNT_NOFOLLOW) != 0) {
         if (errno != EBUSY)
             return error_system(err, "could not unmount %s", point);
-        if (deadline_passed(release_ns) || deadline_passed(deadline_ns)) {
+        if (!wait_more(release_ns, LOOK_MS)) {
             name_holders(point, &holders);
             error_set(err, STATUS_CONFLICT,
                       "could not unmount %s, which is in use by these processes: %s", point,
@@ -399,7 +379,6 @@ static enum status unmount(const char *point, int64_t deadline_ns, struct error 
             error_hint(err, "Stop these processes. Ordeal then remounts the volume.");
             return STATUS_CONFLICT;
         }
-        poll(NULL, 0, LOOK_MS);
     }
     return STATUS_OK;
 }

@@ -9,7 +9,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/capability.h>
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -131,10 +130,9 @@ static enum status search_bus(const json_t *record, int64_t deadline_ns, struct 
     enum status status =
         tell(arena_printf(arena, "%s/bus/pci", json_text(record, "sysfs", "")), "rescan", err);
     while (status == STATUS_OK && disk_remount_source(arena, record) == NULL) {
-        if (deadline_passed(deadline_ns))
+        if (!wait_more(deadline_ns, LOOK_MS))
             return error_set(err, STATUS_TIMEOUT, "NVMe controller %s did not reappear on the bus",
                              json_text(json_object_get(record, "disk"), "is", "?"));
-        poll(NULL, 0, LOOK_MS);
     }
     return status;
 }

@@ -2,7 +2,6 @@
 #include "faults/disk/disk_table.h"
 
 #include <linux/capability.h>
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -251,9 +250,8 @@ static enum status read_settled(struct arena *arena, const json_t *record, struc
     for (;;) {
         OWNED_ARENA struct arena *scratch = arena_new();
         enum status status = read_layer(scratch, record, layer, err);
-        if (status != STATUS_OK || !layer->now.suspended || deadline_passed(deadline_ns))
+        if (status != STATUS_OK || !layer->now.suspended || !wait_more(deadline_ns, POLL_MS))
             return read_layer(arena, record, layer, err);
-        poll(NULL, 0, POLL_MS);
     }
 }
 

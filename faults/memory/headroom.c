@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <poll.h>
 #include <unistd.h>
 
 #include "faults/common/group_settings.h"
@@ -30,7 +29,7 @@ static int64_t lowest_limit(const struct cgroup_memory *now, int64_t bytes)
 {
     int64_t limit = whole_pages(now->usage_bytes - now->droppable_bytes + bytes);
 
-    return limit < now->limit_bytes ? limit : now->limit_bytes;
+    return MIN(limit, now->limit_bytes);
 }
 
 /* Version 1 limits memory and swap together, and wants that above the memory at every moment. */
@@ -90,13 +89,13 @@ enum status headroom_step(const json_t *limits, int64_t deadline_ns, bool *ret_d
                          group, now.droppable_bytes / MIB);
     int64_t lowest = lowest_limit(&now, json_number(limits, "headroom_bytes", 0));
     int64_t next = whole_pages(now.usage_bytes - STEP_BYTES);
-    status = settings_for(group, &now, next > lowest ? next : lowest,
+    status = settings_for(group, &now, MAX(next, lowest),
                           json_number(limits, "swap_headroom_bytes", 0), &step, &cause);
     if (status == STATUS_OK)
         status = group_settings_apply(step, &cause);
     *ret_done = status == STATUS_OK && next <= lowest;
     if (status != STATUS_OK && cause.errnum == EBUSY) { /* version 1 waits for no writeback */
-        poll(NULL, 0, WRITEBACK_MS);
+        sleep_ms(WRITEBACK_MS);
         return STATUS_OK;
     }
     if (status != STATUS_OK && err != NULL)

@@ -7,7 +7,6 @@
  */
 #include <errno.h>
 #include <inttypes.h>
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -237,14 +236,11 @@ static enum status prepare(const struct fault_context *context, const json_t *va
  */
 static enum status shrink(const json_t *limits, int64_t deadline_ns, struct error *err)
 {
-    int64_t until_ns = deadline_in_ms(SHRINK_MS);
+    int64_t until_ns = deadline_within_ms(deadline_ns, SHRINK_MS);
     enum status status = group_settings_apply(limits, err);
 
-    while (status != STATUS_OK && err->errnum == EBUSY && !deadline_passed(until_ns) &&
-           !deadline_passed(deadline_ns)) {
-        poll(NULL, 0, WRITEBACK_MS);
+    while (status != STATUS_OK && err->errnum == EBUSY && wait_more(until_ns, WRITEBACK_MS))
         status = group_settings_apply(limits, err);
-    }
     return status;
 }
 
@@ -286,14 +282,13 @@ static enum status look_at_reads(const struct fault_context *context, const json
 {
     const json_t *reads = json_object_get(record, "reads");
 
-    for (;;) {
-        enum status status =
-            reads == NULL ? STATUS_OK : disk_limits_use(reads, DISK_READS, ret_use, err);
-        if (status != STATUS_OK || reads == NULL || context->undone ||
-            ret_use->elapsed_ms >= SETTLE_MS || deadline_passed(context->deadline_ns))
-            return status;
-        poll(NULL, 0, LOOK_MS);
-    }
+    if (reads == NULL)
+        return STATUS_OK;
+    do
+        TRY(disk_limits_use(reads, DISK_READS, ret_use, err));
+    while (!context->undone && ret_use->elapsed_ms < SETTLE_MS &&
+           wait_more(context->deadline_ns, LOOK_MS));
+    return STATUS_OK;
 }
 
 /* Whoever is fenced reads no more: what was seen before that counts. */

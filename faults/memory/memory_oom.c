@@ -7,11 +7,8 @@
  * left; should the kernel need more than one, the hog is the next. All that was changed is put back
  * as soon as the kernel has counted a kill.
  */
-#include <ctype.h>
-#include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -29,6 +26,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/kernel/proc.h"
 #include "lib/os/cgroup.h"
 #include "lib/os/cgroup_values.h"
 
@@ -75,27 +73,18 @@ static enum status validate(const json_t *values, struct error *err)
 /* Its name, without the line end; "" when it is gone. */
 static void read_comm(pid_t pid, char name[COMM_SIZE])
 {
-    char path[48];
-
-    snprintf(path, sizeof path, "/proc/%d/comm", (int) pid);
-    OWNED_FILE FILE *file = fopen(path, "re");
-    if (file == NULL || fgets(name, COMM_SIZE, file) == NULL)
-        name[0] = '\0';
+    proc_read(pid, "comm", name, COMM_SIZE);
     name[strcspn(name, "\n")] = '\0';
 }
 
 /* The oldest of that name: a service's main process comes before its workers. */
 static enum status find_named(const char *wanted, struct process_id *ret_id, struct error *err)
 {
-    OWNED_DIR DIR *folder = opendir("/proc");
+    OWNED_DIR DIR *proc = proc_open();
     struct process_id oldest = {0}, id;
     char name[COMM_SIZE];
 
-    for (struct dirent *entry = folder == NULL ? NULL : readdir(folder); entry != NULL;
-         entry = readdir(folder)) {
-        pid_t pid = (pid_t) strtol(entry->d_name, NULL, 10);
-        if (!isdigit((unsigned char) entry->d_name[0]))
-            continue;
+    for (pid_t pid; (pid = proc_next(proc)) != 0;) {
         read_comm(pid, name);
         if (strcmp(name, wanted) == 0 && process_identify(pid, &id, NULL) == STATUS_OK &&
             (oldest.pid == 0 || id.start_ticks < oldest.start_ticks))
@@ -380,7 +369,7 @@ static enum status exhaust_memory(const struct fault_context *context, const jso
             started = true;
         } else {
             status = check_hog(context, json_object_get(record, "burden"), &ended, err);
-            poll(NULL, 0, PACE_MS);
+            sleep_ms(PACE_MS);
         }
         oom_scores_spare_children(json_object_get(record, "scores"));
     }
@@ -419,14 +408,11 @@ static enum status await_reaction(const json_t *record, struct error *err)
 {
     int64_t deadline_ns = deadline_in_ms(REACTION_MS);
     struct reaction reaction = {0};
-    enum status status = look_at_server(record, &reaction, err);
 
-    while (status == STATUS_OK && !reaction.postmaster_gone && !reaction.recovering &&
-           !deadline_passed(deadline_ns)) {
-        poll(NULL, 0, PACE_MS);
-        status = look_at_server(record, &reaction, err);
-    }
-    return status;
+    do
+        TRY(look_at_server(record, &reaction, err));
+    while (!reaction.postmaster_gone && !reaction.recovering && wait_more(deadline_ns, PACE_MS));
+    return STATUS_OK;
 }
 
 static enum status inject(const struct fault_context *context, const json_t *record,

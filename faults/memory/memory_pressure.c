@@ -9,7 +9,6 @@
  */
 #include <inttypes.h>
 #include <math.h>
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -273,8 +272,7 @@ static enum status measure_base(const struct set_point *point, const struct pres
     *ret_value = first;
     if (status != STATUS_OK || point->law == PRESSURE_LEVEL)
         return status;
-    while (!deadline_passed(until_ns))
-        poll(NULL, 0, deadline_left_ms(until_ns)); /* the time over which is measured */
+    sleep_until(until_ns); /* the time over which is measured */
     int64_t ended_ns = clock_boot_ns();
     status = pressure_gauge_once(point->measure, group, &last, err);
     *ret_value = (last - first) * (double) NS_PER_SECOND / (double) (ended_ns - begun_ns);

@@ -2,24 +2,20 @@
 #include "faults/memory/oom_log.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "lib/kernel/kmsg.h"
 #include "lib/os/cgroup_values.h"
 
-enum { RECORD_SIZE = 8192, FIRST_ROOM = 8 };
+enum { FIRST_ROOM = 8 };
 
 static enum status open_log(int *ret_fd, struct error *err)
 {
-    OWNED_FD int fd = open("/dev/kmsg", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-
-    if (fd >= 0 && lseek(fd, 0, SEEK_SET) == 0) {
-        *ret_fd = take_fd(&fd);
+    *ret_fd = kmsg_open();
+    if (*ret_fd >= 0)
         return STATUS_OK;
-    }
     error_set(err, STATUS_UNSUPPORTED, "could not read the kernel log /dev/kmsg: %s",
               strerror(errno));
     error_hint(err, "The log names the OOM killer's victim. Run the agent as root with CAP_SYSLOG; "
@@ -27,34 +23,17 @@ static enum status open_log(int *ret_fd, struct error *err)
     return STATUS_UNSUPPORTED;
 }
 
-/* "6,1234,5678901,-;text": priority, number, time. False at the end of what there is. */
-static bool next_record(int fd, char text[RECORD_SIZE], int64_t *ret_number)
-{
-    for (;;) {
-        ssize_t length = read(fd, text, RECORD_SIZE - 1);
-
-        if (length < 0 && (errno == EPIPE || errno == EINTR)) /* EPIPE: older ones were lost */
-            continue;
-        if (length <= 0)
-            return false;
-        text[length] = '\0';
-        if (sscanf(text, "%*d,%" SCNd64, ret_number) == 1)
-            return true;
-    }
-}
-
 enum status oom_log_position(int64_t *ret_position, struct error *err)
 {
     OWNED_FD int fd = -1;
-    char text[RECORD_SIZE];
-    int64_t number = -1;
+    struct kmsg_record record = {.sequence = -1};
     enum status status = open_log(&fd, err);
 
     if (status != STATUS_OK)
         return status;
-    while (next_record(fd, text, &number))
+    while (kmsg_next(fd, &record))
         continue;
-    *ret_position = number + 1;
+    *ret_position = record.sequence + 1;
     return STATUS_OK;
 }
 
@@ -127,7 +106,7 @@ static bool take_line(struct reading *reading, const char *text, struct oom_kill
 {
     const char *pid = strstr(text, ",pid=");
 
-    if (strstr(text, ";oom-kill:") != NULL && pid != NULL &&
+    if (strncmp(text, "oom-kill:", strlen("oom-kill:")) == 0 && pid != NULL &&
         sscanf(pid, ",pid=%d", &reading->placed_pid) == 1) {
         reading->placed = find_place(reading->query, text);
         return false;
@@ -157,17 +136,17 @@ enum status oom_log_read(struct arena *arena, const struct oom_query *query,
 {
     OWNED_FD int fd = -1;
     struct reading reading = {.query = query};
-    char text[RECORD_SIZE];
+    struct kmsg_record record;
     struct oom_kill *kills = NULL, kill;
     enum place *places = NULL, place;
     size_t count = 0, room = 0, kept = 0;
-    int64_t number = 0;
     enum status status = open_log(&fd, err);
 
     if (status != STATUS_OK)
         return status;
-    while (next_record(fd, text, &number)) {
-        if (number < query->position || !take_line(&reading, text, &kill, &place))
+    while (kmsg_next(fd, &record)) {
+        if (record.sequence < query->position ||
+            !take_line(&reading, record.message, &kill, &place))
             continue;
         if (count == room) {
             room = room == 0 ? FIRST_ROOM : 2 * room;

@@ -127,6 +127,6 @@ void pressure_memory_touch(struct pressure_memory *memory, int64_t bytes, int64_
             memory->next = 0;
         if (left > memory->size - memory->next)
             left = memory->size - memory->next;
-        touch_piece(memory, left < TOUCH_STEP ? left : TOUCH_STEP, until_ns);
+        touch_piece(memory, MIN(left, TOUCH_STEP), until_ns);
     }
 }

@@ -18,10 +18,7 @@
 /* A turn that took too long is not made up for. */
 static int64_t await_turn(int64_t due_ns)
 {
-    struct timespec due = {.tv_sec = due_ns / NS_PER_SECOND, .tv_nsec = due_ns % NS_PER_SECOND};
-
-    while (clock_nanosleep(CLOCK_BOOTTIME, TIMER_ABSTIME, &due, NULL) == EINTR)
-        continue;
+    sleep_until(due_ns);
     int64_t now_ns = clock_boot_ns();
     return (now_ns - due_ns < PERIOD_NS ? due_ns : now_ns) + PERIOD_NS;
 }
@@ -151,7 +148,7 @@ static int climb(const struct pressure_plan *plan, const struct pressure_gauge *
                  struct pressure_memory *memory, _Atomic int64_t *numbers)
 {
     enum { STEP_BYTES = 64 * 1024 };
-    double ramp_ns = (double) (plan->goal.ramp_ns > PERIOD_NS ? plan->goal.ramp_ns : PERIOD_NS);
+    double ramp_ns = (double) MAX(plan->goal.ramp_ns, PERIOD_NS);
     int64_t begun_ns = clock_boot_ns();
     double before = 0, now = 0, host_kills = 0;
 

@@ -37,7 +37,7 @@ static int64_t limit_of(int64_t rate)
 
     if (rate == 0 || packets > DELAY_LIMIT)
         return DELAY_LIMIT;
-    return packets < RATE_LIMIT_MIN ? RATE_LIMIT_MIN : packets;
+    return MAX(packets, RATE_LIMIT_MIN);
 }
 
 static struct impairment impairment_of(const struct fault_context *context, const json_t *record)

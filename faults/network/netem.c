@@ -3,7 +3,6 @@
 
 #include <inttypes.h>
 #include <net/if.h>
-#include <poll.h>
 #include <sched.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -339,8 +338,8 @@ static void drain(const struct impairment *impairment)
     struct impairment_counts counts;
 
     while (count(impairment, &counts, NULL) == STATUS_OK && counts.waiting > 0 &&
-           !deadline_passed(until_ns))
-        poll(NULL, 0, PACE_MS);
+           wait_more(until_ns, PACE_MS))
+        continue;
 }
 
 /* The devices go last: while they exist, observe() sees that something is left. */

@@ -39,10 +39,8 @@ static enum status run(const char *const *argv, const char *input, int64_t deadl
 {
     static const char *const env[] = {"LC_ALL=C", NULL};
     int left_ms = deadline_left_ms(deadline_ns);
-    struct process_spec spec = {.argv = argv,
-                                .env = env,
-                                .input = input,
-                                .timeout_ms = left_ms < NFT_MS ? left_ms : NFT_MS};
+    struct process_spec spec = {
+        .argv = argv, .env = env, .input = input, .timeout_ms = MIN(left_ms, NFT_MS)};
 
     if (left_ms == 0)
         return error_set(err, STATUS_TIMEOUT, "no time is left to run nft");

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
-#include <poll.h>
 #include <signal.h>
 #include <string.h>
 
@@ -102,14 +101,14 @@ static enum status await_reader(const struct impairment *impairment, struct erro
     OWNED_ARENA struct arena *arena = arena_new();
     int64_t numbers[BURDEN_NUMBERS] = {0};
 
-    for (;; poll(NULL, 0, PACE_MS)) {
+    for (;;) {
         if (burden_look(burden_of(impairment), numbers, err) != STATUS_OK)
             return error_set(err, STATUS_FAILED, PROGRAM " exited during startup");
         if (numbers[QUEUE_READY] > 0)
             return STATUS_OK;
         if (numbers[QUEUE_ERROR] != 0)
             return error_set(err, STATUS_FAILED, "%s", burden_text(arena, &numbers[QUEUE_ERROR]));
-        if (deadline_passed(impairment->deadline_ns))
+        if (!wait_more(impairment->deadline_ns, PACE_MS))
             return error_set(err, STATUS_TIMEOUT, PROGRAM " did not start in time");
     }
 }

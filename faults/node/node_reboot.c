@@ -9,7 +9,6 @@
  */
 #include <errno.h>
 #include <linux/capability.h>
-#include <poll.h>
 #include <string.h>
 #include <sys/reboot.h>
 #include <sys/wait.h>
@@ -120,7 +119,7 @@ static enum status inject(const struct fault_context *context, const json_t *rec
     status = by_sysrq(record) ? restart_by_sysrq(context, err) : restart_by_call(context, err);
     if (status != STATUS_OK)
         return status;
-    poll(NULL, 0, deadline_left_ms(context->deadline_ns)); /* for our own end */
+    sleep_ms(deadline_left_ms(context->deadline_ns)); /* for our own end */
     return error_set(err, STATUS_TIMEOUT,
                      "the kernel accepted the reboot request but did not reboot");
 }

@@ -14,7 +14,6 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -257,8 +256,7 @@ static enum status search_after_checkpoint(struct arena *arena, struct choice *c
     enum status status = checkpoint_primary(choice, err);
     int64_t limit_ns = deadline_in_ms(NEXT_WRITE_MS);
 
-    while (status == STATUS_OK && choice->page.file == NULL && !deadline_passed(limit_ns)) {
-        poll(NULL, 0, POLL_MS);
+    while (status == STATUS_OK && choice->page.file == NULL && wait_more(limit_ns, POLL_MS)) {
         if (choice->standby)
             status =
                 pg_query(choice->connection, "CHECKPOINT", choice->context->deadline_ns, NULL, err);
@@ -385,10 +383,9 @@ static enum status check_still(const struct fault_context *context, const struct
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct wal_control control = {0};
-    int64_t look_ns = deadline_in_ms(LOOK_MS);
-    enum status status = wal_control_read(
-        arena, page->programs, page->data_directory,
-        look_ns < context->deadline_ns ? look_ns : context->deadline_ns, &control, err);
+    int64_t look_ns = deadline_within_ms(context->deadline_ns, LOOK_MS);
+    enum status status =
+        wal_control_read(arena, page->programs, page->data_directory, look_ns, &control, err);
 
     if (status != STATUS_OK)
         return status;

@@ -4,7 +4,6 @@
  * WAL from there on, and old rows of the catalog.
  */
 #include <inttypes.h>
-#include <poll.h>
 #include <signal.h>
 
 #include "faults/common/burden.h"
@@ -102,8 +101,7 @@ static int subscribe(void *argument, struct burden_board *board)
             PQfinish(connection);
             connection = NULL;
         }
-        while (!deadline_passed(next_ns))
-            poll(NULL, 0, deadline_left_ms(next_ns)); /* the pace of reading */
+        sleep_until(next_ns);
     }
 }
 

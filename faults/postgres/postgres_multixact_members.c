@@ -7,6 +7,7 @@
  * of them as its members: one short transaction costs as many places as there are holders, and one.
  */
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "faults/postgres/stress.h"
 #include "lib/data/json.h"
@@ -118,7 +119,7 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
                                 " WHERE done > 0; COMMIT;"
                                 " PERFORM pg_sleep(extract(epoch FROM turn - clock_timestamp()));"
                                 " END $$",
-                                TURNS, locks < 1 ? 1 : locks, until),
+                                TURNS, MAX(locks, 1), until),
                    1}},
         .look = "SELECT used(), (SELECT members FROM made),"
                 " (SELECT (extract(epoch FROM spent) * 1000000)::bigint FROM made),"

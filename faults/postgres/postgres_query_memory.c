@@ -8,6 +8,7 @@
  */
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "faults/postgres/stress.h"
 #include "lib/data/json.h"
@@ -104,7 +105,7 @@ static int64_t largest_of(const int64_t *numbers)
     int64_t seen = stress_figure(numbers, LARGEST).most;
     int64_t kept = stress_figure(numbers, PEAK).most - stress_figure(numbers, SHARED).most;
 
-    return kept > seen ? kept : seen;
+    return MAX(kept, seen);
 }
 
 /* With fresh statistics it is the other way round: nothing is to be seen but the answers. */

@@ -7,7 +7,6 @@
  * that of its statement, which alone is cancelled: whoever has the pid by then is left alone.
  */
 #include <inttypes.h>
-#include <poll.h>
 #include <string.h>
 
 #include "faults/common/local_server.h"
@@ -266,17 +265,13 @@ static enum status ask(const struct chosen *chosen, PGconn *connection, const ch
 static enum status wait_gone(const struct chosen *chosen, PGconn *connection, int64_t deadline_ns,
                              struct error *err)
 {
-    int64_t limit_ns = deadline_in_ms(WAIT_GONE_MS);
+    int64_t limit_ns = deadline_within_ms(deadline_ns, WAIT_GONE_MS);
     json_int_t left = 0;
 
-    for (;;) {
-        enum status status =
-            ask(chosen, connection, count_left[chosen->cancel], deadline_ns, &left, err);
-        if (status != STATUS_OK || left == 0 || deadline_passed(limit_ns) ||
-            deadline_passed(deadline_ns))
-            return status;
-        poll(NULL, 0, TURN_MS); /* the pace of looking */
-    }
+    do
+        TRY(ask(chosen, connection, count_left[chosen->cancel], deadline_ns, &left, err));
+    while (left != 0 && wait_more(limit_ns, TURN_MS));
+    return STATUS_OK;
 }
 
 static enum status inject(const struct fault_context *context, const json_t *record,

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "faults/postgres/stress_inside.h"
 
-#include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -369,8 +368,7 @@ static _Noreturn int watch(void *argument)
         if (!job->standby)
             note_desertion(job, connection != NULL && !first, &served_ns);
         first = false;
-        while (!deadline_passed(next_ns))
-            poll(NULL, 0, deadline_left_ms(next_ns)); /* the pace of looking */
+        sleep_until(next_ns);
     }
 }
 
@@ -425,10 +423,10 @@ static int work(void *argument, struct burden_board *board)
          process_fork(watch, &beside, &child, NULL) != STATUS_OK))
         return 1;
     while (atomic_load(&job.numbers[STRESS_FILLED]) != 1)
-        poll(NULL, 0, TELL_MS / 10); /* the pace of asking */
+        sleep_ms(TELL_MS / 10);
     if (deadline_passed(job.due_ns))
         atomic_store(&job.numbers[STRESS_LATE_MS], (clock_boot_ns() - job.due_ns) / NS_PER_MS);
-    poll(NULL, 0, job.stress->delay_ms);
+    sleep_ms(job.stress->delay_ms);
     int64_t begun_ns = clock_boot_ns();
     if (storm_new(job.plan, &storm, NULL) != STATUS_OK)
         return 1;
@@ -443,16 +441,14 @@ static enum status wait_filled(const json_t *burden, int64_t until_ns, struct er
 {
     OWNED_ARENA struct arena *arena = arena_new();
     int64_t numbers[BURDEN_NUMBERS] = {0};
-    enum status status = burden_look(burden, numbers, err);
 
-    while (status == STATUS_OK && numbers[STRESS_FILLED] == 0 && !deadline_passed(until_ns)) {
-        poll(NULL, 0, TELL_MS / 10); /* the pace of asking */
-        status = burden_look(burden, numbers, err);
-    }
-    if (status == STATUS_OK && numbers[STRESS_FILLED] < 0)
+    do
+        TRY(burden_look(burden, numbers, err));
+    while (numbers[STRESS_FILLED] == 0 && wait_more(until_ns, TELL_MS / 10));
+    if (numbers[STRESS_FILLED] < 0)
         return error_set(err, STATUS_FAILED, "could not fill the workload's tables: %s",
                          server_errors(arena, numbers));
-    return status;
+    return STATUS_OK;
 }
 
 enum status stress_inject(const struct fault_context *context, const json_t *record,

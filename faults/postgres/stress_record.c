@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
 /* The record of a stress, and its end, which knows nothing else. */
-#include <poll.h>
 #include <string.h>
 
 #include "faults/connections/server_watch.h"
@@ -52,7 +51,7 @@ static enum status end_sessions(struct arena *arena, PGconn *connection,
             pg_query_text(connection, sql, context->deadline_ns, left, sizeof left, err);
         if (status != STATUS_OK || strcmp(left, "0") == 0)
             return status;
-        poll(NULL, 0, PAUSE_MS / 10); /* the pace of asking */
+        sleep_ms(PAUSE_MS / 10);
     }
 }
 
@@ -157,11 +156,10 @@ static bool drop_everywhere(struct arena *arena, const struct fault_context *con
         struct fault_peer host = {.address = json_string_value(json_array_get(hosts, i))};
         struct server_watch watch = {.database = &database, .name = database.workload.database};
         struct server_look look;
-        int64_t until_ns = deadline_in_ms(HOST_MS);
+        int64_t until_ns = deadline_within_ms(context->deadline_ns, HOST_MS);
 
         database.hosts = &host;
-        OWNED_PG PGconn *connection = server_enter(
-            &watch, until_ns < context->deadline_ns ? until_ns : context->deadline_ns, &look);
+        OWNED_PG PGconn *connection = server_enter(&watch, until_ns, &look);
         if (connection == NULL)
             continue;
         if (drop_schema(arena, connection, schema, context, err) != STATUS_OK) {
@@ -185,11 +183,10 @@ enum status stress_undo(const struct fault_context *context, const json_t *recor
         struct error failed = {0};
         if (drop_everywhere(arena, context, record, &failed))
             return STATUS_OK;
-        if (deadline_passed(context->deadline_ns))
+        if (!wait_more(context->deadline_ns, PAUSE_MS))
             return error_set(err, STATUS_UNREACHABLE, "schema %s still exists: %s",
                              stress_schema(arena, context),
                              failed.message[0] != '\0' ? failed.message : "there is no primary");
-        poll(NULL, 0, PAUSE_MS); /* the pace of asking */
     }
     return status;
 }

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "faults/process/freeze.h"
 
-#include <poll.h>
 #include <signal.h>
 #include <string.h>
 
@@ -185,10 +184,9 @@ static enum status apply_way(const struct freeze *freeze, const struct way *way,
         enum status status = apply_once(arena, freeze, way, &last, &pending, err);
         if (status != STATUS_OK || pending == 0)
             return status;
-        if (deadline_passed(deadline_ns))
+        if (!wait_more(deadline_ns, SETTLE_MS))
             return error_set(err, STATUS_TIMEOUT, "process %d is in state %c and does not stop",
                              (int) last.pid, process_state(last));
-        poll(NULL, 0, SETTLE_MS);
     }
 }
 
@@ -258,10 +256,9 @@ static enum status wake(const struct freeze *freeze, int64_t deadline_ns, struct
         enum status status = wake_once(arena, freeze, &last, &stopped, err);
         if (status != STATUS_OK || stopped == 0)
             return status;
-        if (deadline_passed(deadline_ns))
+        if (!wait_more(deadline_ns, SETTLE_MS))
             return error_set(err, STATUS_TIMEOUT, "process %d is still stopped after SIGCONT",
                              (int) last.pid);
-        poll(NULL, 0, SETTLE_MS);
     }
 }
 

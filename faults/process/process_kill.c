@@ -183,11 +183,6 @@ static enum status signal_all(const struct victims *victims, int number, struct 
     return status;
 }
 
-static int64_t earlier(int64_t one_ns, int64_t other_ns)
-{
-    return one_ns < other_ns ? one_ns : other_ns;
-}
-
 /* Thousands of backends take long to free their page tables, so each exit renews the wait. */
 struct patience {
     int64_t deadline_ns, latest_ns;
@@ -195,7 +190,7 @@ struct patience {
 
 static void renew(struct patience *patience)
 {
-    patience->deadline_ns = earlier(deadline_in_ms(WAIT_GONE_MS), patience->latest_ns);
+    patience->deadline_ns = deadline_within_ms(patience->latest_ns, WAIT_GONE_MS);
 }
 
 static enum status wait_gone(const struct pg_processes *set, struct patience *patience,
@@ -258,8 +253,7 @@ static enum status inject(const struct fault_context *context, const json_t *rec
     int64_t silenced_ns = clock_boot_ns();
     if (status != STATUS_OK)
         return status;
-    struct patience patience = {.latest_ns =
-                                    earlier(deadline_in_ms(WAIT_ALL_MS), context->deadline_ns)};
+    struct patience patience = {.latest_ns = deadline_within_ms(context->deadline_ns, WAIT_ALL_MS)};
     renew(&patience);
     /* a manager may restart the server while the old children are still exiting */
     status = wait_gone(&(struct pg_processes){.count = 1, .items = set.items}, &patience, err);

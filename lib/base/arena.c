@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -80,7 +81,7 @@ void *arena_alloc(struct arena *arena, size_t size)
     size = (size + GRANULE - 1) / GRANULE * GRANULE;
     struct block *block = arena->blocks;
     if (block == NULL || block->size - block->used < size) {
-        size_t capacity = size > BLOCK_SIZE ? size : BLOCK_SIZE;
+        size_t capacity = MAX(size, BLOCK_SIZE);
         block = checked(calloc(1, sizeof *block + capacity));
         block->size = capacity;
         block->next = arena->blocks;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "lib/base/clock.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
@@ -80,12 +81,20 @@ void sleep_ms(int64_t ms)
     poll(NULL, 0, ms < 0 ? 0 : ms > INT_MAX ? INT_MAX : (int) ms);
 }
 
+void sleep_until(int64_t at_ns)
+{
+    struct timespec instant = {.tv_sec = at_ns / NS_PER_SECOND, .tv_nsec = at_ns % NS_PER_SECOND};
+
+    while (clock_nanosleep(CLOCK_BOOTTIME, TIMER_ABSTIME, &instant, NULL) == EINTR)
+        continue;
+}
+
 bool wait_more(int64_t deadline_ns, int64_t interval_ms)
 {
     int left_ms = deadline_left_ms(deadline_ns);
 
     if (left_ms == 0)
         return false;
-    sleep_ms(interval_ms < left_ms ? interval_ms : left_ms);
+    sleep_ms(MIN(interval_ms, left_ms));
     return true;
 }

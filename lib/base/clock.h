@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/error.h"
 
@@ -47,6 +48,14 @@ static inline int64_t deadline_in_ms(int64_t ms)
     return clock_boot_ns() + ms * NS_PER_MS;
 }
 
+/* The earlier of `deadline_ns` and `ms` from now. */
+static inline int64_t deadline_within_ms(int64_t deadline_ns, int64_t ms)
+{
+    int64_t limit_ns = deadline_in_ms(ms);
+
+    return MIN(limit_ns, deadline_ns);
+}
+
 /* Milliseconds left, rounded up, at least 0 and at most INT_MAX: what poll() wants. */
 int deadline_left_ms(int64_t deadline_ns);
 
@@ -57,6 +66,8 @@ static inline bool deadline_passed(int64_t deadline_ns)
 
 /* Sleeps for `ms`, or until a signal is handled. */
 void sleep_ms(int64_t ms);
+/* Sleeps until that boot time, precisely. Signals do not end the sleep. */
+void sleep_until(int64_t at_ns);
 
 /*
  * For waiting on a condition: false if the deadline has passed. Otherwise sleeps for `interval_ms`,

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
 
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
@@ -42,11 +43,6 @@ const struct param *param_find(const struct param *params, const char *name)
  */
 enum { WORD_MAX = 64 };
 
-static size_t least(size_t left, size_t right)
-{
-    return left < right ? left : right;
-}
-
 static size_t edit_distance(const char *left, const char *right)
 {
     size_t rows[3][WORD_MAX + 1];
@@ -61,10 +57,10 @@ static size_t edit_distance(const char *left, const char *right)
         const size_t *above = rows[(i + 2) % 3], *higher = rows[(i + 1) % 3];
         row[0] = i;
         for (size_t j = 1; j <= width; j++) {
-            row[j] = least(least(row[j - 1], above[j]) + 1,
-                           above[j - 1] + (left[i - 1] != right[j - 1]));
+            row[j] =
+                MIN(MIN(row[j - 1], above[j]) + 1, above[j - 1] + (left[i - 1] != right[j - 1]));
             if (i > 1 && j > 1 && left[i - 1] == right[j - 2] && left[i - 2] == right[j - 1])
-                row[j] = least(row[j], higher[j - 2] + 1);
+                row[j] = MIN(row[j], higher[j - 2] + 1);
         }
     }
     return rows[height % 3][width];

@@ -7,6 +7,7 @@
 
 #include "lib/base/file.h"
 #include "lib/base/owned.h"
+#include "lib/kernel/mounts.h"
 
 static const char *const names[HIERARCHIES] = {"memory", "cpu", "freezer", "blkio", "unified"};
 
@@ -34,19 +35,18 @@ static void note_v1_mount(struct hierarchies *found, const char *where, const ch
 struct hierarchies hierarchies_find(void)
 {
     struct hierarchies found = {0};
-    char unified[HIERARCHY_PATH] = "", line[4096];
-    OWNED_FILE FILE *mounts = fopen("/proc/self/mounts", "re");
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct disk_mount *mounts = NULL;
+    size_t count = 0;
+    const char *unified = "";
 
-    while (mounts != NULL && fgets(line, sizeof(line), mounts) != NULL) {
-        char where[HIERARCHY_PATH], type[32], options[1024];
-
-        if (sscanf(line, "%*s %511s %31s %1023s", where, type, options) != 3)
-            continue;
-        if (strcmp(type, "cgroup") == 0)
-            note_v1_mount(&found, where, options);
-        else if (strcmp(type, "cgroup2") == 0 && unified[0] == '\0')
-            snprintf(unified, sizeof(unified), "%s", where);
-    }
+    if (disk_read_mounts(arena, &mounts, &count, NULL) != STATUS_OK)
+        return found;
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(mounts[i].type, "cgroup") == 0)
+            note_v1_mount(&found, mounts[i].point, mounts[i].super);
+        else if (strcmp(mounts[i].type, "cgroup2") == 0 && unified[0] == '\0')
+            unified = mounts[i].point;
     if (found.version == CGROUP_NONE && unified[0] != '\0') {
         found.version = CGROUP_V2;
         snprintf(found.root[MEMORY], HIERARCHY_PATH, "%s", unified);

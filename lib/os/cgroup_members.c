@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The processes in control groups: frozen, moved, killed; and groups without any, removed. */
 #include <errno.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -14,11 +13,6 @@
 #include "lib/os/cgroup_hierarchy.h"
 
 enum { POLL_MS = 2 };
-
-static void wait_a_little(void)
-{
-    poll(NULL, 0, POLL_MS);
-}
 
 /* The hierarchy in which processes are frozen and counted. */
 static const char *main_root(const struct hierarchies *found)
@@ -77,10 +71,9 @@ enum status cgroup_freeze(const char *path, bool frozen, int64_t deadline_ns, st
         status = cgroup_frozen(path, &now, err);
         if (status != STATUS_OK || now == frozen)
             return status;
-        if (deadline_passed(deadline_ns))
+        if (!wait_more(deadline_ns, POLL_MS))
             return error_set(err, STATUS_TIMEOUT, "cgroup %s is still %s", path,
                              now ? "frozen" : "not completely frozen");
-        wait_a_little();
     }
     return status;
 }
@@ -240,10 +233,9 @@ enum status cgroup_kill(const char *path, int64_t deadline_ns, struct error *err
         if (killing.foreign == killing.alive)
             return error_set(err, STATUS_REFUSED,
                              "cgroup %s contains only processes of another PID namespace", path);
-        if (deadline_passed(deadline_ns))
+        if (!wait_more(deadline_ns, POLL_MS))
             return error_set(err, STATUS_TIMEOUT, "%zu processes are left in cgroup %s",
                              killing.alive, path);
-        wait_a_little();
     }
     return status;
 }
@@ -256,9 +248,8 @@ static enum status remove_one(const char *root, const char *path, void *argument
     hierarchy_file(name, root, path, "");
     /* EBUSY: the last processes are exiting still. */
     while (rmdir(name) < 0 && errno != ENOENT) {
-        if (errno != EBUSY || deadline_passed(*deadline_ns))
+        if (errno != EBUSY || !wait_more(*deadline_ns, POLL_MS))
             return error_system(err, "could not remove cgroup %s", name);
-        wait_a_little();
     }
     return STATUS_OK;
 }

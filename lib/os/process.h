@@ -2,10 +2,11 @@
 /*
  * Children and other processes.
  *
- * Every child of Ordeal starts here: an argv array (never a shell), close-on-exec descriptors, a
- * process group of its own, death with the parent unless it is told to stay, a deadline and a
- * bounded reap. Another process is named by pid and start time and signalled through a pidfd, so
- * that a reused pid is never hit.
+ * Other programs start here: an argv array (never a shell), close-on-exec descriptors, a process
+ * group of its own, death with the parent unless it is told to stay, a deadline and a bounded reap.
+ * Code that needs other rules calls fork() itself: the guardian, the supervisor, the lab, host name
+ * lookups and the helper processes of faults. Another process is named by pid and start time and
+ * signalled through a pidfd, so that a reused pid is never hit.
  *
  *     const char *argv[] = {"nft", "list", "tables", NULL};
  *     OWNED_RESULT struct process_result result = {0};

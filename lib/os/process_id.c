@@ -1,51 +1,17 @@
 /* SPDX-License-Identifier: MIT */
 /* Processes of anybody's: identity by pid and start time, signals through pidfds. */
-#include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/file.h"
 #include "lib/base/owned.h"
+#include "lib/kernel/proc.h"
 #include "lib/os/process.h"
-
-struct stat_line {
-    char state;
-    pid_t parent;
-    uint64_t start_ticks;
-};
-
-/* proc(5): pid (comm) state ppid ... starttime is field 22; comm may hold blanks and parentheses */
-static bool parse_stat(const char *text, struct stat_line *ret_line)
-{
-    const char *after = strrchr(text, ')');
-    int parent;
-    unsigned long long start;
-    char state;
-
-    if (after == NULL ||
-        sscanf(after + 1,
-               " %c %d %*d %*d %*d %*d %*u %*u %*u %*u %*u %*u %*u %*d %*d %*d %*d %*d %*d %llu",
-               &state, &parent, &start) != 3)
-        return false;
-    *ret_line = (struct stat_line){.state = state, .parent = parent, .start_ticks = start};
-    return true;
-}
-
-static bool read_stat(pid_t pid, struct stat_line *ret_line)
-{
-    char path[48], text[1024];
-
-    snprintf(path, sizeof path, "/proc/%d/stat", (int) pid);
-    return file_read_text(path, text, sizeof text) > 0 && parse_stat(text, ret_line);
-}
 
 static bool is_dead(char state)
 {
@@ -54,9 +20,9 @@ static bool is_dead(char state)
 
 enum status process_identify(pid_t pid, struct process_id *ret_id, struct error *err)
 {
-    struct stat_line line;
+    struct proc_stat line;
 
-    if (!read_stat(pid, &line) || is_dead(line.state))
+    if (!proc_stat(pid, &line) || is_dead(line.state))
         return error_set(err, STATUS_NOT_FOUND, "process %d does not exist", (int) pid);
     *ret_id = (struct process_id){.pid = pid, .start_ticks = line.start_ticks};
     return STATUS_OK;
@@ -64,9 +30,9 @@ enum status process_identify(pid_t pid, struct process_id *ret_id, struct error 
 
 char process_state(struct process_id id)
 {
-    struct stat_line line;
+    struct proc_stat line;
 
-    if (id.pid <= 0 || !read_stat(id.pid, &line) || line.start_ticks != id.start_ticks)
+    if (id.pid <= 0 || !proc_stat(id.pid, &line) || line.start_ticks != id.start_ticks)
         return 0;
     return line.state;
 }
@@ -80,22 +46,20 @@ bool process_alive(struct process_id id)
 
 pid_t process_parent(struct process_id id)
 {
-    struct stat_line line;
+    struct proc_stat line;
 
-    if (!read_stat(id.pid, &line) || line.start_ticks != id.start_ticks || is_dead(line.state))
+    if (!proc_stat(id.pid, &line) || line.start_ticks != id.start_ticks || is_dead(line.state))
         return 0;
     return line.parent;
 }
 
 bool process_child(struct process_id parent, struct process_id *ret_child)
 {
-    OWNED_DIR DIR *folder = opendir("/proc");
+    OWNED_DIR DIR *proc = proc_open();
+    struct proc_stat line;
 
-    for (const struct dirent *entry; folder != NULL && (entry = readdir(folder)) != NULL;) {
-        pid_t pid = (pid_t) strtol(entry->d_name, NULL, 10);
-        struct stat_line line;
-
-        if (pid > 0 && read_stat(pid, &line) && line.parent == parent.pid && !is_dead(line.state)) {
+    for (pid_t pid; (pid = proc_next(proc)) != 0;) {
+        if (proc_stat(pid, &line) && line.parent == parent.pid && !is_dead(line.state)) {
             *ret_child = (struct process_id){.pid = pid, .start_ticks = line.start_ticks};
             return true;
         }
@@ -122,11 +86,10 @@ int64_t process_age_ms(struct process_id id)
 static bool has_kill_pending(pid_t pid)
 {
     static const char *const labels[] = {"\nSigPnd:\t", "\nShdPnd:\t"};
-    char path[48], text[4096];
+    char text[4096];
     bool pending = false;
 
-    snprintf(path, sizeof path, "/proc/%d/status", (int) pid);
-    if (file_read_text(path, text, sizeof text) <= 0)
+    if (proc_read(pid, "status", text, sizeof text) <= 0)
         return false;
     for (size_t i = 0; i < sizeof labels / sizeof labels[0]; i++) {
         const char *line = strstr(text, labels[i]);
@@ -147,10 +110,10 @@ static bool is_ourselves(pid_t pid)
     pid_t ancestor = getpid();
 
     while (ancestor > 1) {
-        struct stat_line line;
+        struct proc_stat line;
         if (ancestor == pid)
             return true;
-        if (!read_stat(ancestor, &line))
+        if (!proc_stat(ancestor, &line))
             return false;
         ancestor = line.parent;
     }

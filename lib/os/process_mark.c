@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 #include "lib/os/process_mark.h"
 
-#include <dirent.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "lib/base/owned.h"
+#include "lib/kernel/proc.h"
 #include "lib/os/process.h"
 
 enum { ENVIRONMENT_MAX = 256 * 1024 };
@@ -29,14 +28,12 @@ static bool is_marked(pid_t pid, const char *mark)
 
 size_t process_kill_marked(const char *mark)
 {
-    OWNED_DIR DIR *folder = opendir("/proc");
+    OWNED_DIR DIR *proc = proc_open();
+    struct process_id id;
     size_t count = 0;
 
-    for (const struct dirent *entry; folder != NULL && (entry = readdir(folder)) != NULL;) {
-        struct process_id id;
-        pid_t pid = (pid_t) strtol(entry->d_name, NULL, 10);
-        count += pid > 0 && process_identify(pid, &id, NULL) == STATUS_OK && is_marked(pid, mark) &&
+    for (pid_t pid; (pid = proc_next(proc)) != 0;)
+        count += process_identify(pid, &id, NULL) == STATUS_OK && is_marked(pid, mark) &&
                  process_signal(id, SIGKILL, NULL) == STATUS_OK;
-    }
     return count;
 }

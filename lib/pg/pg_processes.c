@@ -7,7 +7,6 @@
 #include "lib/pg/pg_processes.h"
 
 #include <ctype.h>
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -17,6 +16,7 @@
 
 #include "lib/base/file.h"
 #include "lib/base/owned.h"
+#include "lib/kernel/proc.h"
 
 enum { TITLE_SIZE = 1024 };
 
@@ -144,21 +144,9 @@ static pid_t postmaster_of_file(const char *data_directory)
 
     if (snprintf(path, sizeof path, "%s/postmaster.pid", data_directory) >= (int) sizeof path)
         return 0;
-    OWNED_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0 || read(fd, line, sizeof line - 1) <= 0)
-        return 0;
+    file_read_text(path, line, sizeof line);
     long pid = strtol(line, NULL, 10);
     return pid > 1 && pid <= INT_MAX ? (pid_t) pid : 0;
-}
-
-static bool read_link(const char *link, char target[PATH_MAX])
-{
-    ssize_t length = readlink(link, target, PATH_MAX - 1);
-
-    if (length < 0)
-        return false;
-    target[length] = '\0';
-    return true;
 }
 
 /* A folder's name as links in /proc show it, known to the kernel without asking the file system. */
@@ -167,17 +155,17 @@ static bool resolve(const char *path, char target[PATH_MAX])
     OWNED_FD int fd = open(path, O_PATH | O_CLOEXEC);
     char link[64];
 
-    snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
-    return fd >= 0 && read_link(link, target);
+    snprintf(link, sizeof link, "fd/%d", fd);
+    return fd >= 0 && proc_link(PROC_SELF, link, target);
 }
 
 /* An erased folder is still known to the kernel, as "/path (deleted)". */
-static bool has_name(const struct search *search, const char *link)
+static bool has_name(const struct search *search, pid_t pid)
 {
     char target[PATH_MAX];
     size_t known = strlen(search->data_directory);
 
-    if (!read_link(link, target) || strncmp(target, search->data_directory, known) != 0)
+    if (!proc_link(pid, "cwd", target) || strncmp(target, search->data_directory, known) != 0)
         return false;
     return strcmp(target + known, " (deleted)") == 0 ||
            (search->unreadable && target[known] == '\0');
@@ -193,16 +181,14 @@ static bool runs_in_directory(const struct search *search, pid_t pid)
         directory.st_dev == search->directory.st_dev &&
         directory.st_ino == search->directory.st_ino)
         return true;
-    return has_name(search, link);
+    return has_name(search, pid);
 }
 
 /* The command line with blanks between its words; PostgreSQL writes its title over it. */
 static bool read_title(pid_t pid, char title[TITLE_SIZE])
 {
-    char path[64];
+    ssize_t length = proc_read(pid, "cmdline", title, TITLE_SIZE);
 
-    snprintf(path, sizeof path, "/proc/%d/cmdline", (int) pid);
-    ssize_t length = file_read_text(path, title, TITLE_SIZE);
     if (length <= 0)
         return false;
     while (length > 0 && title[length - 1] == '\0')
@@ -234,14 +220,9 @@ bool pg_process_class(pid_t pid, enum pg_class *ret_class)
 
 static bool runs_postgres(pid_t pid)
 {
-    char path[64], target[PATH_MAX];
+    char target[PATH_MAX];
+    const char *name = proc_link(pid, "exe", target) ? strrchr(target, '/') : NULL;
 
-    snprintf(path, sizeof path, "/proc/%d/exe", (int) pid);
-    ssize_t length = readlink(path, target, sizeof target - 1);
-    if (length < 0)
-        return false;
-    target[length] = '\0';
-    char *name = strrchr(target, '/');
     return name != NULL && begins_with_words(name + 1, "postgres");
 }
 
@@ -284,19 +265,6 @@ static void consider(struct search *search, pid_t pid)
     keep(search, process);
 }
 
-static enum status scan(struct search *search, struct error *err)
-{
-    OWNED_DIR DIR *proc = opendir("/proc");
-
-    if (proc == NULL)
-        return error_system(err, "could not open /proc");
-    errno = 0;
-    for (struct dirent *entry; (entry = readdir(proc)) != NULL; errno = 0)
-        if (isdigit((unsigned char) entry->d_name[0]))
-            consider(search, (pid_t) strtol(entry->d_name, NULL, 10));
-    return errno != 0 ? error_system(err, "could not read /proc") : STATUS_OK;
-}
-
 enum status pg_processes_list(struct arena *arena, const char *data_directory,
                               struct pg_processes *ret_processes, struct error *err)
 {
@@ -310,9 +278,13 @@ enum status pg_processes_list(struct arena *arena, const char *data_directory,
     if (search.unreadable && sure)
         search.data_directory = resolved;
     search.postmaster = postmaster_of_file(data_directory);
-    enum status status = scan(&search, err);
-    if (status != STATUS_OK)
-        return status;
+    OWNED_DIR DIR *proc = proc_open();
+    if (proc == NULL)
+        return error_system(err, "could not open /proc");
+    for (pid_t pid; (pid = proc_next(proc)) != 0;)
+        consider(&search, pid);
+    if (errno != 0)
+        return error_system(err, "could not read /proc");
     errno = problem;
     if (search.found.count == 0 && !sure) /* it may go by another name */
         return error_system(err, "could not stat the data directory %s", data_directory);

@@ -16,6 +16,7 @@
 #include <jansson.h>
 #include <stdint.h>
 
+#include "lib/base/random.h"
 #include "lib/data/param.h"
 #include "lib/data/yaml.h"
 #include "topologies/ha/ha.h"
@@ -102,8 +103,6 @@ bool target_may_be(const struct target *target, const struct topology_node *node
 json_t *target_json(const struct target *target);
 /* "role standby in zone b, all" */
 const char *target_text(struct arena *arena, const struct target *target);
-/* splitmix64: one seed gives one sequence on every machine. */
-uint64_t random_next(uint64_t *state);
 
 /* ---- target_usage.c: which proxies, poolers and DCS members are in use ---- */
 

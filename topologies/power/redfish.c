@@ -2,7 +2,6 @@
 #include "topologies/power/redfish.h"
 
 #include <openssl/evp.h>
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -280,7 +279,7 @@ static enum status reach(struct action *action, struct error *err)
             return status;
         if (action->code / 100 != 2 && strcmp(before.message, err->message) != 0)
             fprintf(stderr, "ordeal-redfish: %s; trying again\n", err->message);
-        poll(NULL, 0, LOOK_MS);
+        sleep_ms(LOOK_MS);
     }
 }
 
