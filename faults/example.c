@@ -76,10 +76,9 @@ static enum status add_pair(const struct fault *fault, char *pair, const char *p
     if (param == NULL)
         return error_set(err, STATUS_INVALID, "unknown parameter \"%s\"", pair);
     const char *text = param->type == PARAM_NODES && peer != NULL ? peer : equals + 1;
-    enum status status = param_parse(param, text, &value, err);
-    if (status == STATUS_OK)
-        json_object_set_new(params, pair, value);
-    return status;
+    TRY(param_parse(param, text, &value, err));
+    json_object_set_new(params, pair, value);
+    return STATUS_OK;
 }
 
 enum status fault_parse_params(const struct fault *fault, const char *pairs,
@@ -87,19 +86,16 @@ enum status fault_parse_params(const struct fault *fault, const char *pairs,
 {
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *params = json_object();
-    enum status status = STATUS_OK;
 
     if (fault->executor == EXECUTE_POWER)
         json_object_set_new(
             params, "node",
             json_string(nodes.powered != NULL ? nodes.powered : fault->example.target));
-    for (char *pair; status == STATUS_OK && (pair = next_pair(arena, &pairs)) != NULL;)
-        status = add_pair(fault, pair, nodes.peer, params, err);
-    if (status == STATUS_OK)
-        status = fault_validate(fault, params, err);
-    if (status == STATUS_OK)
-        *ret_params = json_incref(params);
-    return status;
+    for (char *pair; (pair = next_pair(arena, &pairs)) != NULL;)
+        TRY(add_pair(fault, pair, nodes.peer, params, err));
+    TRY(fault_validate(fault, params, err));
+    *ret_params = json_incref(params);
+    return STATUS_OK;
 }
 
 enum status fault_example_params(const struct fault *fault, enum example_variant variant,
@@ -128,11 +124,8 @@ enum status fault_example_command(const struct fault *fault, enum example_varian
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *params = NULL;
     const char *pairs = pairs_of(fault, variant);
-    enum status status =
-        fault_example_params(fault, variant, (struct example_nodes){0}, &params, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(fault_example_params(fault, variant, (struct example_nodes){0}, &params, err));
     buffer_printf(command, "inject %s --target %s", fault->name, fault->example.target);
     for (const char *pair; (pair = next_pair(arena, &pairs)) != NULL;)
         buffer_printf(command, " --with %s", pair);

@@ -219,21 +219,13 @@ static enum status open_signals(struct guardian *g, struct error *err)
 
 static enum status start(struct guardian *g, struct error *err)
 {
-    enum status status = clock_boot_id(g->boot_id, err);
-
-    if (status == STATUS_OK)
-        status = open_state(g, err);
-    if (status == STATUS_OK)
-        status = open_signals(g, err);
-    if (status == STATUS_OK)
-        status = writer_start(g, err);
-    if (status == STATUS_OK)
-        status = clients_listen(g, err);
-    if (status == STATUS_OK)
-        lever_begin(g);
-    if (status == STATUS_OK)
-        status = records_replay(g, err);
-    return status;
+    TRY(clock_boot_id(g->boot_id, err));
+    TRY(open_state(g, err));
+    TRY(open_signals(g, err));
+    TRY(writer_start(g, err));
+    TRY(clients_listen(g, err));
+    lever_begin(g);
+    return records_replay(g, err);
 }
 
 static bool parse_options(int argc, char **argv, struct options *options)

@@ -148,10 +148,8 @@ enum status journal_read(int fd, void (*each)(void *argument, const struct journ
     struct journal_damage damage = {0};
     char *text = NULL;
     size_t length = 0;
-    enum status status = read_whole(fd, &text, &length, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(read_whole(fd, &text, &length, err));
     for (const char *start = text, *end = text + length; start < end;) {
         const char *stop = memchr(start, '\n', (size_t) (end - start));
         size_t line_length = (size_t) ((stop == NULL ? end : stop) - start);

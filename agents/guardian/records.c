@@ -163,16 +163,12 @@ enum status records_replay(struct guardian *guardian, struct error *err)
 
     for (int i = 0; i < RECORDS_MAX; i++)
         guardian->records[i] = (struct record){.injector = -1, .helper_output = -1};
-    enum status status = journal_read(guardian->journal_fd, replay_line, &replay, &damage, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(journal_read(guardian->journal_fd, replay_line, &replay, &damage, err));
     if (damage.lines > 0)
         say("skipped %zu damaged lines of the journal; last error: %s", damage.lines,
             damage.last.message);
     if (damage.lines == 0 && records_count(guardian) == 0)
-        status = empty_journal(guardian, err);
-    if (status != STATUS_OK)
-        return status;
+        TRY(empty_journal(guardian, err));
     if (replay.failed)
         return error_set(err, STATUS_INVALID, "journal: %s", replay.error.message);
     for (int i = 0; i < RECORDS_MAX; i++)
@@ -221,11 +217,8 @@ enum status records_open(struct guardian *guardian, const char *uid, int64_t lea
 
     if (records_find(guardian, uid) != NULL)
         return error_set(err, STATUS_EXISTS, "fault %s is already open", uid);
-    enum status status = check_record(uid, text, err);
-    if (status == STATUS_OK)
-        status = check_exclusion(guardian, text, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(check_record(uid, text, err));
+    TRY(check_exclusion(guardian, text, err));
     record = add_record(guardian, uid, text, strlen(text), err);
     if (record == NULL)
         return err == NULL ? STATUS_REFUSED : err->code;

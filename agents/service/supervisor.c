@@ -284,16 +284,12 @@ static void detach(struct supervisor *self)
 
 static enum status prepare(struct supervisor *self, struct error *err)
 {
-    enum status status = loop_new(&self->loop, err);
-
-    if (status != STATUS_OK)
-        return status;
+    TRY(loop_new(&self->loop, err));
     loop_on_signal(self->loop, SIGTERM, on_terminate, self);
     loop_on_signal(self->loop, SIGINT, on_terminate, self);
-    status = claim_state(self, err);
-    if (status == STATUS_OK)
-        status = service_log_open(self->directory, err);
-    return status == STATUS_OK ? open_notifications(self, err) : status;
+    TRY(claim_state(self, err));
+    TRY(service_log_open(self->directory, err));
+    return open_notifications(self, err);
 }
 
 static void serve(struct supervisor *self)

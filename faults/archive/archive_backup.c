@@ -66,12 +66,11 @@ static enum status prepare(const struct fault_context *context, const json_t *va
         return error_set(err, STATUS_NOT_FOUND, "could not find the user that owns %s",
                          context->data_directory);
     OWNED_JSON json_t *user = json_string(owner->pw_name);
-    enum status status = burden_record(context, BURDEN_NODE, &burden, err);
-    if (status == STATUS_OK)
-        *ret_record = json_pack("{s:o, s:o, s:O, s:I}", "burden", burden, "argv",
-                                json_deep_copy(context->archive->back_up), "user", user,
-                                "after_bytes", (json_int_t) json_number(values, "after", 0));
-    return status;
+    TRY(burden_record(context, BURDEN_NODE, &burden, err));
+    *ret_record = json_pack("{s:o, s:o, s:O, s:I}", "burden", burden, "argv",
+                            json_deep_copy(context->archive->back_up), "user", user, "after_bytes",
+                            (json_int_t) json_number(values, "after", 0));
+    return STATUS_OK;
 }
 
 /* --- the burden ------------------------------------------------------------------------------- */

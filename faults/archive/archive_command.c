@@ -52,10 +52,8 @@ static enum status shortened(struct arena *arena, const json_t *state, const cha
 {
     OWNED_BUFFER struct buffer text = BUFFER(COMMAND_MAX);
     const char *own = "";
-    enum status status = archive_state_command(state, &own, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(archive_state_command(state, &own, err));
     if (strstr(own, "%p") == NULL)
         return error_set(err, STATUS_UNSUPPORTED,
                          "cannot substitute another file: archive_command does not contain %%p");
@@ -77,10 +75,9 @@ static enum status shortened(struct arena *arena, const json_t *state, const cha
 static enum status supported(const struct fault_context *context, const json_t *values,
                              struct error *err)
 {
-    enum status status = archive_state_needs(context, err);
-
     (void) values;
-    return status == STATUS_OK ? settings_supported(context, "archive_command", err) : status;
+    TRY(archive_state_needs(context, err));
+    return settings_supported(context, "archive_command", err);
 }
 
 static enum status prepare(const struct fault_context *context, const json_t *values,
@@ -90,20 +87,17 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     const char *kind = json_text(values, "kind", "");
     OWNED_JSON json_t *server = local_server_json(context), *before = NULL;
     const char *command = command_of(arena, context->uid, kind);
-    enum status status = archive_state(server, context->deadline_ns, &before, err);
 
-    if (status == STATUS_OK && shortens(kind))
-        status = shortened(arena, before, kind, &command, err);
+    TRY(archive_state(server, context->deadline_ns, &before, err));
+    if (shortens(kind))
+        TRY(shortened(arena, before, kind, &command, err));
     OWNED_JSON json_t *list =
         json_pack("[{s:s, s:s}]", "name", "archive_command", "value", command);
-    if (status == STATUS_OK)
-        status = settings_record(context, list, false, ret_record, err);
-    if (status == STATUS_OK) {
-        json_object_set_new(*ret_record, "kind", json_string(kind));
-        json_object_del(before, "command");
-        json_object_set(*ret_record, "before", before);
-    }
-    return status;
+    TRY(settings_record(context, list, false, ret_record, err));
+    json_object_set_new(*ret_record, "kind", json_string(kind));
+    json_object_del(before, "command");
+    json_object_set(*ret_record, "before", before);
+    return STATUS_OK;
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
@@ -143,11 +137,12 @@ static enum status observe(const struct fault_context *context, const json_t *re
 {
     OWNED_JSON json_t *now = NULL;
     struct error why = {0};
-    enum status status = settings_observe(context, record, ret_observation, err);
 
-    if (status != STATUS_OK || ret_observation->effect != EFFECT_ACTIVE)
-        return status;
-    status = archive_state(json_object_get(record, "server"), context->deadline_ns, &now, &why);
+    TRY(settings_observe(context, record, ret_observation, err));
+    if (ret_observation->effect != EFFECT_ACTIVE)
+        return STATUS_OK;
+    enum status status =
+        archive_state(json_object_get(record, "server"), context->deadline_ns, &now, &why);
     if (status == STATUS_OK)
         describe(record, now, ret_observation);
     return local_server_observed(status, &why, ret_observation, err);

@@ -64,15 +64,14 @@ static enum status read_record(const struct fault_context *context, const json_t
 {
     struct store *store = &ret_object->store;
     const json_t *json = NULL;
-    enum status status = json_read(record, "record", err, "{s:o, s:s, s:s, s:s, s:s}", "store",
-                                   &json, "name", &ret_object->name, "kept", &ret_object->kept,
-                                   "claim", &ret_object->claim, "kind", &ret_object->kind);
 
-    if (status == STATUS_OK)
-        status = json_read(json, "record: store", err, "{s:s, s:s, s?s}", "tool", &store->tool,
-                           "config", &store->config, "files", &store->files);
+    TRY(json_read(record, "record", err, "{s:o, s:s, s:s, s:s, s:s}", "store", &json, "name",
+                  &ret_object->name, "kept", &ret_object->kept, "claim", &ret_object->claim, "kind",
+                  &ret_object->kind));
+    TRY(json_read(json, "record: store", err, "{s:s, s:s, s?s}", "tool", &store->tool, "config",
+                  &store->config, "files", &store->files));
     store->deadline_ns = context->deadline_ns;
-    return status;
+    return STATUS_OK;
 }
 
 /* --- a bucket --------------------------------------------------------------------------------- */
@@ -83,16 +82,15 @@ static enum status ask(struct arena *arena, const struct store *store, const cha
 {
     OWNED_RESULT struct process_result result = {0};
     char program[4096];
-    enum status status = own_program_beside(program, sizeof program, "ordeal-s3", err);
+
+    TRY(own_program_beside(program, sizeof program, "ordeal-s3", err));
     const char *const argv[] = {program, command, store->tool, store->config, one, two, NULL};
     const struct process_spec spec = {.argv = argv,
                                       .timeout_ms = deadline_left_ms(store->deadline_ns)};
-
-    if (status == STATUS_OK)
-        status = process_run(&spec, &result, err);
-    if (status == STATUS_OK && ret_text != NULL)
+    TRY(process_run(&spec, &result, err));
+    if (ret_text != NULL)
         *ret_text = arena_strdup(arena, buffer_text(&result.output));
-    return status;
+    return STATUS_OK;
 }
 
 /* How ordeal-s3 can open a file that has no name. */
@@ -294,17 +292,16 @@ static enum status choose(struct arena *arena, const struct fault_archive *archi
 {
     const char *below = strcmp(kind, "backup") == 0 ? archive->backups : archive->wal;
     struct newest_object newest = {.kind = kind, .below = strlen(below) + 1};
-    enum status status = STATUS_OK;
 
     if (store->files != NULL) {
         walk(arena, store, below, 0, &newest);
         *ret_name = arena_strdup(arena, newest.name);
     } else {
-        status = ask(arena, store, "newest", below, kind, ret_name, err);
+        TRY(ask(arena, store, "newest", below, kind, ret_name, err));
     }
-    if (status == STATUS_OK && (*ret_name)[0] == '\0')
-        status = error_set(err, STATUS_NOT_FOUND, "the archive has no %s under %s", kind, below);
-    return status;
+    if ((*ret_name)[0] == '\0')
+        return error_set(err, STATUS_NOT_FOUND, "the archive has no %s under %s", kind, below);
+    return STATUS_OK;
 }
 
 /* The beginning of an object, as Ordeal finds it. */
@@ -314,13 +311,10 @@ static enum status read_head(const struct store *store, const char *name, char h
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_FD int fd = store->files != NULL ? open(path_of(arena, store, name), O_RDONLY | O_CLOEXEC)
                                            : open("/var/tmp", O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-    enum status status =
-        fd >= 0 ? STATUS_OK : error_system(err, "could not open a copy of %s", name);
 
-    if (status == STATUS_OK && store->files == NULL)
-        status = ask(arena, store, "get", name, path_of_fd(arena, fd), NULL, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(fd >= 0 ? STATUS_OK : error_system(err, "could not open a copy of %s", name));
+    if (store->files == NULL)
+        TRY(ask(arena, store, "get", name, path_of_fd(arena, fd), NULL, err));
     ssize_t length = pread(fd, head, HEAD_BYTES, 0);
     if (length < 0)
         return error_system(err, "could not read %s", name);
@@ -338,18 +332,16 @@ static enum status compare_with_archiver(const struct fault_archive *archive,
     json_t *words = json_own(arena, json_deep_copy(archive->show));
     char head[HEAD_BYTES];
     size_t length = 0;
-    enum status status = read_head(store, name, head, &length, err);
 
+    TRY(read_head(store, name, head, &length, err));
     json_array_append_new(words, json_string(name));
     const struct process_spec spec = {.argv = json_argv(arena, words),
                                       .user = archive->owner,
                                       .timeout_ms = deadline_left_ms(store->deadline_ns)};
-    if (status == STATUS_OK)
-        status = process_run(&spec, &result, err);
-    if (status == STATUS_OK &&
-        (result.output.length < length || memcmp(buffer_text(&result.output), head, length) != 0))
+    TRY(process_run(&spec, &result, err));
+    if (result.output.length < length || memcmp(buffer_text(&result.output), head, length) != 0)
         return error_set(err, STATUS_FAILED, "%s has other content under that name", archive->tool);
-    return status;
+    return STATUS_OK;
 }
 
 /*
@@ -364,9 +356,9 @@ static enum status require_own(const struct fault_archive *archive, const struct
 
     if (archive->show == NULL)
         return STATUS_OK;
-    enum status status = choose(arena, archive, store, "segment", &name, err);
-    if (status != STATUS_OK || compare_with_archiver(archive, store, name, err) == STATUS_OK)
-        return status;
+    TRY(choose(arena, archive, store, "segment", &name, err));
+    if (compare_with_archiver(archive, store, name, err) == STATUS_OK)
+        return STATUS_OK;
     error_context(err, "could not confirm that %s is in this cluster's archive", name);
     error_hint(err,
                "The target needs the archiver. The topology's archive.files, or else %s, must name "
@@ -387,20 +379,16 @@ static enum status prepare(const struct fault_context *context, const json_t *va
                                 .files = archive->files,
                                 .deadline_ns = context->deadline_ns};
     const char *name = "";
-    enum status status =
-        choose(arena, archive, &store, json_text(values, "object", ""), &name, err);
 
-    if (status == STATUS_OK)
-        status = refuse_second(&store, name, NULL, err);
-    if (status == STATUS_OK)
-        status = require_own(archive, &store, err);
+    TRY(choose(arena, archive, &store, json_text(values, "object", ""), &name, err));
+    TRY(refuse_second(&store, name, NULL, err));
+    TRY(require_own(archive, &store, err));
     const char *kept = arena_printf(arena, "%s" OBJECT_KEPT "%s", name, context->uid);
-    if (status == STATUS_OK)
-        *ret_record = json_pack(
-            "{s:{s:s, s:s, s:s*}, s:s, s:s, s:s, s:s}", "store", "tool", archive->tool, "config",
-            archive->config, "files", archive->files, "name", name, "kept", kept, "claim",
-            arena_printf(arena, "%s" CLAIM, kept), "kind", json_text(values, "kind", ""));
-    return status;
+    *ret_record = json_pack(
+        "{s:{s:s, s:s, s:s*}, s:s, s:s, s:s, s:s}", "store", "tool", archive->tool, "config",
+        archive->config, "files", archive->files, "name", name, "kept", kept, "claim",
+        arena_printf(arena, "%s" CLAIM, kept), "kind", json_text(values, "kind", ""));
+    return STATUS_OK;
 }
 
 /* --- inject ----------------------------------------------------------------------------------- */
@@ -450,11 +438,9 @@ static enum status put_spoilt_in_bucket(const struct object *object, struct erro
 
     if (fd < 0)
         return error_system(err, "could not create a file in /var/tmp");
-    enum status status = ask(arena, &object->store, "get", object->kept, path, NULL, err);
-    if (status == STATUS_OK)
-        status = spoil(fd, object->kind, err);
-    return status == STATUS_OK ? ask(arena, &object->store, "put", object->name, path, NULL, err)
-                               : status;
+    TRY(ask(arena, &object->store, "get", object->kept, path, NULL, err));
+    TRY(spoil(fd, object->kind, err));
+    return ask(arena, &object->store, "put", object->name, path, NULL, err);
 }
 
 /* The spoilt one takes the object's name. */
@@ -469,8 +455,8 @@ static enum status put_spoilt(const struct object *object, struct error *err)
     OWNED_FD int fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0)
         return error_system(err, "could not create %s", path);
-    enum status status = copy_file(path_of(arena, store, object->kept), fd, err);
-    return status == STATUS_OK ? spoil(fd, object->kind, err) : status;
+    TRY(copy_file(path_of(arena, store, object->kept), fd, err));
+    return spoil(fd, object->kind, err);
 }
 
 static enum status keep(const struct object *object, struct error *err)
@@ -526,14 +512,10 @@ static enum status observe(const struct fault_context *context, const json_t *re
 {
     struct object object = {0};
     bool is_kept = false, is_there = false;
-    enum status status = read_record(context, record, &object, err);
 
-    if (status == STATUS_OK)
-        status = exists(&object.store, object.kept, &is_kept, err);
-    if (status == STATUS_OK)
-        status = exists(&object.store, object.name, &is_there, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(read_record(context, record, &object, err));
+    TRY(exists(&object.store, object.kept, &is_kept, err));
+    TRY(exists(&object.store, object.name, &is_there, err));
     bool by_others = is_there == (strcmp(object.kind, "missing") == 0);
     observation_set(ret_observation,
                     !is_kept    ? EFFECT_ABSENT

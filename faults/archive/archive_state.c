@@ -31,12 +31,9 @@ enum status archive_state(const json_t *server, int64_t deadline_ns, json_t **re
 {
     OWNED_PG PGconn *connection = NULL;
     OWNED_JSON json_t *state = NULL;
-    enum status status = local_server_connect(server, deadline_ns, &connection, err);
 
-    if (status == STATUS_OK)
-        status = local_server_json_query(connection, question, 0, NULL, deadline_ns, &state, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(local_server_connect(server, deadline_ns, &connection, err));
+    TRY(local_server_json_query(connection, question, 0, NULL, deadline_ns, &state, err));
     if (strcmp(json_text(state, "mode", ""), "off") == 0) {
         error_set(err, STATUS_UNSUPPORTED, "PostgreSQL does not archive WAL: archive_mode is off");
         error_hint(err, "Set archive_mode = on and restart PostgreSQL.");
@@ -64,11 +61,9 @@ const char *archive_subshell(struct arena *arena, const char *command)
 enum status archive_state_needs(const struct fault_context *context, struct error *err)
 {
     OWNED_JSON json_t *server = local_server_json(context), *state = NULL;
-    enum status status = needs_local_server(context, err);
 
-    if (status != STATUS_OK)
-        return status;
-    status = archive_state(server, context->deadline_ns, &state, err);
+    TRY(needs_local_server(context, err));
+    enum status status = archive_state(server, context->deadline_ns, &state, err);
     if (status == STATUS_UNSUPPORTED)
         return status;
     error_clear(err);

@@ -89,12 +89,10 @@ static enum status need_store(const struct fault_context *context, struct error 
 static enum status supported(const struct fault_context *context, const json_t *values,
                              struct error *err)
 {
-    enum status status = archive_state_needs(context, err);
-
     (void) values;
-    if (status == STATUS_OK)
-        status = settings_supported(context, "archive_command", err);
-    return status == STATUS_OK ? need_store(context, err) : status;
+    TRY(archive_state_needs(context, err));
+    TRY(settings_supported(context, "archive_command", err));
+    return need_store(context, err);
 }
 
 /* --- prepare ---------------------------------------------------------------------------------- */
@@ -113,22 +111,15 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *way = NULL, *burden = NULL, *list = NULL;
     OWNED_JSON json_t *server = local_server_json(context), *state = NULL;
-    enum status status = archive_state(server, context->deadline_ns, &state, err);
-    const char *command = NULL;
 
-    if (status == STATUS_OK)
-        status = archive_state_command(state, &command, err);
-    if (status == STATUS_OK)
-        status = store_way_find(context->archive->tool, context->archive->config, &way, err);
-    if (status == STATUS_OK)
-        status = burden_record(context, BURDEN_NODE, &burden, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(archive_state(server, context->deadline_ns, &state, err));
+    const char *command = NULL;
+    TRY(archive_state_command(state, &command, err));
+    TRY(store_way_find(context->archive->tool, context->archive->config, &way, err));
+    TRY(burden_record(context, BURDEN_NODE, &burden, err));
     list = json_pack("[{s:s, s:s}]", "name", "archive_command", "value",
                      detour(arena, context->uid, way, command));
-    status = settings_record(context, list, false, ret_record, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(settings_record(context, list, false, ret_record, err));
     json_object_update_new(*ret_record,
                            json_pack("{s:O, s:O, s:O, s:o}", "way", way, "burden", burden, "asked",
                                      values, "mark", json_sprintf(MARK "%s", context->uid)));
@@ -161,9 +152,9 @@ static enum status await_proxy(const json_t *burden, int64_t deadline_ns, struct
     int64_t numbers[BURDEN_NUMBERS] = {0};
 
     for (;;) {
-        enum status status = burden_look(burden, numbers, err);
-        if (status != STATUS_OK || numbers[PROXY_READY] > 0)
-            return status;
+        TRY(burden_look(burden, numbers, err));
+        if (numbers[PROXY_READY] > 0)
+            return STATUS_OK;
         if (numbers[PROXY_READY] < 0)
             return error_set(err, STATUS_FAILED, "the proxy is not listening: %s",
                              strerror((int) -numbers[PROXY_READY]));
@@ -177,26 +168,21 @@ static enum status inject(const struct fault_context *context, const json_t *rec
 {
     const json_t *burden = json_object_get(record, "burden");
     struct store_proxy proxy = read_proxy(record);
-    enum status status =
-        burden_start(burden, "archive.store", store_proxy_run, &proxy, context->deadline_ns, err);
 
-    if (status == STATUS_OK)
-        status = await_proxy(burden, context->deadline_ns, err);
-    return status == STATUS_OK ? settings_inject(context, record, err) : status;
+    TRY(burden_start(burden, "archive.store", store_proxy_run, &proxy, context->deadline_ns, err));
+    TRY(await_proxy(burden, context->deadline_ns, err));
+    return settings_inject(context, record, err);
 }
 
 static enum status undo(const struct fault_context *context, const json_t *record,
                         struct error *err)
 {
     const char *mark = NULL;
-    enum status status = json_read(record, "record", err, "{s:s}", "mark", &mark);
 
-    if (status == STATUS_OK && strncmp(mark, MARK, strlen(MARK)) != 0)
-        status =
-            error_set(err, STATUS_INVALID, "record: \"%s\" is not the marker of a fault", mark);
-    if (status != STATUS_OK)
-        return status;
-    status = settings_undo(context, record, err);
+    TRY(json_read(record, "record", err, "{s:s}", "mark", &mark));
+    if (strncmp(mark, MARK, strlen(MARK)) != 0)
+        return error_set(err, STATUS_INVALID, "record: \"%s\" is not the marker of a fault", mark);
+    enum status status = settings_undo(context, record, err);
     /* An archiver on the detour would try for minutes to reach a proxy that is gone, and nothing
        would be archived meanwhile. The server calls it anew. */
     process_kill_marked(mark);
@@ -214,11 +200,10 @@ static enum status see_burden(const json_t *record, struct observation *observat
     OWNED_ARENA struct arena *arena = arena_new();
     pid_t *pids = NULL;
     size_t count = 0;
-    enum status status =
-        burden_members(arena, json_object_get(record, "burden"), &pids, &count, err);
 
-    if (status != STATUS_OK || count == 0)
-        return status;
+    TRY(burden_members(arena, json_object_get(record, "burden"), &pids, &count, err));
+    if (count == 0)
+        return STATUS_OK;
     json_decref(observation->numbers);
     observation_set(observation, EFFECT_PARTIAL, NULL, "%zu proxy processes are still running",
                     count);
@@ -229,12 +214,12 @@ static enum status observe(const struct fault_context *context, const json_t *re
                            struct observation *ret_observation, struct error *err)
 {
     int64_t numbers[BURDEN_NUMBERS] = {0};
-    enum status status = settings_observe(context, record, ret_observation, err);
 
-    if (status == STATUS_OK && context->undone && ret_observation->effect == EFFECT_ABSENT)
+    TRY(settings_observe(context, record, ret_observation, err));
+    if (context->undone && ret_observation->effect == EFFECT_ABSENT)
         return see_burden(record, ret_observation, err);
-    if (status != STATUS_OK || ret_observation->effect != EFFECT_ACTIVE)
-        return status;
+    if (ret_observation->effect != EFFECT_ACTIVE)
+        return STATUS_OK;
     json_decref(ret_observation->numbers);
     ret_observation->numbers = NULL;
     if (burden_look(json_object_get(record, "burden"), numbers, NULL) != STATUS_OK) {

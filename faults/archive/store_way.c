@@ -34,19 +34,14 @@ enum status store_way_find(const char *tool, const char *config, json_t **ret_wa
     char program[PATH_MAX], number[16];
     const char *const argv[] = {program, "reach", tool, config, number, NULL};
     int port = 0;
-    enum status status = free_port(&port, err);
 
+    TRY(free_port(&port, err));
     snprintf(number, sizeof number, "%d", port);
-    if (status == STATUS_OK)
-        status = own_program_beside(program, sizeof program, "ordeal-s3", err);
-    if (status == STATUS_OK)
-        status =
-            process_run(&(struct process_spec){.argv = argv, .timeout_ms = REACH_MS}, &result, err);
-    if (status == STATUS_OK)
-        status = json_parse_text(buffer_text(&result.output), result.output.length, ret_way, err);
-    if (status == STATUS_OK)
-        json_object_set_new(*ret_way, "proxy", json_integer(port));
-    return status;
+    TRY(own_program_beside(program, sizeof program, "ordeal-s3", err));
+    TRY(process_run(&(struct process_spec){.argv = argv, .timeout_ms = REACH_MS}, &result, err));
+    TRY(json_parse_text(buffer_text(&result.output), result.output.length, ret_way, err));
+    json_object_set_new(*ret_way, "proxy", json_integer(port));
+    return STATUS_OK;
 }
 
 struct store_proxy store_way_proxy(const json_t *way)

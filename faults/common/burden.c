@@ -47,12 +47,11 @@ static enum status find_landmark(struct arena *arena, const struct fault_context
                                  struct process_id *ret_id, struct error *err)
 {
     struct pg_processes all = {0};
-    enum status status = STATUS_OK;
 
     if (context->data_directory != NULL)
-        status = pg_processes_list(arena, context->data_directory, &all, err);
-    if (status != STATUS_OK || all.count == 0)
-        return status == STATUS_OK ? process_identify(getpid(), ret_id, err) : status;
+        TRY(pg_processes_list(arena, context->data_directory, &all, err));
+    if (all.count == 0)
+        return process_identify(getpid(), ret_id, err);
     *ret_id = all.items[0].id;
     return STATUS_OK;
 }
@@ -99,14 +98,13 @@ static enum status record(const struct fault_context *context, enum burden_scope
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *made = json_object();
     OWNED_JSON json_t *joined = json_object();
-    enum status status = choose_groups(arena, context->uid, scope, landmark.pid, made, joined, err);
 
-    if (status == STATUS_OK)
-        *ret_burden = json_pack("{s:s, s:O, s:O, s:{s:i, s:I}}", "scope",
-                                scope == BURDEN_SERVER ? "server" : "node", "groups", made,
-                                "joined", joined, "landmark", "pid", (int) landmark.pid,
-                                "start_ticks", (json_int_t) landmark.start_ticks);
-    return status;
+    TRY(choose_groups(arena, context->uid, scope, landmark.pid, made, joined, err));
+    *ret_burden = json_pack("{s:s, s:O, s:O, s:{s:i, s:I}}", "scope",
+                            scope == BURDEN_SERVER ? "server" : "node", "groups", made, "joined",
+                            joined, "landmark", "pid", (int) landmark.pid, "start_ticks",
+                            (json_int_t) landmark.start_ticks);
+    return STATUS_OK;
 }
 
 enum status burden_record(const struct fault_context *context, enum burden_scope scope,
@@ -117,22 +115,20 @@ enum status burden_record(const struct fault_context *context, enum burden_scope
     const char *controller = cgroup_version() == CGROUP_V2 ? controllers[0] : "memory";
     const char *group = NULL;
     struct process_id landmark = {0};
-    enum status status = STATUS_OK;
 
     if (scope == BURDEN_SERVER)
-        status = needs_own_group(arena, context, controller, &group, err);
-    if (status == STATUS_OK)
-        status = find_landmark(arena, context, &landmark, err);
-    return status == STATUS_OK ? record(context, scope, landmark, ret_burden, err) : status;
+        TRY(needs_own_group(arena, context, controller, &group, err));
+    TRY(find_landmark(arena, context, &landmark, err));
+    return record(context, scope, landmark, ret_burden, err);
 }
 
 enum status burden_record_among(const struct fault_context *context, pid_t pid, json_t **ret_burden,
                                 struct error *err)
 {
     struct process_id landmark = {0};
-    enum status status = process_identify(pid, &landmark, err);
 
-    return status == STATUS_OK ? record(context, BURDEN_SERVER, landmark, ret_burden, err) : status;
+    TRY(process_identify(pid, &landmark, err));
+    return record(context, BURDEN_SERVER, landmark, ret_burden, err);
 }
 
 static enum status read_group(const json_t *burden, const char **ret_group, struct error *err)
@@ -258,14 +254,12 @@ static enum status create_groups(const json_t *groups, struct error *err)
 {
     const char *controller;
     json_t *group;
-    enum status status = STATUS_OK;
 
     json_object_foreach((json_t *) (uintptr_t) groups, controller, group)
     {
-        if (status == STATUS_OK)
-            status = cgroup_create_in(controller, json_string_value(group), err);
+        TRY(cgroup_create_in(controller, json_string_value(group), err));
     }
-    return status;
+    return STATUS_OK;
 }
 
 /* It is born, and waits for the word to go on. */
@@ -309,14 +303,12 @@ enum status burden_start(const json_t *burden, const char *title,
                           .run = run,
                           .argument = argument,
                           .board = board};
-    enum status status = read_group(burden, &group, err);
 
-    if (status == STATUS_OK &&
-        (board < 0 || ftruncate(board, (off_t) sizeof(struct burden_board)) != 0))
-        status = error_system(err, "could not allocate the shared counters of %s", title);
-    if (status == STATUS_OK)
-        status = create_groups(start.groups, err);
-    return status == STATUS_OK ? bear(&start, deadline_ns, err) : status;
+    TRY(read_group(burden, &group, err));
+    if (board < 0 || ftruncate(board, (off_t) sizeof(struct burden_board)) != 0)
+        return error_system(err, "could not allocate the shared counters of %s", title);
+    TRY(create_groups(start.groups, err));
+    return bear(&start, deadline_ns, err);
 }
 
 /* --- looking at it --------------------------------------------------------------------------- */
@@ -374,9 +366,9 @@ enum status burden_look(const json_t *burden, int64_t ret_numbers[BURDEN_NUMBERS
     OWNED_ARENA struct arena *arena = arena_new();
     pid_t *pids = NULL;
     size_t count = 0;
-    enum status status = burden_members(arena, burden, &pids, &count, err);
 
-    for (size_t i = 0; i < count && status == STATUS_OK; i++) {
+    TRY(burden_members(arena, burden, &pids, &count, err));
+    for (size_t i = 0; i < count; i++) {
         OWNED_FD int fd = open_board(arena, pids[i]);
         const struct burden_board *board =
             fd < 0 ? MAP_FAILED : mmap(NULL, sizeof *board, PROT_READ, MAP_SHARED, fd, 0);
@@ -387,9 +379,7 @@ enum status burden_look(const json_t *burden, int64_t ret_numbers[BURDEN_NUMBERS
         munmap((void *) (uintptr_t) board, sizeof *board);
         return STATUS_OK;
     }
-    if (status == STATUS_OK)
-        status = error_set(err, STATUS_NOT_FOUND, "no helper process of the fault is running");
-    return status;
+    return error_set(err, STATUS_NOT_FOUND, "no helper process of the fault is running");
 }
 
 /* --- the end --------------------------------------------------------------------------------- */

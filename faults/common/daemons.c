@@ -219,10 +219,8 @@ enum status daemon_find_manager(struct arena *arena, const char *name, const cha
                                 struct daemon_processes *ret_found, struct error *err)
 {
     struct daemon_processes all = {0};
-    enum status status = daemon_find(arena, name, &all, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(daemon_find(arena, name, &all, err));
     struct daemon_processes chosen = all;
     pid_t postmaster = data_directory != NULL ? pg_postmaster(data_directory) : 0;
     if (count_instances(&chosen) != 1)

@@ -43,18 +43,16 @@ enum status group_settings_record(const char *controller, const char *group,
 {
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *list = json_array();
-    enum status status = STATUS_OK;
 
-    for (size_t i = 0; i < count && status == STATUS_OK; i++) {
+    for (size_t i = 0; i < count; i++) {
         const char *prior = "";
-        status = group_settings_get(arena, controller, group, settings[i].file, &prior, err);
+        TRY(group_settings_get(arena, controller, group, settings[i].file, &prior, err));
         json_array_append_new(list, json_pack("{s:s, s:s, s:s}", "file", settings[i].file, "value",
                                               settings[i].value, "prior", prior));
     }
-    if (status == STATUS_OK)
-        *ret_json = json_pack("{s:s, s:s, s:O}", "controller", controller, "group", group,
-                              "settings", list);
-    return status;
+    *ret_json =
+        json_pack("{s:s, s:s, s:O}", "controller", controller, "group", group, "settings", list);
+    return STATUS_OK;
 }
 
 static enum status set_to(const struct changed *changed, size_t index, const char *which,
@@ -69,10 +67,9 @@ static enum status set_to(const struct changed *changed, size_t index, const cha
 enum status group_settings_apply(const json_t *json, struct error *err)
 {
     struct changed changed;
-    enum status status = read_changed(json, &changed, err);
 
-    if (status == STATUS_OK)
-        status = group_unit_apply(json, err);
+    TRY(read_changed(json, &changed, err));
+    enum status status = group_unit_apply(json, err);
     for (size_t i = 0; status == STATUS_OK && i < json_array_size(changed.settings); i++) {
         status = set_to(&changed, i, "value", err);
         KILL_POINT("inside-inject");

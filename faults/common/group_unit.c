@@ -95,8 +95,6 @@ enum status group_unit_restore(const json_t *json, struct error *err)
     if (unlink(path) != 0 && errno != ENOENT)
         return error_system(err, "could not remove %s", path);
     rmdir(directory_of(arena, name)); /* fails if it has other drop-ins */
-    enum status status = unit_show(arena, name, &unit, err);
-    return status == STATUS_OK && strstr(unit.drop_in_paths, path) != NULL
-               ? unit_reload_manager(err)
-               : status;
+    TRY(unit_show(arena, name, &unit, err));
+    return strstr(unit.drop_in_paths, path) != NULL ? unit_reload_manager(err) : STATUS_OK;
 }

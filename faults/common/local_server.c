@@ -13,10 +13,10 @@ enum { CONNECT_MS = 3000, EITHER_WAY_MS = 5000, TURN_MS = 10 };
 enum status needs_local_server(const struct fault_context *context, struct error *err)
 {
     OWNED_JSON json_t *server = local_server_json(context);
-    enum status status = needs_database(context, err);
 
-    if (status != STATUS_OK || server != NULL)
-        return status;
+    TRY(needs_database(context, err));
+    if (server != NULL)
+        return STATUS_OK;
     error_set(err, STATUS_UNSUPPORTED, "no PostgreSQL superuser is configured for node %s",
               context->node);
     error_hint(err, "Name one under \"database: superuser\" of the topology.");
@@ -61,10 +61,8 @@ enum status local_server_json_query(PGconn *connection, const char *sql, int cou
                                     json_t **ret_json, struct error *err)
 {
     OWNED_PG_RESULT PGresult *result = NULL;
-    enum status status = pg_query_params(connection, sql, count, values, deadline_ns, &result, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(pg_query_params(connection, sql, count, values, deadline_ns, &result, err));
     if (PQntuples(result) != 1 || PQnfields(result) != 1)
         return error_set(err, STATUS_INTERNAL, "a query for one JSON value returned %d rows",
                          PQntuples(result));

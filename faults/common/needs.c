@@ -121,12 +121,9 @@ enum status needs_group_of(struct arena *arena, pid_t pid, const char *what, con
                            const char **ret_group, struct error *err)
 {
     const char *group = "", *agents = "";
-    enum status status = cgroup_of_in(arena, controller, pid, &group, err);
 
-    if (status == STATUS_OK)
-        status = cgroup_of_in(arena, controller, getpid(), &agents, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(cgroup_of_in(arena, controller, pid, &group, err));
+    TRY(cgroup_of_in(arena, controller, getpid(), &agents, err));
     if (group[0] == '\0')
         return complain_of_group(what, controller, "", err);
     if (path_is_within(agents, group))
@@ -139,16 +136,13 @@ enum status needs_own_group(struct arena *arena, const struct fault_context *con
                             const char *controller, const char **ret_group, struct error *err)
 {
     struct pg_processes all = {0};
-    enum status status = needs_database(context, err);
 
-    if (status == STATUS_OK)
-        status = pg_processes_list(arena, context->data_directory, &all, err);
-    if (status == STATUS_OK && all.count == 0)
+    TRY(needs_database(context, err));
+    TRY(pg_processes_list(arena, context->data_directory, &all, err));
+    if (all.count == 0)
         return error_set(err, STATUS_NOT_FOUND, "PostgreSQL is not running in %s",
                          context->data_directory);
-    return status == STATUS_OK ? needs_group_of(arena, all.items[0].id.pid, "PostgreSQL",
-                                                controller, ret_group, err)
-                               : status;
+    return needs_group_of(arena, all.items[0].id.pid, "PostgreSQL", controller, ret_group, err);
 }
 
 const char *context_address(const struct fault_context *context, const char *node)

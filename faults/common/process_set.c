@@ -158,19 +158,15 @@ enum status process_choose(struct arena *arena, const char *data_directory,
                            struct error *err)
 {
     struct pg_processes all = {0}, chosen = {0};
-    enum status status = pg_processes_list(arena, data_directory, &all, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(pg_processes_list(arena, data_directory, &all, err));
     chosen.items = arena_array(arena, all.count, sizeof *chosen.items);
     bool archiving = strcmp(choice->process, PROCESS_ARCHIVING) == 0;
     if (archiving)
         choose_archiving(&all, &chosen);
     for (size_t i = 0; i < all.count && !archiving; i++) {
         bool meant = false;
-        status = is_meant(choice->process, all.items[i].class, &meant, err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(is_meant(choice->process, all.items[i].class, &meant, err));
         if (meant)
             chosen.items[chosen.count++] = all.items[i];
     }
@@ -194,13 +190,10 @@ static enum status choose_daemon(struct arena *arena, const struct fault_context
 {
     const char *name = daemon_name(context, word);
     struct daemon_processes found = {0};
-    enum status status =
-        process_word_is_manager(word)
-            ? daemon_find_manager(arena, name, context->data_directory, &found, err)
-            : daemon_find(arena, name, &found, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(process_word_is_manager(word)
+            ? daemon_find_manager(arena, name, context->data_directory, &found, err)
+            : daemon_find(arena, name, &found, err));
     ret_chosen->count = found.count;
     ret_chosen->items = arena_array(arena, found.count, sizeof *ret_chosen->items);
     for (size_t i = 0; i < found.count; i++)
@@ -213,10 +206,7 @@ enum status process_choose_on_node(struct arena *arena, const struct fault_conte
                                    const struct process_choice *choice,
                                    struct pg_processes *ret_chosen, struct error *err)
 {
-    enum status status = process_word_needs(context, choice->process, err);
-
-    if (status != STATUS_OK)
-        return status;
+    TRY(process_word_needs(context, choice->process, err));
     if (process_word_is_daemon(choice->process))
         return choose_daemon(arena, context, choice->process, ret_chosen, err);
     return process_choose(arena, context->data_directory, choice, ret_chosen, err);
@@ -255,15 +245,15 @@ static enum status read_next_process(const json_t *json, struct pg_process *proc
     json_int_t ticks = 0;
     int pid = 0;
     bool relative = json_is_array(json) && process->id.pid != 0;
-    enum status status = relative ? json_read(json, what, err, "[i, I !]", &pid, &ticks)
-                                  : json_read(json, what, err, "{s:i, s:I, s:s !}", "pid", &pid,
-                                              "start_ticks", &ticks, "class", &class);
 
+    TRY(relative ? json_read(json, what, err, "[i, I !]", &pid, &ticks)
+                 : json_read(json, what, err, "{s:i, s:I, s:s !}", "pid", &pid, "start_ticks",
+                             &ticks, "class", &class));
     if (!relative)
         process->id = (struct process_id){0};
     process->id.pid = (pid_t) ((unsigned) process->id.pid + (unsigned) pid);
     process->id.start_ticks += (uint64_t) ticks;
-    return status == STATUS_OK ? pg_class_from_name(class, &process->class, err) : status;
+    return pg_class_from_name(class, &process->class, err);
 }
 
 enum status process_set_from_json(struct arena *arena, const json_t *json,
@@ -276,10 +266,7 @@ enum status process_set_from_json(struct arena *arena, const json_t *json,
         return error_set(err, STATUS_INVALID, "record: no list of processes");
     set.items = arena_array(arena, json_array_size(json), sizeof *set.items);
     for (size_t i = 0; i < json_array_size(json); i++) {
-        enum status status = read_next_process(json_array_get(json, i), &process, err);
-
-        if (status != STATUS_OK)
-            return status;
+        TRY(read_next_process(json_array_get(json, i), &process, err));
         set.items[set.count++] = process;
     }
     *ret_set = set;
@@ -318,9 +305,7 @@ enum status process_witness_death(const struct fault_context *context, const jso
                         context->node, victim);
         return STATUS_OK;
     }
-    enum status status = tcp_probe(address, port, WITNESS_MS, &outcome, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(tcp_probe(address, port, WITNESS_MS, &outcome, err));
     /* accepted: killed and started again, or never killed; silent: a fault of the network */
     observation_set(ret_observation, outcome == TCP_REFUSED ? EFFECT_ACTIVE : EFFECT_UNKNOWN,
                     json_pack("{s:s}", "connect", tcp_outcome_name(outcome)),
@@ -332,11 +317,9 @@ enum status process_witness_death(const struct fault_context *context, const jso
 enum status process_can_signal(const struct fault_context *context, const json_t *values,
                                struct error *err)
 {
-    enum status status = process_word_needs(context, json_text(values, "process", ""), err);
-
-    if (status == STATUS_OK)
-        status = needs_pidfd(err);
-    return status == STATUS_OK ? needs_capability(CAP_KILL, "CAP_KILL", err) : status;
+    TRY(process_word_needs(context, json_text(values, "process", ""), err));
+    TRY(needs_pidfd(err));
+    return needs_capability(CAP_KILL, "CAP_KILL", err);
 }
 
 json_t *process_id_to_json(struct process_id id)

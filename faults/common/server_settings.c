@@ -125,19 +125,19 @@ enum status server_settings_alterable(PGconn *connection, const char *data_direc
     OWNED_ARENA struct arena *arena = arena_new();
     const char *path = arena_printf(arena, "%s/postgresql.auto.conf", data_directory);
     char allowed[8] = "";
-    enum status status = pg_query_text(
-        connection, "SELECT coalesce(current_setting('allow_alter_system', true), 'on')",
-        deadline_ns, allowed, sizeof allowed, err);
 
-    if (status == STATUS_OK && strcmp(allowed, "off") == 0) {
+    TRY(pg_query_text(connection,
+                      "SELECT coalesce(current_setting('allow_alter_system', true), 'on')",
+                      deadline_ns, allowed, sizeof allowed, err));
+    if (strcmp(allowed, "off") == 0) {
         error_set(err, STATUS_UNSUPPORTED, "ALTER SYSTEM is disabled: allow_alter_system = off");
         return unsupported(err, "Set allow_alter_system = on and reload the configuration.");
     }
-    if (status == STATUS_OK && is_protected(path, data_directory)) {
+    if (is_protected(path, data_directory)) {
         error_set(err, STATUS_UNSUPPORTED, "ALTER SYSTEM is disabled: %s is not writable", path);
         return unsupported(err, "Make the file writable for the user that runs PostgreSQL.");
     }
-    return status;
+    return STATUS_OK;
 }
 
 enum status server_settings_alter(PGconn *connection, const char *name, const char *value,
@@ -156,13 +156,12 @@ enum status server_settings_alter(PGconn *connection, const char *name, const ch
 static enum status check_files(PGconn *connection, int64_t deadline_ns, struct error *err)
 {
     char problem[512];
-    enum status status =
-        pg_query_text(connection, "SELECT " PROBLEM, deadline_ns, problem, sizeof problem, err);
 
-    if (status == STATUS_OK && problem[0] != '\0')
+    TRY(pg_query_text(connection, "SELECT " PROBLEM, deadline_ns, problem, sizeof problem, err));
+    if (problem[0] != '\0')
         return error_set(err, STATUS_FAILED,
                          "PostgreSQL could not load its configuration files: %s", problem);
-    return status;
+    return STATUS_OK;
 }
 
 /*
@@ -174,19 +173,16 @@ enum status server_settings_reload(PGconn *connection, int64_t deadline_ns, stru
     static const char when[] = "SELECT pg_conf_load_time()";
     int64_t limit_ns = deadline_in_ms(RELOAD_MS);
     char before[64] = "", now[64];
-    enum status status = check_files(connection, deadline_ns, err);
 
-    if (status == STATUS_OK)
-        status = pg_query_text(connection, when, deadline_ns, before, sizeof before, err);
-    if (status == STATUS_OK)
-        status = pg_query(connection, "SELECT pg_reload_conf()", deadline_ns, NULL, err);
-    while (status == STATUS_OK) {
-        status = pg_query_text(connection, when, deadline_ns, now, sizeof now, err);
-        if (status != STATUS_OK || strcmp(before, now) != 0)
-            return status;
+    TRY(check_files(connection, deadline_ns, err));
+    TRY(pg_query_text(connection, when, deadline_ns, before, sizeof before, err));
+    TRY(pg_query(connection, "SELECT pg_reload_conf()", deadline_ns, NULL, err));
+    for (;;) {
+        TRY(pg_query_text(connection, when, deadline_ns, now, sizeof now, err));
+        if (strcmp(before, now) != 0)
+            return STATUS_OK;
         if (!wait_more(limit_ns, TURN_MS))
             return error_set(err, STATUS_TIMEOUT,
                              "PostgreSQL did not reload its configuration within %d ms", RELOAD_MS);
     }
-    return status;
 }

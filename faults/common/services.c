@@ -32,22 +32,21 @@ enum status services_find(struct arena *arena, const char *data_directory,
 {
     char *names = arena_strdup(arena, unit_manager_runs("") ? PROCESS_DAEMONS : ""), *rest = NULL;
     pid_t postmaster = data_directory != NULL ? pg_postmaster(data_directory) : 0;
-    enum status status = STATUS_OK;
 
     *ret_services = (struct services){0};
-    for (const char *name = strtok_r(names, "|", &rest); name != NULL && status == STATUS_OK;
+    for (const char *name = strtok_r(names, "|", &rest); name != NULL;
          name = strtok_r(NULL, "|", &rest)) {
         struct daemon_processes found = {0};
 
         if (strcmp(name, PROCESS_MANAGER) != 0 &&
             daemon_find_manager(arena, name, data_directory, &found, NULL) == STATUS_OK)
-            status = add_service(arena, name, found.items[0].pid, postmaster, ret_services, err);
+            TRY(add_service(arena, name, found.items[0].pid, postmaster, ret_services, err));
     }
     for (size_t i = 0; i < ret_services->count; i++)
         if (ret_services->items[i].has_postgres)
-            return status;
-    if (status != STATUS_OK || postmaster == 0)
-        return status;
+            return STATUS_OK;
+    if (postmaster == 0)
+        return STATUS_OK;
     return add_service(arena, SERVICE_POSTGRES, postmaster, postmaster, ret_services, err);
 }
 

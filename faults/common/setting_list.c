@@ -176,10 +176,9 @@ static enum status take_setting(const char **at, setting_name_check *check_name,
     if ((*at)[length] != '=')
         return error_set(err, STATUS_INVALID, "settings: '%.64s' is not NAME=VALUE", name);
     *at += length + 1;
-    enum status status = check_name(name, err);
-    if (status == STATUS_OK)
-        status = take_value(arena, name, at, &value, err);
-    return status == STATUS_OK ? add_setting(name, value, list, err) : status;
+    TRY(check_name(name, err));
+    TRY(take_value(arena, name, at, &value, err));
+    return add_setting(name, value, list, err);
 }
 
 enum status setting_list_split(const char *text, setting_name_check *check_name, json_t **ret_list,
@@ -187,11 +186,8 @@ enum status setting_list_split(const char *text, setting_name_check *check_name,
 {
     OWNED_JSON json_t *list = json_array();
 
-    while (*(text = skip_between(text)) != '\0' && json_array_size(list) < SETTINGS_MAX) {
-        enum status status = take_setting(&text, check_name, list, err);
-        if (status != STATUS_OK)
-            return status;
-    }
+    while (*(text = skip_between(text)) != '\0' && json_array_size(list) < SETTINGS_MAX)
+        TRY(take_setting(&text, check_name, list, err));
     if (json_array_size(list) == 0 || *text != '\0')
         return error_set(err, STATUS_INVALID, "settings: 1 to %d settings are allowed, not %s",
                          SETTINGS_MAX, *text != '\0' ? "more" : "0");

@@ -101,19 +101,17 @@ static enum status outcome_of(int errnum, const struct tcp_probe *probe,
 static enum status begin(struct tcp_probe *probe, int *ret_fd, struct error *err)
 {
     struct destination destination = {0};
-    enum status status = resolve(probe->address, probe->port, &destination, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(resolve(probe->address, probe->port, &destination, err));
     OWNED_FD int fd = socket(destination.address.any.sa_family,
                              SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, IPPROTO_TCP);
     if (fd < 0)
         return error_system(err, "could not open a socket for %s", probe->address);
     int errnum = connect(fd, &destination.address.any, destination.length) == 0 ? 0 : errno;
-    status = outcome_of(errnum, probe, &probe->outcome, err);
-    if (status == STATUS_OK && (errnum == 0 || errnum == EINPROGRESS))
+    TRY(outcome_of(errnum, probe, &probe->outcome, err));
+    if (errnum == 0 || errnum == EINPROGRESS)
         *ret_fd = take_fd(&fd);
-    return status;
+    return STATUS_OK;
 }
 
 static enum status finish(struct tcp_probe *probe, int fd, struct error *err)
@@ -178,11 +176,10 @@ enum status tcp_probe(const char *address, int port, int timeout_ms, enum tcp_ou
                       struct error *err)
 {
     struct tcp_probe probe = {.address = address, .port = port};
-    enum status status = tcp_probe_all(&probe, 1, timeout_ms, err);
 
-    if (status == STATUS_OK)
-        *ret_outcome = probe.outcome;
-    return status;
+    TRY(tcp_probe_all(&probe, 1, timeout_ms, err));
+    *ret_outcome = probe.outcome;
+    return STATUS_OK;
 }
 
 static bool wait_for(int fd, short events, int64_t deadline_ns)
@@ -212,12 +209,10 @@ enum status tcp_probe_postgres(const char *address, int port, int timeout_ms,
     struct tcp_probe probe = {.address = address, .port = port};
     int64_t deadline_ns = deadline_in_ms(timeout_ms);
     OWNED_FD int fd = -1;
-    enum status status = begin(&probe, &fd, err);
 
-    if (status == STATUS_OK && fd >= 0 && wait_for(fd, POLLOUT, deadline_ns))
-        status = finish(&probe, fd, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(begin(&probe, &fd, err));
+    if (fd >= 0 && wait_for(fd, POLLOUT, deadline_ns))
+        TRY(finish(&probe, fd, err));
     *ret_outcome = probe.outcome;
     *ret_answered = probe.outcome == TCP_CONNECTED && ask_for_tls(fd, deadline_ns);
     return STATUS_OK;

@@ -314,10 +314,10 @@ enum status storm_can_open(size_t clients, struct error *err)
 static enum status raise_files(size_t clients, struct error *err)
 {
     struct rlimit files;
-    enum status status = storm_can_open(clients, err);
 
-    if (status != STATUS_OK || getrlimit(RLIMIT_NOFILE, &files) != 0)
-        return status;
+    TRY(storm_can_open(clients, err));
+    if (getrlimit(RLIMIT_NOFILE, &files) != 0)
+        return STATUS_OK;
     if (files.rlim_cur < clients + OTHER_FILES)
         files.rlim_cur = clients + OTHER_FILES;
     return setrlimit(RLIMIT_NOFILE, &files) == 0

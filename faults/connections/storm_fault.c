@@ -8,31 +8,27 @@
 
 enum status storm_can_hold(const struct storm_plan *plan, struct error *err)
 {
-    enum status status = storm_can_open(plan->clients, err);
-
-    for (size_t i = 0; i < plan->host_count && status == STATUS_OK; i++)
-        status = storm_has_ports(&plan->hosts[i], plan->clients, err);
-    return status;
+    TRY(storm_can_open(plan->clients, err));
+    for (size_t i = 0; i < plan->host_count; i++)
+        TRY(storm_has_ports(&plan->hosts[i], plan->clients, err));
+    return STATUS_OK;
 }
 
 enum status storm_prepare(const struct fault_context *context, const json_t *values,
                           json_t **ret_record, struct error *err)
 {
     json_t *burden = NULL;
-    enum status status = burden_record(context, BURDEN_NODE, &burden, err);
 
-    if (status == STATUS_OK)
-        *ret_record = json_pack("{s:o, s:O}", "burden", burden, "params", values);
-    return status;
+    TRY(burden_record(context, BURDEN_NODE, &burden, err));
+    *ret_record = json_pack("{s:o, s:O}", "burden", burden, "params", values);
+    return STATUS_OK;
 }
 
 enum status storm_parts(const struct fault_context *context, const json_t *record,
                         const json_t **ret_burden, const json_t **ret_values, struct error *err)
 {
-    enum status status =
-        json_read(record, "record", err, "{s:o, s:o}", "burden", ret_burden, "params", ret_values);
-
-    return status == STATUS_OK ? needs_endpoint(context, err) : status;
+    TRY(json_read(record, "record", err, "{s:o, s:o}", "burden", ret_burden, "params", ret_values));
+    return needs_endpoint(context, err);
 }
 
 enum status storm_look(const json_t *record, int64_t ret_numbers[BURDEN_NUMBERS],
@@ -64,11 +60,10 @@ enum status storm_fault_supported(const struct storm_fault *fault,
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct storm_clients clients;
-    enum status status = needs_endpoint(context, err);
 
-    if (status == STATUS_OK)
-        status = plan_clients(arena, fault, context, values, &clients, err);
-    return status == STATUS_OK ? storm_can_hold(&clients.plan, err) : status;
+    TRY(needs_endpoint(context, err));
+    TRY(plan_clients(arena, fault, context, values, &clients, err));
+    return storm_can_hold(&clients.plan, err);
 }
 
 enum status storm_fault_inject(const struct storm_fault *fault, const struct fault_context *context,
@@ -77,12 +72,9 @@ enum status storm_fault_inject(const struct storm_fault *fault, const struct fau
     OWNED_ARENA struct arena *arena = arena_new();
     const json_t *burden = NULL, *values = NULL;
     struct storm_clients clients;
-    enum status status = storm_parts(context, record, &burden, &values, err);
 
-    if (status == STATUS_OK)
-        status = plan_clients(arena, fault, context, values, &clients, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(storm_parts(context, record, &burden, &values, err));
+    TRY(plan_clients(arena, fault, context, values, &clients, err));
     return burden_start(burden, fault->name, fault->run, &clients, context->deadline_ns, err);
 }
 
@@ -92,10 +84,10 @@ enum status storm_fault_observe(const struct storm_fault *fault, const json_t *r
     const json_t *values = json_object_get(record, "params");
     int64_t numbers[BURDEN_NUMBERS] = {0};
     OWNED_BUFFER struct buffer text = BUFFER(sizeof ret_observation->text);
-    enum status status = storm_look(record, numbers, ret_observation, err);
 
-    if (status != STATUS_OK || ret_observation->effect == EFFECT_ABSENT)
-        return status;
+    TRY(storm_look(record, numbers, ret_observation, err));
+    if (ret_observation->effect == EFFECT_ABSENT)
+        return STATUS_OK;
     fault->describe(values, numbers, &text);
     observation_set(ret_observation, fault->effect(values, numbers),
                     fault->numbers(values, numbers), "%s", buffer_text(&text));

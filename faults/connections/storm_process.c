@@ -98,16 +98,15 @@ static enum status find_hosts(struct arena *arena, const struct storm_target *ta
     const struct fault_peer endpoint = {.name = "the endpoint", .address = target->address};
     size_t room = target->address != NULL ? STORM_HOSTS_MAX : database->host_count;
     struct sockaddr_storage *hosts = arena_array(arena, room, sizeof *hosts);
-    enum status status = STATUS_OK;
 
     plan->hosts = hosts;
     plan->host_count = 0;
     plan->routed = target->address != NULL;
     if (plan->routed)
         return resolve(&endpoint, target->port, hosts, &plan->host_count, room, err);
-    for (size_t i = 0; i < room && status == STATUS_OK; i++)
-        status = resolve(&database->hosts[i], target->port, hosts, &plan->host_count, i + 1, err);
-    return status;
+    for (size_t i = 0; i < room; i++)
+        TRY(resolve(&database->hosts[i], target->port, hosts, &plan->host_count, i + 1, err));
+    return STATUS_OK;
 }
 
 static enum status read_password(struct arena *arena, const char *file, const char **ret_password,
@@ -170,8 +169,8 @@ enum status storm_aim(struct arena *arena, const struct storm_target *target,
 {
     const struct fault_database *database = target->database;
     struct wire_client *trial = NULL;
-    enum status status = find_hosts(arena, target, plan, err);
 
+    TRY(find_hosts(arena, target, plan, err));
     /* a pooler tells its clients what its server was when it first met it */
     plan->asks_role = database->version < 14 || target->pooled;
     plan->local_settings = local_settings_of(arena, target);
@@ -181,12 +180,10 @@ enum status storm_aim(struct arena *arena, const struct storm_target *target,
                                       .options = options_of(arena, target),
                                       .encryption = target->encryption,
                                       .ssl_root = database->ssl_root};
-    if (status == STATUS_OK)
-        status = read_password(arena, database->workload.password_file, &plan->login.password, err);
-    if (status == STATUS_OK)
-        status = wire_client_new(&plan->login, &trial, err);
+    TRY(read_password(arena, database->workload.password_file, &plan->login.password, err));
+    TRY(wire_client_new(&plan->login, &trial, err));
     wire_client_free(trial);
-    return status;
+    return STATUS_OK;
 }
 
 /* --- what it tells --------------------------------------------------------------------------- */

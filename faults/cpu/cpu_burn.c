@@ -35,10 +35,10 @@ static enum status supported(const struct fault_context *context, const json_t *
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const char *group = NULL;
-    enum status status = needs_database(context, err);
 
-    if (status != STATUS_OK || strcmp(json_text(values, "scope", ""), "server") != 0)
-        return status;
+    TRY(needs_database(context, err));
+    if (strcmp(json_text(values, "scope", ""), "server") != 0)
+        return STATUS_OK;
     return needs_own_group(arena, context, "cpu", &group, err);
 }
 
@@ -46,13 +46,12 @@ static enum status prepare(const struct fault_context *context, const json_t *va
                            json_t **ret_record, struct error *err)
 {
     json_t *burden = NULL;
-    enum status status = burden_record(
-        context, burden_scope_from_name(json_text(values, "scope", "")), &burden, err);
 
-    if (status == STATUS_OK)
-        *ret_record = json_pack("{s:o, s:I}", "burden", burden, "workers",
-                                json_number(values, "workers", sysconf(_SC_NPROCESSORS_ONLN)));
-    return status;
+    TRY(burden_record(context, burden_scope_from_name(json_text(values, "scope", "")), &burden,
+                      err));
+    *ret_record = json_pack("{s:o, s:I}", "burden", burden, "workers",
+                            json_number(values, "workers", sysconf(_SC_NPROCESSORS_ONLN)));
+    return STATUS_OK;
 }
 
 /* The first of them is the parent of the others. */
@@ -76,10 +75,10 @@ static enum status await_workers(const json_t *burden, int64_t workers, int64_t 
         OWNED_ARENA struct arena *arena = arena_new();
         pid_t *pids = NULL;
         size_t count = 0;
-        enum status status = burden_members(arena, burden, &pids, &count, err);
 
-        if (status != STATUS_OK || (int64_t) count >= workers)
-            return status;
+        TRY(burden_members(arena, burden, &pids, &count, err));
+        if ((int64_t) count >= workers)
+            return STATUS_OK;
         if (!wait_more(deadline_ns, PACE_MS))
             return error_set(err, STATUS_TIMEOUT, "only %zu of %" PRId64 " busy processes started",
                              count, workers);
@@ -91,10 +90,9 @@ static enum status inject(const struct fault_context *context, const json_t *rec
 {
     const json_t *burden = json_object_get(record, "burden");
     int64_t workers = json_number(record, "workers", 0);
-    enum status status =
-        burden_start(burden, "cpu.burn", burn, &workers, context->deadline_ns, err);
 
-    return status == STATUS_OK ? await_workers(burden, workers, context->deadline_ns, err) : status;
+    TRY(burden_start(burden, "cpu.burn", burn, &workers, context->deadline_ns, err));
+    return await_workers(burden, workers, context->deadline_ns, err);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
@@ -120,11 +118,8 @@ static enum status look(const json_t *record, struct burning *ret_burning, struc
     OWNED_ARENA struct arena *arena = arena_new();
     pid_t *pids = NULL;
     struct burning seen = {0};
-    enum status status =
-        burden_members(arena, json_object_get(record, "burden"), &pids, &seen.alive, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(burden_members(arena, json_object_get(record, "burden"), &pids, &seen.alive, err));
     int64_t *before_ns = arena_array(arena, seen.alive, sizeof *before_ns);
     int64_t began_ns = clock_boot_ns(), sum_ns = 0;
     for (size_t i = 0; i < seen.alive; i++)
@@ -146,11 +141,9 @@ static enum status observe(const struct fault_context *context, const json_t *re
 {
     size_t workers = (size_t) json_number(record, "workers", 0);
     struct burning seen = {0};
-    enum status status = look(record, &seen, err);
 
     (void) context;
-    if (status != STATUS_OK)
-        return status;
+    TRY(look(record, &seen, err));
     if (seen.alive == 0 && burden_ended_with_server(json_object_get(record, "burden"))) {
         observation_set(ret_observation, EFFECT_ABSENT, json_pack("{s:b}", "over", true),
                         "PostgreSQL has exited, and no busy process is running");

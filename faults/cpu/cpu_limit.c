@@ -52,13 +52,11 @@ static enum status read_quota(struct arena *arena, const char *group, struct quo
 {
     bool first = cgroup_version() == CGROUP_V1;
     const char *quota = "", *period = "";
-    enum status status = group_settings_get(arena, "cpu", group,
-                                            first ? "cpu.cfs_quota_us" : "cpu.max", &quota, err);
 
-    if (status == STATUS_OK && first)
-        status = cgroup_get(arena, "cpu", group, "cpu.cfs_period_us", &period, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(group_settings_get(arena, "cpu", group, first ? "cpu.cfs_quota_us" : "cpu.max", &quota,
+                           err));
+    if (first)
+        TRY(cgroup_get(arena, "cpu", group, "cpu.cfs_period_us", &period, err));
     if (!first)
         period = quota + strcspn(quota, " ");
     *ret_quota = (struct quota){.quota_us = quota[0] == 'm' ? NO_QUOTA : strtoll(quota, NULL, 10),
@@ -72,10 +70,8 @@ static enum status record_quota(struct arena *arena, const char *group, double p
                                 json_t **ret_json, struct error *err)
 {
     struct quota now = {0};
-    enum status status = read_quota(arena, group, &now, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(read_quota(arena, group, &now, err));
     int64_t quota_us = (int64_t) (percent / 100 * (double) now.period_us);
     if (quota_us < LEAST_QUOTA_US)
         quota_us = LEAST_QUOTA_US;
@@ -87,10 +83,9 @@ static enum status record_quota(struct arena *arena, const char *group, double p
         .file = first ? "cpu.cfs_quota_us" : "cpu.max",
         .value = first ? arena_printf(arena, "%" PRId64, quota_us)
                        : arena_printf(arena, "%" PRId64 " %" PRId64, quota_us, now.period_us)};
-    status = group_settings_record("cpu", group, &setting, 1, ret_json, err);
-    if (status == STATUS_OK)
-        json_object_set_new(*ret_json, "period_us", json_integer(now.period_us));
-    return status;
+    TRY(group_settings_record("cpu", group, &setting, 1, ret_json, err));
+    json_object_set_new(*ret_json, "period_us", json_integer(now.period_us));
+    return STATUS_OK;
 }
 
 static enum status prepare(const struct fault_context *context, const json_t *values,
@@ -101,17 +96,15 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     struct cgroup_cpu before = {0};
     const char *group = NULL;
     json_t *quota = NULL;
-    enum status status = needs_own_group(arena, context, "cpu", &group, err);
 
-    if (status == STATUS_OK && cgroup_has_in("cpu", group))
-        status = cgroup_cpu(group, &before, err);
-    if (status == STATUS_OK)
-        status = record_quota(arena, group, percent, &quota, err);
-    if (status == STATUS_OK)
-        *ret_record = json_pack("{s:o, s:f, s:I, s:I}", "quota", quota, "percent", percent,
-                                "throttled_before", before.throttled, "throttled_us_before",
-                                before.throttled_us);
-    return status;
+    TRY(needs_own_group(arena, context, "cpu", &group, err));
+    if (cgroup_has_in("cpu", group))
+        TRY(cgroup_cpu(group, &before, err));
+    TRY(record_quota(arena, group, percent, &quota, err));
+    *ret_record =
+        json_pack("{s:o, s:f, s:I, s:I}", "quota", quota, "percent", percent, "throttled_before",
+                  before.throttled, "throttled_us_before", before.throttled_us);
+    return STATUS_OK;
 }
 
 /* --- inject and undo ------------------------------------------------------------------------- */
@@ -138,10 +131,10 @@ static enum status look(const json_t *record, const char *group, struct cgroup_c
 {
     int64_t period_us = json_number(json_object_get(record, "quota"), "period_us", 0);
     int64_t before = json_number(record, "throttled_before", 0);
-    enum status status = cgroup_cpu(group, cpu, err);
 
-    if (status != STATUS_OK || cpu->throttled > before)
-        return status;
+    TRY(cgroup_cpu(group, cpu, err));
+    if (cpu->throttled > before)
+        return STATUS_OK;
     sleep_ms(2 * period_us / US_PER_MS);
     return cgroup_cpu(group, cpu, err);
 }
@@ -172,13 +165,11 @@ static enum status observe(const struct fault_context *context, const json_t *re
     const json_t *quota = json_object_get(record, "quota");
     struct group_settings_seen seen = {0};
     struct cgroup_cpu cpu = {0};
-    enum status status = group_settings_look(quota, &seen, err);
 
     (void) context;
-    if (status == STATUS_OK && seen.in_force > 0)
-        status = look(record, json_text(quota, "group", ""), &cpu, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(group_settings_look(quota, &seen, err));
+    if (seen.in_force > 0)
+        TRY(look(record, json_text(quota, "group", ""), &cpu, err));
     if (seen.in_force > 0)
         describe(record, &cpu, ret_observation);
     else

@@ -57,10 +57,9 @@ enum status disk_choose(const struct fault_context *context, const json_t *param
         const struct fault_volume *volume = &context->volumes[i];
         if (strcmp(volume->name, name) != 0)
             continue;
-        enum status status = check_root(volume, root_allowed, err);
-        if (status == STATUS_OK)
-            *ret_volume = volume;
-        return status;
+        TRY(check_root(volume, root_allowed, err));
+        *ret_volume = volume;
+        return STATUS_OK;
     }
     return no_such_volume(context, name, err);
 }
@@ -99,10 +98,8 @@ enum status disk_find_mount(struct arena *arena, const char *path, struct disk_m
     struct disk_mount *mounts = NULL;
     char resolved[PATH_MAX];
     size_t count = 0;
-    enum status status = disk_read_mounts(arena, &mounts, &count, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(disk_read_mounts(arena, &mounts, &count, err));
     /* what a dead file system does not answer is taken as it is called */
     if (realpath(path, resolved) == NULL)
         snprintf(resolved, sizeof resolved, "%s", path);
@@ -129,10 +126,8 @@ enum status disk_check_type(const struct fault_volume *volume, const char *const
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct disk_mount mount;
-    enum status status = disk_find_mount(arena, volume->path, &mount, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(disk_find_mount(arena, volume->path, &mount, err));
     for (size_t i = 0; types[i] != NULL; i++)
         if (strcmp(mount.type, types[i]) == 0)
             return STATUS_OK;
@@ -167,16 +162,14 @@ enum status disk_touches(const struct fault_context *context, const json_t *para
 
     if (disk_choose(context, params, true, &volume, NULL) != STATUS_OK)
         return STATUS_OK; /* supported() says so */
-    enum status status = disk_find_mount(arena, volume->path, &mount, err);
-    if (status == STATUS_OK)
-        json_array_append_new(paths, json_string(mount.point));
-    return status;
+    TRY(disk_find_mount(arena, volume->path, &mount, err));
+    json_array_append_new(paths, json_string(mount.point));
+    return STATUS_OK;
 }
 
 enum status disk_open_recorded(const json_t *record, const char **ret_path, int *ret_fd,
                                struct error *err)
 {
-    enum status status = disk_read_path(record, ret_path, err);
-
-    return status == STATUS_OK ? disk_open(*ret_path, ret_fd, err) : status;
+    TRY(disk_read_path(record, ret_path, err));
+    return disk_open(*ret_path, ret_fd, err);
 }

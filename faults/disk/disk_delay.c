@@ -57,15 +57,12 @@ static enum status prepare(const struct fault_context *context, const json_t *va
         json_pack("{s:I, s:s}", "delay_ms", (json_int_t) json_number(values, "delay", 0),
                   "operations", json_text(values, "operations", ""));
     const struct fault_volume *volume = NULL;
-    enum status status = disk_choose(context, values, false, &volume, err);
 
-    if (status == STATUS_OK)
-        status = disk_table_record(volume, "delay", record, err);
-    if (status == STATUS_OK)
-        status = check_flushes(record, err);
-    if (status == STATUS_OK)
-        *ret_record = json_incref(record);
-    return status;
+    TRY(disk_choose(context, values, false, &volume, err));
+    TRY(disk_table_record(volume, "delay", record, err));
+    TRY(check_flushes(record, err));
+    *ret_record = json_incref(record);
+    return STATUS_OK;
 }
 
 static enum status supported(const struct fault_context *context, const json_t *values,
@@ -177,12 +174,11 @@ static void measure_all(const json_t *record, struct observation *observation)
 static enum status observe(const struct fault_context *context, const json_t *record,
                            struct observation *ret_observation, struct error *err)
 {
-    enum status status = disk_table_observe(record, ret_observation, err);
-
     (void) context;
-    if (status == STATUS_OK && ret_observation->effect == EFFECT_ACTIVE)
+    TRY(disk_table_observe(record, ret_observation, err));
+    if (ret_observation->effect == EFFECT_ACTIVE)
         measure_all(record, ret_observation);
-    return status;
+    return STATUS_OK;
 }
 
 static const struct fault_metric totals[] = {

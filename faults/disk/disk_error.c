@@ -81,18 +81,12 @@ static enum status prepare(const struct fault_context *context, const json_t *va
         json_pack("{s:s}", "operations", json_text(values, "operations", ""));
     OWNED_JSON json_t *remount = NULL;
     const struct fault_volume *volume = NULL;
-    enum status status = disk_choose(context, values, false, &volume, err);
 
-    if (status == STATUS_OK)
-        status = check_survivable(volume, err);
-    if (status == STATUS_OK)
-        status = disk_table_record(volume, "flakey", record, err);
-    if (status == STATUS_OK)
-        status = check_kernel(values, err);
-    if (status == STATUS_OK)
-        status = disk_remount_record(context, volume, &remount, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(disk_choose(context, values, false, &volume, err));
+    TRY(check_survivable(volume, err));
+    TRY(disk_table_record(volume, "flakey", record, err));
+    TRY(check_kernel(values, err));
+    TRY(disk_remount_record(context, volume, &remount, err));
     json_object_update(record, remount);
     *ret_record = json_incref(record);
     return STATUS_OK;
@@ -142,15 +136,14 @@ static enum status undo(const struct fault_context *context, const json_t *recor
                         struct error *err)
 {
     bool failing = false;
-    enum status status = disk_table_is_live(record, &failing, err);
 
-    if (status == STATUS_OK && failing)
-        status = disk_remount_shut_down(record, err);
-    if (status == STATUS_OK)
-        status = disk_table_restore(record, err);
-    if (status == STATUS_OK && !failing && has_turned_read_only(record))
-        status = disk_remount_shut_down(record, err);
-    return status == STATUS_OK ? disk_remount(record, context->deadline_ns, err) : status;
+    TRY(disk_table_is_live(record, &failing, err));
+    if (failing)
+        TRY(disk_remount_shut_down(record, err));
+    TRY(disk_table_restore(record, err));
+    if (!failing && has_turned_read_only(record))
+        TRY(disk_remount_shut_down(record, err));
+    return disk_remount(record, context->deadline_ns, err);
 }
 
 /* ---- observe ---- */
@@ -182,28 +175,25 @@ static void try_all(const json_t *record, struct observation *observation)
 static enum status observe_file_system(const json_t *record, struct observation *observation,
                                        struct error *err)
 {
-    enum status status = disk_remount_observe(record, observation, err);
-
-    if (status == STATUS_OK && observation->effect == EFFECT_ACTIVE)
+    TRY(disk_remount_observe(record, observation, err));
+    if (observation->effect == EFFECT_ACTIVE)
         observation->effect = EFFECT_PARTIAL;
-    else if (status == STATUS_OK && observation->effect == EFFECT_ABSENT &&
-             has_turned_read_only(record))
+    else if (observation->effect == EFFECT_ABSENT && has_turned_read_only(record))
         observation_set(observation, EFFECT_PARTIAL, NULL, "volume %s has become read-only",
                         json_text(record, "volume", ""));
-    return status;
+    return STATUS_OK;
 }
 
 static enum status observe(const struct fault_context *context, const json_t *record,
                            struct observation *ret_observation, struct error *err)
 {
-    enum status status = disk_table_observe(record, ret_observation, err);
-
     (void) context;
-    if (status == STATUS_OK && ret_observation->effect == EFFECT_ABSENT)
+    TRY(disk_table_observe(record, ret_observation, err));
+    if (ret_observation->effect == EFFECT_ABSENT)
         return observe_file_system(record, ret_observation, err);
-    if (status == STATUS_OK && ret_observation->effect == EFFECT_ACTIVE)
+    if (ret_observation->effect == EFFECT_ACTIVE)
         try_all(record, ret_observation);
-    return status;
+    return STATUS_OK;
 }
 
 const struct fault fault_disk_error = {

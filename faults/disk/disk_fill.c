@@ -156,23 +156,20 @@ static enum status choose(const struct fault_context *context, const json_t *val
 {
     const struct fault_volume *volume = NULL;
     struct room room = {0};
-    enum status status =
-        disk_choose(context, values, json_flag(values, "root", false), &volume, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(disk_choose(context, values, json_flag(values, "root", false), &volume, err));
     *fill = wanted(values, volume);
-    status = look(fill, &room, err);
-    return status == STATUS_OK ? check_room(fill, &room, err) : status;
+    TRY(look(fill, &room, err));
+    return check_room(fill, &room, err);
 }
 
 static enum status supported(const struct fault_context *context, const json_t *values,
                              struct error *err)
 {
     struct fill fill;
-    enum status status = needs_capability(CAP_DAC_OVERRIDE, "CAP_DAC_OVERRIDE", err);
 
-    return status == STATUS_OK ? choose(context, values, &fill, err) : status;
+    TRY(needs_capability(CAP_DAC_OVERRIDE, "CAP_DAC_OVERRIDE", err));
+    return choose(context, values, &fill, err);
 }
 
 static enum status prepare(const struct fault_context *context, const json_t *values,
@@ -181,12 +178,9 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     OWNED_ARENA struct arena *arena = arena_new();
     struct disk_mount mount;
     struct fill fill;
-    enum status status = choose(context, values, &fill, err);
 
-    if (status == STATUS_OK)
-        status = disk_find_mount(arena, fill.path, &mount, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(choose(context, values, &fill, err));
+    TRY(disk_find_mount(arena, fill.path, &mount, err));
     *ret_record = json_pack("{s:s, s:s, s:s, s:o, s:s, s:I}", "volume", fill.volume, "path",
                             fill.path, "point", mount.point, "folder",
                             json_sprintf("%s/%s%s", fill.path, folder_prefix, context->uid), "of",
@@ -336,10 +330,8 @@ static enum status inject(const struct fault_context *context, const json_t *rec
                           struct error *err)
 {
     struct fill fill;
-    enum status status = read_record(record, &fill, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(read_record(record, &fill, err));
     if (mkdir(fill.folder, 0700) != 0)
         return error_system(err, "could not create %s", fill.folder);
     OWNED_FD int folder = open(fill.folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
@@ -377,9 +369,9 @@ static enum status check_mounted(const struct fill *fill, struct error *err)
 
     if (fill->point[0] == '\0') /* of a version that did not record it */
         return STATUS_OK;
-    enum status status = disk_find_mount(arena, fill->path, &mount, err);
-    if (status != STATUS_OK || strcmp(mount.point, fill->point) == 0)
-        return status;
+    TRY(disk_find_mount(arena, fill->path, &mount, err));
+    if (strcmp(mount.point, fill->point) == 0)
+        return STATUS_OK;
     error_set(err, STATUS_FAILED, "volume %s is not mounted on %s", fill->volume, fill->point);
     error_hint(err, "Mount the volume. Ordeal then removes the fill files.");
     return STATUS_FAILED;
@@ -395,7 +387,7 @@ static enum status remove_folder(const struct fill *fill, struct error *err)
     enum status status = empty_folder(fill, fd, err);
     KILL_POINT("inside-undo");
     if (status == STATUS_OK && rmdir(fill->folder) != 0 && errno != ENOENT)
-        status = error_system(err, "could not remove %s", fill->folder);
+        return error_system(err, "could not remove %s", fill->folder);
     return status;
 }
 
@@ -405,13 +397,10 @@ static enum status undo(const struct fault_context *context, const json_t *recor
                         struct error *err)
 {
     struct fill fill;
-    enum status status = read_record(record, &fill, err);
 
     (void) context;
-    if (status == STATUS_OK)
-        status = remove_folder(&fill, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(read_record(record, &fill, err));
+    TRY(remove_folder(&fill, err));
     OWNED_FD int fd = open(fill.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0 && errno == ENOENT)
         return STATUS_OK;
@@ -448,13 +437,10 @@ static enum status observe(const struct fault_context *context, const json_t *re
     struct room room = {0};
     struct fill fill;
     struct stat info;
-    enum status status = read_record(record, &fill, err);
 
     (void) context;
-    if (status == STATUS_OK)
-        status = look(&fill, &room, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(read_record(record, &fill, err));
+    TRY(look(&fill, &room, err));
     bool ours = lstat(fill.folder, &info) == 0;
     if (!ours && errno != ENOENT)
         return error_system(err, "could not look up %s", fill.folder);

@@ -34,11 +34,10 @@ static enum status supported(const struct fault_context *context, const json_t *
                              struct error *err)
 {
     const struct fault_volume *volume = NULL;
-    enum status status = disk_choose(context, values, false, &volume, err);
 
-    if (status == STATUS_OK)
-        status = needs_capability(CAP_SYS_ADMIN, "CAP_SYS_ADMIN", err);
-    return status == STATUS_OK ? disk_check_type(volume, types, "frozen", err) : status;
+    TRY(disk_choose(context, values, false, &volume, err));
+    TRY(needs_capability(CAP_SYS_ADMIN, "CAP_SYS_ADMIN", err));
+    return disk_check_type(volume, types, "frozen", err);
 }
 
 /* The volume of the parameters is the mount that holds it: a freeze takes all of that. */
@@ -49,14 +48,10 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     const struct fault_volume *volume = NULL;
     struct disk_state state;
     struct disk_mount mount;
-    enum status status = disk_choose(context, values, false, &volume, err);
 
-    if (status == STATUS_OK)
-        status = disk_find_mount(arena, volume->path, &mount, err);
-    if (status == STATUS_OK)
-        status = disk_look(mount.point, &state, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(disk_choose(context, values, false, &volume, err));
+    TRY(disk_find_mount(arena, volume->path, &mount, err));
+    TRY(disk_look(mount.point, &state, err));
     /* what a backup has frozen would be thawed by our undo */
     if (state.health != DISK_ANSWERS)
         return error_set(err, STATUS_REFUSED, "volume %s (%s) %s even before the fault",
@@ -104,13 +99,10 @@ static enum status observe(const struct fault_context *context, const json_t *re
 {
     const char *path = NULL, *volume = json_text(record, "volume", "");
     struct disk_state state;
-    enum status status = disk_read_path(record, &path, err);
 
     (void) context;
-    if (status == STATUS_OK)
-        status = disk_look(path, &state, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(disk_read_path(record, &path, err));
+    TRY(disk_look(path, &state, err));
     json_t *numbers = json_pack("{s:I}", "hung_ms", (json_int_t) state.hung_ms);
     if (state.health == DISK_HANGS)
         observation_set(ret_observation, EFFECT_ACTIVE, numbers,

@@ -77,11 +77,9 @@ static enum status try_write(const char *point, int64_t *ret_hung_ms, int *ret_p
 {
     struct process child;
     int outcome = 0;
-    enum status status = process_fork(write_nothing, (void *) (uintptr_t) point, &child, err);
 
-    if (status != STATUS_OK)
-        return status;
-    status = watch(&child, ret_hung_ms, err);
+    TRY(process_fork(write_nothing, (void *) (uintptr_t) point, &child, err));
+    enum status status = watch(&child, ret_hung_ms, err);
     if (status != STATUS_OK || *ret_hung_ms > 0) {
         kill(child.pid, SIGKILL);
         close(child.pidfd);

@@ -71,16 +71,12 @@ static enum status record_limits(const struct fault_context *context, const json
     struct disk_mount mount = {0};
     const char *group = NULL;
     int64_t per_second[DISK_LIMITS];
-    enum status status = needs_own_group(arena, context, "blkio", &group, err);
 
+    TRY(needs_own_group(arena, context, "blkio", &group, err));
     for (size_t i = 0; i < DISK_LIMITS; i++)
         per_second[i] = (int64_t) json_number_value(json_object_get(values, names[i]));
-    if (status == STATUS_OK)
-        status = disk_choose(context, values, true, &volume, err);
-    if (status == STATUS_OK)
-        status = disk_find_mount(arena, volume->path, &mount, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(disk_choose(context, values, true, &volume, err));
+    TRY(disk_find_mount(arena, volume->path, &mount, err));
     disk_limits_add_disk(context->sysfs != NULL ? context->sysfs : "/sys", mount.device, disks);
     if (json_object_size(disks) > 0)
         return disk_limits_record(group, disks, per_second, ret_json, err);
@@ -183,12 +179,10 @@ static enum status observe(const struct fault_context *context, const json_t *re
 
     if (json_array_size(json_object_get(record, "settings")) == 0)
         return error_set(err, STATUS_INVALID, "record: no limits");
-    enum status status = disk_limits_look(record, &seen, err);
+    TRY(disk_limits_look(record, &seen, err));
 
-    if (status == STATUS_OK && seen.in_force > 0)
-        status = look(context, record, use, err);
-    if (status != STATUS_OK)
-        return status;
+    if (seen.in_force > 0)
+        TRY(look(context, record, use, err));
     if (seen.in_force > 0)
         describe(record, use, ret_observation);
     else

@@ -131,12 +131,9 @@ static enum status add_setting(const char *group, enum disk_limit limit, const c
 {
     OWNED_ARENA struct arena *arena = arena_new();
     int64_t now = 0, done = 0;
-    enum status status = read_limit(arena, group, limit, disk, &now, err);
 
-    if (status == STATUS_OK)
-        status = count(arena, group, limit, disk, &done, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(read_limit(arena, group, limit, disk, &now, err));
+    TRY(count(arena, group, limit, disk, &done, err));
     if (now > 0 && now < per_second)
         per_second = now;
     json_array_append_new(settings,
@@ -154,20 +151,18 @@ enum status disk_limits_record(const char *group, const json_t *disks,
                                struct error *err)
 {
     OWNED_JSON json_t *settings = json_array();
-    enum status status = STATUS_OK;
     const char *disk;
     json_t *flag;
 
     json_object_foreach((json_t *) (uintptr_t) disks, disk, flag)
     {
-        for (enum disk_limit limit = 0; limit < DISK_LIMITS && status == STATUS_OK; limit++)
+        for (enum disk_limit limit = 0; limit < DISK_LIMITS; limit++)
             if (per_second[limit] > 0)
-                status = add_setting(group, limit, disk, per_second[limit], settings, err);
+                TRY(add_setting(group, limit, disk, per_second[limit], settings, err));
     }
-    if (status == STATUS_OK)
-        *ret_json = json_pack("{s:s, s:s, s:O, s:I}", "controller", "blkio", "group", group,
-                              "settings", settings, "since_ns", (json_int_t) clock_boot_ns());
-    return status;
+    *ret_json = json_pack("{s:s, s:s, s:O, s:I}", "controller", "blkio", "group", group, "settings",
+                          settings, "since_ns", (json_int_t) clock_boot_ns());
+    return STATUS_OK;
 }
 
 enum status disk_limits_restore(const json_t *json, struct error *err)

@@ -41,11 +41,10 @@ static bool was_read_only(const json_t *record)
 static enum status look_mounted(const json_t *record, const char *point,
                                 struct disk_state *ret_state, struct error *err)
 {
-    enum status status = disk_look(point, ret_state, err);
-
-    if (status == STATUS_OK && ret_state->health == DISK_READ_ONLY && was_read_only(record))
+    TRY(disk_look(point, ret_state, err));
+    if (ret_state->health == DISK_READ_ONLY && was_read_only(record))
         ret_state->health = DISK_ANSWERS;
-    return status;
+    return STATUS_OK;
 }
 
 /*
@@ -58,11 +57,10 @@ static enum status look(const json_t *record, const char *point, struct disk_sta
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct disk_mount mount;
-    enum status status = disk_find_mount(arena, point, &mount, err);
 
-    if (status != STATUS_OK || strcmp(mount.point, point) != 0 ||
-        disk_device_exists(sysfs_of(record), mount.device))
-        return status == STATUS_OK ? look_mounted(record, point, ret_state, err) : status;
+    TRY(disk_find_mount(arena, point, &mount, err));
+    if (strcmp(mount.point, point) != 0 || disk_device_exists(sysfs_of(record), mount.device))
+        return look_mounted(record, point, ret_state, err);
     *ret_state = (struct disk_state){.health = DISK_FAILS};
     return STATUS_OK;
 }
@@ -77,14 +75,12 @@ enum status disk_remount_observe(const json_t *record, struct observation *ret_o
                                           [DISK_NOT_MOUNTED] = EFFECT_PARTIAL};
     const char *point = NULL;
     struct disk_state state;
-    enum status status = disk_read_path(record, &point, err);
 
-    if (status == STATUS_OK)
-        status = look(record, point, &state, err);
-    if (status == STATUS_OK)
-        observation_set(ret_observation, effects[state.health], NULL, "volume %s (%s) %s",
-                        json_text(record, "volume", ""), point, disk_health_text(state.health));
-    return status;
+    TRY(disk_read_path(record, &point, err));
+    TRY(look(record, point, &state, err));
+    observation_set(ret_observation, effects[state.health], NULL, "volume %s (%s) %s",
+                    json_text(record, "volume", ""), point, disk_health_text(state.health));
+    return STATUS_OK;
 }
 
 /* ---- the device below ---- */
@@ -244,11 +240,10 @@ static enum status check_daemons(const struct fault_context *context,
                                  struct error *err)
 {
     const char *const names[] = {context->ha.process, "etcd", "consul", "haproxy", "pgbouncer"};
-    enum status status = STATUS_OK;
 
-    for (size_t i = 0; i < sizeof names / sizeof names[0] && status == STATUS_OK; i++)
-        status = check_daemon(volume, point, names[i], err);
-    return status;
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        TRY(check_daemon(volume, point, names[i], err));
+    return STATUS_OK;
 }
 
 enum status disk_remount_record(const struct fault_context *context,
@@ -259,16 +254,11 @@ enum status disk_remount_record(const struct fault_context *context,
     const char *dependent = NULL;
     struct disk_mount mount;
     char boot_id[BOOT_ID_SIZE];
-    enum status status = clock_boot_id(boot_id, err);
 
-    if (status == STATUS_OK)
-        status = disk_find_mount(arena, volume->path, &mount, err);
-    if (status == STATUS_OK)
-        status = disk_find_dependent(arena, &mount, &dependent, err);
-    if (status == STATUS_OK)
-        status = check_daemons(context, volume, mount.point, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(clock_boot_id(boot_id, err));
+    TRY(disk_find_mount(arena, volume->path, &mount, err));
+    TRY(disk_find_dependent(arena, &mount, &dependent, err));
+    TRY(check_daemons(context, volume, mount.point, err));
     if (strcmp(mount.root, "/") != 0)
         return refuse_mount(volume, "it mounts only a part of its file system, ", mount.root, err);
     if (dependent != NULL)
@@ -312,18 +302,13 @@ static bool lives_on(const struct pg_processes *server, const char *point)
 static enum status end_all(const struct pg_processes *server, int64_t deadline_ns,
                            struct error *err)
 {
-    enum status status = STATUS_OK;
-
     for (size_t i = 0; i < server->count; i++) {
-        status = process_signal(server->items[i].id, SIGKILL, err);
+        enum status status = process_signal(server->items[i].id, SIGKILL, err);
         if (status != STATUS_OK && status != STATUS_NOT_FOUND)
             return status;
     }
-    for (size_t i = 0; i < server->count; i++) {
-        status = process_wait_gone(server->items[i].id, deadline_ns, err);
-        if (status != STATUS_OK)
-            return status;
-    }
+    for (size_t i = 0; i < server->count; i++)
+        TRY(process_wait_gone(server->items[i].id, deadline_ns, err));
     return STATUS_OK;
 }
 
@@ -435,10 +420,10 @@ static enum status mount_as_before(const json_t *record, const char *source, con
 static enum status expect_answer(const char *point, struct error *err)
 {
     struct disk_state state;
-    enum status status = disk_look(point, &state, err);
 
-    if (status != STATUS_OK || state.health != DISK_FAILS)
-        return status;
+    TRY(disk_look(point, &state, err));
+    if (state.health != DISK_FAILS)
+        return STATUS_OK;
     error_set(err, STATUS_CONFLICT, "%s was remounted but still fails every access", point);
     error_hint(err,
                "Stop the container or service whose mount namespace still has the volume mounted.");
@@ -450,13 +435,12 @@ static enum status release(const json_t *record, const char *point, int64_t dead
                            struct error *err)
 {
     const char *data_directory = json_text(record, "data_directory", NULL);
-    enum status status = STATUS_OK;
 
     if (data_directory != NULL)
-        status = end_server(data_directory, point, deadline_ns, err);
-    if (status == STATUS_OK && json_flag(record, "clears_itself", false))
-        status = let_clear_itself(json_text(record, "source", ""), false, err);
-    return status == STATUS_OK ? unmount(point, deadline_ns, err) : status;
+        TRY(end_server(data_directory, point, deadline_ns, err));
+    if (json_flag(record, "clears_itself", false))
+        TRY(let_clear_itself(json_text(record, "source", ""), false, err));
+    return unmount(point, deadline_ns, err);
 }
 
 enum status disk_release(const json_t *record, int64_t deadline_ns, struct error *err)
@@ -464,16 +448,15 @@ enum status disk_release(const json_t *record, int64_t deadline_ns, struct error
     const char *point = NULL;
     struct disk_state state;
     bool same_boot = false;
-    enum status status = disk_read_path(record, &point, err);
 
-    if (status == STATUS_OK)
-        status = clock_is_this_boot(json_text(record, "boot_id", ""), &same_boot, err);
-    if (status != STATUS_OK || !same_boot) /* what fails since another boot is not our doing */
-        return status;
-    status = look(record, point, &state, err);
-    return status == STATUS_OK && (state.health == DISK_FAILS || state.health == DISK_READ_ONLY)
+    TRY(disk_read_path(record, &point, err));
+    TRY(clock_is_this_boot(json_text(record, "boot_id", ""), &same_boot, err));
+    if (!same_boot) /* what fails since another boot is not our doing */
+        return STATUS_OK;
+    TRY(look(record, point, &state, err));
+    return state.health == DISK_FAILS || state.health == DISK_READ_ONLY
                ? release(record, point, deadline_ns, err)
-               : status;
+               : STATUS_OK;
 }
 
 static enum status mount_from(const json_t *record, const char *source, const char *point,
@@ -485,8 +468,8 @@ static enum status mount_from(const json_t *record, const char *source, const ch
         error_hint(err, "Mount the volume to end the fault.");
         return STATUS_NOT_FOUND;
     }
-    enum status status = mount_as_before(record, source, point, err);
-    return status == STATUS_OK ? expect_answer(point, err) : status;
+    TRY(mount_as_before(record, source, point, err));
+    return expect_answer(point, err);
 }
 
 enum status disk_mount_again(const json_t *record, struct error *err)
@@ -494,15 +477,14 @@ enum status disk_mount_again(const json_t *record, struct error *err)
     OWNED_ARENA struct arena *arena = arena_new();
     const char *source = disk_remount_source(arena, record), *point = NULL;
     struct disk_state state;
-    enum status status = disk_read_path(record, &point, err);
 
-    if (status == STATUS_OK)
-        status = look(record, point, &state, err);
-    if (status == STATUS_OK && state.health == DISK_NOT_MOUNTED)
-        status = mount_from(record, source, point, err);
-    if (status == STATUS_OK && source != NULL && json_flag(record, "clears_itself", false))
-        status = let_clear_itself(source, true, err);
-    return status;
+    TRY(disk_read_path(record, &point, err));
+    TRY(look(record, point, &state, err));
+    if (state.health == DISK_NOT_MOUNTED)
+        TRY(mount_from(record, source, point, err));
+    if (source != NULL && json_flag(record, "clears_itself", false))
+        TRY(let_clear_itself(source, true, err));
+    return STATUS_OK;
 }
 
 enum status disk_remount(const json_t *record, int64_t deadline_ns, struct error *err)

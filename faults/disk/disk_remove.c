@@ -57,20 +57,13 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     const char *controller = NULL;
     OWNED_JSON json_t *record = NULL;
     struct disk_mount mount;
-    enum status status = disk_choose(context, values, false, &volume, err);
 
-    if (status == STATUS_OK)
-        status = disk_find_mount(arena, volume->path, &mount, err);
-    if (status == STATUS_OK)
-        status = nvme_find(arena, sysfs, mount.device, &controller, err);
-    if (status == STATUS_OK)
-        status = check_alone(arena, sysfs, controller, &mount, err);
-    if (status == STATUS_OK)
-        status = disk_remount_record(context, volume, &record, err);
-    if (status == STATUS_OK)
-        status = disk_remount_check_mark(record, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(disk_choose(context, values, false, &volume, err));
+    TRY(disk_find_mount(arena, volume->path, &mount, err));
+    TRY(nvme_find(arena, sysfs, mount.device, &controller, err));
+    TRY(check_alone(arena, sysfs, controller, &mount, err));
+    TRY(disk_remount_record(context, volume, &record, err));
+    TRY(disk_remount_check_mark(record, err));
     json_object_set_new(record, "controller", json_string(controller));
     *ret_record = json_incref(record);
     return STATUS_OK;
@@ -80,9 +73,9 @@ static enum status supported(const struct fault_context *context, const json_t *
                              struct error *err)
 {
     OWNED_JSON json_t *record = NULL;
-    enum status status = needs_capability(CAP_SYS_ADMIN, "CAP_SYS_ADMIN", err);
 
-    return status == STATUS_OK ? prepare(context, values, &record, err) : status;
+    TRY(needs_capability(CAP_SYS_ADMIN, "CAP_SYS_ADMIN", err));
+    return prepare(context, values, &record, err);
 }
 
 /* ---- the bus ---- */
@@ -127,14 +120,13 @@ static enum status search_bus(const json_t *record, int64_t deadline_ns, struct 
 
     if (disk_remount_source(arena, record) != NULL)
         return STATUS_OK;
-    enum status status =
-        tell(arena_printf(arena, "%s/bus/pci", json_text(record, "sysfs", "")), "rescan", err);
-    while (status == STATUS_OK && disk_remount_source(arena, record) == NULL) {
+    TRY(tell(arena_printf(arena, "%s/bus/pci", json_text(record, "sysfs", "")), "rescan", err));
+    while (disk_remount_source(arena, record) == NULL) {
         if (!wait_more(deadline_ns, LOOK_MS))
             return error_set(err, STATUS_TIMEOUT, "NVMe controller %s did not reappear on the bus",
                              json_text(json_object_get(record, "disk"), "is", "?"));
     }
-    return status;
+    return STATUS_OK;
 }
 
 /* The dead mount goes first: as long as it holds the old device, the name of that is taken. */
@@ -153,12 +145,12 @@ static enum status observe(const struct fault_context *context, const json_t *re
                            struct observation *ret_observation, struct error *err)
 {
     const char *controller = NULL;
-    enum status status = read_controller(record, &controller, err);
 
     (void) context;
+    TRY(read_controller(record, &controller, err));
     /* a boot has searched the bus, and may have given the controller another address */
-    if (status != STATUS_OK || access(controller, F_OK) == 0 || !disk_remount_is_this_boot(record))
-        return status == STATUS_OK ? disk_remount_observe(record, ret_observation, err) : status;
+    if (access(controller, F_OK) == 0 || !disk_remount_is_this_boot(record))
+        return disk_remount_observe(record, ret_observation, err);
     observation_set(ret_observation, EFFECT_ACTIVE, NULL,
                     "NVMe controller %s of volume %s is not on the bus",
                     strrchr(controller, '/') + 1, json_text(record, "volume", ""));

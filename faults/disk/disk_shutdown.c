@@ -28,20 +28,19 @@ static enum status prepare(const struct fault_context *context, const json_t *va
                            json_t **ret_record, struct error *err)
 {
     const struct fault_volume *volume = NULL;
-    enum status status = disk_choose(context, values, false, &volume, err);
 
-    if (status == STATUS_OK)
-        status = disk_check_type(volume, types, "shut down", err);
-    return status == STATUS_OK ? disk_remount_record(context, volume, ret_record, err) : status;
+    TRY(disk_choose(context, values, false, &volume, err));
+    TRY(disk_check_type(volume, types, "shut down", err));
+    return disk_remount_record(context, volume, ret_record, err);
 }
 
 static enum status supported(const struct fault_context *context, const json_t *values,
                              struct error *err)
 {
     OWNED_JSON json_t *record = NULL;
-    enum status status = needs_capability(CAP_SYS_ADMIN, "CAP_SYS_ADMIN", err);
 
-    return status == STATUS_OK ? prepare(context, values, &record, err) : status;
+    TRY(needs_capability(CAP_SYS_ADMIN, "CAP_SYS_ADMIN", err));
+    return prepare(context, values, &record, err);
 }
 
 static enum status inject(const struct fault_context *context, const json_t *record,

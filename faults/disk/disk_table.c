@@ -111,15 +111,11 @@ static enum status check_independent(const struct fault_volume *volume, dev_t nu
 static enum status check_volume(struct arena *arena, const struct fault_volume *volume,
                                 dev_t number, struct mapper_device *ret_device, struct error *err)
 {
-    enum status status = needs_capability(CAP_SYS_ADMIN, "CAP_SYS_ADMIN", err);
-
-    if (status == STATUS_OK)
-        status = find_layer(arena, volume, number, ret_device, err);
-    if (status == STATUS_OK)
-        status = check_linear(volume, ret_device, err);
-    if (status == STATUS_OK)
-        status = disk_check_type(volume, types, "tested through device-mapper", err);
-    return status == STATUS_OK ? check_independent(volume, number, err) : status;
+    TRY(needs_capability(CAP_SYS_ADMIN, "CAP_SYS_ADMIN", err));
+    TRY(find_layer(arena, volume, number, ret_device, err));
+    TRY(check_linear(volume, ret_device, err));
+    TRY(disk_check_type(volume, types, "tested through device-mapper", err));
+    return check_independent(volume, number, err);
 }
 
 enum status disk_table_record(const struct fault_volume *volume, const char *target, json_t *record,
@@ -129,21 +125,16 @@ enum status disk_table_record(const struct fault_volume *volume, const char *tar
     struct mapper_device device = {0};
     struct disk_mount mount = {0};
     char boot_id[BOOT_ID_SIZE];
-    enum status status = clock_boot_id(boot_id, err);
 
-    if (status == STATUS_OK)
-        status = disk_find_mount(arena, volume->path, &mount, err);
-    if (status == STATUS_OK)
-        status = check_volume(arena, volume, mapper_number(mount.device), &device, err);
-    if (status == STATUS_OK)
-        status = check_usable(&device, target, err);
-    if (status == STATUS_OK)
-        json_object_update_new(record,
-                               json_pack("{s:s, s:s, s:s, s:s, s:o, s:s, s:O}", "boot_id", boot_id,
-                                         "volume", volume->name, "path", mount.point, "device",
-                                         mount.device, "uuid", json_lossy_string(device.uuid),
-                                         "target", target, "table", device.live));
-    return status;
+    TRY(clock_boot_id(boot_id, err));
+    TRY(disk_find_mount(arena, volume->path, &mount, err));
+    TRY(check_volume(arena, volume, mapper_number(mount.device), &device, err));
+    TRY(check_usable(&device, target, err));
+    json_object_update_new(
+        record, json_pack("{s:s, s:s, s:s, s:s, s:o, s:s, s:O}", "boot_id", boot_id, "volume",
+                          volume->name, "path", mount.point, "device", mount.device, "uuid",
+                          json_lossy_string(device.uuid), "target", target, "table", device.live));
+    return STATUS_OK;
 }
 
 /* ---- the device now ---- */
@@ -164,16 +155,14 @@ static enum status read_layer(struct arena *arena, const json_t *record, struct 
     bool same_boot = false;
 
     *layer = (struct layer){0};
-    enum status status =
-        json_read(record, "record", err, "{s:s, s:s, s:s, s:s, s:s, s:o}", "boot_id", &boot_id,
+    TRY(json_read(record, "record", err, "{s:s, s:s, s:s, s:s, s:s, s:o}", "boot_id", &boot_id,
                   "volume", &layer->volume, "device", &device, "uuid", &uuid, "target",
-                  &layer->target, "table", &layer->original);
-    if (status == STATUS_OK)
-        status = clock_is_this_boot(boot_id, &same_boot, err);
-    if (status != STATUS_OK || !same_boot)
-        return status;
+                  &layer->target, "table", &layer->original));
+    TRY(clock_is_this_boot(boot_id, &same_boot, err));
+    if (!same_boot)
+        return STATUS_OK;
     layer->number = mapper_number(device);
-    status = mapper_read(arena, layer->number, &now, err);
+    enum status status = mapper_read(arena, layer->number, &now, err);
     if (status == STATUS_OK && strcmp(now.uuid, uuid) == 0)
         layer->now = now;
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
@@ -227,14 +216,13 @@ enum status disk_table_replace(const json_t *record, disk_table_params *params, 
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct layer layer;
-    enum status status = read_layer(arena, record, &layer, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(read_layer(arena, record, &layer, err));
     if (!is_original(&layer, layer.now.live) || has_inactive(&layer) || layer.now.suspended)
         return error_set(err, STATUS_CONFLICT,
                          "another program has changed the device of volume %s", layer.volume);
-    status = mapper_load(layer.number, table_of_fault(arena, &layer, params, record), err);
+    enum status status =
+        mapper_load(layer.number, table_of_fault(arena, &layer, params, record), err);
     KILL_POINT("inside-inject");
     return status == STATUS_OK ? mapper_resume(layer.number, err) : status;
 }
@@ -277,22 +265,21 @@ static enum status load_original(const struct layer *layer, struct error *err)
 static enum status tidy(const struct layer *layer, struct error *err)
 {
     bool loaded = is_ours(layer, layer->now.inactive);
-    enum status status = loaded ? mapper_clear(layer->number, err) : STATUS_OK;
 
-    if (status == STATUS_OK && layer->now.suspended && is_original(layer, layer->now.live) &&
+    if (loaded)
+        TRY(mapper_clear(layer->number, err));
+    if (layer->now.suspended && is_original(layer, layer->now.live) &&
         (loaded || !has_inactive(layer)))
-        status = mapper_resume(layer->number, err);
-    return status;
+        TRY(mapper_resume(layer->number, err));
+    return STATUS_OK;
 }
 
 enum status disk_table_restore(const json_t *record, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct layer layer;
-    enum status status = read_settled(arena, record, &layer, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(read_settled(arena, record, &layer, err));
     if (is_ours(&layer, layer.now.live))
         return load_original(&layer, err);
     if (mapper_uses(layer.now.live, layer.target))
@@ -318,10 +305,8 @@ enum status disk_table_observe(const json_t *record, struct observation *ret_obs
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct layer layer;
-    enum status status = read_layer(arena, record, &layer, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(read_layer(arena, record, &layer, err));
     const char *state = unfinished(&layer);
     if (!layer.now.suspended && is_ours(&layer, layer.now.live))
         observation_set(ret_observation, EFFECT_ACTIVE, NULL, "volume %s has the target %s",

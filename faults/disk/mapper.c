@@ -174,19 +174,16 @@ enum status mapper_read(struct arena *arena, dev_t number, struct mapper_device 
 {
     struct dm_ioctl header = {0};
     json_t *live = NULL, *inactive = NULL;
-    enum status status =
-        read_table(arena, number, DM_QUERY_INACTIVE_TABLE_FLAG, &header, &inactive, err);
 
-    if (status == STATUS_OK)
-        status = read_table(arena, number, 0, &header, &live, err);
-    if (status == STATUS_OK)
-        *ret_device = (struct mapper_device){.name = arena_strdup(arena, header.name),
-                                             .uuid = arena_strdup(arena, header.uuid),
-                                             .suspended = (header.flags & DM_SUSPEND_FLAG) != 0,
-                                             .read_only = (header.flags & DM_READONLY_FLAG) != 0,
-                                             .live = live,
-                                             .inactive = inactive};
-    return status;
+    TRY(read_table(arena, number, DM_QUERY_INACTIVE_TABLE_FLAG, &header, &inactive, err));
+    TRY(read_table(arena, number, 0, &header, &live, err));
+    *ret_device = (struct mapper_device){.name = arena_strdup(arena, header.name),
+                                         .uuid = arena_strdup(arena, header.uuid),
+                                         .suspended = (header.flags & DM_SUSPEND_FLAG) != 0,
+                                         .read_only = (header.flags & DM_READONLY_FLAG) != 0,
+                                         .live = live,
+                                         .inactive = inactive};
+    return STATUS_OK;
 }
 
 /* In a request, `next` counts from the segment itself. False: there is no room for it. */
@@ -240,10 +237,9 @@ enum status mapper_create(const char *name, dev_t *ret_number, struct error *err
     struct dm_ioctl *request = request_named(arena, name);
 
     snprintf(request->uuid, sizeof request->uuid, "%s", name);
-    enum status status = submit(DM_DEV_CREATE, request, "create a device", err);
-    if (status == STATUS_OK)
-        *ret_number = request->dev;
-    return status;
+    TRY(submit(DM_DEV_CREATE, request, "create a device", err));
+    *ret_number = request->dev;
+    return STATUS_OK;
 }
 
 enum status mapper_remove(const char *name, struct error *err)

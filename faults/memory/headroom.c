@@ -60,12 +60,9 @@ enum status headroom_record(const char *group, int64_t bytes, int64_t swap_bytes
                             json_t **ret_limits, struct error *err)
 {
     struct cgroup_memory now = {0};
-    enum status status = cgroup_memory(group, &now, err);
 
-    if (status == STATUS_OK)
-        status = settings_for(group, &now, lowest_limit(&now, bytes), swap_bytes, ret_limits, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(cgroup_memory(group, &now, err));
+    TRY(settings_for(group, &now, lowest_limit(&now, bytes), swap_bytes, ret_limits, err));
     json_object_set_new(*ret_limits, "headroom_bytes", json_integer(bytes));
     json_object_set_new(*ret_limits, "swap_headroom_bytes", json_integer(swap_bytes));
     return STATUS_OK;

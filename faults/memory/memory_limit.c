@@ -75,11 +75,9 @@ static enum status record_reads(const struct fault_context *context, const json_
 
     if (per_second == NULL)
         return STATUS_OK;
-    enum status status = needs_own_group(arena, context, "blkio", &group, err);
-    return status == STATUS_OK
-               ? swap_reads_record(group, context->sysfs, (int64_t) json_number_value(per_second),
-                                   ret_json, err)
-               : status;
+    TRY(needs_own_group(arena, context, "blkio", &group, err));
+    return swap_reads_record(group, context->sysfs, (int64_t) json_number_value(per_second),
+                             ret_json, err);
 }
 
 static enum status supported(const struct fault_context *context, const json_t *values,
@@ -88,13 +86,11 @@ static enum status supported(const struct fault_context *context, const json_t *
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *reads = NULL;
     const char *group = NULL;
-    enum status status = needs_own_group(arena, context, "memory", &group, err);
 
-    if (status == STATUS_OK)
-        status = record_reads(context, values, &reads, err);
-    if (status != STATUS_OK || cgroup_version() == CGROUP_V2 ||
-        json_object_get(values, "high") == NULL)
-        return status;
+    TRY(needs_own_group(arena, context, "memory", &group, err));
+    TRY(record_reads(context, values, &reads, err));
+    if (cgroup_version() == CGROUP_V2 || json_object_get(values, "high") == NULL)
+        return STATUS_OK;
     error_set(err, STATUS_UNSUPPORTED, "cgroup v1 does not support \"high\"");
     error_hint(err, "Omit high, or boot with systemd.unified_cgroup_hierarchy=1.");
     return STATUS_UNSUPPORTED;
@@ -124,10 +120,8 @@ static enum status limit_now(const struct plan *plan, const char *file, int64_t 
                              struct error *err)
 {
     const char *text = "";
-    enum status status = cgroup_get(plan->arena, "memory", plan->group, file, &text, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(cgroup_get(plan->arena, "memory", plan->group, file, &text, err));
     if (strcmp(text, "max") == 0)
         *ret_bytes = INT64_MAX;
     else
@@ -189,10 +183,8 @@ static int64_t whole_pages(const json_t *values, const char *name)
 static enum status make_plan(struct plan *plan, struct error *err)
 {
     char wanted[32], now[32];
-    enum status status = cgroup_memory(plan->group, &plan->before, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(cgroup_memory(plan->group, &plan->before, err));
     if (plan->memory >= plan->before.limit_bytes)
         return error_set(err, STATUS_REFUSED, "memory: %s is not below the current limit of %s",
                          units_size_text(plan->memory, wanted, sizeof wanted),
@@ -210,22 +202,17 @@ static enum status prepare(const struct fault_context *context, const json_t *va
                         .high = whole_pages(values, "high")};
     OWNED_JSON json_t *reads = NULL;
     json_t *limits = NULL;
-    enum status status = needs_own_group(arena, context, "memory", &plan.group, err);
 
-    if (status == STATUS_OK)
-        status = make_plan(&plan, err);
-    if (status == STATUS_OK)
-        status = record_reads(context, values, &reads, err);
-    if (status == STATUS_OK)
-        status =
-            group_settings_record("memory", plan.group, plan.settings, plan.count, &limits, err);
-    if (status == STATUS_OK)
-        *ret_record = json_pack("{s:o, s:O*, s:I, s:I, s:I, s:I, s:I, s:I}", "limits", limits,
-                                "reads", reads, "memory", plan.memory, "high", plan.high,
-                                "usage_before", plan.before.usage_bytes, "at_limit_before",
-                                plan.before.at_limit, "at_high_before", plan.before.at_high,
-                                "oom_kills_before", plan.before.oom_kills);
-    return status;
+    TRY(needs_own_group(arena, context, "memory", &plan.group, err));
+    TRY(make_plan(&plan, err));
+    TRY(record_reads(context, values, &reads, err));
+    TRY(group_settings_record("memory", plan.group, plan.settings, plan.count, &limits, err));
+    *ret_record =
+        json_pack("{s:o, s:O*, s:I, s:I, s:I, s:I, s:I, s:I}", "limits", limits, "reads", reads,
+                  "memory", plan.memory, "high", plan.high, "usage_before", plan.before.usage_bytes,
+                  "at_limit_before", plan.before.at_limit, "at_high_before", plan.before.at_high,
+                  "oom_kills_before", plan.before.oom_kills);
+    return STATUS_OK;
 }
 
 /* --- inject and undo ------------------------------------------------------------------------- */
@@ -268,10 +255,10 @@ static enum status undo(const struct fault_context *context, const json_t *recor
                         struct error *err)
 {
     const json_t *reads = json_object_get(record, "reads");
-    enum status status = group_settings_restore(json_object_get(record, "limits"), err);
 
     (void) context;
-    return status != STATUS_OK || reads == NULL ? status : disk_limits_restore(reads, err);
+    TRY(group_settings_restore(json_object_get(record, "limits"), err));
+    return reads == NULL ? STATUS_OK : disk_limits_restore(reads, err);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
@@ -357,16 +344,14 @@ static enum status observe(const struct fault_context *context, const json_t *re
     struct group_settings_seen seen = {0};
     struct disk_use use = {0};
     struct cgroup_memory now = {0};
-    enum status status = group_settings_look(limits, &seen, err);
 
-    if (status == STATUS_OK && !seen.gone)
-        status = disk_limits_look(json_object_get(record, "reads"), &seen, err);
-    if (status == STATUS_OK && seen.in_force > 0)
-        status = look_at_reads(context, record, &use, err);
-    if (status == STATUS_OK && seen.in_force > 0)
-        status = cgroup_memory(json_text(limits, "group", ""), &now, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(group_settings_look(limits, &seen, err));
+    if (!seen.gone)
+        TRY(disk_limits_look(json_object_get(record, "reads"), &seen, err));
+    if (seen.in_force > 0)
+        TRY(look_at_reads(context, record, &use, err));
+    if (seen.in_force > 0)
+        TRY(cgroup_memory(json_text(limits, "group", ""), &now, err));
     if (seen.in_force > 0) {
         describe(record, &now, seen.in_force == seen.count, ret_observation);
         if (!context->undone)

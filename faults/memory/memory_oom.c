@@ -105,15 +105,14 @@ static enum status find_chosen(struct arena *arena, const struct fault_context *
     struct process_choice choice = {
         .process = json_text(values, "process", ""), .count = 1, .spared = context->own_session};
     struct pg_processes chosen = {0};
-    enum status status = STATUS_OK;
 
     if (is_named(values))
-        status = find_named(json_text(values, "name", ""), ret_id, err);
+        TRY(find_named(json_text(values, "name", ""), ret_id, err));
     else
-        status = process_choose(arena, context->data_directory, &choice, &chosen, err);
-    if (status == STATUS_OK && chosen.count > 0)
+        TRY(process_choose(arena, context->data_directory, &choice, &chosen, err));
+    if (chosen.count > 0)
         *ret_id = chosen.items[0].id;
-    return status == STATUS_OK ? process_signal(*ret_id, 0, err) : status; /* may it be killed? */
+    return process_signal(*ret_id, 0, err); /* may it be killed? */
 }
 
 /* --- supported ------------------------------------------------------------------------------- */
@@ -160,21 +159,15 @@ static enum status supported(const struct fault_context *context, const json_t *
     struct process_id chosen = {0};
     const char *group = NULL;
     int64_t position = 0;
-    enum status status = needs_database(context, err);
 
-    if (status == STATUS_OK)
-        status = needs_pidfd(err);
-    if (status == STATUS_OK)
-        status = oom_log_position(&position, err);
-    if (status == STATUS_OK)
-        status = there_is_one(arena, context, values, &chosen, err);
-    if (status == STATUS_OK)
-        status = needs_group_of(arena, chosen.pid,
-                                is_named(values) ? json_text(values, "name", "") : "PostgreSQL",
-                                "memory", &group, err);
-    if (status == STATUS_OK)
-        status = kills_one(arena, group, err);
-    return status;
+    TRY(needs_database(context, err));
+    TRY(needs_pidfd(err));
+    TRY(oom_log_position(&position, err));
+    TRY(there_is_one(arena, context, values, &chosen, err));
+    TRY(needs_group_of(arena, chosen.pid,
+                       is_named(values) ? json_text(values, "name", "") : "PostgreSQL", "memory",
+                       &group, err));
+    return kills_one(arena, group, err);
 }
 
 /* --- prepare --------------------------------------------------------------------------------- */
@@ -183,13 +176,12 @@ static enum status record_limits(const char *group, json_t *record, struct error
 {
     json_t *limits = NULL;
     struct cgroup_memory now = {0};
-    enum status status = cgroup_memory(group, &now, err);
 
-    if (status == STATUS_OK)
-        status = headroom_record(group, ROOM_BYTES, 0, &limits, err);
+    TRY(cgroup_memory(group, &now, err));
+    TRY(headroom_record(group, ROOM_BYTES, 0, &limits, err));
     json_object_set_new(record, "limits", limits);
     json_object_set_new(record, "oom_kills", json_integer(now.oom_kills));
-    return status;
+    return STATUS_OK;
 }
 
 /* "walwriter", or the name of a named one. Of parameters and of a record alike. */
@@ -250,32 +242,24 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     json_t *scores = NULL, *burden = NULL;
     struct forecast service = {0};
     int64_t position = 0;
-    enum status status = find_chosen(arena, context, values, &chosen, err);
 
-    if (status == STATUS_OK)
-        status = pg_processes_list(arena, context->data_directory, &all, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(find_chosen(arena, context, values, &chosen, err));
+    TRY(pg_processes_list(arena, context->data_directory, &all, err));
     record = process_record(context, json_text(values, "process", ""), without_sessions(&all));
     json_object_set_new(record, "name", json_string(json_text(values, "name", "")));
     json_object_set_new(record, "chosen", id_json(chosen));
     forecast_service(context, values, &service);
     json_object_set_new(record, "unit_stops", json_boolean((service.impact & IMPACT_SERVER) != 0));
-    status = oom_log_position(&position, err);
+    TRY(oom_log_position(&position, err));
     json_object_set_new(record, "log_position", json_integer(position));
-    if (status == STATUS_OK)
-        status = needs_group_of(arena, chosen.pid, "it", "memory", &group, err);
-    if (status == STATUS_OK)
-        status = record_limits(group, record, err);
-    if (status == STATUS_OK)
-        status = oom_scores_record(group, chosen, &scores, err);
+    TRY(needs_group_of(arena, chosen.pid, "it", "memory", &group, err));
+    TRY(record_limits(group, record, err));
+    TRY(oom_scores_record(group, chosen, &scores, err));
     json_object_set_new(record, "scores", scores);
-    if (status == STATUS_OK)
-        status = burden_record_among(context, chosen.pid, &burden, err);
+    TRY(burden_record_among(context, chosen.pid, &burden, err));
     json_object_set_new(record, "burden", burden);
-    if (status == STATUS_OK)
-        *ret_record = json_incref(record);
-    return status;
+    *ret_record = json_incref(record);
+    return STATUS_OK;
 }
 
 static struct process_id chosen_of(const json_t *record)
@@ -295,11 +279,10 @@ static enum status undo(const struct fault_context *context, const json_t *recor
                         struct error *err)
 {
     enum status limits = group_settings_restore(json_object_get(record, "limits"), err);
-    enum status status = burden_undo(context, record, err);
 
-    if (status == STATUS_OK)
-        status = oom_scores_restore(json_object_get(record, "scores"), err);
-    return status == STATUS_OK ? limits : status;
+    TRY(burden_undo(context, record, err));
+    TRY(oom_scores_restore(json_object_get(record, "scores"), err));
+    return limits;
 }
 
 /* A group that is gone has no more of them. */
@@ -343,14 +326,13 @@ static enum status start_hog(const struct fault_context *context, const json_t *
                              struct error *err)
 {
     struct cgroup_memory now = {0};
-    enum status status = cgroup_memory(group_of(record), &now, err);
+
+    TRY(cgroup_memory(group_of(record), &now, err));
     struct oom_hog hog = {.group = group_of(record),
                           .total_bytes =
                               now.limit_bytes + (now.swap_bytes > 0 ? now.swap_bytes : 0)};
-
-    return status == STATUS_OK ? burden_start(json_object_get(record, "burden"), OOM_HOG_TITLE,
-                                              oom_hog_run, &hog, context->deadline_ns, err)
-                               : status;
+    return burden_start(json_object_get(record, "burden"), OOM_HOG_TITLE, oom_hog_run, &hog,
+                        context->deadline_ns, err);
 }
 
 /* The lower limit alone may be enough for the kill. */
@@ -387,13 +369,9 @@ static enum status look_at_server(const json_t *record, struct reaction *ret_rea
     OWNED_ARENA struct arena *arena = arena_new();
     struct pg_processes before = {0}, now = {0};
     struct reaction reaction = {0};
-    enum status status =
-        process_set_from_json(arena, json_object_get(record, "processes"), &before, err);
 
-    if (status == STATUS_OK)
-        status = pg_processes_list(arena, json_text(record, "data_directory", ""), &now, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(process_set_from_json(arena, json_object_get(record, "processes"), &before, err));
+    TRY(pg_processes_list(arena, json_text(record, "data_directory", ""), &now, err));
     reaction.postmaster_gone = before.count > 0 && !process_alive(before.items[0].id);
     for (size_t i = 0; i < now.count; i++)
         if ((now.items[i].class == PG_STARTUP || now.items[i].class == PG_CHECKPOINTER) &&
@@ -489,16 +467,14 @@ static enum status observe(const struct fault_context *context, const json_t *re
     struct oom_kill *kills = NULL;
     struct reaction reaction = {0};
     size_t count = 0;
-    enum status status = look_at_server(record, &reaction, err);
 
     (void) context;
-    if (status == STATUS_OK && query.group == NULL)
+    TRY(look_at_server(record, &reaction, err));
+    if (query.group == NULL)
         return error_set(err, STATUS_INVALID, "record: no cgroup");
-    if (status == STATUS_OK)
-        status = oom_log_read(arena, &query, &kills, &count, err);
-    if (status == STATUS_OK)
-        describe(record, kills, count, &reaction, ret_observation);
-    return status;
+    TRY(oom_log_read(arena, &query, &kills, &count, err));
+    describe(record, kills, count, &reaction, ret_observation);
+    return STATUS_OK;
 }
 
 static enum status witness(const struct fault_context *context, const json_t *record,

@@ -194,15 +194,13 @@ static enum status choose_headroom(const struct set_point *point, const json_t *
     bool oom = point->measure == MEASURE_OOM_KILLS, usage = point->measure == MEASURE_USAGE;
     double used = 0, in_ramp = (double) json_number(values, "ramp", 0) / 1000 * ALLOCATION_RATE;
     int64_t above = 0;
-    enum status status = pressure_gauge_once(MEASURE_USAGE, &host->group, &used, err);
 
-    if (status == STATUS_OK)
-        status = pressure_room_above(&host->group, &above, err);
+    TRY(pressure_gauge_once(MEASURE_USAGE, &host->group, &used, err));
+    TRY(pressure_room_above(&host->group, &above, err));
     double needed = (double) limits->memory_bytes - used + (oom ? (double) limits->swap_bytes : 0);
-    if (status != STATUS_OK ||
-        (limits->memory_bytes != INT64_MAX && (!oom || limits->own_bytes <= limits->memory_bytes) &&
-         (usage || needed <= SMALL_BYTES || needed <= in_ramp)))
-        return status;
+    if (limits->memory_bytes != INT64_MAX && (!oom || limits->own_bytes <= limits->memory_bytes) &&
+        (usage || needed <= SMALL_BYTES || needed <= in_ramp))
+        return STATUS_OK;
     host->headroom = usage                        ? above / 10 * 9
                      : above / 2 < HEADROOM_BYTES ? above / 2
                                                   : HEADROOM_BYTES;
@@ -238,16 +236,11 @@ static enum status examine(struct arena *arena, const struct fault_context *cont
                           .limits = {INT64_MAX, INT64_MAX, INT64_MAX}};
     if (point->measure == MEASURE_AVAILABLE)
         return STATUS_OK;
-    enum status status = find_group(arena, context, &host->group, err);
-    if (status == STATUS_OK)
-        status = pressure_limits_read(&host->group, &host->limits, err);
-    if (status == STATUS_OK)
-        status = needs_swap(context, point, &host->limits, err);
-    if (status == STATUS_OK)
-        status = choose_headroom(point, values, host, err);
-    if (status == STATUS_OK)
-        status = pressure_gauge_open(&gauge, point->measure, &host->group, err);
-    return status;
+    TRY(find_group(arena, context, &host->group, err));
+    TRY(pressure_limits_read(&host->group, &host->limits, err));
+    TRY(needs_swap(context, point, &host->limits, err));
+    TRY(choose_headroom(point, values, host, err));
+    return pressure_gauge_open(&gauge, point->measure, &host->group, err);
 }
 
 static enum status supported(const struct fault_context *context, const json_t *values,
@@ -305,15 +298,13 @@ static enum status read_record(const json_t *record, struct pressure *ret_pressu
     struct pressure pressure = {.limits = json_object_get(record, "limits")};
     const char *name = "";
     json_int_t ramp_ms = 0, limit = 0, room = 0, most = 0, log_place = 0;
-    enum status status = json_read(
-        record, "record", err, "{s:o, s:s, s:s, s:s, s:F, s:F, s:I, s:I, s:I, s:I, s:I}", "burden",
-        &pressure.burden, "set_point", &name, "memory", &pressure.plan.group.memory, "pressure",
-        &pressure.plan.group.pressure, "target", &pressure.plan.goal.target, "base",
-        &pressure.plan.goal.base, "ramp_ms", &ramp_ms, "limit_bytes", &limit, "room_bytes", &room,
-        "most_bytes", &most, "log_place", &log_place);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(json_read(record, "record", err, "{s:o, s:s, s:s, s:s, s:F, s:F, s:I, s:I, s:I, s:I, s:I}",
+                  "burden", &pressure.burden, "set_point", &name, "memory",
+                  &pressure.plan.group.memory, "pressure", &pressure.plan.group.pressure, "target",
+                  &pressure.plan.goal.target, "base", &pressure.plan.goal.base, "ramp_ms", &ramp_ms,
+                  "limit_bytes", &limit, "room_bytes", &room, "most_bytes", &most, "log_place",
+                  &log_place));
     pressure.point = find_set_point(name);
     if (pressure.point == NULL) {
         error_set(err, STATUS_INVALID, "record: no set point \"%s\"", name);
@@ -367,11 +358,8 @@ static enum status find_room(const struct set_point *point, const struct pressur
 {
     bool host = point->measure == MEASURE_AVAILABLE;
     double used = 0;
-    enum status status =
-        pressure_gauge_once(host ? MEASURE_AVAILABLE : MEASURE_USAGE, group, &used, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(pressure_gauge_once(host ? MEASURE_AVAILABLE : MEASURE_USAGE, group, &used, err));
     goal->limit_bytes = host ? INT64_MAX : limits->memory_bytes;
     goal->room_bytes = (host ? 0 : limits->memory_bytes) - (int64_t) used;
     if (point->measure == MEASURE_OOM_KILLS)
@@ -391,12 +379,11 @@ static enum status check_neighbours(const struct fault_context *context,
 {
     char room[32], above[32];
     int64_t above_bytes = INT64_MAX;
-    enum status status = point->measure == MEASURE_OOM_KILLS
-                             ? pressure_room_above(group, &above_bytes, err)
-                             : STATUS_OK;
 
-    if (status != STATUS_OK || goal->room_bytes < above_bytes)
-        return status;
+    if (point->measure == MEASURE_OOM_KILLS)
+        TRY(pressure_room_above(group, &above_bytes, err));
+    if (goal->room_bytes < above_bytes)
+        return STATUS_OK;
     error_set(err, STATUS_REFUSED,
               "PostgreSQL may use %s more, but %s or a parent cgroup has only %s left, so the OOM "
               "killer could kill other processes",
@@ -411,15 +398,11 @@ static enum status find_goal(const struct fault_context *context, const struct s
                              const struct pressure_limits *limits, struct pressure_goal *goal,
                              struct error *err)
 {
-    enum status status = read_target(point, values, limits, &goal->target, err);
-
-    if (status == STATUS_OK)
-        status = measure_base(point, group, &goal->base, err);
-    if (status == STATUS_OK)
-        status = check_base(context, point, goal->target, goal->base, err);
-    if (status == STATUS_OK)
-        status = find_room(point, group, limits, goal, err);
-    return status == STATUS_OK ? check_neighbours(context, point, group, goal, err) : status;
+    TRY(read_target(point, values, limits, &goal->target, err));
+    TRY(measure_base(point, group, &goal->base, err));
+    TRY(check_base(context, point, goal->target, goal->base, err));
+    TRY(find_room(point, group, limits, goal, err));
+    return check_neighbours(context, point, group, goal, err);
 }
 
 static enum status prepare(const struct fault_context *context, const json_t *values,
@@ -432,21 +415,16 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     struct host host;
     struct pressure_goal goal = {0};
     int64_t log_place = 0;
-    enum status status = examine(arena, context, values, &host, err);
 
-    if (status == STATUS_OK)
-        status = burden_record(context,
-                               point->measure == MEASURE_AVAILABLE ? BURDEN_NODE : BURDEN_SERVER,
-                               &burden, err);
-    if (status == STATUS_OK)
-        status = find_goal(context, point, values, &host.group, &host.limits, &goal, err);
-    if (status == STATUS_OK && oom)
-        status = oom_log_position(&log_place, err);
-    if (status == STATUS_OK && host.headroom > 0)
-        status = headroom_record(host.group.memory, host.headroom,
-                                 oom ? host.limits.swap_bytes : HEADROOM_ANY_SWAP, &limits, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(examine(arena, context, values, &host, err));
+    TRY(burden_record(context, point->measure == MEASURE_AVAILABLE ? BURDEN_NODE : BURDEN_SERVER,
+                      &burden, err));
+    TRY(find_goal(context, point, values, &host.group, &host.limits, &goal, err));
+    if (oom)
+        TRY(oom_log_position(&log_place, err));
+    if (host.headroom > 0)
+        TRY(headroom_record(host.group.memory, host.headroom,
+                            oom ? host.limits.swap_bytes : HEADROOM_ANY_SWAP, &limits, err));
     *ret_record =
         json_pack("{s:O, s:O*, s:s, s:s, s:s, s:f, s:f, s:I, s:I, s:I, s:I, s:I}", "burden", burden,
                   "limits", limits, "set_point", point->name, "memory", host.group.memory,
@@ -510,14 +488,10 @@ static enum status set_limit(const json_t *limits, int64_t deadline_ns, struct p
                              struct error *err)
 {
     struct cgroup_memory now = {0};
-    enum status status = STATUS_OK;
 
-    for (bool done = false; !done && status == STATUS_OK;)
-        status = headroom_step(limits, deadline_ns, &done, err);
-    if (status == STATUS_OK)
-        status = cgroup_memory(plan->group.memory, &now, err);
-    if (status != STATUS_OK)
-        return status;
+    for (bool done = false; !done;)
+        TRY(headroom_step(limits, deadline_ns, &done, err));
+    TRY(cgroup_memory(plan->group.memory, &now, err));
     plan->goal.room_bytes += now.limit_bytes - plan->goal.limit_bytes;
     plan->goal.most_bytes += now.limit_bytes - plan->goal.limit_bytes;
     plan->goal.limit_bytes = now.limit_bytes;
@@ -528,26 +502,23 @@ static enum status inject(const struct fault_context *context, const json_t *rec
                           struct error *err)
 {
     struct pressure pressure = {0};
-    enum status status = read_record(record, &pressure, err);
 
-    if (status == STATUS_OK && pressure.limits != NULL)
-        status = set_limit(pressure.limits, context->deadline_ns, &pressure.plan, err);
-    return status == STATUS_OK ? burden_start(pressure.burden, "memory.pressure", press,
-                                              &pressure.plan, context->deadline_ns, err)
-                               : status;
+    TRY(read_record(record, &pressure, err));
+    if (pressure.limits != NULL)
+        TRY(set_limit(pressure.limits, context->deadline_ns, &pressure.plan, err));
+    return burden_start(pressure.burden, "memory.pressure", press, &pressure.plan,
+                        context->deadline_ns, err);
 }
 
 static enum status undo(const struct fault_context *context, const json_t *record,
                         struct error *err)
 {
     struct pressure pressure = {0};
-    enum status status = read_record(record, &pressure, err);
 
-    if (status == STATUS_OK) /* first: without the limit it could grow */
-        status = burden_end(pressure.burden, context->deadline_ns, err);
-    return status == STATUS_OK && pressure.limits != NULL
-               ? group_settings_restore(pressure.limits, err)
-               : status;
+    TRY(read_record(record, &pressure, err));
+    TRY(burden_end(pressure.burden, context->deadline_ns,
+                   err)); /* first: without the limit it could grow */
+    return pressure.limits != NULL ? group_settings_restore(pressure.limits, err) : STATUS_OK;
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
@@ -590,10 +561,8 @@ static enum status observe_set_point(const struct pressure *pressure, const int6
     char seen[32], wanted[32], over[32] = "";
     int64_t held_bytes = numbers[PRESSURE_HELD_BYTES], window_ms = 0;
     double value = 0;
-    enum status status = measure_since(pressure, numbers, &value, &window_ms, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(measure_since(pressure, numbers, &value, &window_ms, err));
     if (goal->law != PRESSURE_LEVEL)
         snprintf(over, sizeof over, " over %.1f s", (double) window_ms / 1000);
     observation_set(ret_observation, judge(pressure, value, window_ms),
@@ -645,10 +614,8 @@ static enum status observe_kills(const struct fault_context *context,
     OWNED_BUFFER struct buffer names = BUFFER(200), others = BUFFER(200);
     double kills = 0;
     int struck = 0;
-    enum status status = name_killed(pressure, &names, &others, &struck, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(name_killed(pressure, &names, &others, &struck, err));
     if (pressure_gauge_once(MEASURE_OOM_KILLS, &pressure->plan.group, &kills, NULL) == STATUS_OK &&
         kills - pressure->plan.goal.base > struck)
         struck = (int) (kills - pressure->plan.goal.base);
@@ -682,9 +649,9 @@ static enum status observe_end(const struct fault_context *context, const struct
     bool over = burden_ended_with_server(pressure->burden);
 
     if (over && !context->undone && pressure->point->measure == MEASURE_OOM_KILLS) {
-        enum status status = observe_kills(context, pressure, 0, ret_observation, err);
-        if (status != STATUS_OK || ret_observation->effect == EFFECT_ACTIVE)
-            return status;
+        TRY(observe_kills(context, pressure, 0, ret_observation, err));
+        if (ret_observation->effect == EFFECT_ACTIVE)
+            return STATUS_OK;
         json_decref(ret_observation->numbers);
     }
     observation_set(ret_observation, EFFECT_ABSENT, json_pack("{s:b}", "over", over),
@@ -698,11 +665,9 @@ static enum status observe(const struct fault_context *context, const json_t *re
 {
     int64_t numbers[BURDEN_NUMBERS] = {0};
     struct pressure pressure = {0};
-    enum status status = read_record(record, &pressure, err);
 
-    if (status != STATUS_OK)
-        return status;
-    status = burden_look(pressure.burden, numbers, err);
+    TRY(read_record(record, &pressure, err));
+    enum status status = burden_look(pressure.burden, numbers, err);
     if (status == STATUS_NOT_FOUND)
         return observe_end(context, &pressure, ret_observation, err);
     if (status != STATUS_OK)

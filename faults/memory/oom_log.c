@@ -27,10 +27,8 @@ enum status oom_log_position(int64_t *ret_position, struct error *err)
 {
     OWNED_FD int fd = -1;
     struct kmsg_record record = {.sequence = -1};
-    enum status status = open_log(&fd, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(open_log(&fd, err));
     while (kmsg_next(fd, &record))
         continue;
     *ret_position = record.sequence + 1;
@@ -140,10 +138,8 @@ enum status oom_log_read(struct arena *arena, const struct oom_query *query,
     struct oom_kill *kills = NULL, kill;
     enum place *places = NULL, place;
     size_t count = 0, room = 0, kept = 0;
-    enum status status = open_log(&fd, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(open_log(&fd, err));
     while (kmsg_next(fd, &record)) {
         if (record.sequence < query->position ||
             !take_line(&reading, record.message, &kill, &place))

@@ -36,10 +36,8 @@ static enum status read_score(struct process_id id, int *ret_score, struct error
 {
     OWNED_FD int fd = -1;
     char text[16] = "";
-    enum status status = open_score(id, O_RDONLY, &fd, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(open_score(id, O_RDONLY, &fd, err));
     if (read(fd, text, sizeof text - 1) <= 0)
         return error_set(err, STATUS_NOT_FOUND, "process %d has exited", (int) id.pid);
     *ret_score = (int) strtol(text, NULL, 10);
@@ -50,10 +48,8 @@ static enum status write_score(struct process_id id, int score, struct error *er
 {
     OWNED_FD int fd = -1;
     char text[16];
-    enum status status = open_score(id, O_WRONLY, &fd, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(open_score(id, O_WRONLY, &fd, err));
     int length = snprintf(text, sizeof text, "%d", score);
     if (write(fd, text, (size_t) length) == length)
         return STATUS_OK;
@@ -103,14 +99,10 @@ enum status oom_scores_record(const char *group, struct process_id chosen, json_
     OWNED_JSON json_t *listed = json_array();
     char boot_id[BOOT_ID_SIZE];
     int prior = 0;
-    enum status status = clock_boot_id(boot_id, err);
 
-    if (status == STATUS_OK)
-        status = add_others(group, chosen, listed, err);
-    if (status == STATUS_OK)
-        status = read_score(chosen, &prior, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(clock_boot_id(boot_id, err));
+    TRY(add_others(group, chosen, listed, err));
+    TRY(read_score(chosen, &prior, err));
     add(listed, chosen, OOM_SCORE_CHOSEN, prior);
     *ret_scores =
         json_pack("{s:s, s:s, s:O}", "group", group, "boot_id", boot_id, "processes", listed);

@@ -154,14 +154,12 @@ static enum status subtract_cache(const struct pressure_gauge *gauge, const char
 {
     char text[TEXT_SIZE];
     double shared = 0;
-    enum status status = read_text(gauge->files[1], text, err);
 
-    if (status == STATUS_OK && !find_number(stat, "total_shmem", &shared) &&
-        !find_number(stat, "shmem", &shared))
-        status = error_set(err, STATUS_UNSUPPORTED, "the kernel does not report shared memory");
-    if (status == STATUS_OK)
-        *ret_value = strtod(text, NULL) - cache + shared;
-    return status;
+    TRY(read_text(gauge->files[1], text, err));
+    if (!find_number(stat, "total_shmem", &shared) && !find_number(stat, "shmem", &shared))
+        return error_set(err, STATUS_UNSUPPORTED, "the kernel does not report shared memory");
+    *ret_value = strtod(text, NULL) - cache + shared;
+    return STATUS_OK;
 }
 
 /* "some" of the fault's group for both: whatever it waits for is its own affair. */
@@ -170,15 +168,14 @@ static enum status subtract_own(const struct pressure_gauge *gauge, double all, 
 {
     char text[TEXT_SIZE];
     double own = 0;
-    enum status status = read_text(gauge->files[1], text, err);
 
-    if (status == STATUS_OK && !find_stall(text, "some", &own))
-        status = error_set(
+    TRY(read_text(gauge->files[1], text, err));
+    if (!find_stall(text, "some", &own))
+        return error_set(
             err, STATUS_UNSUPPORTED,
             "the kernel does not report the memory stall time of the fault's helper process");
-    if (status == STATUS_OK)
-        *ret_value = all - own;
-    return status;
+    *ret_value = all - own;
+    return STATUS_OK;
 }
 
 enum status pressure_gauge_read(const struct pressure_gauge *gauge, double *ret_value,
@@ -186,10 +183,8 @@ enum status pressure_gauge_read(const struct pressure_gauge *gauge, double *ret_
 {
     char text[TEXT_SIZE];
     double value = 0;
-    enum status status = read_text(gauge->files[0], text, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(read_text(gauge->files[0], text, err));
     bool stall = is_stall(gauge->measure);
     if (!(stall ? find_stall(text, gauge->word, &value) : find_number(text, gauge->word, &value)))
         return error_set(err, STATUS_UNSUPPORTED, "this kernel does not report %s", gauge->word);
@@ -209,9 +204,9 @@ enum status pressure_gauge_once(enum pressure_measure measure, const struct pres
                                 double *ret_value, struct error *err)
 {
     OWNED_GAUGE struct pressure_gauge gauge = {.files = {-1, -1}};
-    enum status status = pressure_gauge_open(&gauge, measure, group, err);
 
-    return status == STATUS_OK ? pressure_gauge_read(&gauge, ret_value, err) : status;
+    TRY(pressure_gauge_open(&gauge, measure, group, err));
+    return pressure_gauge_read(&gauge, ret_value, err);
 }
 
 /* --- limits ---------------------------------------------------------------------------------- */
@@ -244,12 +239,10 @@ static enum status limits_first(struct arena *arena, const char *group,
 {
     const char *text = "";
     double memory = 0, both = 0;
-    enum status status = cgroup_get(arena, "memory", group, "memory.stat", &text, err);
 
-    if (status == STATUS_OK && !find_number(text, "hierarchical_memory_limit", &memory))
-        status = error_set(err, STATUS_UNSUPPORTED, "cgroup %s does not report its limit", group);
-    if (status != STATUS_OK)
-        return status;
+    TRY(cgroup_get(arena, "memory", group, "memory.stat", &text, err));
+    if (!find_number(text, "hierarchical_memory_limit", &memory))
+        return error_set(err, STATUS_UNSUPPORTED, "cgroup %s does not report its limit", group);
     limits->memory_bytes = as_limit(memory);
     if (find_number(text, "hierarchical_memsw_limit", &both) && as_limit(both) != INT64_MAX)
         limits->swap_bytes = (int64_t) (both - memory);
@@ -295,14 +288,12 @@ enum status pressure_limits_read(const struct pressure_group *group,
                                      .swap_bytes = INT64_MAX,
                                      .own_bytes = read_limit(arena, group->memory, limit_file())};
     double swap_free = 0;
-    enum status status = find_free_swap(&swap_free, err);
 
-    if (status == STATUS_OK && cgroup_version() == CGROUP_V1)
-        status = limits_first(arena, group->memory, &limits, err);
-    else if (status == STATUS_OK)
+    TRY(find_free_swap(&swap_free, err));
+    if (cgroup_version() == CGROUP_V1)
+        TRY(limits_first(arena, group->memory, &limits, err));
+    else
         limits_second(arena, group->memory, &limits);
-    if (status != STATUS_OK)
-        return status;
     if (swap_free < (double) limits.swap_bytes)
         limits.swap_bytes = (int64_t) swap_free;
     *ret_limits = limits;

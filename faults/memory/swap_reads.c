@@ -56,13 +56,12 @@ static enum status find_disks(const char *sysfs, json_t *disks, struct error *er
     OWNED_FILE FILE *areas = fopen("/proc/swaps", "re");
     OWNED_MEMORY char *line = NULL;
     size_t size = 0, count = 0;
-    enum status status = STATUS_OK;
 
-    while (status == STATUS_OK && areas != NULL && getline(&line, &size, areas) > 0)
+    while (areas != NULL && getline(&line, &size, areas) > 0)
         if (count++ > 0) /* after the heading */
-            status = add_area(sysfs, line, disks, err);
-    if (status != STATUS_OK || json_object_size(disks) > 0)
-        return status;
+            TRY(add_area(sysfs, line, disks, err));
+    if (json_object_size(disks) > 0)
+        return STATUS_OK;
     error_set(err, STATUS_UNSUPPORTED,
               count > 1 ? "swap is not on a disk whose reads can be limited"
                         : "this node has no swap");
@@ -74,10 +73,8 @@ enum status swap_reads_record(const char *group, const char *sysfs, int64_t per_
                               json_t **ret_json, struct error *err)
 {
     OWNED_JSON json_t *disks = json_object();
-    enum status status = find_disks(sysfs != NULL ? sysfs : "/sys", disks, err);
 
-    return status == STATUS_OK
-               ? disk_limits_record(group, disks, (const int64_t[DISK_LIMITS]){per_second},
-                                    ret_json, err)
-               : status;
+    TRY(find_disks(sysfs != NULL ? sysfs : "/sys", disks, err));
+    return disk_limits_record(group, disks, (const int64_t[DISK_LIMITS]){per_second}, ret_json,
+                              err);
 }

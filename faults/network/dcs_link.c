@@ -43,10 +43,8 @@ enum status dcs_link_record(const struct fault_context *context, json_t *record,
     OWNED_ARENA struct arena *arena = arena_new();
     struct daemon_processes etcd = {0};
     struct tcp_table sockets = {0};
-    enum status status = tcp_table_read(arena, &sockets, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(tcp_table_read(arena, &sockets, err));
     json_t *link = json_pack("{s:[], s:[]}", "own_ports", "known");
     for (size_t i = 0; i < context->peer_count; i++)
         json_array_append_new(json_object_get(link, "known"),
@@ -164,10 +162,8 @@ enum status dcs_link_observe(const json_t *record, struct observation *observati
     OWNED_ARENA struct arena *arena = arena_new();
     json_t *numbers = observation->numbers;
     struct tcp_table sockets = {0};
-    enum status status = tcp_table_read(arena, &sockets, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(tcp_table_read(arena, &sockets, err));
     struct connections seen = count_connections(record, &sockets);
     bool leaks = seen.unknown > 0 && observation->effect == EFFECT_ACTIVE;
     json_object_set_new(numbers, "established_cut", json_integer((json_int_t) seen.cut));

@@ -98,12 +98,10 @@ enum status impairment_prepare(const struct fault_context *context, const json_t
     OWNED_JSON json_t *record = NULL;
 
     order.direction = "out";
-    enum status status = partition_record(context, &order, &record, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(partition_record(context, &order, &record, err));
     json_object_del(record, "any_dcs"); /* netem must know the route to every peer */
     json_object_set_new(record, "asked", json_deep_copy(values));
-    status = choose_backend(context, record, err);
+    enum status status = choose_backend(context, record, err);
     json_object_set_new(record, "prepared_ns", json_integer(clock_boot_ns()));
     if (status == STATUS_OK)
         *ret_record = json_incref(record);
@@ -114,11 +112,10 @@ enum status impairment_supported(const struct fault_context *context, const json
                                  struct error *err)
 {
     OWNED_JSON json_t *record = NULL;
-    enum status status = partition_needs(err);
 
-    if (status == STATUS_OK)
-        status = impairment_prepare(context, values, &record, err);
-    return status == STATUS_OK ? partition_check(context, record, err) : status;
+    TRY(partition_needs(err));
+    TRY(impairment_prepare(context, values, &record, err));
+    return partition_check(context, record, err);
 }
 
 /* --- inject and undo ------------------------------------------------------------------------- */
@@ -135,10 +132,9 @@ enum status impairment_select(const struct impairment *impairment, const char *h
     buffer_printf(&script, "table inet %s {\ncounter " IMPAIRMENT_MISSED " { }\n",
                   impairment->table);
     buffer_printf(&script, "chain " IMPAIRMENT_CHAIN " {\n%s}\n", rules);
-    enum status status = partition_write_selection(impairment->record, &chain, &script, err);
+    TRY(partition_write_selection(impairment->record, &chain, &script, err));
     buffer_puts(&script, "}\n");
-    return status == STATUS_OK ? nft_apply(buffer_text(&script), impairment->deadline_ns, err)
-                               : status;
+    return nft_apply(buffer_text(&script), impairment->deadline_ns, err);
 }
 
 enum status impairment_deselect(const struct impairment *impairment, struct error *err)
@@ -300,13 +296,9 @@ enum status impairment_observe(const struct fault_context *context, const json_t
     struct impairment_counts counts = {0};
     bool selects = false;
     int64_t missed = 0;
-    enum status status =
-        backend == NULL ? STATUS_INVALID : find_table(&impairment, &selects, &missed, err);
 
-    if (status == STATUS_OK)
-        status = backend->count(&impairment, &counts, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(backend == NULL ? STATUS_INVALID : find_table(&impairment, &selects, &missed, err));
+    TRY(backend->count(&impairment, &counts, err));
     if (missed > 0)
         observation_set(ret_observation, EFFECT_PARTIAL, NULL,
                         "%" PRId64 " packets were not affected, because they left through another "

@@ -190,11 +190,9 @@ static enum status add_table(const struct netem *netem, struct error *err)
 /* Everything but the selection, so no packet takes the detour yet. */
 static enum status add_detour(struct arena *arena, const struct netem *netem, struct error *err)
 {
-    enum status status = add_devices(arena, netem, err);
-
-    if (status == STATUS_OK)
-        status = add_qdisc(arena, netem->impairment, netem->shaper, err);
-    return status == STATUS_OK ? add_table(netem, err) : status;
+    TRY(add_devices(arena, netem, err));
+    TRY(add_qdisc(arena, netem->impairment, netem->shaper, err));
+    return add_table(netem, err);
 }
 
 /* --- the plan -------------------------------------------------------------------------------- */
@@ -245,14 +243,11 @@ static enum status add_route(struct arena *arena, const char *address, int64_t d
 {
     const char *const get[] = {"ip", "-j", "route", "get", address, NULL};
     const json_t *route = NULL, *link = NULL;
-    enum status status = ask(arena, get, deadline_ns, &route, err);
+
+    TRY(ask(arena, get, deadline_ns, &route, err));
     const char *device = json_text(route, "dev", "");
     const char *const show[] = {"ip", "-j", "link", "show", "dev", device, NULL};
-
-    if (status == STATUS_OK)
-        status = ask(arena, show, deadline_ns, &link, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(ask(arena, show, deadline_ns, &link, err));
     if (!is_device_name(device) || strcmp(json_text(link, "link_type", ""), "ether") != 0)
         return error_set(err, STATUS_UNSUPPORTED, "%s is reached through %s, which is not Ethernet",
                          address, device);
@@ -267,15 +262,14 @@ static enum status plan(const struct fault_context *context, const struct impair
     OWNED_JSON json_t *routes = json_object();
     const json_t *peers = json_object_get(impairment->record, "peers");
     uint32_t hash = crc32c(context->uid, strlen(context->uid));
-    enum status status = check_kernel(impairment, err);
 
-    for (size_t i = 0; status == STATUS_OK && i < json_array_size(peers); i++)
-        status = add_route(arena, json_text(json_array_get(peers, i), "address", ""),
-                           context->deadline_ns, routes, err);
-    if (status == STATUS_OK)
-        *ret_plan = json_pack("{s:s, s:O}", "name", arena_printf(arena, PREFIX "%08x", hash),
-                              "routes", routes);
-    return status;
+    TRY(check_kernel(impairment, err));
+    for (size_t i = 0; i < json_array_size(peers); i++)
+        TRY(add_route(arena, json_text(json_array_get(peers, i), "address", ""),
+                      context->deadline_ns, routes, err));
+    *ret_plan =
+        json_pack("{s:s, s:O}", "name", arena_printf(arena, PREFIX "%08x", hash), "routes", routes);
+    return STATUS_OK;
 }
 
 /* --- start, count and stop ------------------------------------------------------------------- */
@@ -349,9 +343,9 @@ static enum status remove_detour(struct arena *arena, const struct netem *netem,
     int64_t deadline_ns = netem->impairment->deadline_ns;
 
     write_removal(netem->impairment->table, &script);
-    enum status status = nft_apply(buffer_text(&script), deadline_ns, err);
-    if (status != STATUS_OK || if_nametoindex(netem->entry) == 0)
-        return status;
+    TRY(nft_apply(buffer_text(&script), deadline_ns, err));
+    if (if_nametoindex(netem->entry) == 0)
+        return STATUS_OK;
     return batch("ip", arena_printf(arena, "link delete dev %s\n", netem->entry), deadline_ns, err);
 }
 

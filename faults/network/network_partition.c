@@ -52,24 +52,21 @@ static enum status supported(const struct fault_context *context, const json_t *
                              struct error *err)
 {
     OWNED_JSON json_t *record = NULL;
-    enum status status = partition_needs(err);
 
-    if (status == STATUS_OK)
-        status = make_record(context, values, &record, err);
-    return status == STATUS_OK ? partition_check(context, record, err) : status;
+    TRY(partition_needs(err));
+    TRY(make_record(context, values, &record, err));
+    return partition_check(context, record, err);
 }
 
 static enum status prepare(const struct fault_context *context, const json_t *values,
                            json_t **ret_record, struct error *err)
 {
     OWNED_JSON json_t *record = NULL;
-    enum status status = make_record(context, values, &record, err);
 
-    if (status == STATUS_OK)
-        status = partition_look_who_serves(context, record, err);
-    if (status == STATUS_OK)
-        *ret_record = json_incref(record);
-    return status;
+    TRY(make_record(context, values, &record, err));
+    TRY(partition_look_who_serves(context, record, err));
+    *ret_record = json_incref(record);
+    return STATUS_OK;
 }
 
 static enum fault_failure failure(const json_t *values)

@@ -96,10 +96,8 @@ enum status nft_list(const char *table, int64_t deadline_ns, json_t **ret_object
     const char *const all[] = {"nft", "-j", "list", "tables", NULL};
     const char *const one[] = {"nft", "-j", "list", "table", "inet", table, NULL};
     OWNED_JSON json_t *tables = NULL;
-    enum status status = list_objects(all, deadline_ns, &tables, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(list_objects(all, deadline_ns, &tables, err));
     if (!has_table(tables, table))
         return error_set(err, STATUS_NOT_FOUND, "no table inet %s", table);
     return list_objects(one, deadline_ns, ret_objects, err);

@@ -25,12 +25,11 @@ static enum status supported(const struct fault_context *context, const json_t *
                              struct error *err)
 {
     OWNED_JSON json_t *record = NULL;
-    enum status status = partition_needs(err);
 
     (void) values;
-    if (status == STATUS_OK)
-        status = make_record(context, &record, err);
-    return status == STATUS_OK ? partition_check(context, record, err) : status;
+    TRY(partition_needs(err));
+    TRY(make_record(context, &record, err));
+    return partition_check(context, record, err);
 }
 
 static enum status prepare(const struct fault_context *context, const json_t *values,

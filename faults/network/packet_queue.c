@@ -48,9 +48,9 @@ static enum status run_program(const char *command, const char *number, const ch
     char program[PATH_MAX];
     const char *const argv[] = {program, command, number, table, NULL};
     const struct process_spec spec = {.argv = argv, .timeout_ms = deadline_left_ms(deadline_ns)};
-    enum status status = own_program_beside(program, sizeof program, PROGRAM, err);
 
-    return status == STATUS_OK ? process_run(&spec, NULL, err) : status;
+    TRY(own_program_beside(program, sizeof program, PROGRAM, err));
+    return process_run(&spec, NULL, err);
 }
 
 /* --- the plan -------------------------------------------------------------------------------- */
@@ -74,14 +74,11 @@ static enum status plan(const struct fault_context *context, const struct impair
     /* beside the agent's cgroup, not PostgreSQL's, which other faults freeze or empty */
     const struct fault_context agent = {.uid = context->uid};
     json_t *burden = NULL;
-    enum status status =
-        run_program(native ? "check" : "check-xt", NULL, NULL, context->deadline_ns, err);
 
-    if (status == STATUS_OK)
-        status = burden_record(&agent, BURDEN_NODE, &burden, err);
-    if (status == STATUS_OK)
-        *ret_plan = json_pack("{s:i, s:b, s:o}", "number", number, "xt", !native, "burden", burden);
-    return status;
+    TRY(run_program(native ? "check" : "check-xt", NULL, NULL, context->deadline_ns, err));
+    TRY(burden_record(&agent, BURDEN_NODE, &burden, err));
+    *ret_plan = json_pack("{s:i, s:b, s:o}", "number", number, "xt", !native, "burden", burden);
+    return STATUS_OK;
 }
 
 /* --- start ----------------------------------------------------------------------------------- */
@@ -126,12 +123,10 @@ static enum status start_reader(struct arena *arena, const struct impairment *im
                           arena_printf(arena, "%" PRId64, impairment->rate),
                           arena_printf(arena, "%" PRId64, impairment->limit),
                           NULL};
-    enum status status = own_program_beside(program, sizeof program, PROGRAM, err);
 
-    if (status == STATUS_OK)
-        status = burden_start(burden_of(impairment), PROGRAM, execute, argv,
-                              impairment->deadline_ns, err);
-    return status == STATUS_OK ? await_reader(impairment, err) : status;
+    TRY(own_program_beside(program, sizeof program, PROGRAM, err));
+    TRY(burden_start(burden_of(impairment), PROGRAM, execute, argv, impairment->deadline_ns, err));
+    return await_reader(impairment, err);
 }
 
 /* The nft command cannot write a rule with an xtables target, so ordeal-queue adds that one. */
@@ -145,18 +140,18 @@ static enum status add_rules(struct arena *arena, const struct impairment *impai
         rules = arena_printf(arena, "meta skgid %d accept\n", QUEUE_GROUP);
     if (!xt)
         rules = arena_printf(arena, "%squeue num %s bypass\n", rules, number);
-    enum status status = impairment_select(impairment, "output", PRIORITY, rules, err);
-    if (status != STATUS_OK || !xt)
-        return status;
+    TRY(impairment_select(impairment, "output", PRIORITY, rules, err));
+    if (!xt)
+        return STATUS_OK;
     return run_program("add-xt", number, impairment->table, impairment->deadline_ns, err);
 }
 
 static enum status start(const struct impairment *impairment, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    enum status status = start_reader(arena, impairment, err);
 
-    return status == STATUS_OK ? add_rules(arena, impairment, err) : status;
+    TRY(start_reader(arena, impairment, err));
+    return add_rules(arena, impairment, err);
 }
 
 /* --- count and stop -------------------------------------------------------------------------- */

@@ -119,9 +119,8 @@ static enum status read_record(struct arena *arena, const json_t *record,
         return error_set(err, STATUS_INVALID, "record: no control connection to exempt");
     if (partition->virtual_ip != NULL && tcp_address_family(partition->virtual_ip) == 0)
         return error_set(err, STATUS_INVALID, "record: virtual_ip is not a numeric IP address");
-    enum status status = ssh_hops_check(partition->hops, err);
-    return status == STATUS_OK ? read_peers(arena, json_object_get(record, "peers"), partition, err)
-                               : status;
+    TRY(ssh_hops_check(partition->hops, err));
+    return read_peers(arena, json_object_get(record, "peers"), partition, err);
 }
 
 /* --- the ruleset ----------------------------------------------------------------------------- */
@@ -247,9 +246,9 @@ static enum status write_script(const json_t *record, struct buffer *script, str
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct partition partition;
-    enum status status = read_record(arena, record, &partition, err);
 
-    return status == STATUS_OK ? write_ruleset(&partition, script, err) : status;
+    TRY(read_record(arena, record, &partition, err));
+    return write_ruleset(&partition, script, err);
 }
 
 enum status partition_write_selection(const json_t *record, const struct partition_chain *chain,
@@ -323,21 +322,20 @@ static enum status add_peers(const struct fault_context *context,
     const json_t *names = order->names;
     json_t *peers = json_array();
     size_t count = order->everybody ? context->peer_count : json_array_size(names);
-    enum status status = STATUS_OK;
 
     json_object_set_new(record, "peers", peers);
-    for (size_t i = 0; status == STATUS_OK && i < count; i++)
-        status = add_peer(context,
-                          names != NULL ? json_string_value(json_array_get(names, i))
-                                        : context->peers[i].name,
-                          peers, err);
+    for (size_t i = 0; i < count; i++)
+        TRY(add_peer(context,
+                     names != NULL ? json_string_value(json_array_get(names, i))
+                                   : context->peers[i].name,
+                     peers, err));
     if (order->dcs_hosts || order->dcs_only)
         add_dcs_hosts(context, peers);
     if (order->dcs_only)
         json_array_append_new(peers, json_pack("{s:s, s:s, s:b}", "name", context->node, "address",
                                                "127.0.0.1", "local", true));
-    if (status != STATUS_OK || json_array_size(peers) > 0)
-        return status;
+    if (json_array_size(peers) > 0)
+        return STATUS_OK;
     return error_set(err, STATUS_INVALID, "peers: the only peer is %s itself", context->node);
 }
 
@@ -391,19 +389,17 @@ enum status partition_record(const struct fault_context *context,
     if (order->dcs_hosts && !order->dcs_only && order->port == 0 && context->ha.process != NULL)
         json_object_update_new(record, json_pack("{s:b, s:b}", "any_dcs", true, "relayed_dcs",
                                                  !dcs_link_has_local_etcd()));
-    enum status status = add_peers(context, order, record, err);
+    TRY(add_peers(context, order, record, err));
     if (context->endpoint != NULL &&
         reaches_no_node(context, order, json_object_get(record, "peers"))) {
         json_object_set_new(record, "hears_vrrp", json_true());
         virtual_ip_record(context, record);
     }
-    if (status == STATUS_OK && order->dcs_only)
-        status = dcs_link_record(context, record, err);
-    if (status == STATUS_OK)
-        status = add_ssh(context, record, err);
-    if (status == STATUS_OK)
-        *ret_record = json_incref(record);
-    return status;
+    if (order->dcs_only)
+        TRY(dcs_link_record(context, record, err));
+    TRY(add_ssh(context, record, err));
+    *ret_record = json_incref(record);
+    return STATUS_OK;
 }
 
 bool partition_is_dcs_only(const json_t *values)
@@ -439,19 +435,16 @@ enum status partition_validate(const json_t *values, struct error *err)
 
 enum status partition_needs(struct error *err)
 {
-    enum status status = needs_program("nft", "nftables", err);
-
-    return status == STATUS_OK ? needs_capability(CAP_NET_ADMIN, "CAP_NET_ADMIN", err) : status;
+    TRY(needs_program("nft", "nftables", err));
+    return needs_capability(CAP_NET_ADMIN, "CAP_NET_ADMIN", err);
 }
 
 enum status partition_check(const struct fault_context *context, const json_t *record,
                             struct error *err)
 {
     OWNED_BUFFER struct buffer script = BUFFER(SCRIPT_MAX);
-    enum status status = write_script(record, &script, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(write_script(record, &script, err));
     if (nft_check(buffer_text(&script), context->deadline_ns, err) == STATUS_OK)
         return STATUS_OK;
     error_context(err, "this kernel rejects the ruleset");
@@ -517,13 +510,13 @@ static enum status choose_probe_ports(struct arena *arena, const struct fault_co
                                       struct error *err)
 {
     struct tcp_probe *probes = NULL;
-    enum status status = probe_peers(arena, partition, &probes, err);
 
-    for (size_t i = 0; status == STATUS_OK && i < partition->count; i++)
+    TRY(probe_peers(arena, partition, &probes, err));
+    for (size_t i = 0; i < partition->count; i++)
         if (partition->peers[i].kind == PEER_NODE && !has_answered(probes[i].outcome))
-            status = find_other_port(context, partition, &partition->peers[i],
-                                     json_array_get(peers, i), err);
-    return status;
+            TRY(find_other_port(context, partition, &partition->peers[i], json_array_get(peers, i),
+                                err));
+    return STATUS_OK;
 }
 
 enum status partition_look_who_serves(const struct fault_context *context, json_t *record,
@@ -534,18 +527,15 @@ enum status partition_look_who_serves(const struct fault_context *context, json_
     struct tcp_probe *probes = NULL;
     struct tcp_table sockets = {0};
     bool here = false, there = false;
-    enum status status = read_record(arena, record, &partition, err);
 
-    if (status == STATUS_OK && partition.port == 0 && !partition.out)
+    TRY(read_record(arena, record, &partition, err));
+    if (partition.port == 0 && !partition.out)
         return choose_probe_ports(arena, context, &partition, json_object_get(record, "peers"),
                                   err);
-    if (status != STATUS_OK || partition.port == 0)
-        return status;
-    status = probe_peers(arena, &partition, &probes, err);
-    if (status == STATUS_OK)
-        status = tcp_table_read(arena, &sockets, err);
-    if (status != STATUS_OK)
-        return status;
+    if (partition.port == 0)
+        return STATUS_OK;
+    TRY(probe_peers(arena, &partition, &probes, err));
+    TRY(tcp_table_read(arena, &sockets, err));
     for (size_t i = 0; i < partition.count; i++)
         there = there || probes[i].outcome == TCP_CONNECTED;
     for (size_t i = 0; i < sockets.count; i++)
@@ -705,14 +695,12 @@ enum status partition_observe(const struct fault_context *context, const json_t 
     }
     if (status != STATUS_OK || cuts_nothing(&partition, ret_observation))
         return status;
-    status = probe_peers(arena, &partition, &probes, err);
-    if (status == STATUS_OK)
-        status = nft_list(partition.table, context->deadline_ns, &after, err);
-    if (status == STATUS_OK)
-        describe(&partition, probes, after, ret_observation);
-    if (status == STATUS_OK && partition.dcs_link != NULL)
-        status = dcs_link_observe(record, ret_observation, err);
-    return status;
+    TRY(probe_peers(arena, &partition, &probes, err));
+    TRY(nft_list(partition.table, context->deadline_ns, &after, err));
+    describe(&partition, probes, after, ret_observation);
+    if (partition.dcs_link != NULL)
+        TRY(dcs_link_observe(record, ret_observation, err));
+    return STATUS_OK;
 }
 
 /* --- witness --------------------------------------------------------------------------------- */
@@ -758,10 +746,8 @@ static enum status call_target(const struct partition *partition, int port, cons
                                struct observation *ret_observation, struct error *err)
 {
     enum tcp_outcome outcome = TCP_SILENT;
-    enum status status = tcp_probe(partition->address, port, PROBE_MS, &outcome, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(tcp_probe(partition->address, port, PROBE_MS, &outcome, err));
     observation_set(ret_observation, judge_call(partition, port, outcome),
                     json_pack("{s:s}", "connect", tcp_outcome_name(outcome)),
                     "connect from %s to %s port %d: %s", witness, partition->address, port,
@@ -774,10 +760,10 @@ enum status partition_witness(const struct fault_context *context, const json_t 
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct partition partition;
-    enum status status = read_record(arena, record, &partition, err);
 
-    if (status != STATUS_OK || cuts_nothing(&partition, ret_observation))
-        return status;
+    TRY(read_record(arena, record, &partition, err));
+    if (cuts_nothing(&partition, ret_observation))
+        return STATUS_OK;
     int port = port_to_call(context, &partition);
     const char *own = context_address(context, context->node);
     if (is_peer(&partition, context->node) && port > 0 &&

@@ -147,13 +147,13 @@ static enum status add_earlier_hops(json_t *hops, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct search search = {.arena = arena, .hops = hops};
-    enum status status = tcp_table_read(arena, &search.sockets, err);
 
-    if (status == STATUS_OK && has_outgoing_hop(&search)) {
+    TRY(tcp_table_read(arena, &search.sockets, err));
+    if (has_outgoing_hop(&search)) {
         search_daemon(&search, "sshd");
         search_daemon(&search, "sshd-session"); /* OpenSSH 9.8 and later */
     }
-    return status;
+    return STATUS_OK;
 }
 
 /* --- the record ------------------------------------------------------------------------------ */

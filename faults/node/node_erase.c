@@ -110,24 +110,17 @@ static enum status prepare(const struct fault_context *context, const json_t *va
 {
     OWNED_JSON json_t *record = NULL;
     struct disk_identity identity;
-    enum status status = fault_disk_shutdown.prepare(context, values, &record, err);
 
-    if (status == STATUS_OK)
-        status = needs_program(maker_of(record)->argv[0], maker_of(record)->package, err);
-    if (status == STATUS_OK)
-        status = disk_remount_check_mark(record, err);
-    if (status == STATUS_OK)
-        status = disk_identify(json_text(record, "source", ""), json_text(record, "type", ""),
-                               &identity, err);
-    if (status == STATUS_OK && identity.uuid[0] == '\0')
-        status = error_set(err, STATUS_FAILED, "no %s file system was found on %s",
-                           maker_of(record)->type, json_text(record, "source", ""));
-    if (status == STATUS_OK)
-        status = check_boot(record, identity.uuid, err);
-    if (status == STATUS_OK)
-        status = record_owner(record, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(fault_disk_shutdown.prepare(context, values, &record, err));
+    TRY(needs_program(maker_of(record)->argv[0], maker_of(record)->package, err));
+    TRY(disk_remount_check_mark(record, err));
+    TRY(disk_identify(json_text(record, "source", ""), json_text(record, "type", ""), &identity,
+                      err));
+    if (identity.uuid[0] == '\0')
+        return error_set(err, STATUS_FAILED, "no %s file system was found on %s",
+                         maker_of(record)->type, json_text(record, "source", ""));
+    TRY(check_boot(record, identity.uuid, err));
+    TRY(record_owner(record, err));
     json_object_set_new(record, "uuid", json_string(identity.uuid));
     json_object_set_new(record, "label", json_string(identity.label));
     *ret_record = json_incref(record);
@@ -138,9 +131,9 @@ static enum status supported(const struct fault_context *context, const json_t *
                              struct error *err)
 {
     OWNED_JSON json_t *record = NULL;
-    enum status status = fault_disk_shutdown.supported(context, values, err);
 
-    return status == STATUS_OK ? prepare(context, values, &record, err) : status;
+    TRY(fault_disk_shutdown.supported(context, values, err));
+    return prepare(context, values, &record, err);
 }
 
 /* ---- inject and undo ---- */
@@ -188,9 +181,7 @@ static enum status give_back(const json_t *record, struct error *err)
 
     if (status != STATUS_OK || disk_remount_has_other_disk(record))
         return status == STATUS_NOT_FOUND ? STATUS_OK : status;
-    status = disk_attributes_restore(fd, path, record, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(disk_attributes_restore(fd, path, record, err));
     if (fchown(fd, (uid_t) json_number(record, "uid", 0), (gid_t) json_number(record, "gid", 0)) !=
             0 ||
         fchmod(fd, (mode_t) json_number(record, "mode", 0755)) != 0 || fsync(fd) != 0)
@@ -238,9 +229,8 @@ static enum status undo(const struct fault_context *context, const json_t *recor
     status = disk_mount_again(record, err);
     const char *device = disk_remount_source(arena, record);
     if (status != STATUS_OK && is_begun(record, device)) {
-        status = make_empty(record, device, context->deadline_ns, err);
-        if (status == STATUS_OK)
-            status = disk_mount_again(record, err);
+        TRY(make_empty(record, device, context->deadline_ns, err));
+        status = disk_mount_again(record, err);
     }
     return status == STATUS_OK ? give_back(record, err) : status;
 }
@@ -268,22 +258,18 @@ static enum status observe(const struct fault_context *context, const json_t *re
     const char *before = json_text(record, "uuid", "");
     struct disk_identity identity;
     struct disk_mount mount;
-    enum status status = *before != '\0' ? disk_remount_observe(record, ret_observation, err)
-                                         : error_set(err, STATUS_INVALID, "record: no volume UUID");
 
     (void) context;
-    if (status != STATUS_OK)
-        return status;
+    TRY(*before != '\0' ? disk_remount_observe(record, ret_observation, err)
+                        : error_set(err, STATUS_INVALID, "record: no volume UUID"));
     if (ret_observation->effect != EFFECT_ABSENT) { /* dead, hanging or not mounted: half-way */
         ret_observation->effect = EFFECT_PARTIAL;
         return STATUS_OK;
     }
-    status = disk_find_mount(arena, json_text(record, "path", ""), &mount, err);
-    if (status == STATUS_OK)
-        status = disk_identify(mount.source, mount.type, &identity, err);
-    if (status == STATUS_OK)
-        describe(record, strcmp(before, identity.uuid) != 0, ret_observation);
-    return status;
+    TRY(disk_find_mount(arena, json_text(record, "path", ""), &mount, err));
+    TRY(disk_identify(mount.source, mount.type, &identity, err));
+    describe(record, strcmp(before, identity.uuid) != 0, ret_observation);
+    return STATUS_OK;
 }
 
 /* Of other volumes the parameters do not say whether PostgreSQL needs them. */

@@ -53,26 +53,24 @@ static enum status supported(const struct fault_context *context, const json_t *
                              struct error *err)
 {
     OWNED_FD int trigger = -1;
-    enum status status = needs_database(context, err);
 
-    if (status == STATUS_OK && by_sysrq(values))
+    TRY(needs_database(context, err));
+    if (by_sysrq(values))
         return sysrq_open(context->sysrq, &trigger, err);
-    return status == STATUS_OK ? needs_capability(CAP_SYS_BOOT, "CAP_SYS_BOOT", err) : status;
+    return needs_capability(CAP_SYS_BOOT, "CAP_SYS_BOOT", err);
 }
 
 static enum status prepare(const struct fault_context *context, const json_t *values,
                            json_t **ret_record, struct error *err)
 {
     char boot_id[BOOT_ID_SIZE];
-    enum status status = supported(context, values, err);
 
-    if (status == STATUS_OK)
-        status = clock_boot_id(boot_id, err);
-    if (status == STATUS_OK)
-        *ret_record = json_pack("{s:s, s:s, s:s, s:I}", "node", context->node, "method",
-                                by_sysrq(values) ? "sysrq" : "reboot", "boot_id", boot_id,
-                                "begun_ns", (json_int_t) clock_boot_ns());
-    return status;
+    TRY(supported(context, values, err));
+    TRY(clock_boot_id(boot_id, err));
+    *ret_record = json_pack("{s:s, s:s, s:s, s:I}", "node", context->node, "method",
+                            by_sysrq(values) ? "sysrq" : "reboot", "boot_id", boot_id, "begun_ns",
+                            (json_int_t) clock_boot_ns());
+    return STATUS_OK;
 }
 
 static int restart(void *argument)
@@ -89,12 +87,9 @@ static enum status restart_by_call(const struct fault_context *context, struct e
 {
     struct process child = {.pidfd = -1};
     int wait_status = 0;
-    enum status status = process_fork(restart, NULL, &child, err);
 
-    if (status == STATUS_OK)
-        status = process_reap(&child, context->deadline_ns, &wait_status, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(process_fork(restart, NULL, &child, err));
+    TRY(process_reap(&child, context->deadline_ns, &wait_status, err));
     errno = WIFEXITED(wait_status) ? WEXITSTATUS(wait_status) : 0;
     return errno == 0 ? STATUS_OK : error_system(err, "could not reboot the node");
 }
@@ -102,23 +97,19 @@ static enum status restart_by_call(const struct fault_context *context, struct e
 static enum status restart_by_sysrq(const struct fault_context *context, struct error *err)
 {
     OWNED_FD int trigger = -1;
-    enum status status = sysrq_open(context->sysrq, &trigger, err);
 
-    return status == STATUS_OK ? sysrq_restart(trigger, err) : status;
+    TRY(sysrq_open(context->sysrq, &trigger, err));
+    return sysrq_restart(trigger, err);
 }
 
 static enum status inject(const struct fault_context *context, const json_t *record,
                           struct error *err)
 {
     const char *boot_id = "";
-    enum status status = read_record(record, &boot_id, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(read_record(record, &boot_id, err));
     KILL_POINT("inside-inject");
-    status = by_sysrq(record) ? restart_by_sysrq(context, err) : restart_by_call(context, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(by_sysrq(record) ? restart_by_sysrq(context, err) : restart_by_call(context, err));
     sleep_ms(deadline_left_ms(context->deadline_ns)); /* for our own end */
     return error_set(err, STATUS_TIMEOUT,
                      "the kernel accepted the reboot request but did not reboot");
@@ -129,12 +120,9 @@ static enum status observe(const struct fault_context *context, const json_t *re
 {
     const char *before = "";
     char now[BOOT_ID_SIZE];
-    enum status status = read_record(record, &before, err);
 
-    if (status == STATUS_OK)
-        status = clock_boot_id(now, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(read_record(record, &before, err));
+    TRY(clock_boot_id(now, err));
     bool same = strcmp(before, now) == 0;
     observation_set(ret_observation, same ? EFFECT_ABSENT : EFFECT_ACTIVE,
                     json_pack("{s:s, s:s}", "boot_before", before, "boot_now", now),

@@ -55,17 +55,14 @@ static enum status read_record(const json_t *record, struct torn_page *ret_page,
 {
     struct torn_page page = {0};
     int repairable = 0;
-    enum status status =
-        json_read(record, "record", err, "{s:s, s:{s:s, s:s, s:s, s:I, s:I, s:I, s:b}}",
+
+    TRY(json_read(record, "record", err, "{s:s, s:{s:s, s:s, s:s, s:I, s:I, s:I, s:b}}",
                   "data_directory", &page.data_directory, "page", "file", &page.file, "programs",
                   &page.programs, "redo", &page.redo, "block", &page.block, "offset", &page.offset,
-                  "half_bytes", &page.half_bytes, "repairable", &repairable);
-
-    if (status == STATUS_OK && (page.half_bytes <= 0 || page.half_bytes > HALF_MAX))
-        status = error_set(err, STATUS_INVALID, "record: invalid half-page size of %lld bytes",
-                           page.half_bytes);
-    if (status != STATUS_OK)
-        return status;
+                  "half_bytes", &page.half_bytes, "repairable", &repairable));
+    if (page.half_bytes <= 0 || page.half_bytes > HALF_MAX)
+        return error_set(err, STATUS_INVALID, "record: invalid half-page size of %lld bytes",
+                         page.half_bytes);
     page.repairable = repairable != 0;
     *ret_page = page;
     return STATUS_OK;
@@ -95,10 +92,8 @@ static enum status is_empty(const struct torn_page *page, bool *ret_empty, struc
     static const char zeros[HALF_MAX];
     char half[HALF_MAX];
     OWNED_FD int fd = -1;
-    enum status status = open_file(page, O_RDONLY, &fd, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(open_file(page, O_RDONLY, &fd, err));
     ssize_t length = pread(fd, half, (size_t) page->half_bytes, page->offset);
     if (length < 0)
         return error_system(err, "could not read %s", page->file);
@@ -133,11 +128,8 @@ static enum status find_table(struct arena *arena, struct choice *choice, struct
         " AND relkind = 'r'"
         " AND starts_with(obj_description(n.oid, 'pg_namespace'), '" POSTGRES_SCHEMA_MARK "')";
     OWNED_PG_RESULT PGresult *result = NULL;
-    enum status status =
-        pg_query(choice->connection, sql, choice->context->deadline_ns, &result, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(pg_query(choice->connection, sql, choice->context->deadline_ns, &result, err));
     if (PQntuples(result) == 0) {
         error_set(err, STATUS_NOT_FOUND, "database %s has no table of Ordeal's workload",
                   PQdb(choice->connection));
@@ -253,17 +245,15 @@ static enum status checkpoint_primary(const struct choice *choice, struct error 
 static enum status search_after_checkpoint(struct arena *arena, struct choice *choice,
                                            struct error *err)
 {
-    enum status status = checkpoint_primary(choice, err);
+    TRY(checkpoint_primary(choice, err));
     int64_t limit_ns = deadline_in_ms(NEXT_WRITE_MS);
-
-    while (status == STATUS_OK && choice->page.file == NULL && wait_more(limit_ns, POLL_MS)) {
+    while (choice->page.file == NULL && wait_more(limit_ns, POLL_MS)) {
         if (choice->standby)
-            status =
-                pg_query(choice->connection, "CHECKPOINT", choice->context->deadline_ns, NULL, err);
-        if (status == STATUS_OK)
-            status = search(arena, choice, err);
+            TRY(pg_query(choice->connection, "CHECKPOINT", choice->context->deadline_ns, NULL,
+                         err));
+        TRY(search(arena, choice, err));
     }
-    return status;
+    return STATUS_OK;
 }
 
 static enum status choose_page(struct arena *arena, const struct fault_context *context,
@@ -272,20 +262,15 @@ static enum status choose_page(struct arena *arena, const struct fault_context *
     struct choice choice = {.context = context, .irreparable = irreparable};
     OWNED_JSON json_t *server = local_server_json(context);
     OWNED_PG PGconn *connection = NULL;
-    enum status status = wal_programs(arena, context->data_directory, &choice.programs, err);
 
+    TRY(wal_programs(arena, context->data_directory, &choice.programs, err));
     json_object_set_new(server, "database", json_string(context->database->workload.database));
-    if (status == STATUS_OK)
-        status = local_server_connect(server, context->deadline_ns, &connection, err);
+    TRY(local_server_connect(server, context->deadline_ns, &connection, err));
     choice.connection = connection;
-    if (status == STATUS_OK)
-        status = find_table(arena, &choice, err);
-    if (status == STATUS_OK)
-        status = search(arena, &choice, err);
-    if (status == STATUS_OK && choice.page.file == NULL)
-        status = search_after_checkpoint(arena, &choice, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(find_table(arena, &choice, err));
+    TRY(search(arena, &choice, err));
+    if (choice.page.file == NULL)
+        TRY(search_after_checkpoint(arena, &choice, err));
     *ret_page = choice.page;
     return choice.page.file != NULL ? STATUS_OK : complain(&choice, err);
 }
@@ -326,31 +311,27 @@ static enum status supported(const struct fault_context *context, const json_t *
     OWNED_JSON json_t *killing = kill_params();
     OWNED_ARENA struct arena *arena = arena_new();
     const char *programs = NULL;
-    enum status status = kill_fault()->supported(context, killing, err);
 
-    if (status == STATUS_OK)
-        status = needs_local_server(context, err);
-    if (status == STATUS_OK &&
-        wal_programs(arena, context->data_directory, &programs, NULL) == STATUS_OK &&
+    TRY(kill_fault()->supported(context, killing, err));
+    TRY(needs_local_server(context, err));
+    if (wal_programs(arena, context->data_directory, &programs, NULL) == STATUS_OK &&
         access(arena_printf(arena, "%s/pg_waldump", programs), X_OK) != 0) {
         error_set(err, STATUS_UNSUPPORTED, "pg_waldump was not found in %s", programs);
         error_hint(err, "Install all programs of the PostgreSQL server package.");
         return STATUS_UNSUPPORTED;
     }
-    if (status == STATUS_OK && !json_flag(values, "irreparable", false))
-        status = check_images(context, err);
-    return status;
+    if (!json_flag(values, "irreparable", false))
+        TRY(check_images(context, err));
+    return STATUS_OK;
 }
 
 static enum status touches(const struct fault_context *context, const json_t *values, json_t *paths,
                            struct error *err)
 {
-    enum status status = needs_database(context, err);
-
     (void) values;
-    if (status == STATUS_OK)
-        json_array_append_new(paths, json_string(context->data_directory));
-    return status;
+    TRY(needs_database(context, err));
+    json_array_append_new(paths, json_string(context->data_directory));
+    return STATUS_OK;
 }
 
 static enum status prepare(const struct fault_context *context, const json_t *values,
@@ -360,14 +341,10 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     OWNED_JSON json_t *killing = kill_params();
     struct torn_page page = {0};
     json_t *record = NULL;
-    enum status status = needs_local_server(context, err);
 
-    if (status == STATUS_OK)
-        status = choose_page(arena, context, json_flag(values, "irreparable", false), &page, err);
-    if (status == STATUS_OK)
-        status = kill_fault()->prepare(context, killing, &record, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(needs_local_server(context, err));
+    TRY(choose_page(arena, context, json_flag(values, "irreparable", false), &page, err));
+    TRY(kill_fault()->prepare(context, killing, &record, err));
     json_object_set_new(record, "page",
                         json_pack("{s:s, s:s, s:s, s:I, s:I, s:I, s:b}", "file", page.file,
                                   "programs", page.programs, "redo", page.redo, "block", page.block,
@@ -384,11 +361,8 @@ static enum status check_still(const struct fault_context *context, const struct
     OWNED_ARENA struct arena *arena = arena_new();
     struct wal_control control = {0};
     int64_t look_ns = deadline_within_ms(context->deadline_ns, LOOK_MS);
-    enum status status =
-        wal_control_read(arena, page->programs, page->data_directory, look_ns, &control, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(wal_control_read(arena, page->programs, page->data_directory, look_ns, &control, err));
     if (strcmp(control.redo, page->redo) != 0)
         return error_set(err, STATUS_CONFLICT,
                          "a checkpoint completed just before the server stopped: recovery starts "
@@ -396,9 +370,7 @@ static enum status check_still(const struct fault_context *context, const struct
                          control.redo, page->redo);
     /* not only a postmaster: Patroni runs crash recovery in single-user mode before a rewind */
     struct pg_processes running = {0};
-    status = pg_processes_list(arena, page->data_directory, &running, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(pg_processes_list(arena, page->data_directory, &running, err));
     if (running.count > 0)
         return error_set(err, STATUS_CONFLICT,
                          "the server was restarted before the page could be torn");
@@ -409,10 +381,8 @@ static enum status tear(const struct torn_page *page, struct error *err)
 {
     static const char zeros[HALF_MAX];
     OWNED_FD int fd = -1;
-    enum status status = open_file(page, O_WRONLY, &fd, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(open_file(page, O_WRONLY, &fd, err));
     errno = 0;
     if (pwrite(fd, zeros, (size_t) page->half_bytes, page->offset) != page->half_bytes ||
         fdatasync(fd) != 0)
@@ -424,13 +394,11 @@ static enum status inject(const struct fault_context *context, const json_t *rec
                           struct error *err)
 {
     struct torn_page page = {0};
-    enum status status = read_record(record, &page, err);
 
-    if (status == STATUS_OK)
-        status = kill_fault()->inject(context, record, err);
-    if (status == STATUS_OK)
-        status = check_still(context, &page, err);
-    return status == STATUS_OK ? tear(&page, err) : status;
+    TRY(read_record(record, &page, err));
+    TRY(kill_fault()->inject(context, record, err));
+    TRY(check_still(context, &page, err));
+    return tear(&page, err);
 }
 
 /* A server that runs again has repaired the page, or could not have started on it. */

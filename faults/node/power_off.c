@@ -60,10 +60,10 @@ enum status power_off_supported(const struct fault_context *context, const json_
                                 struct error *err)
 {
     const char *node = json_text(values, "node", NULL);
-    enum status status = needs_power(context, err);
 
-    if (status != STATUS_OK || node == NULL)
-        return status;
+    TRY(needs_power(context, err));
+    if (node == NULL)
+        return STATUS_OK;
     if (strcmp(node, context->node) == 0)
         return error_set(err, STATUS_REFUSED,
                          "%s runs the power agent, so nothing could power it on again", node);
@@ -73,10 +73,9 @@ enum status power_off_supported(const struct fault_context *context, const json_
 enum status power_cut_supported(const struct fault_context *context, const json_t *values,
                                 struct error *err)
 {
-    enum status status = power_off_supported(context, values, err);
-
-    if (status != STATUS_OK || context->power_cuts)
-        return status;
+    TRY(power_off_supported(context, values, err));
+    if (context->power_cuts)
+        return STATUS_OK;
     error_set(err, STATUS_UNSUPPORTED, "the power driver supports off, but not cut");
     error_hint(err, "Set power.cut in the topology to a command that stops the node without any "
                     "further disk write.");
@@ -89,12 +88,10 @@ static enum status call_node(const struct loss *loss, enum tcp_outcome *ret_outc
 {
     struct tcp_probe probes[] = {{.address = loss->address, .port = loss->agent_port},
                                  {.address = loss->address, .port = loss->database_port}};
-    enum status status = tcp_probe_all(probes, loss->database_port > 0 ? 2 : 1, PROBE_MS, err);
 
-    if (status == STATUS_OK)
-        *ret_outcome =
-            probes[0].outcome > probes[1].outcome ? probes[0].outcome : probes[1].outcome;
-    return status;
+    TRY(tcp_probe_all(probes, loss->database_port > 0 ? 2 : 1, PROBE_MS, err));
+    *ret_outcome = probes[0].outcome > probes[1].outcome ? probes[0].outcome : probes[1].outcome;
+    return STATUS_OK;
 }
 
 static bool is_alive(enum tcp_outcome outcome)
@@ -106,24 +103,22 @@ static bool is_alive(enum tcp_outcome outcome)
 static enum status must_be_alive(const struct loss *loss, struct error *err)
 {
     enum tcp_outcome outcome = TCP_SILENT;
-    enum status status = call_node(loss, &outcome, err);
 
-    if (status == STATUS_OK && !is_alive(outcome))
-        status =
-            error_set(err, STATUS_REFUSED, "node %s does not answer at %s (%s): it is already down",
-                      loss->node, loss->address, tcp_outcome_name(outcome));
-    return status;
+    TRY(call_node(loss, &outcome, err));
+    if (!is_alive(outcome))
+        return error_set(err, STATUS_REFUSED,
+                         "node %s does not answer at %s (%s): it is already down", loss->node,
+                         loss->address, tcp_outcome_name(outcome));
+    return STATUS_OK;
 }
 
 enum status power_off_prepare(const struct fault_context *context, const json_t *values,
                               const char *word, json_t **ret_record, struct error *err)
 {
     const char *node = json_text(values, "node", NULL);
-    enum status status = power_off_supported(context, values, err);
-    struct loss loss;
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(power_off_supported(context, values, err));
+    struct loss loss;
     if (node == NULL)
         return error_set(err, STATUS_INVALID, "parameter node is required");
     const char *address = context_address(context, node);
@@ -134,12 +129,10 @@ enum status power_off_prepare(const struct fault_context *context, const json_t 
     OWNED_JSON json_t *record = json_pack(
         "{s:s, s:s, s:s, s:i, s:i}", "node", node, "address", address, "word", word, "agent_port",
         ssh_port > 0 ? ssh_port : context->control_port, "database_port", context->database_port);
-    status = read_record(record, &loss, err);
-    if (status == STATUS_OK)
-        status = must_be_alive(&loss, err);
-    if (status == STATUS_OK)
-        *ret_record = json_incref(record);
-    return status;
+    TRY(read_record(record, &loss, err));
+    TRY(must_be_alive(&loss, err));
+    *ret_record = json_incref(record);
+    return STATUS_OK;
 }
 
 enum status power_off_inject(const struct fault_context *context, const json_t *record,
@@ -190,12 +183,9 @@ enum status power_off_observe(const struct fault_context *context, const json_t 
 {
     enum tcp_outcome outcome = TCP_SILENT;
     struct loss loss;
-    enum status status = read_record(record, &loss, err);
 
-    if (status == STATUS_OK)
-        status = call_node(&loss, &outcome, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(read_record(record, &loss, err));
+    TRY(call_node(&loss, &outcome, err));
     observation_set(ret_observation, is_alive(outcome) ? EFFECT_ABSENT : EFFECT_ACTIVE,
                     json_pack("{s:s}", "connect", tcp_outcome_name(outcome)),
                     "connection to node %s from %s at %s: %s", loss.node, context->node,

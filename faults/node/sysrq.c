@@ -40,10 +40,8 @@ static enum status must_be_machine(struct error *err)
 
 enum status sysrq_open(const char *trigger, int *ret_fd, struct error *err)
 {
-    enum status status = trigger == NULL ? must_be_machine(err) : STATUS_OK;
-
-    if (status != STATUS_OK)
-        return status;
+    if (trigger == NULL)
+        TRY(must_be_machine(err));
     if (trigger == NULL)
         trigger = own_trigger;
     *ret_fd = open(trigger, O_WRONLY | O_CLOEXEC);

@@ -60,10 +60,8 @@ enum status wal_control_read(struct arena *arena, const char *programs, const ch
     const char *argv[] = {arena_printf(arena, "%s/pg_controldata", programs), "-D", data_directory,
                           NULL};
     OWNED_RESULT struct process_result result = {0};
-    enum status status = run(argv, deadline_ns, &result, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(run(argv, deadline_ns, &result, err));
     const char *text = buffer_text(&result.output);
     struct wal_control control = {
         .redo = value_of(arena, text, "checkpoint's REDO location:"),

@@ -38,14 +38,12 @@ static enum status prepare(const struct fault_context *context, const json_t *va
 {
     json_t *burden = NULL;
     OWNED_JSON json_t *slot = NULL;
-    enum status status = own_slot_prepare(context, true, &slot, err);
 
-    if (status == STATUS_OK)
-        status = burden_record(context, BURDEN_NODE, &burden, err);
-    if (status == STATUS_OK)
-        *ret_record = json_pack("{s:o, s:O, s:O}", "burden", burden, "slot", slot, "behind",
-                                json_object_get(values, "behind"));
-    return status;
+    TRY(own_slot_prepare(context, true, &slot, err));
+    TRY(burden_record(context, BURDEN_NODE, &burden, err));
+    *ret_record = json_pack("{s:o, s:O, s:O}", "burden", burden, "slot", slot, "behind",
+                            json_object_get(values, "behind"));
+    return STATUS_OK;
 }
 
 /* --- the subscriber -------------------------------------------------------------------------- */
@@ -76,10 +74,8 @@ static enum status read_on(const struct subscriber *subscriber, PGconn *connecti
     if (status != STATUS_OK || lsn <= behind)
         return status;
     pg_lsn_text(lsn - behind, until);
-    status = pg_query_params(connection, decode_sql, 2, values, deadline_ns, NULL, NULL);
-    return status == STATUS_OK
-               ? pg_query_params(connection, confirm_sql, 2, values, deadline_ns, NULL, NULL)
-               : status;
+    TRY(pg_query_params(connection, decode_sql, 2, values, deadline_ns, NULL, NULL));
+    return pg_query_params(connection, confirm_sql, 2, values, deadline_ns, NULL, NULL);
 }
 
 /* A server that was gone for a while is asked again. */

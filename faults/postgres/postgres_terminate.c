@@ -174,14 +174,11 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     OWNED_JSON json_t *server = local_server_json(context);
     OWNED_JSON json_t *chosen = NULL;
     struct rule rule = {0};
-    enum status status = local_server_connect(server, context->deadline_ns, &connection, err);
 
+    TRY(local_server_connect(server, context->deadline_ns, &connection, err));
     read_rule(values, &rule);
-    if (status == STATUS_OK)
-        status = local_server_json_query(connection, choose, RULE_VALUES, rule.values,
-                                         context->deadline_ns, &chosen, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(local_server_json_query(connection, choose, RULE_VALUES, rule.values, context->deadline_ns,
+                                &chosen, err));
     if (json_array_size(json_object_get(chosen, "sessions")) == 0)
         return nobody_matches(values, err);
     *ret_record =
@@ -211,13 +208,10 @@ static enum status read_record(const json_t *record, struct chosen *chosen, stru
 {
     const json_t *sessions = NULL;
     const char *action = NULL;
-    enum status status =
-        json_read(record, "record", err, "{s:o, s:s, s:s, s:I, s:I, s:o}", "server",
-                  &chosen->server, "data_directory", &chosen->data_directory, "action", &action,
-                  "matching", &chosen->matching, "held", &chosen->held, "sessions", &sessions);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(json_read(record, "record", err, "{s:o, s:s, s:s, s:I, s:I, s:o}", "server",
+                  &chosen->server, "data_directory", &chosen->data_directory, "action", &action,
+                  "matching", &chosen->matching, "held", &chosen->held, "sessions", &sessions));
     chosen->cancel = strcmp(action, "cancel") == 0;
     chosen->count = (json_int_t) json_array_size(sessions);
     chosen->sessions = json_dumps(sessions, JSON_COMPACT);
@@ -251,12 +245,10 @@ static enum status ask(const struct chosen *chosen, PGconn *connection, const ch
 {
     OWNED_JSON json_t *answer = NULL;
     const char *values[] = {chosen->sessions};
-    enum status status =
-        local_server_json_query(connection, sql, 1, values, deadline_ns, &answer, err);
 
-    if (status == STATUS_OK)
-        *ret_count = json_number(answer, "count", 0);
-    return status;
+    TRY(local_server_json_query(connection, sql, 1, values, deadline_ns, &answer, err));
+    *ret_count = json_number(answer, "count", 0);
+    return STATUS_OK;
 }
 
 /* --- inject, observe, undo ------------------------------------------------------------------- */
@@ -304,11 +296,9 @@ static enum status look(const struct chosen *chosen, int64_t deadline_ns, json_i
     *ret_left = *ret_held = 0;
     if (pg_postmaster(chosen->data_directory) == 0)
         return STATUS_OK;
-    enum status status = local_server_connect(chosen->server, deadline_ns, &connection, err);
-    if (status == STATUS_OK)
-        status = ask(chosen, connection, count_left[chosen->cancel], deadline_ns, ret_left, err);
-    return status == STATUS_OK ? ask(chosen, connection, held_now, deadline_ns, ret_held, err)
-                               : status;
+    TRY(local_server_connect(chosen->server, deadline_ns, &connection, err));
+    TRY(ask(chosen, connection, count_left[chosen->cancel], deadline_ns, ret_left, err));
+    return ask(chosen, connection, held_now, deadline_ns, ret_held, err);
 }
 
 static enum status observe(const struct fault_context *context, const json_t *record,

@@ -78,14 +78,12 @@ enum status stress_supported(const struct fault_context *context, const json_t *
     OWNED_ARENA struct arena *arena = arena_new();
     struct storm_plan storm = {0};
     struct storm_target target;
-    enum status status = needs_endpoint(context, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(needs_endpoint(context, err));
     struct stress stress = plan(arena, context, values);
     storm.clients = count_clients(&stress);
-    status = aim(arena, context, values, &target, &storm, err);
-    if (status == STATUS_OK && target.pooled) {
+    TRY(aim(arena, context, values, &target, &storm, err));
+    if (target.pooled) {
         error_set(err, STATUS_UNSUPPORTED,
                   "port %d belongs to a pooler, which shares sessions between clients",
                   target.port);
@@ -93,7 +91,7 @@ enum status stress_supported(const struct fault_context *context, const json_t *
                         "directly to the server.");
         return STATUS_UNSUPPORTED;
     }
-    return status == STATUS_OK ? storm_can_hold(&storm, err) : status;
+    return storm_can_hold(&storm, err);
 }
 
 /* --- the schema ------------------------------------------------------------------------------ */
@@ -176,11 +174,9 @@ static enum status make_schema(struct arena *arena, const struct fault_context *
                          "could not log in to a primary as the superuser%s%s",
                          look.refusal[0] != '\0' ? ": " : "", look.refusal);
     /* by this name the undo finds it, too */
-    enum status status = stress_say(
-        connection, arena_printf(arena, "SET application_name = 'ordeal %s'", context->uid),
-        context->deadline_ns, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(stress_say(connection,
+                   arena_printf(arena, "SET application_name = 'ordeal %s'", context->uid),
+                   context->deadline_ns, err));
     return fill_schema(arena, connection, stress_schema(arena, context), database->workload.user,
                        stress, context->deadline_ns, err);
 }
@@ -457,10 +453,8 @@ enum status stress_inject(const struct fault_context *context, const json_t *rec
     OWNED_ARENA struct arena *arena = arena_new();
     const json_t *burden = NULL, *values = NULL;
     struct storm_target target;
-    enum status status = storm_parts(context, record, &burden, &values, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(storm_parts(context, record, &burden, &values, err));
     const char *schema = stress_schema(arena, context);
     struct stress stress = plan(arena, context, values);
     struct storm_plan storm = {
@@ -477,12 +471,10 @@ enum status stress_inject(const struct fault_context *context, const json_t *rec
                               " SET application_name = 'ordeal %s'",
                               storm_if_we_die(arena, context->database->version, "SET ", "; "),
                               schema, context->uid)};
-    status = aim(arena, context, values, &target, &storm, err);
-    if (status == STATUS_OK)
-        status = make_schema(arena, context, &stress, err);
-    if (status == STATUS_OK)
-        status = burden_start(burden, stress.title, work, &job, context->deadline_ns, err);
-    return status == STATUS_OK ? wait_filled(burden, job.due_ns, err) : status;
+    TRY(aim(arena, context, values, &target, &storm, err));
+    TRY(make_schema(arena, context, &stress, err));
+    TRY(burden_start(burden, stress.title, work, &job, context->deadline_ns, err));
+    return wait_filled(burden, job.due_ns, err);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
@@ -532,10 +524,10 @@ enum status stress_observe(const json_t *record, stress_tell *words,
 {
     OWNED_ARENA struct arena *arena = arena_new();
     int64_t numbers[BURDEN_NUMBERS] = {0};
-    enum status status = storm_look(record, numbers, ret_observation, err);
 
-    if (status != STATUS_OK || ret_observation->effect == EFFECT_ABSENT)
-        return status;
+    TRY(storm_look(record, numbers, ret_observation, err));
+    if (ret_observation->effect == EFFECT_ABSENT)
+        return STATUS_OK;
     const char *lacking = shortfall(arena, numbers);
     if (lacking != NULL)
         observation_set(ret_observation, EFFECT_PARTIAL, stress_json(numbers), "%s", lacking);

@@ -19,10 +19,8 @@ enum status stress_prepare(const struct fault_context *context, const json_t *va
                            json_t **ret_record, struct error *err)
 {
     const struct fault_database *database = context->database;
-    enum status status = storm_prepare(context, values, ret_record, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(storm_prepare(context, values, ret_record, err));
     json_t *hosts = json_array();
     for (size_t i = 0; i < database->host_count; i++)
         json_array_append_new(hosts, json_string(database->hosts[i].address));
@@ -47,10 +45,9 @@ static enum status end_sessions(struct arena *arena, PGconn *connection,
     char left[8] = "";
 
     for (;;) {
-        enum status status =
-            pg_query_text(connection, sql, context->deadline_ns, left, sizeof left, err);
-        if (status != STATUS_OK || strcmp(left, "0") == 0)
-            return status;
+        TRY(pg_query_text(connection, sql, context->deadline_ns, left, sizeof left, err));
+        if (strcmp(left, "0") == 0)
+            return STATUS_OK;
         sleep_ms(PAUSE_MS / 10);
     }
 }
@@ -62,14 +59,14 @@ static enum status end_prepared(struct arena *arena, PGconn *connection, const c
     OWNED_PG_RESULT PGresult *names = NULL;
     const char *sql = arena_printf(
         arena, "SELECT gid FROM pg_prepared_xacts WHERE gid ~ '^%s(_[0-9]+)?$'", schema);
-    enum status status = pg_query(connection, sql, deadline_ns, &names, err);
 
-    for (int i = 0; status == STATUS_OK && i < PQntuples(names); i++) {
+    TRY(pg_query(connection, sql, deadline_ns, &names, err));
+    for (int i = 0; i < PQntuples(names); i++) {
         sql = arena_printf(arena, "ROLLBACK PREPARED %s",
                            quote_literal(arena, PQgetvalue(names, i, 0)));
-        status = stress_say(connection, sql, deadline_ns, err);
+        TRY(stress_say(connection, sql, deadline_ns, err));
     }
-    return status;
+    return STATUS_OK;
 }
 
 /*
@@ -91,24 +88,20 @@ static enum status drop_schema(struct arena *arena, PGconn *connection, const ch
         arena_printf(arena, "DROP SCHEMA %s CASCADE", schema),
     };
     char there[8] = "";
-    /* there may be no standby, and ROLLBACK PREPARED waits for one like a commit */
-    enum status status =
-        stress_say(connection, "SET synchronous_commit = local", context->deadline_ns, err);
 
-    if (status == STATUS_OK)
-        status = end_sessions(arena, connection, context, err);
-    if (status == STATUS_OK)
-        status = end_prepared(arena, connection, schema, context->deadline_ns, err);
-    if (status == STATUS_OK)
-        status = pg_query_text(
-            connection,
-            arena_printf(arena, "SELECT count(*) FROM pg_namespace WHERE nspname = '%s'", schema),
-            context->deadline_ns, there, sizeof there, err);
-    if (status != STATUS_OK || strcmp(there, "0") == 0)
-        return status;
-    for (size_t i = 0; i < sizeof sql / sizeof sql[0] && status == STATUS_OK; i++)
-        status = stress_say(connection, sql[i], context->deadline_ns, err);
-    return status;
+    /* there may be no standby, and ROLLBACK PREPARED waits for one like a commit */
+    TRY(stress_say(connection, "SET synchronous_commit = local", context->deadline_ns, err));
+    TRY(end_sessions(arena, connection, context, err));
+    TRY(end_prepared(arena, connection, schema, context->deadline_ns, err));
+    TRY(pg_query_text(
+        connection,
+        arena_printf(arena, "SELECT count(*) FROM pg_namespace WHERE nspname = '%s'", schema),
+        context->deadline_ns, there, sizeof there, err));
+    if (strcmp(there, "0") == 0)
+        return STATUS_OK;
+    for (size_t i = 0; i < sizeof sql / sizeof sql[0]; i++)
+        TRY(stress_say(connection, sql[i], context->deadline_ns, err));
+    return STATUS_OK;
 }
 
 enum status stress_sweep(PGconn *connection, const char *prefix, int64_t deadline_ns,
@@ -116,17 +109,17 @@ enum status stress_sweep(PGconn *connection, const char *prefix, int64_t deadlin
 {
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_PG_RESULT PGresult *uids = NULL;
-    enum status status = pg_query_params(
+
+    TRY(pg_query_params(
         connection,
         "SELECT replace(substr(nspname, 8), '_', '-') FROM pg_namespace WHERE"
         " starts_with(nspname, 'ordeal_' || $1::text || '_') AND nspname ~ '^[a-z0-9_]+$'",
-        1, &prefix, deadline_ns, &uids, err);
-
-    for (int i = 0; status == STATUS_OK && i < PQntuples(uids); i++) {
+        1, &prefix, deadline_ns, &uids, err));
+    for (int i = 0; i < PQntuples(uids); i++) {
         struct fault_context context = {.uid = PQgetvalue(uids, i, 0), .deadline_ns = deadline_ns};
-        status = drop_schema(arena, connection, stress_schema(arena, &context), &context, err);
+        TRY(drop_schema(arena, connection, stress_schema(arena, &context), &context, err));
     }
-    return status;
+    return STATUS_OK;
 }
 
 /* How to reach a host, as the record has it. */

@@ -73,12 +73,9 @@ enum status freeze_targets(struct arena *arena, const struct freeze *freeze,
                            struct pg_processes *ret_targets, struct error *err)
 {
     struct pg_processes now = {0}, targets = {0};
-    enum status status = STATUS_OK;
 
     if (freeze->tree)
-        status = pg_processes_list(arena, freeze->data_directory, &now, err);
-    if (status != STATUS_OK)
-        return status;
+        TRY(pg_processes_list(arena, freeze->data_directory, &now, err));
     targets.items = arena_array(arena, freeze->recorded.count + now.count, sizeof *targets.items);
     for (size_t i = 0; i < freeze->recorded.count; i++)
         if (process_alive(freeze->recorded.items[i].id))
@@ -125,11 +122,10 @@ enum status freeze_is_inside(struct arena *arena, const struct freeze *freeze, s
                              bool *ret_done, struct error *err)
 {
     const char *group = NULL;
-    enum status status = cgroup_of(arena, id.pid, &group, err);
 
-    if (status == STATUS_OK)
-        *ret_done = strcmp(group, freeze->group) == 0;
-    return status;
+    TRY(cgroup_of(arena, id.pid, &group, err));
+    *ret_done = strcmp(group, freeze->group) == 0;
+    return STATUS_OK;
 }
 
 /* Signal 0 refuses what must never be frozen. */
@@ -181,9 +177,9 @@ static enum status apply_way(const struct freeze *freeze, const struct way *way,
         OWNED_ARENA struct arena *arena = arena_new();
         struct process_id last = {0};
         size_t pending = 0;
-        enum status status = apply_once(arena, freeze, way, &last, &pending, err);
-        if (status != STATUS_OK || pending == 0)
-            return status;
+        TRY(apply_once(arena, freeze, way, &last, &pending, err));
+        if (pending == 0)
+            return STATUS_OK;
         if (!wait_more(deadline_ns, SETTLE_MS))
             return error_set(err, STATUS_TIMEOUT, "process %d is in state %c and does not stop",
                              (int) last.pid, process_state(last));
@@ -194,12 +190,9 @@ enum status freeze_apply(const struct freeze *freeze, int64_t deadline_ns, struc
 {
     if (freeze->group == NULL)
         return apply_way(freeze, &way_signal, deadline_ns, err);
-    enum status status = cgroup_create_in("freezer", freeze->group, err);
-    if (status == STATUS_OK)
-        status = apply_way(freeze, &way_cgroup, deadline_ns, err);
-    if (status == STATUS_OK)
-        status = cgroup_freeze(freeze->group, true, deadline_ns, err);
-    return status;
+    TRY(cgroup_create_in("freezer", freeze->group, err));
+    TRY(apply_way(freeze, &way_cgroup, deadline_ns, err));
+    return cgroup_freeze(freeze->group, true, deadline_ns, err);
 }
 
 /* --- thawing --------------------------------------------------------------------------------- */
@@ -253,9 +246,9 @@ static enum status wake(const struct freeze *freeze, int64_t deadline_ns, struct
         OWNED_ARENA struct arena *arena = arena_new();
         struct process_id last = {0};
         size_t stopped = 0;
-        enum status status = wake_once(arena, freeze, &last, &stopped, err);
-        if (status != STATUS_OK || stopped == 0)
-            return status;
+        TRY(wake_once(arena, freeze, &last, &stopped, err));
+        if (stopped == 0)
+            return STATUS_OK;
         if (!wait_more(deadline_ns, SETTLE_MS))
             return error_set(err, STATUS_TIMEOUT, "process %d is still stopped after SIGCONT",
                              (int) last.pid);

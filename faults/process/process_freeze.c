@@ -47,14 +47,13 @@ static bool uses_cgroup(const json_t *values)
 static enum status supported(const struct fault_context *context, const json_t *values,
                              struct error *err)
 {
-    enum status status = process_can_signal(context, values, err);
-
-    if (status == STATUS_OK && uses_cgroup(values) && !cgroup_has("freezer")) {
+    TRY(process_can_signal(context, values, err));
+    if (uses_cgroup(values) && !cgroup_has("freezer")) {
         error_set(err, STATUS_UNSUPPORTED, "node %s has no cgroup freezer", context->node);
         error_hint(err, "Mount cgroup2 or the freezer hierarchy, or use method: signal.");
-        status = STATUS_UNSUPPORTED;
+        return STATUS_UNSUPPORTED;
     }
-    return status;
+    return STATUS_OK;
 }
 
 /* PF_EXITING in the flags, field 9 of proc_pid_stat(5); also true when it has exited. */
@@ -102,10 +101,8 @@ static enum status record_group(struct arena *arena, const char *uid,
                                 const struct pg_processes *set, json_t *record, struct error *err)
 {
     const char *home = "";
-    enum status status = find_home(arena, set, &home, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(find_home(arena, set, &home, err));
     const char *group = arena_printf(arena, "%s%sordeal-%s", home, *home == '\0' ? "" : "/", uid);
     json_object_set_new(record, "home", json_string(home));
     json_object_set_new(record, "group", json_string(group));
@@ -125,22 +122,18 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     OWNED_ARENA struct arena *arena = arena_new();
     struct process_choice choice = {.process = json_text(values, "process", "")};
     struct pg_processes chosen = {0}, all = {0};
-    enum status status = process_word_needs(context, choice.process, err);
 
-    if (status == STATUS_OK && !process_word_is_daemon(choice.process))
-        status = pg_processes_list(arena, context->data_directory, &all, err);
-    if (status == STATUS_OK)
-        status = process_choose_on_node(arena, context, &choice, &chosen, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(process_word_needs(context, choice.process, err));
+    if (!process_word_is_daemon(choice.process))
+        TRY(pg_processes_list(arena, context->data_directory, &all, err));
+    TRY(process_choose_on_node(arena, context, &choice, &chosen, err));
     OWNED_JSON json_t *record =
         process_record(context, choice.process, process_set_to_json(&chosen));
     json_object_set_new(record, "postmaster", postmaster_of(&all));
     if (uses_cgroup(values))
-        status = record_group(arena, context->uid, &chosen, record, err);
-    if (status == STATUS_OK)
-        *ret_record = json_incref(record);
-    return status;
+        TRY(record_group(arena, context->uid, &chosen, record, err));
+    *ret_record = json_incref(record);
+    return STATUS_OK;
 }
 
 /* --- inject and undo ------------------------------------------------------------------------- */
@@ -150,14 +143,12 @@ static enum status inject(const struct fault_context *context, const json_t *rec
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct freeze freeze;
-    enum status status = freeze_read(arena, record, &freeze, err);
 
-    if (status == STATUS_OK)
-        status = freeze_apply(&freeze, context->deadline_ns, err);
-    if (status == STATUS_OK && context->ret_silenced_ns != NULL &&
-        strcmp(freeze.process, PROCESS_EVERYTHING) == 0)
+    TRY(freeze_read(arena, record, &freeze, err));
+    TRY(freeze_apply(&freeze, context->deadline_ns, err));
+    if (context->ret_silenced_ns != NULL && strcmp(freeze.process, PROCESS_EVERYTHING) == 0)
         *context->ret_silenced_ns = clock_boot_ns();
-    return status;
+    return STATUS_OK;
 }
 
 static enum status undo(const struct fault_context *context, const json_t *record,
@@ -165,9 +156,9 @@ static enum status undo(const struct fault_context *context, const json_t *recor
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct freeze freeze;
-    enum status status = freeze_read(arena, record, &freeze, err);
 
-    return status == STATUS_OK ? freeze_release(&freeze, context->deadline_ns, err) : status;
+    TRY(freeze_read(arena, record, &freeze, err));
+    return freeze_release(&freeze, context->deadline_ns, err);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
@@ -225,22 +216,20 @@ static enum status observe(const struct fault_context *context, const json_t *re
     struct freeze freeze;
     bool group_frozen = false;
     size_t alive = 0, frozen = 0;
-    enum status status = freeze_read(arena, record, &freeze, err);
 
     (void) context;
-    if (status == STATUS_OK && freeze.group != NULL)
-        status = group_is_frozen(arena, freeze.group, &group_frozen, err);
-    if (status == STATUS_OK)
-        status = freeze_targets(arena, &freeze, &targets, err);
-    for (size_t i = 0; i < targets.count && status == STATUS_OK; i++) {
+    TRY(freeze_read(arena, record, &freeze, err));
+    if (freeze.group != NULL)
+        TRY(group_is_frozen(arena, freeze.group, &group_frozen, err));
+    TRY(freeze_targets(arena, &freeze, &targets, err));
+    for (size_t i = 0; i < targets.count; i++) {
         bool rest = false;
-        status = is_at_rest(arena, &freeze, group_frozen, targets.items[i].id, &rest, err);
+        TRY(is_at_rest(arena, &freeze, group_frozen, targets.items[i].id, &rest, err));
         alive += rest || freeze_counts(&freeze, targets.items[i].id);
         frozen += rest;
     }
-    if (status == STATUS_OK)
-        describe(ret_observation, &freeze, alive, frozen);
-    return status;
+    describe(ret_observation, &freeze, alive, frozen);
+    return STATUS_OK;
 }
 
 /* --- witness --------------------------------------------------------------------------------- */
@@ -260,9 +249,7 @@ static enum status witness(const struct fault_context *context, const json_t *re
                         json_text(record, "daemon", "a child of the postmaster"));
         return STATUS_OK;
     }
-    enum status status = tcp_probe_postgres(address, port, WITNESS_MS, &outcome, &answered, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(tcp_probe_postgres(address, port, WITNESS_MS, &outcome, &answered, err));
     bool mute = outcome == TCP_SILENT || (outcome == TCP_CONNECTED && !answered);
     observation_set(
         ret_observation,

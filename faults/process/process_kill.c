@@ -105,10 +105,8 @@ static enum status prepare(const struct fault_context *context, const json_t *va
         .spared = context->own_session,
     };
     struct pg_processes chosen = {0};
-    enum status status = process_choose_on_node(arena, context, &choice, &chosen, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(process_choose_on_node(arena, context, &choice, &chosen, err));
     json_t *record = process_record(context, choice.process, process_set_to_json(&chosen));
     json_object_set_new(record, "signal", json_string(json_text(values, "signal", "kill")));
     *ret_record = record;
@@ -157,9 +155,7 @@ static enum status open_victims(struct arena *arena, const struct pg_processes *
     for (; victims->count < set->count; victims->count++) {
         int *pidfd = &victims->pidfds[victims->count];
         *pidfd = -1;
-        enum status status = open_victim(set->items[victims->count].id, pidfd, err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(open_victim(set->items[victims->count].id, pidfd, err));
         open += *pidfd >= 0;
     }
     if (open == 0)
@@ -239,17 +235,12 @@ static enum status inject(const struct fault_context *context, const json_t *rec
     __attribute__((cleanup(close_victims))) struct victims victims = {0};
     struct pg_processes set = {0};
     size_t signal = 0;
-    enum status status =
-        process_set_from_json(arena, json_object_get(record, "processes"), &set, err);
 
-    if (status == STATUS_OK)
-        status = find_signal(json_text(record, "signal", ""), &signal, err);
-    if (status == STATUS_OK)
-        status = open_victims(arena, &set, &victims, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(process_set_from_json(arena, json_object_get(record, "processes"), &set, err));
+    TRY(find_signal(json_text(record, "signal", ""), &signal, err));
+    TRY(open_victims(arena, &set, &victims, err));
     context_preparing(context, clock_boot_ns());
-    status = signal_all(&victims, signals[signal].number, err);
+    enum status status = signal_all(&victims, signals[signal].number, err);
     int64_t silenced_ns = clock_boot_ns();
     if (status != STATUS_OK)
         return status;
@@ -278,11 +269,8 @@ static enum status look_for_restart(struct arena *arena, const json_t *record,
                                     struct error *err)
 {
     struct pg_processes now = {0};
-    enum status status =
-        pg_processes_list(arena, json_text(record, "data_directory", ""), &now, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(pg_processes_list(arena, json_text(record, "data_directory", ""), &now, err));
     *ret_restarted = process_word_has_postmaster(json_text(record, "process", "")) &&
                      now.count > 0 && now.items[0].class == PG_POSTMASTER &&
                      !process_set_has(set, now.items[0].id);
@@ -307,16 +295,13 @@ static enum status observe(const struct fault_context *context, const json_t *re
     const char *daemon = json_text(record, "daemon", NULL);
     bool restarted = false;
     size_t gone = 0;
-    enum status status =
-        process_set_from_json(arena, json_object_get(record, "processes"), &set, err);
 
     (void) context;
-    if (status == STATUS_OK && daemon != NULL)
+    TRY(process_set_from_json(arena, json_object_get(record, "processes"), &set, err));
+    if (daemon != NULL)
         restarted = daemon_restarted(arena, daemon, &set);
-    else if (status == STATUS_OK)
-        status = look_for_restart(arena, record, &set, &restarted, err);
-    if (status != STATUS_OK)
-        return status;
+    else
+        TRY(look_for_restart(arena, record, &set, &restarted, err));
     for (size_t i = 0; i < set.count; i++)
         gone += !process_alive(set.items[i].id);
     enum effect effect = gone == 0           ? EFFECT_ABSENT

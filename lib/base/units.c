@@ -206,14 +206,13 @@ static enum status read_quantity(const struct quantity *quantity, const char *te
                                  int64_t *ret_value, struct error *err)
 {
     struct total total = {.text = text, .rest = after_blanks(text), .factor = INT64_MAX};
-    enum status status = add_part(quantity, &total, err);
 
-    while (status == STATUS_OK && *total.rest != '\0')
-        status = quantity->compound ? add_part(quantity, &total, err)
-                                    : refuse(quantity, text, "", "", err);
-    if (status == STATUS_OK)
-        *ret_value = total.value;
-    return status;
+    TRY(add_part(quantity, &total, err));
+    while (*total.rest != '\0')
+        TRY(quantity->compound ? add_part(quantity, &total, err)
+                               : refuse(quantity, text, "", "", err));
+    *ret_value = total.value;
+    return STATUS_OK;
 }
 
 enum status units_duration(const char *text, int64_t *ret_ms, struct error *err)

@@ -187,12 +187,11 @@ static enum status parse_real(const struct param *param, const char *text, json_
                               struct error *err)
 {
     double value = 0;
-    enum status status = param->type == PARAM_RATE ? units_rate(text, &value, err)
-                                                   : units_percentage(text, &value, err);
 
-    if (status == STATUS_OK)
-        *ret_value = json_real(value);
-    return status;
+    TRY(param->type == PARAM_RATE ? units_rate(text, &value, err)
+                                  : units_percentage(text, &value, err));
+    *ret_value = json_real(value);
+    return STATUS_OK;
 }
 
 static enum status parse_value(const struct param *param, const char *text, json_t **ret_value,
@@ -292,9 +291,7 @@ enum status param_parse(const struct param *param, const char *text, json_t **re
 
     if (status != STATUS_OK)
         return error_context(err, "parameter %s", param->name);
-    status = check_value(param, value, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(check_value(param, value, err));
     *ret_value = json_incref(value);
     return STATUS_OK;
 }

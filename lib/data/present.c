@@ -299,11 +299,8 @@ enum status present_load(struct arena *arena, const char *path, struct present *
     char *text = NULL;
     size_t length = 0;
 
-    enum status status = read_whole(arena, path, &text, &length, err);
-    if (status == STATUS_OK)
-        status = read_lines(&parser, text, length, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(read_whole(arena, path, &text, &length, err));
+    TRY(read_lines(&parser, text, length, err));
     parser.present.ranges = parser.ranges;
     parser.present.odd = parser.odd;
     for (size_t i = 0; i < parser.present.odd_count; i++)

@@ -390,9 +390,7 @@ enum status yaml_load(struct arena *arena, const char *path, struct yaml_node **
     if (errors->arena == NULL)
         errors->arena = arena;
     errors->file = arena_strdup(arena, path);
-    enum status status = yaml_source_read(path, &text, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(yaml_source_read(path, &text, err));
     if (!yaml_parser_initialize(&reader.parser))
         return error_set(err, STATUS_INTERNAL, "could not allocate the YAML parser");
     yaml_parser_set_encoding(&reader.parser, YAML_UTF8_ENCODING);

@@ -85,12 +85,12 @@ static enum status create_in(const struct hierarchies *found, const char *root, 
 enum status cgroup_create(const char *path, struct error *err)
 {
     struct hierarchies found;
-    enum status status = hierarchies_for(path, &found, err);
 
-    for (int i = 0; i < HIERARCHIES && status == STATUS_OK; i++)
+    TRY(hierarchies_for(path, &found, err));
+    for (int i = 0; i < HIERARCHIES; i++)
         if (found.root[i][0] != '\0')
-            status = create_in(&found, found.root[i], path, err);
-    return status;
+            TRY(create_in(&found, found.root[i], path, err));
+    return STATUS_OK;
 }
 
 static const char *amount(char text[32], int64_t value, const char *none)
@@ -117,10 +117,10 @@ static enum status limit_memory_v1(const char *root, const char *path,
         error_hint(err, "Boot with swapaccount=1.");
         return swap;
     }
-    enum status status = hierarchy_write(root, path, file, memory, err);
-    if (status == STATUS_OK && limits->memory_swap_bytes > 0)
-        status = hierarchy_write(root, path, swap_file, both, err);
-    return status;
+    TRY(hierarchy_write(root, path, file, memory, err));
+    if (limits->memory_swap_bytes > 0)
+        TRY(hierarchy_write(root, path, swap_file, both, err));
+    return STATUS_OK;
 }
 
 static enum status limit_memory_v2(const char *root, const char *path,
@@ -130,12 +130,11 @@ static enum status limit_memory_v2(const char *root, const char *path,
     int64_t swap_bytes = limits->memory_swap_bytes - limits->memory_bytes;
     bool limited = limits->memory_swap_bytes > 0;
 
-    enum status status =
-        hierarchy_write(root, path, "memory.max", amount(memory, limits->memory_bytes, "max"), err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(hierarchy_write(root, path, "memory.max", amount(memory, limits->memory_bytes, "max"),
+                        err));
     snprintf(swap, sizeof(swap), "%" PRId64, swap_bytes > 0 ? swap_bytes : 0);
-    status = hierarchy_write(root, path, "memory.swap.max", limited ? swap : "max", err);
+    enum status status =
+        hierarchy_write(root, path, "memory.swap.max", limited ? swap : "max", err);
     return status != STATUS_OK && limited ? status : STATUS_OK;
 }
 
@@ -150,9 +149,7 @@ static enum status limit_cpu(const struct hierarchies *found, const char *path, 
         return hierarchy_write(found->root[MEMORY], path, "cpu.max", text, err);
     }
     snprintf(text, sizeof(text), "%d", CPU_PERIOD_US);
-    enum status status = hierarchy_write(found->root[CPU], path, "cpu.cfs_period_us", text, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(hierarchy_write(found->root[CPU], path, "cpu.cfs_period_us", text, err));
     return hierarchy_write(found->root[CPU], path, "cpu.cfs_quota_us",
                            amount(quota, quota_us, "-1"), err);
 }
@@ -161,29 +158,26 @@ enum status cgroup_limit(const char *path, const struct cgroup_limits *limits, s
 {
     struct hierarchies found;
     bool memory = limits->memory_bytes > 0 || limits->memory_swap_bytes > 0;
-    enum status status = hierarchies_for(path, &found, err);
 
-    if (status == STATUS_OK)
-        status = hierarchy_need("memory", memory, err);
-    if (status == STATUS_OK)
-        status = hierarchy_need("cpu", limits->cpu_percent > 0, err);
-    if (status == STATUS_OK && cgroup_has("memory"))
-        status = found.version == CGROUP_V1
-                     ? limit_memory_v1(found.root[MEMORY], path, limits, err)
-                     : limit_memory_v2(found.root[MEMORY], path, limits, err);
-    if (status == STATUS_OK && cgroup_has("cpu"))
-        status = limit_cpu(&found, path, limits->cpu_percent, err);
-    return status;
+    TRY(hierarchies_for(path, &found, err));
+    TRY(hierarchy_need("memory", memory, err));
+    TRY(hierarchy_need("cpu", limits->cpu_percent > 0, err));
+    if (cgroup_has("memory"))
+        TRY(found.version == CGROUP_V1 ? limit_memory_v1(found.root[MEMORY], path, limits, err)
+                                       : limit_memory_v2(found.root[MEMORY], path, limits, err));
+    if (cgroup_has("cpu"))
+        TRY(limit_cpu(&found, path, limits->cpu_percent, err));
+    return STATUS_OK;
 }
 
 enum status cgroup_weight(const char *path, int64_t weight, struct error *err)
 {
     struct hierarchies found;
     char text[32];
-    enum status status = hierarchies_for(path, &found, err);
 
-    if (status != STATUS_OK || !cgroup_has("cpu"))
-        return status;
+    TRY(hierarchies_for(path, &found, err));
+    if (!cgroup_has("cpu"))
+        return STATUS_OK;
     if (weight < 1 || weight > 10000)
         return error_set(err, STATUS_INVALID, "weight %" PRId64 " is not between 1 and 10000",
                          weight);

@@ -65,10 +65,7 @@ static enum status check_path(const char *path, struct error *err)
 
 enum status hierarchies_for(const char *path, struct hierarchies *ret_found, struct error *err)
 {
-    enum status status = check_path(path, err);
-
-    if (status != STATUS_OK)
-        return status;
+    TRY(check_path(path, err));
     *ret_found = hierarchies_find();
     if (ret_found->version == CGROUP_NONE) {
         error_set(err, STATUS_UNSUPPORTED, "no cgroup hierarchy is mounted");

@@ -41,41 +41,33 @@ enum status cgroup_frozen(const char *path, bool *ret_frozen, struct error *err)
 {
     struct hierarchies found;
     char text[256];
-    enum status status = hierarchies_for(path, &found, err);
 
-    if (status == STATUS_OK)
-        status = hierarchy_need("freezer", true, err);
-    if (status != STATUS_OK)
-        return status;
-    status =
-        found.version == CGROUP_V2
+    TRY(hierarchies_for(path, &found, err));
+    TRY(hierarchy_need("freezer", true, err));
+    TRY(found.version == CGROUP_V2
             ? hierarchy_read(found.root[MEMORY], path, "cgroup.events", text, sizeof(text), err)
-            : hierarchy_read(found.root[FREEZER], path, "freezer.state", text, sizeof(text), err);
-    if (status == STATUS_OK)
-        *ret_frozen = found.version == CGROUP_V2 ? strstr(text, "frozen 1") != NULL
-                                                 : strncmp(text, "FROZEN", 6) == 0;
-    return status;
+            : hierarchy_read(found.root[FREEZER], path, "freezer.state", text, sizeof(text), err));
+    *ret_frozen = found.version == CGROUP_V2 ? strstr(text, "frozen 1") != NULL
+                                             : strncmp(text, "FROZEN", 6) == 0;
+    return STATUS_OK;
 }
 
 enum status cgroup_freeze(const char *path, bool frozen, int64_t deadline_ns, struct error *err)
 {
     struct hierarchies found;
     bool now = !frozen;
-    enum status status = hierarchies_for(path, &found, err);
 
-    if (status == STATUS_OK)
-        status = hierarchy_need("freezer", true, err);
-    if (status == STATUS_OK)
-        status = set_frozen(&found, path, frozen, err);
-    while (status == STATUS_OK) {
-        status = cgroup_frozen(path, &now, err);
-        if (status != STATUS_OK || now == frozen)
-            return status;
+    TRY(hierarchies_for(path, &found, err));
+    TRY(hierarchy_need("freezer", true, err));
+    TRY(set_frozen(&found, path, frozen, err));
+    for (;;) {
+        TRY(cgroup_frozen(path, &now, err));
+        if (now == frozen)
+            return STATUS_OK;
         if (!wait_more(deadline_ns, POLL_MS))
             return error_set(err, STATUS_TIMEOUT, "cgroup %s is still %s", path,
                              now ? "frozen" : "not completely frozen");
     }
-    return status;
 }
 
 /* --- one hierarchy --------------------------------------------------------------------------- */
@@ -84,21 +76,18 @@ enum status cgroup_freeze(const char *path, bool frozen, int64_t deadline_ns, st
 static enum status begin_in(const char *controller, const char *path, struct hierarchies *ret_found,
                             struct error *err)
 {
-    enum status status = hierarchies_for(path[0] == '\0' ? "." : path, ret_found, err);
-
-    if (status == STATUS_OK && ret_found->version == CGROUP_V1)
-        status = hierarchy_need(controller, true, err);
-    return status;
+    TRY(hierarchies_for(path[0] == '\0' ? "." : path, ret_found, err));
+    if (ret_found->version == CGROUP_V1)
+        TRY(hierarchy_need(controller, true, err));
+    return STATUS_OK;
 }
 
 enum status cgroup_create_in(const char *controller, const char *path, struct error *err)
 {
     struct hierarchies found;
     char name[HIERARCHY_PATH * 2];
-    enum status status = begin_in(controller, path, &found, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(begin_in(controller, path, &found, err));
     hierarchy_file(name, hierarchy_root(&found, controller), path, "");
     if (mkdir(name, 0755) < 0 && errno != EEXIST)
         return error_system(err, "could not create cgroup %s", name);
@@ -109,13 +98,10 @@ enum status cgroup_join_in(const char *controller, const char *path, pid_t pid, 
 {
     struct hierarchies found;
     char text[32];
-    enum status status = begin_in(controller, path, &found, err);
 
+    TRY(begin_in(controller, path, &found, err));
     snprintf(text, sizeof(text), "%d", (int) pid);
-    if (status == STATUS_OK)
-        status =
-            hierarchy_write(hierarchy_root(&found, controller), path, "cgroup.procs", text, err);
-    return status;
+    return hierarchy_write(hierarchy_root(&found, controller), path, "cgroup.procs", text, err);
 }
 
 enum status cgroup_members_in(struct arena *arena, const char *controller, const char *path,
@@ -126,10 +112,8 @@ enum status cgroup_members_in(struct arena *arena, const char *controller, const
     pid_t *pids = NULL;
     size_t count = 0, capacity = 0;
     int pid = 0;
-    enum status status = begin_in(controller, path, &found, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(begin_in(controller, path, &found, err));
     hierarchy_file(name, hierarchy_root(&found, controller), path, "cgroup.procs");
     OWNED_FILE FILE *members = fopen(name, "re");
     if (members == NULL && errno == ENOENT)
@@ -157,14 +141,12 @@ static enum status walk(const char *root, const char *path,
                         void *argument, struct error *err)
 {
     char name[HIERARCHY_PATH * 2];
-    enum status status = STATUS_OK;
 
     hierarchy_file(name, root, path, "");
     OWNED_DIR DIR *folder = opendir(name);
     if (folder == NULL)
         return errno == ENOENT ? STATUS_OK : error_system(err, "could not open %s", name);
-    for (struct dirent *entry = readdir(folder); entry != NULL && status == STATUS_OK;
-         entry = readdir(folder)) {
+    for (struct dirent *entry = readdir(folder); entry != NULL; entry = readdir(folder)) {
         char below[HIERARCHY_PATH];
 
         if (entry->d_type != DT_DIR || entry->d_name[0] == '.')
@@ -172,9 +154,9 @@ static enum status walk(const char *root, const char *path,
         if (snprintf(below, sizeof(below), "%s/%s", path, entry->d_name) >= (int) sizeof(below))
             return error_set(err, STATUS_INVALID, "the name of a cgroup below %s is too long",
                              path);
-        status = walk(root, below, each, argument, err);
+        TRY(walk(root, below, each, argument, err));
     }
-    return status == STATUS_OK ? each(root, path, argument, err) : status;
+    return each(root, path, argument, err);
 }
 
 struct killing {
@@ -222,13 +204,13 @@ static enum status kill_members(const char *root, const char *path, void *argume
 enum status cgroup_kill(const char *path, int64_t deadline_ns, struct error *err)
 {
     struct hierarchies found;
-    enum status status = hierarchies_for(path, &found, err);
 
-    while (status == STATUS_OK) {
+    TRY(hierarchies_for(path, &found, err));
+    for (;;) {
         struct killing killing = {.found = &found};
 
-        status = walk(main_root(&found), path, kill_members, &killing, err);
-        if (status != STATUS_OK || killing.alive == 0)
+        TRY(walk(main_root(&found), path, kill_members, &killing, err));
+        if (killing.alive == 0)
             break;
         if (killing.foreign == killing.alive)
             return error_set(err, STATUS_REFUSED,
@@ -237,7 +219,7 @@ enum status cgroup_kill(const char *path, int64_t deadline_ns, struct error *err
             return error_set(err, STATUS_TIMEOUT, "%zu processes are left in cgroup %s",
                              killing.alive, path);
     }
-    return status;
+    return STATUS_OK;
 }
 
 static enum status remove_one(const char *root, const char *path, void *argument, struct error *err)
@@ -257,21 +239,19 @@ static enum status remove_one(const char *root, const char *path, void *argument
 enum status cgroup_remove(const char *path, int64_t deadline_ns, struct error *err)
 {
     struct hierarchies found;
-    enum status status = hierarchies_for(path, &found, err);
 
-    for (int i = 0; i < HIERARCHIES && status == STATUS_OK; i++)
+    TRY(hierarchies_for(path, &found, err));
+    for (int i = 0; i < HIERARCHIES; i++)
         if (found.root[i][0] != '\0')
-            status = walk(found.root[i], path, remove_one, &deadline_ns, err);
-    return status;
+            TRY(walk(found.root[i], path, remove_one, &deadline_ns, err));
+    return STATUS_OK;
 }
 
 enum status cgroup_remove_in(const char *controller, const char *path, int64_t deadline_ns,
                              struct error *err)
 {
     struct hierarchies found;
-    enum status status = begin_in(controller, path, &found, err);
 
-    if (status == STATUS_OK)
-        status = walk(hierarchy_root(&found, controller), path, remove_one, &deadline_ns, err);
-    return status;
+    TRY(begin_in(controller, path, &found, err));
+    return walk(hierarchy_root(&found, controller), path, remove_one, &deadline_ns, err);
 }

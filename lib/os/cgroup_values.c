@@ -32,11 +32,10 @@ const char *cgroup_file(struct arena *arena, const char *controller, const char 
 static enum status begin_in(const char *controller, const char *path, struct hierarchies *ret_found,
                             struct error *err)
 {
-    enum status status = hierarchies_for(path, ret_found, err);
-
-    if (status == STATUS_OK && ret_found->version == CGROUP_V1)
-        status = hierarchy_need(controller, true, err);
-    return status;
+    TRY(hierarchies_for(path, ret_found, err));
+    if (ret_found->version == CGROUP_V1)
+        TRY(hierarchy_need(controller, true, err));
+    return STATUS_OK;
 }
 
 enum status cgroup_get(struct arena *arena, const char *controller, const char *path,
@@ -45,11 +44,9 @@ enum status cgroup_get(struct arena *arena, const char *controller, const char *
     struct hierarchies found;
     struct error cause = {0};
     char *text = arena_alloc(arena, TEXT_SIZE);
-    enum status status = begin_in(controller, path, &found, err);
 
-    if (status != STATUS_OK)
-        return status;
-    status =
+    TRY(begin_in(controller, path, &found, err));
+    enum status status =
         hierarchy_read(hierarchy_root(&found, controller), path, file, text, TEXT_SIZE, &cause);
     if (status != STATUS_OK && (cause.errnum == ENOENT || cause.errnum == ENODEV))
         return error_set(err, STATUS_NOT_FOUND, "cgroup %s has no %s", path, file);
@@ -180,10 +177,8 @@ enum status cgroup_memory(const char *path, struct cgroup_memory *ret_memory, st
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct cgroup_memory memory = {0};
-    enum status status = hierarchy_need("memory", true, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(hierarchy_need("memory", true, err));
     (cgroup_version() == CGROUP_V1 ? memory_v1 : memory_v2)(arena, path, &memory);
     if (memory.usage_bytes < 0)
         return error_set(err, STATUS_NOT_FOUND, "memory cgroup %s does not exist", path);
@@ -194,10 +189,8 @@ enum status cgroup_memory(const char *path, struct cgroup_memory *ret_memory, st
 enum status cgroup_cpu(const char *path, struct cgroup_cpu *ret_cpu, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    enum status status = hierarchy_need("cpu", true, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(hierarchy_need("cpu", true, err));
     const char *stat = text_of(arena, "cpu", path, "cpu.stat");
     int64_t throttled_ns = number_after(stat, "throttled_time"); /* version 1 */
     struct cgroup_cpu cpu = {

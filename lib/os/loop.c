@@ -258,11 +258,8 @@ enum status loop_turn(struct loop *loop, int timeout_ms, struct error *err)
 enum status loop_run(struct loop *loop, struct error *err)
 {
     loop->stopped = false;
-    while (!loop->stopped) {
-        enum status status = loop_turn(loop, -1, err);
-        if (status != STATUS_OK)
-            return status;
-    }
+    while (!loop->stopped)
+        TRY(loop_turn(loop, -1, err));
     return STATUS_OK;
 }
 

@@ -213,11 +213,9 @@ static enum status start_child(struct child_plan *plan, struct process *ret_proc
                                struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    enum status status = look_up_user(plan, err);
-    int ends[2];
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(look_up_user(plan, err));
+    int ends[2];
     build_environment(plan, arena);
     if (pipe2(ends, O_CLOEXEC) != 0)
         return error_system(err, "could not create a pipe");
@@ -232,12 +230,11 @@ static enum status start_child(struct child_plan *plan, struct process *ret_proc
         return error_system(err, "could not fork for %s", plan->spec->argv[0]);
     if (!plan->spec->service)
         setpgid(pid, pid); /* as the child does: whoever comes first */
-    status = await_start(pid, report, plan->spec->argv[0], err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(await_start(pid, report, plan->spec->argv[0], err));
     struct process process = {.pid = pid, .pidfd = open_pidfd(pid)};
     if (process.pidfd < 0) {
-        status = error_system(err, "could not open a pidfd for %s", plan->spec->argv[0]);
+        enum status status =
+            error_system(err, "could not open a pidfd for %s", plan->spec->argv[0]);
         kill(pid, SIGKILL);
         waitpid(pid, NULL, 0);
         return status;
@@ -418,10 +415,8 @@ static enum status run_captured(const struct process_spec *spec, struct process_
                                 struct error *err)
 {
     int input[2] = {-1, -1}, output[2] = {-1, -1}, errors[2] = {-1, -1};
-    enum status status = make_pipes(input, output, errors, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(make_pipes(input, output, errors, err));
     struct child_plan plan = {.spec = spec,
                               .input = input[0],
                               .output = spec->inherit_output ? -1 : output[1],
@@ -432,7 +427,7 @@ static enum status run_captured(const struct process_spec *spec, struct process_
                       .errors = errors[0],
                       .input_left = spec->input != NULL ? spec->input : "",
                       .deadline_ns = run_deadline(spec)};
-    status = start_child(&plan, &run.process, err);
+    enum status status = start_child(&plan, &run.process, err);
     close(input[0]), close(output[1]), close(errors[1]);
     if (status == STATUS_OK) {
         if (*run.input_left == '\0')

@@ -140,9 +140,7 @@ enum status process_signal(struct process_id id, int signal, struct error *err)
         return error_set(err, STATUS_REFUSED,
                          "process %d is init, Ordeal itself or one of its ancestors", (int) id.pid);
     OWNED_FD int pidfd = -1;
-    enum status status = open_exactly(id, &pidfd, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(open_exactly(id, &pidfd, err));
     if (syscall(SYS_pidfd_send_signal, pidfd, signal, NULL, 0U) == 0)
         return STATUS_OK;
     if (errno == ESRCH)

@@ -110,9 +110,7 @@ enum status program_start_captured(const struct process_spec *spec, struct proce
 
     if (null < 0 || output < 0 || fcntl(output, F_SETFL, O_APPEND) != 0)
         return error_system(err, "could not create a file for the output of %s", spec->argv[0]);
-    enum status status =
-        process_start_on(spec, (const int[]){null, output, output}, ret_process, err);
-    if (status == STATUS_OK)
-        *ret_output = take_fd(&output);
-    return status;
+    TRY(process_start_on(spec, (const int[]){null, output, output}, ret_process, err));
+    *ret_output = take_fd(&output);
+    return STATUS_OK;
 }

@@ -85,11 +85,8 @@ enum status unit_show(struct arena *arena, const char *name, struct unit *ret_un
                       struct error *err)
 {
     OWNED_RESULT struct process_result result = {0};
-    enum status status =
-        systemctl((const char *const[]){"systemctl", "show", "--", name, NULL}, &result, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(systemctl((const char *const[]){"systemctl", "show", "--", name, NULL}, &result, err));
     const char *lines = arena_printf(arena, "\n%s", buffer_text(&result.output));
     *ret_unit = (struct unit){
         .name = name,
@@ -114,12 +111,10 @@ enum status unit_of(struct arena *arena, pid_t pid, struct unit *ret_unit, struc
     const char *name = unit_name_of(arena, "", pid);
 
     if (has_type(name, "service") && strcmp(name, unit_name_of(arena, "", getpid())) != 0) {
-        enum status status = unit_show(arena, name, ret_unit, err);
-
-        if (status != STATUS_OK ||
-            (ret_unit->control_group[0] != '\0' &&
-             path_is_within(systemd_cgroup(arena, "", pid), ret_unit->control_group)))
-            return status;
+        TRY(unit_show(arena, name, ret_unit, err));
+        if (ret_unit->control_group[0] != '\0' &&
+            path_is_within(systemd_cgroup(arena, "", pid), ret_unit->control_group))
+            return STATUS_OK;
     }
     error_set(err, STATUS_NOT_FOUND, "process %d has no systemd service", (int) pid);
     return STATUS_NOT_FOUND;

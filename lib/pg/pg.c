@@ -214,15 +214,11 @@ enum status pg_connect(const struct pg_target *target, int64_t deadline_ns, PGco
                        struct error *err)
 {
     OWNED_PG PGconn *connection = NULL;
-    enum status status = pg_connect_start(target, &connection, err);
 
-    if (status != STATUS_OK)
-        return status;
-    status = finish_connecting(connection, target, deadline_ns, err);
-    if (status == STATUS_OK && !target->pooled && !target->replication)
-        status = set_up(connection, target, deadline_ns, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(pg_connect_start(target, &connection, err));
+    TRY(finish_connecting(connection, target, deadline_ns, err));
+    if (!target->pooled && !target->replication)
+        TRY(set_up(connection, target, deadline_ns, err));
     *ret_connection = connection;
     connection = NULL;
     return STATUS_OK;
@@ -325,9 +321,7 @@ static enum status collect(PGconn *connection, int64_t deadline_ns, PGresult **r
     enum status failure = STATUS_OK;
 
     for (;;) {
-        enum status status = wait_result(connection, deadline_ns, err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(wait_result(connection, deadline_ns, err));
         PGresult *result = PQgetResult(connection);
         if (result == NULL)
             break;
@@ -377,9 +371,7 @@ enum status pg_query_params(PGconn *connection, const char *sql, int count,
         sent = PQsendQueryParams(connection, sql, count, NULL, values, NULL, NULL, 0);
     if (!sent)
         return lost(connection, err);
-    enum status status = flush(connection, deadline_ns, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(flush(connection, deadline_ns, err));
     return collect(connection, deadline_ns, ret_result, err);
 }
 
@@ -393,10 +385,8 @@ enum status pg_query_text(PGconn *connection, const char *sql, int64_t deadline_
                           size_t size, struct error *err)
 {
     OWNED_PG_RESULT PGresult *result = NULL;
-    enum status status = pg_query(connection, sql, deadline_ns, &result, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(pg_query(connection, sql, deadline_ns, &result, err));
     if (PQntuples(result) < 1 || PQnfields(result) < 1)
         return error_set(err, STATUS_NOT_FOUND, "the query returned no row: %s", sql);
     size_t length = (size_t) PQgetlength(result, 0, 0);
@@ -435,17 +425,13 @@ static enum status begin_copy(PGconn *connection, const char *sql, int64_t deadl
 {
     if (PQsetnonblocking(connection, 1) != 0 || !PQsendQuery(connection, sql))
         return lost(connection, err);
-    enum status status = flush(connection, deadline_ns, err);
-    if (status == STATUS_OK)
-        status = wait_result(connection, deadline_ns, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(flush(connection, deadline_ns, err));
+    TRY(wait_result(connection, deadline_ns, err));
     OWNED_PG_RESULT PGresult *result = PQgetResult(connection);
     if (PQresultStatus(result) == PGRES_COPY_OUT)
         return STATUS_OK;
-    status = check_result(connection, result, err);
-    return status != STATUS_OK ? status
-                               : error_set(err, STATUS_INTERNAL, "not a COPY TO STDOUT: %s", sql);
+    TRY(check_result(connection, result, err));
+    return error_set(err, STATUS_INTERNAL, "not a COPY TO STDOUT: %s", sql);
 }
 
 enum status pg_copy_out(PGconn *connection, const char *sql, int64_t deadline_ns,

@@ -252,14 +252,13 @@ static enum status read_records(struct cursor *cursor)
 {
     uint64_t before = 0;
     bool over = cursor->segment->owed > 0;
-    enum status status = find_next(cursor);
 
-    while (status == STATUS_OK && !over && cursor->at < cursor->length) {
-        status = read_record(cursor, &before, &over);
-        if (status == STATUS_OK)
-            status = find_next(cursor);
+    TRY(find_next(cursor));
+    while (!over && cursor->at < cursor->length) {
+        TRY(read_record(cursor, &before, &over));
+        TRY(find_next(cursor));
     }
-    return status;
+    return STATUS_OK;
 }
 
 /* --- a file ----------------------------------------------------------------------------------- */
@@ -304,21 +303,17 @@ enum status wal_segment_check_after(const struct wal_segment *before, const char
     struct wal_record_part open = {0};
     struct cursor cursor = {.data = data, .length = length, .segment = &segment, .err = err};
     struct page page;
-    enum status status = begin(&cursor, name);
 
-    if (status == STATUS_OK)
-        status = enter_page(&cursor, &page);
-    if (status == STATUS_OK && before != NULL && !segment.overwritten &&
+    TRY(begin(&cursor, name));
+    TRY(enter_page(&cursor, &page));
+    if (before != NULL && !segment.overwritten &&
         wal_segment_follows(before, &segment, NULL) == STATUS_OK)
         open = before->open;
-    if (status == STATUS_OK)
-        status = read_carried(&cursor, open);
-    if (status == STATUS_OK)
-        status = read_records(&cursor);
+    TRY(read_carried(&cursor, open));
+    TRY(read_records(&cursor));
     segment.newest_tli = cursor.timeline;
-    if (status == STATUS_OK)
-        *ret_segment = segment;
-    return status;
+    *ret_segment = segment;
+    return STATUS_OK;
 }
 
 uint32_t wal_segment_sum(const struct wal_segment *segment, const void *data)

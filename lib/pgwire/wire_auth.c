@@ -56,10 +56,8 @@ static enum status begin_scram(struct wire_auth *auth, struct wire_frame *reques
     if (!binds && !has_plain)
         return error_set(err, STATUS_UNSUPPORTED,
                          "the server requires a SASL mechanism other than SCRAM");
-    enum status status = scram_begin(&auth->exchange, binds ? auth->peer.binding : NULL,
-                                     binds ? auth->peer.binding_length : 0, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(scram_begin(&auth->exchange, binds ? auth->peer.binding : NULL,
+                    binds ? auth->peer.binding_length : 0, err));
     const char *name = binds ? plus : plain;
     size_t name_size = strlen(name) + 1, length = strlen(auth->exchange.first);
     buffer_append(out, "p", 1);
@@ -77,10 +75,8 @@ static enum status continue_scram(struct wire_auth *auth, const struct wire_secr
 {
     if (auth->scram != AUTH_BEGUN)
         return error_set(err, STATUS_PROTOCOL, "unexpected SCRAM challenge");
-    enum status status = scram_continue(&auth->exchange, secret->keys, secret->password,
-                                        (const char *) request->data, request->length, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(scram_continue(&auth->exchange, secret->keys, secret->password,
+                       (const char *) request->data, request->length, err));
     wire_put(out, 'p', auth->exchange.final, strlen(auth->exchange.final));
     auth->scram = AUTH_PROVEN;
     return STATUS_OK;
@@ -91,11 +87,9 @@ static enum status end_scram(struct wire_auth *auth, const struct wire_frame *re
 {
     if (auth->scram != AUTH_PROVEN)
         return error_set(err, STATUS_PROTOCOL, "unexpected SCRAM signature");
-    enum status status =
-        scram_verify(&auth->exchange, (const char *) request->data, request->length, err);
-    if (status == STATUS_OK)
-        auth->scram = AUTH_VERIFIED;
-    return status;
+    TRY(scram_verify(&auth->exchange, (const char *) request->data, request->length, err));
+    auth->scram = AUTH_VERIFIED;
+    return STATUS_OK;
 }
 
 static enum status answer_md5(const struct wire_secret *secret, struct wire_frame *request,
@@ -106,10 +100,9 @@ static enum status answer_md5(const struct wire_secret *secret, struct wire_fram
 
     if (!wire_frame_bytes(request, 4, &salt))
         return error_set(err, STATUS_PROTOCOL, "the MD5 authentication request has no salt");
-    enum status status = md5_answer(secret->user, secret->password, salt, answer, err);
-    if (status == STATUS_OK)
-        wire_put(out, 'p', answer, sizeof answer);
-    return status;
+    TRY(md5_answer(secret->user, secret->password, salt, answer, err));
+    wire_put(out, 'p', answer, sizeof answer);
+    return STATUS_OK;
 }
 
 static enum status answer_cleartext(const struct wire_auth *auth, const struct wire_secret *secret,

@@ -352,10 +352,7 @@ static enum status resolve_by_mode(struct arena *arena, const struct target *tar
     struct target_nodes nodes = {
         .nodes = arena_array(arena, topology->node_count + 1, sizeof(struct topology_node *))};
 
-    enum status status = await_late(target, scope, err);
-
-    if (status != STATUS_OK)
-        return status;
+    TRY(await_late(target, scope, err));
     for (size_t i = 0; i < topology->node_count; i++)
         if (fits(target, scope, &topology->nodes[i]))
             nodes.nodes[nodes.count++] = &topology->nodes[i];

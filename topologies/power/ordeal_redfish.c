@@ -28,7 +28,7 @@ static enum status find_node(struct arena *arena, const char *path, const char *
     if (errors.count > 0)
         return error_set(err, STATUS_INVALID, "%s", errors.texts[0]);
     if (status == STATUS_OK && redfish->name == NULL)
-        status = error_set(err, STATUS_NOT_FOUND, "%s has no node %s", path, node);
+        return error_set(err, STATUS_NOT_FOUND, "%s has no node %s", path, node);
     return status;
 }
 

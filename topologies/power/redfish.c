@@ -167,12 +167,9 @@ static enum status read_system(struct action *action, json_t **ret_system, struc
 {
     OWNED_ANSWER struct http_answer answer = {.body = BUFFER(ANSWER_MAX)};
     OWNED_JSON json_t *system = NULL;
-    enum status status = request(action, action->redfish->system, NULL, &answer, err);
 
-    if (status == STATUS_OK)
-        status = json_parse_text(buffer_text(&answer.body), answer.body.length, &system, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(request(action, action->redfish->system, NULL, &answer, err));
+    TRY(json_parse_text(buffer_text(&answer.body), answer.body.length, &system, err));
     if (*json_text(system, "PowerState", "") == '\0') {
         action->transient = action->sent; /* it is null while the controller does not know */
         return error_set(err, STATUS_PROTOCOL, "%s has no PowerState", action->redfish->system);
@@ -253,15 +250,13 @@ static bool needs_reset(const struct action *action, const char *state)
 static enum status advance(struct action *action, struct error *err)
 {
     OWNED_JSON json_t *system = NULL;
-    enum status status = read_system(action, &system, err);
-    const char *state = json_text(system, "PowerState", "");
 
-    if (status != STATUS_OK || strcmp(state, action->word->state) == 0)
-        return status;
+    TRY(read_system(action, &system, err));
+    const char *state = json_text(system, "PowerState", "");
+    if (strcmp(state, action->word->state) == 0)
+        return STATUS_OK;
     if (needs_reset(action, state)) {
-        status = reset(action, system, err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(reset(action, system, err));
         action->accepted = true;
     }
     action->transient = true;

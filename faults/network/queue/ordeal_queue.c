@@ -29,38 +29,33 @@ enum { BOARD_FD = 3, HIGHEST_NICE = -20 };
 static enum status open_queue(const char *text, struct queue *queue, struct error *err)
 {
     int64_t number = 0;
-    enum status status = units_integer(text, &number, err);
 
-    if (status == STATUS_OK && number > UINT16_MAX)
+    TRY(units_integer(text, &number, err));
+    if (number > UINT16_MAX)
         return error_set(err, STATUS_INVALID, "queue number %s is out of range", text);
     queue->number = (uint16_t) number;
-    return status == STATUS_OK ? queue_connect(queue, err) : status;
+    return queue_connect(queue, err);
 }
 
 static enum status check(struct queue *queue, char **arguments, struct error *err)
 {
-    enum status status = queue_connect(queue, err);
-
     (void) arguments;
-    if (status == STATUS_OK)
-        status = queue_check(queue, err);
-    return status == STATUS_OK ? resend_check(err) : status;
+    TRY(queue_connect(queue, err));
+    TRY(queue_check(queue, err));
+    return resend_check(err);
 }
 
 static enum status check_xt(struct queue *queue, char **arguments, struct error *err)
 {
-    enum status status = check(queue, arguments, err);
-
-    return status == STATUS_OK ? queue_check_xt(queue, err) : status;
+    TRY(check(queue, arguments, err));
+    return queue_check_xt(queue, err);
 }
 
 static enum status add_xt(struct queue *queue, char **arguments, struct error *err)
 {
-    enum status status = nft_check_name(arguments[1], err);
-
-    if (status == STATUS_OK)
-        status = open_queue(arguments[0], queue, err);
-    return status == STATUS_OK ? queue_add_xt(queue, arguments[1], err) : status;
+    TRY(nft_check_name(arguments[1], err));
+    TRY(open_queue(arguments[0], queue, err));
+    return queue_add_xt(queue, arguments[1], err);
 }
 
 static enum status read_settings(char **arguments, struct shaper_settings *settings,
@@ -98,14 +93,10 @@ static enum status shape(struct queue *queue, char **arguments, struct burden_bo
                          struct error *err)
 {
     struct shaper_settings settings = {0};
-    enum status status = read_settings(arguments + 1, &settings, err);
 
-    if (status == STATUS_OK)
-        status = open_queue(arguments[0], queue, err);
-    if (status == STATUS_OK)
-        status = queue_bind(queue, settings.delay_ms > 0, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(read_settings(arguments + 1, &settings, err));
+    TRY(open_queue(arguments[0], queue, err));
+    TRY(queue_bind(queue, settings.delay_ms > 0, err));
     int stop_fd = open_stop_signal();
     if (stop_fd < 0)
         return error_system(err, "could not create a signalfd");
