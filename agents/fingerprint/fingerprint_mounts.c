@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: MIT */
 /* Mounts, the loop devices below them, and swap areas. */
-#include <limits.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "agents/fingerprint/fingerprint.h"
@@ -10,8 +7,6 @@
 #include "faults/disk/disk_device.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
-
-enum { LINE_SIZE = 8192 };
 
 static const char own_prefix[] = "ordeal";
 
@@ -127,47 +122,25 @@ enum status fingerprint_mounts(const struct method_call *call, json_t *fingerpri
 /* --- swap ------------------------------------------------------------------------------------ */
 
 /*
- * "/swapfile file 1048572 0 -2": all words but what is used just now. The kernel counts the
- * priorities that nobody asked for downwards and renumbers them: those do not count.
+ * Negative priorities are the kernel's own, and it renumbers them. The swap of a lab comes and goes
+ * with that lab, which need not be the lab of this node.
  */
-static void add_swap(char *line, json_t *swaps)
-{
-    char *words[5] = {NULL};
-    char *rest = line;
-
-    for (int i = 0; i < 5; i++) {
-        rest += strspn(rest, " \t");
-        words[i] = strsep(&rest, " \t\n");
-        if (rest == NULL)
-            return;
-    }
-    const char *name = disk_unescape(words[0]);
-    fingerprint_add(swaps, name,
-                    json_pack("{s:s, s:s, s:s, s:o*}", "type", words[1], "size_kib", words[2],
-                              "priority", words[4][0] == '-' ? "any" : words[4], "_links",
-                              links_of(name)));
-}
-
-/* It comes and goes with that lab, which may be another than the one that has this node. */
-static bool is_of_a_lab(const char *line)
-{
-    static const char labs[] = "/var/lib/ordeal/labs/";
-
-    return strncmp(line, labs, sizeof labs - 1) == 0;
-}
-
 enum status fingerprint_swaps(const struct method_call *call, json_t *fingerprint,
                               struct error *err)
 {
-    OWNED_FILE FILE *file = fopen("/proc/swaps", "re");
+    OWNED_ARENA struct arena *arena = arena_new();
     json_t *swaps = fingerprint_of(fingerprint, "swaps");
-    char line[LINE_SIZE];
-    bool heading = true;
+    struct swap_area *areas = NULL;
+    size_t count = swaps_read(arena, &areas);
 
     (void) call;
     (void) err;
-    for (; file != NULL && fgets(line, sizeof line, file) != NULL; heading = false)
-        if (!heading && !is_of_a_lab(line))
-            add_swap(line, swaps);
+    for (size_t i = 0; i < count; i++)
+        if (!path_is_within(areas[i].path, "/var/lib/ordeal/labs"))
+            fingerprint_add(swaps, areas[i].path,
+                            json_pack("{s:s, s:s, s:s, s:o*}", "type", areas[i].type, "size_kib",
+                                      areas[i].size_kib, "priority",
+                                      areas[i].priority[0] == '-' ? "any" : areas[i].priority,
+                                      "_links", links_of(areas[i].path)));
     return STATUS_OK;
 }

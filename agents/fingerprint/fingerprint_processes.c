@@ -43,42 +43,36 @@ static bool is_above_agent(pid_t pid)
     return process.parent == pid;
 }
 
-static const char *tracer(struct arena *arena, pid_t pid)
+static void add(json_t *found, const struct proc_stat *process, const char *kind)
 {
-    const char *text = fingerprint_text(arena, arena_printf(arena, "/proc/%d/status", (int) pid));
-    const char *line = text == NULL ? NULL : strstr(text, "\nTracerPid:\t");
+    char key[128], status[4096], tracer[16] = "";
 
-    if (line == NULL)
-        return "0";
-    line += strlen("\nTracerPid:\t");
-    return arena_strndup(arena, line, strcspn(line, "\n"));
-}
-
-static void add(json_t *found, const struct proc_stat *process, const char *kind, const char *by)
-{
-    char key[128];
-
+    if (process->state == 't') {
+        proc_read(process->pid, "status", status, sizeof status);
+        const char *line = strstr(status, "\nTracerPid:");
+        if (line == NULL || sscanf(line, " TracerPid: %15s", tracer) != 1)
+            snprintf(tracer, sizeof tracer, "0");
+    }
     snprintf(key, sizeof key, "%d started %" PRIu64, (int) process->pid, process->start_ticks);
     fingerprint_add(found, key,
                     json_pack("{s:s, s:s, s:i, s:s}", "name", process->name, "kind", kind, "_pid",
-                              (int) process->pid, "_tracer", by));
+                              (int) process->pid, "_tracer", tracer));
 }
 
 static void look_at(pid_t pid, json_t *found)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
     struct proc_stat process;
 
     if (!proc_stat(pid, &process))
         return;
     /* a helper of another agent on this host has a parent of its own */
     if (process.state == 'T')
-        add(found, &process, "stopped", "");
+        add(found, &process, "stopped");
     else if (process.state == 't')
-        add(found, &process, "traced", tracer(arena, pid));
+        add(found, &process, "traced");
     else if (process.state != 'Z' && process.parent == 1 && same_link(pid, "exe") &&
              !belongs_to_agent(process) && !is_above_agent(pid))
-        add(found, &process, "orphan", "");
+        add(found, &process, "orphan");
 }
 
 /*

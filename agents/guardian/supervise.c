@@ -47,21 +47,17 @@ static void start_agent(struct guardian *guardian)
     guardian->agent_retry_ns = deadline_in_ms(BACKOFF_MAX_MS);
 }
 
-static void report_end(int status)
-{
-    if (WIFSIGNALED(status))
-        say("the agent was terminated by signal %d", WTERMSIG(status));
-    else
-        say("the agent exited with code %d", WEXITSTATUS(status));
-}
-
 static void on_agent_dead(struct guardian *guardian, void *object, short events)
 {
     int64_t ran_ns = clock_boot_ns() - guardian->agent_started_ns;
 
     (void) object;
     (void) events;
-    report_end(reap_child(&guardian->agent));
+    int status = reap_child(&guardian->agent);
+    if (WIFSIGNALED(status))
+        say("the agent was terminated by signal %d", WTERMSIG(status));
+    else
+        say("the agent exited with code %d", WEXITSTATUS(status));
     bool steady = ran_ns >= STEADY_MS * NS_PER_MS || guardian->agent_backoff_ms == 0;
     int64_t doubled_ms = 2 * guardian->agent_backoff_ms;
     int64_t backoff_ms = steady ? BACKOFF_FIRST_MS : doubled_ms;

@@ -68,10 +68,9 @@ static pid_t read_pid(int fd)
 
 static bool lock_by(int fd, int kind, int64_t deadline_ns)
 {
-    while (flock(fd, kind | LOCK_NB) != 0) {
+    while (flock(fd, kind | LOCK_NB) != 0)
         if (!wait_more(deadline_ns, RETRY_MS))
             return false;
-    }
     return true;
 }
 

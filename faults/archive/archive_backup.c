@@ -19,6 +19,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/kernel/proc.h"
 #include "lib/os/process.h"
 #include "lib/os/program_output.h"
 
@@ -77,12 +78,11 @@ static enum status prepare(const struct fault_context *context, const json_t *va
 
 static int64_t read_by(pid_t pid)
 {
-    char path[48];
+    char text[256];
     int64_t bytes = 0;
 
-    snprintf(path, sizeof path, "/proc/%d/io", (int) pid);
-    OWNED_FILE FILE *file = fopen(path, "re");
-    return file != NULL && fscanf(file, "rchar: %" SCNd64, &bytes) == 1 ? bytes : 0;
+    proc_read(pid, "io", text, sizeof text);
+    return sscanf(text, "rchar: %" SCNd64, &bytes) == 1 ? bytes : 0;
 }
 
 static int64_t read_by_others(const json_t *burden)

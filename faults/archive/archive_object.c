@@ -206,15 +206,14 @@ static enum status move(const struct store *store, const char *from, const char 
     OWNED_ARENA struct arena *arena = arena_new();
 
     if (store->files == NULL) {
-        enum status status = duplicate(store, from, to, err);
-        return status == STATUS_OK ? take_away(store, from, err) : status;
+        TRY(duplicate(store, from, to, err));
+        return take_away(store, from, err);
     }
     if (rename(path_of(arena, store, from), path_of(arena, store, to)) != 0)
         return error_system(err, "could not rename %s", from);
     /* nothing is renamed where both are the same file already */
-    enum status status = take_away(store, from, err);
-    return status == STATUS_OK ? sync_folder(folder_of(arena, path_of(arena, store, to)), err)
-                               : status;
+    TRY(take_away(store, from, err));
+    return sync_folder(folder_of(arena, path_of(arena, store, to)), err);
 }
 
 /* Of "NAME.ordeal-UID" or its claim. */
@@ -312,7 +311,8 @@ static enum status read_head(const struct store *store, const char *name, char h
     OWNED_FD int fd = store->files != NULL ? open(path_of(arena, store, name), O_RDONLY | O_CLOEXEC)
                                            : open("/var/tmp", O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
 
-    TRY(fd >= 0 ? STATUS_OK : error_system(err, "could not open a copy of %s", name));
+    if (fd < 0)
+        return error_system(err, "could not open a copy of %s", name);
     if (store->files == NULL)
         TRY(ask(arena, store, "get", name, path_of_fd(arena, fd), NULL, err));
     ssize_t length = pread(fd, head, HEAD_BYTES, 0);

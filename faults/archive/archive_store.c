@@ -7,8 +7,6 @@
  * node, which asks the store (faults/archive/store_proxy.h). Base backups and restores go on as
  * they were.
  */
-#include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "faults/archive/archive_state.h"
@@ -111,9 +109,9 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *way = NULL, *burden = NULL, *list = NULL;
     OWNED_JSON json_t *server = local_server_json(context), *state = NULL;
+    const char *command = NULL;
 
     TRY(archive_state(server, context->deadline_ns, &state, err));
-    const char *command = NULL;
     TRY(archive_state_command(state, &command, err));
     TRY(store_way_find(context->archive->tool, context->archive->config, &way, err));
     TRY(burden_record(context, BURDEN_NODE, &burden, err));

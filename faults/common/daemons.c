@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "lib/base/array.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 #include "lib/data/json.h"
@@ -117,12 +118,6 @@ static int by_age(const void *left, const void *right)
     return (a->pid > b->pid) - (a->pid < b->pid);
 }
 
-static void append(struct arena *arena, struct daemon_processes *list, struct process_id id)
-{
-    list->items = arena_grow(arena, list->items, list->count, list->count + 1, sizeof id);
-    list->items[list->count++] = id;
-}
-
 /* As pid 1 of a container, Patroni only reaps children and runs the real daemon as one of them. */
 enum status daemon_find(struct arena *arena, const char *name, struct daemon_processes *ret_found,
                         struct error *err)
@@ -137,7 +132,7 @@ enum status daemon_find(struct arena *arena, const char *name, struct daemon_pro
         struct process_id id;
         if (pid > 1 && is_in_namespace(pid, &namespace) &&
             process_identify(pid, &id, NULL) == STATUS_OK && runs(pid, name))
-            append(arena, &found, id);
+            ARRAY_APPEND(arena, found.items, found.count, id);
     }
     if (found.count == 0) {
         error_set(err, STATUS_NOT_FOUND, "no %s process is running on this node", name);
@@ -211,7 +206,7 @@ static struct daemon_processes related_to(struct arena *arena, const struct daem
 
     for (size_t i = 0; i < all->count && postmaster != 0; i++)
         if (related(all->items[i].pid, postmaster))
-            append(arena, &chosen, all->items[i]);
+            ARRAY_APPEND(arena, chosen.items, chosen.count, all->items[i]);
     return chosen;
 }
 

@@ -5,6 +5,7 @@
 
 #include "faults/common/daemons.h"
 #include "faults/common/process_set.h"
+#include "lib/base/array.h"
 #include "lib/base/owned.h"
 #include "lib/os/cgroup.h"
 
@@ -21,9 +22,7 @@ static enum status add_service(struct arena *arena, const char *program, pid_t p
         postmaster != 0 && strcmp(unit_name_of(arena, "", postmaster), service.unit.name) == 0;
     if (pid == postmaster && !service.main)
         return STATUS_OK;
-    services->items =
-        arena_grow(arena, services->items, services->count, services->count + 1, sizeof service);
-    services->items[services->count++] = service;
+    ARRAY_APPEND(arena, services->items, services->count, service);
     return STATUS_OK;
 }
 

@@ -17,6 +17,12 @@
 
 enum tcp_outcome { TCP_SILENT, TCP_UNREACHABLE, TCP_REFUSED, TCP_CONNECTED };
 
+/* A refusal also shows that the host is up. */
+static inline bool tcp_answered(enum tcp_outcome outcome)
+{
+    return outcome == TCP_CONNECTED || outcome == TCP_REFUSED;
+}
+
 struct tcp_probe {
     const char *address; /* IPv4 or IPv6 in numbers */
     int port;

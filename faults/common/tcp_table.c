@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "faults/common/tcp_probe.h"
+#include "lib/base/array.h"
 #include "lib/base/owned.h"
 
 enum { LOCAL = 1, REMOTE = 2, STATE = 3, UID = 7, INODE = 9, FIELDS, WORD_DIGITS = 8 };
@@ -59,22 +60,15 @@ enum status tcp_table_read(struct arena *arena, struct tcp_table *ret_table, str
     static const char *const paths[] = {"/proc/self/net/tcp", "/proc/self/net/tcp6"};
     struct tcp_table table = {0};
     struct tcp_socket socket;
-    size_t capacity = 0;
     char line[512];
 
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
         OWNED_FILE FILE *file = fopen(paths[i], "re");
         if (file == NULL && (i == 0 || errno != ENOENT)) /* a kernel may lack IPv6 */
             return error_system(err, "could not open %s", paths[i]);
-        while (file != NULL && fgets(line, sizeof line, file) != NULL) {
-            if (!parse_line(line, &socket))
-                continue;
-            if (table.count == capacity) {
-                capacity = capacity * 2 + 64;
-                table.items = arena_grow(arena, table.items, table.count, capacity, sizeof socket);
-            }
-            table.items[table.count++] = socket;
-        }
+        while (file != NULL && fgets(line, sizeof line, file) != NULL)
+            if (parse_line(line, &socket))
+                ARRAY_APPEND(arena, table.items, table.count, socket);
     }
     *ret_table = table;
     return STATUS_OK;

@@ -4,7 +4,6 @@
  * server.
  */
 #include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "faults/connections/ramp.h"
@@ -164,11 +163,6 @@ static const int64_t *row_of(const int64_t *numbers, int64_t row)
     return &numbers[RAMP_FIRST_ROW + row * RAMP_COLUMNS];
 }
 
-static json_t *known(int64_t value)
-{
-    return value < 0 ? json_null() : json_integer(value);
-}
-
 static const char *const phase_names[RAMP_PHASES] = {
     [RAMP_BEFORE] = "before",   [RAMP_STEP] = "step",       [RAMP_IDLE] = "idle",
     [RAMP_SELECT] = "SELECT 1", [RAMP_CATALOG] = "catalog", [RAMP_CLOSED] = "closed"};
@@ -190,7 +184,7 @@ static json_t *row_json(const int64_t *row)
 
     for (int i = 0; i < RAMP_COLUMNS; i++)
         if (names[i] != NULL)
-            json_object_set_new(json, names[i], known(row[i]));
+            json_object_set_new(json, names[i], row[i] < 0 ? json_null() : json_integer(row[i]));
     if (row[RAMP_TRICKLE] >= 0)
         json_object_set_new(json, "questions_per_second",
                             json_real((double) row[RAMP_TRICKLE] / 1000));

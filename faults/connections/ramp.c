@@ -34,22 +34,16 @@ struct climb {
     _Atomic int64_t *numbers;
 };
 
-static void tell(const struct climb *climb)
+static void turn(const struct climb *climb, int64_t until_ns)
 {
+    storm_turn(climb->storm, until_ns);
     const struct storm_counts *counts = storm_counts(climb->storm);
-
     atomic_store(&climb->numbers[RAMP_OPEN], (int64_t) counts->open);
     atomic_store(&climb->numbers[RAMP_LOST_SESSIONS], counts->lost);
     atomic_store(&climb->numbers[RAMP_FAILED], counts->failed);
     storm_tell_errors(counts, &climb->numbers[RAMP_FIRST_ERROR]);
     if ((int64_t) counts->open > atomic_load(&climb->numbers[RAMP_REACHED]))
         atomic_store(&climb->numbers[RAMP_REACHED], (int64_t) counts->open);
-}
-
-static void turn(const struct climb *climb, int64_t until_ns)
-{
-    storm_turn(climb->storm, until_ns);
-    tell(climb);
 }
 
 /* --- the server meanwhile -------------------------------------------------------------------- */

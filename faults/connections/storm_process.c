@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "faults/connections/storm_process.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <netdb.h>
 #include <netinet/in.h>

@@ -67,24 +67,6 @@ static int burn(void *argument, struct burden_board *board)
     return 0;
 }
 
-/* The first of them bears the others. */
-static enum status await_workers(const json_t *burden, int64_t workers, int64_t deadline_ns,
-                                 struct error *err)
-{
-    for (;;) {
-        OWNED_ARENA struct arena *arena = arena_new();
-        pid_t *pids = NULL;
-        size_t count = 0;
-
-        TRY(burden_members(arena, burden, &pids, &count, err));
-        if ((int64_t) count >= workers)
-            return STATUS_OK;
-        if (!wait_more(deadline_ns, PACE_MS))
-            return error_set(err, STATUS_TIMEOUT, "only %zu of %" PRId64 " busy processes started",
-                             count, workers);
-    }
-}
-
 static enum status inject(const struct fault_context *context, const json_t *record,
                           struct error *err)
 {
@@ -92,7 +74,18 @@ static enum status inject(const struct fault_context *context, const json_t *rec
     int64_t workers = json_number(record, "workers", 0);
 
     TRY(burden_start(burden, "cpu.burn", burn, &workers, context->deadline_ns, err));
-    return await_workers(burden, workers, context->deadline_ns, err);
+    /* The first worker forks the others. */
+    for (;;) {
+        OWNED_ARENA struct arena *arena = arena_new();
+        pid_t *pids = NULL;
+        size_t count = 0;
+        TRY(burden_members(arena, burden, &pids, &count, err));
+        if ((int64_t) count >= workers)
+            return STATUS_OK;
+        if (!wait_more(context->deadline_ns, PACE_MS))
+            return error_set(err, STATUS_TIMEOUT, "only %zu of %" PRId64 " busy processes started",
+                             count, workers);
+    }
 }
 
 /* --- observe --------------------------------------------------------------------------------- */

@@ -168,11 +168,10 @@ static enum status observe(const struct fault_context *context, const json_t *re
 
     (void) context;
     TRY(group_settings_look(quota, &seen, err));
-    if (seen.in_force > 0)
+    if (seen.in_force > 0) {
         TRY(look(record, json_text(quota, "group", ""), &cpu, err));
-    if (seen.in_force > 0)
         describe(record, &cpu, ret_observation);
-    else
+    } else
         observation_set(ret_observation, EFFECT_ABSENT, json_pack("{s:b}", "over", seen.gone),
                         seen.gone ? "PostgreSQL's cgroup no longer exists"
                                   : "PostgreSQL has its previous CPU quota");

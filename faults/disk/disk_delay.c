@@ -3,7 +3,6 @@
  * disk.delay: each read, write or flush of a volume takes longer, through the device-mapper target
  * delay. The effect is the latency of operations that the fault times itself.
  */
-#include <stdio.h>
 #include <string.h>
 #include <time.h>
 

@@ -8,10 +8,8 @@
  * taken by a child that may hang.
  */
 #include <errno.h>
-#include <fcntl.h>
 #include <linux/capability.h>
 #include <linux/fs.h>
-#include <string.h>
 #include <sys/ioctl.h>
 
 #include "faults/common/needs.h"

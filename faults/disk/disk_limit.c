@@ -181,11 +181,10 @@ static enum status observe(const struct fault_context *context, const json_t *re
         return error_set(err, STATUS_INVALID, "record: no limits");
     TRY(disk_limits_look(record, &seen, err));
 
-    if (seen.in_force > 0)
+    if (seen.in_force > 0) {
         TRY(look(context, record, use, err));
-    if (seen.in_force > 0)
         describe(record, use, ret_observation);
-    else
+    } else
         observation_set(ret_observation, EFFECT_ABSENT, json_pack("{s:b}", "over", seen.count == 0),
                         seen.count == 0 ? "PostgreSQL's cgroup no longer exists"
                                         : "PostgreSQL has its previous disk limits");

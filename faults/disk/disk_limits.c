@@ -177,17 +177,15 @@ enum status disk_limits_restore(const json_t *json, struct error *err)
     {
         struct group_settings_seen seen = {0};
         json_object_set_new(copy, "settings", json_pack("[O]", setting));
-        enum status status = disk_limits_look(copy, &seen, err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(disk_limits_look(copy, &seen, err));
         if (seen.in_force > 0)
             json_array_append(in_force, setting);
     }
     json_object_set(copy, "settings", in_force);
-    enum status status =
-        json_array_size(in_force) > 0 ? group_settings_restore(copy, err) : STATUS_OK;
+    if (json_array_size(in_force) > 0)
+        TRY(group_settings_restore(copy, err));
     /* the drop-in is named after the first disk of the whole record */
-    return status == STATUS_OK ? group_unit_restore(json, err) : status;
+    return group_unit_restore(json, err);
 }
 
 /* --- what came of it ------------------------------------------------------------------------- */

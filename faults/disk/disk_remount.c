@@ -38,15 +38,6 @@ static bool was_read_only(const json_t *record)
            strncmp(json_text(record, "super", ""), "ro", 2) == 0;
 }
 
-static enum status look_mounted(const json_t *record, const char *point,
-                                struct disk_state *ret_state, struct error *err)
-{
-    TRY(disk_look(point, ret_state, err));
-    if (ret_state->health == DISK_READ_ONLY && was_read_only(record))
-        ret_state->health = DISK_ANSWERS;
-    return STATUS_OK;
-}
-
 /*
  * A disk that was taken away does not end its file system by itself: until that has something to
  * write, which an idle one may not have for minutes, it answers from memory. So the device is asked
@@ -59,9 +50,13 @@ static enum status look(const json_t *record, const char *point, struct disk_sta
     struct disk_mount mount;
 
     TRY(disk_find_mount(arena, point, &mount, err));
-    if (strcmp(mount.point, point) != 0 || disk_device_exists(sysfs_of(record), mount.device))
-        return look_mounted(record, point, ret_state, err);
-    *ret_state = (struct disk_state){.health = DISK_FAILS};
+    if (strcmp(mount.point, point) == 0 && !disk_device_exists(sysfs_of(record), mount.device)) {
+        *ret_state = (struct disk_state){.health = DISK_FAILS};
+        return STATUS_OK;
+    }
+    TRY(disk_look(point, ret_state, err));
+    if (ret_state->health == DISK_READ_ONLY && was_read_only(record))
+        ret_state->health = DISK_ANSWERS;
     return STATUS_OK;
 }
 
@@ -235,17 +230,6 @@ static enum status check_daemon(const struct fault_volume *volume, const char *p
     return STATUS_OK;
 }
 
-static enum status check_daemons(const struct fault_context *context,
-                                 const struct fault_volume *volume, const char *point,
-                                 struct error *err)
-{
-    const char *const names[] = {context->ha.process, "etcd", "consul", "haproxy", "pgbouncer"};
-
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        TRY(check_daemon(volume, point, names[i], err));
-    return STATUS_OK;
-}
-
 enum status disk_remount_record(const struct fault_context *context,
                                 const struct fault_volume *volume, json_t **ret_record,
                                 struct error *err)
@@ -258,7 +242,9 @@ enum status disk_remount_record(const struct fault_context *context,
     TRY(clock_boot_id(boot_id, err));
     TRY(disk_find_mount(arena, volume->path, &mount, err));
     TRY(disk_find_dependent(arena, &mount, &dependent, err));
-    TRY(check_daemons(context, volume, mount.point, err));
+    const char *const daemons[] = {context->ha.process, "etcd", "consul", "haproxy", "pgbouncer"};
+    for (size_t i = 0; i < sizeof daemons / sizeof daemons[0]; i++)
+        TRY(check_daemon(volume, mount.point, daemons[i], err));
     if (strcmp(mount.root, "/") != 0)
         return refuse_mount(volume, "it mounts only a part of its file system, ", mount.root, err);
     if (dependent != NULL)
@@ -417,19 +403,6 @@ static enum status mount_as_before(const json_t *record, const char *source, con
     return STATUS_OK;
 }
 
-static enum status expect_answer(const char *point, struct error *err)
-{
-    struct disk_state state;
-
-    TRY(disk_look(point, &state, err));
-    if (state.health != DISK_FAILS)
-        return STATUS_OK;
-    error_set(err, STATUS_CONFLICT, "%s was remounted but still fails every access", point);
-    error_hint(err,
-               "Stop the container or service whose mount namespace still has the volume mounted.");
-    return STATUS_CONFLICT;
-}
-
 /* Nobody holds it any more, and its device stays. */
 static enum status release(const json_t *record, const char *point, int64_t deadline_ns,
                            struct error *err)
@@ -469,7 +442,14 @@ static enum status mount_from(const json_t *record, const char *source, const ch
         return STATUS_NOT_FOUND;
     }
     TRY(mount_as_before(record, source, point, err));
-    return expect_answer(point, err);
+    struct disk_state state;
+    TRY(disk_look(point, &state, err));
+    if (state.health != DISK_FAILS)
+        return STATUS_OK;
+    error_set(err, STATUS_CONFLICT, "%s was remounted but still fails every access", point);
+    error_hint(err,
+               "Stop the container or service whose mount namespace still has the volume mounted.");
+    return STATUS_CONFLICT;
 }
 
 enum status disk_mount_again(const json_t *record, struct error *err)

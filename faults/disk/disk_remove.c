@@ -6,10 +6,8 @@
  * Everything on that controller goes, so it must hold nothing but the volume. What comes back may
  * have another name: the disk is found by its wwid.
  */
-#include <errno.h>
 #include <fcntl.h>
 #include <linux/capability.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "faults/common/needs.h"
@@ -35,14 +33,14 @@ static enum status check_alone(struct arena *arena, const char *sysfs, const cha
     const char *other = nvme_user(arena, sysfs, controller);
     struct disk_mount *mounts = NULL;
     size_t count = 0;
-    enum status status = disk_read_mounts(arena, &mounts, &count, err);
 
+    TRY(disk_read_mounts(arena, &mounts, &count, err));
     for (size_t i = 0; i < count && other == NULL; i++)
         if (strcmp(mounts[i].device, own->device) != 0 &&
             nvme_has(sysfs, controller, mounts[i].device))
             other = mounts[i].point;
-    if (status != STATUS_OK || other == NULL)
-        return status;
+    if (other == NULL)
+        return STATUS_OK;
     error_set(err, STATUS_UNSUPPORTED, "the controller of %s also serves %s", own->point, other);
     error_hint(err, "Use disk.shutdown, or give PostgreSQL its own NVMe device.");
     return STATUS_UNSUPPORTED;
@@ -121,11 +119,10 @@ static enum status search_bus(const json_t *record, int64_t deadline_ns, struct 
     if (disk_remount_source(arena, record) != NULL)
         return STATUS_OK;
     TRY(tell(arena_printf(arena, "%s/bus/pci", json_text(record, "sysfs", "")), "rescan", err));
-    while (disk_remount_source(arena, record) == NULL) {
+    while (disk_remount_source(arena, record) == NULL)
         if (!wait_more(deadline_ns, LOOK_MS))
             return error_set(err, STATUS_TIMEOUT, "NVMe controller %s did not reappear on the bus",
                              json_text(json_object_get(record, "disk"), "is", "?"));
-    }
     return STATUS_OK;
 }
 

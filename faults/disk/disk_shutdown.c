@@ -6,10 +6,7 @@
  * is no way back but to mount it again, which undo does, after it has ended a PostgreSQL that still
  * runs on the dead volume.
  */
-#include <errno.h>
-#include <fcntl.h>
 #include <linux/capability.h>
-#include <string.h>
 
 #include "faults/common/needs.h"
 #include "faults/disk/disk_remount.h"

@@ -2,7 +2,6 @@
 #include "faults/disk/disk_table.h"
 
 #include <linux/capability.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -13,7 +12,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 
-enum { SUSPENSION_MS = 5000, POLL_MS = 20, LINE_SIZE = 8192 };
+enum { SUSPENSION_MS = 5000, POLL_MS = 20 };
 
 static const char *const types[] = {"xfs", "ext4", NULL};
 
@@ -25,33 +24,6 @@ static enum status advise_layer(struct error *err)
                     "unmount it, run dmsetup create pgdata --table \"0 $(blockdev --getsz DEVICE) "
                     "linear DEVICE 0\" and mount /dev/mapper/pgdata.");
     return STATUS_UNSUPPORTED;
-}
-
-static enum status find_layer(struct arena *arena, const struct fault_volume *volume, dev_t number,
-                              struct mapper_device *ret_device, struct error *err)
-{
-    enum status status = mapper_read(arena, number, ret_device, err);
-
-    if (status != STATUS_NOT_FOUND)
-        return status;
-    error_set(err, STATUS_UNSUPPORTED, "volume %s (%s) has no device-mapper layer%s", volume->name,
-              volume->path, mapper_available() ? "" : ", and this kernel has no device-mapper");
-    return advise_layer(err);
-}
-
-static enum status check_linear(const struct fault_volume *volume,
-                                const struct mapper_device *device, struct error *err)
-{
-    for (size_t i = 0; i < json_array_size(device->live); i++) {
-        const char *target = json_text(json_array_get(device->live, i), "target", "");
-        if (strcmp(target, "linear") == 0)
-            continue;
-        error_set(err, STATUS_UNSUPPORTED,
-                  "volume %s (%s) has the device-mapper target %s; only linear is supported",
-                  volume->name, volume->path, target);
-        return advise_layer(err);
-    }
-    return STATUS_OK;
 }
 
 static enum status check_usable(const struct mapper_device *device, const char *target,
@@ -82,14 +54,13 @@ static bool is_on(const char *path, dev_t number)
 
 static bool has_swap_file(dev_t number)
 {
-    OWNED_FILE FILE *swaps = fopen("/proc/swaps", "re");
-    char line[LINE_SIZE];
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct swap_area *areas = NULL;
+    size_t count = swaps_read(arena, &areas);
 
-    while (swaps != NULL && fgets(line, sizeof line, swaps) != NULL) {
-        line[strcspn(line, " \t")] = '\0';
-        if (line[0] == '/' && is_on(disk_unescape(line), number))
+    for (size_t i = 0; i < count; i++)
+        if (is_on(areas[i].path, number))
             return true;
-    }
     return false;
 }
 
@@ -112,8 +83,23 @@ static enum status check_volume(struct arena *arena, const struct fault_volume *
                                 dev_t number, struct mapper_device *ret_device, struct error *err)
 {
     TRY(needs_capability(CAP_SYS_ADMIN, "CAP_SYS_ADMIN", err));
-    TRY(find_layer(arena, volume, number, ret_device, err));
-    TRY(check_linear(volume, ret_device, err));
+    enum status status = mapper_read(arena, number, ret_device, err);
+    if (status == STATUS_NOT_FOUND) {
+        error_set(err, STATUS_UNSUPPORTED, "volume %s (%s) has no device-mapper layer%s",
+                  volume->name, volume->path,
+                  mapper_available() ? "" : ", and this kernel has no device-mapper");
+        return advise_layer(err);
+    }
+    TRY(status);
+    for (size_t i = 0; i < json_array_size(ret_device->live); i++) {
+        const char *target = json_text(json_array_get(ret_device->live, i), "target", "");
+        if (strcmp(target, "linear") == 0)
+            continue;
+        error_set(err, STATUS_UNSUPPORTED,
+                  "volume %s (%s) has the device-mapper target %s; only linear is supported",
+                  volume->name, volume->path, target);
+        return advise_layer(err);
+    }
     TRY(disk_check_type(volume, types, "tested through device-mapper", err));
     return check_independent(volume, number, err);
 }

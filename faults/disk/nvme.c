@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "faults/disk/nvme.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -12,6 +10,7 @@
 #include "faults/disk/disk_device.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
+#include "lib/kernel/mounts.h"
 
 enum { HOLDER_DEPTH = 5 };
 
@@ -64,19 +63,19 @@ static const char *find_holder(struct arena *arena, const char *folder, int dept
     return found;
 }
 
-/* The first word of each line is the name of a device or a file. */
 static const char *find_swap(struct arena *arena, const char *sysfs, const char *controller)
 {
-    OWNED_FILE FILE *file = fopen("/proc/swaps", "re");
-    char name[PATH_MAX], line[PATH_MAX + 128], device[32];
+    struct swap_area *areas = NULL;
+    size_t count = swaps_read(arena, &areas);
+    char device[32];
     struct stat info;
 
-    while (file != NULL && fgets(line, sizeof line, file) != NULL) {
-        if (sscanf(line, "%4095s", name) != 1 || stat(name, &info) != 0 || !S_ISBLK(info.st_mode))
+    for (size_t i = 0; i < count; i++) {
+        if (stat(areas[i].path, &info) != 0 || !S_ISBLK(info.st_mode))
             continue;
         snprintf(device, sizeof device, "%u:%u", major(info.st_rdev), minor(info.st_rdev));
         if (nvme_has(sysfs, controller, device))
-            return arena_printf(arena, "swap on %s", name);
+            return arena_printf(arena, "swap on %s", areas[i].path);
     }
     return NULL;
 }

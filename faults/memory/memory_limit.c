@@ -348,11 +348,9 @@ static enum status observe(const struct fault_context *context, const json_t *re
     TRY(group_settings_look(limits, &seen, err));
     if (!seen.gone)
         TRY(disk_limits_look(json_object_get(record, "reads"), &seen, err));
-    if (seen.in_force > 0)
-        TRY(look_at_reads(context, record, &use, err));
-    if (seen.in_force > 0)
-        TRY(cgroup_memory(json_text(limits, "group", ""), &now, err));
     if (seen.in_force > 0) {
+        TRY(look_at_reads(context, record, &use, err));
+        TRY(cgroup_memory(json_text(limits, "group", ""), &now, err));
         describe(record, &now, seen.in_force == seen.count, ret_observation);
         if (!context->undone)
             describe_reads(record, &use, ret_observation);

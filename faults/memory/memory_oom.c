@@ -9,8 +9,6 @@
  */
 #include <errno.h>
 #include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -70,13 +68,6 @@ static enum status validate(const json_t *values, struct error *err)
 
 /* --- the chosen process ---------------------------------------------------------------------- */
 
-/* Its name, without the line end; "" when it is gone. */
-static void read_comm(pid_t pid, char name[COMM_SIZE])
-{
-    proc_read(pid, "comm", name, COMM_SIZE);
-    name[strcspn(name, "\n")] = '\0';
-}
-
 /* The oldest of that name: a service's main process comes before its workers. */
 static enum status find_named(const char *wanted, struct process_id *ret_id, struct error *err)
 {
@@ -85,7 +76,8 @@ static enum status find_named(const char *wanted, struct process_id *ret_id, str
     char name[COMM_SIZE];
 
     for (pid_t pid; (pid = proc_next(proc)) != 0;) {
-        read_comm(pid, name);
+        proc_read(pid, "comm", name, sizeof name);
+        name[strcspn(name, "\n")] = '\0';
         if (strcmp(name, wanted) == 0 && process_identify(pid, &id, NULL) == STATUS_OK &&
             (oldest.pid == 0 || id.start_ticks < oldest.start_ticks))
             oldest = id;
@@ -226,11 +218,6 @@ static json_t *without_sessions(struct pg_processes *all)
     return process_set_to_json(all);
 }
 
-static json_t *id_json(struct process_id id)
-{
-    return process_id_to_json(id);
-}
-
 static enum status prepare(const struct fault_context *context, const json_t *values,
                            json_t **ret_record, struct error *err)
 {
@@ -247,7 +234,7 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     TRY(pg_processes_list(arena, context->data_directory, &all, err));
     record = process_record(context, json_text(values, "process", ""), without_sessions(&all));
     json_object_set_new(record, "name", json_string(json_text(values, "name", "")));
-    json_object_set_new(record, "chosen", id_json(chosen));
+    json_object_set_new(record, "chosen", process_id_to_json(chosen));
     forecast_service(context, values, &service);
     json_object_set_new(record, "unit_stops", json_boolean((service.impact & IMPACT_SERVER) != 0));
     TRY(oom_log_position(&position, err));
@@ -260,11 +247,6 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     json_object_set_new(record, "burden", burden);
     *ret_record = json_incref(record);
     return STATUS_OK;
-}
-
-static struct process_id chosen_of(const json_t *record)
-{
-    return process_id_from_json(json_object_get(record, "chosen"));
 }
 
 /* --- inject and undo ------------------------------------------------------------------------- */
@@ -442,7 +424,8 @@ static void describe(const json_t *record, const struct oom_kill *kills, size_t 
 
     if (count == 0)
         observation_set(observation, EFFECT_ABSENT, numbers, "the OOM killer killed no process");
-    else if (is_as_chosen(kills, count, &wrong) && !process_alive(chosen_of(record)))
+    else if (is_as_chosen(kills, count, &wrong) &&
+             !process_alive(process_id_from_json(json_object_get(record, "chosen"))))
         observation_set(observation, EFFECT_ACTIVE, numbers, "the OOM killer killed %s%s; %s",
                         chosen, count > 1 ? ", then the fault's helper process" : "",
                         reaction_text(record, reaction));

@@ -260,16 +260,16 @@ static enum status measure_base(const struct set_point *point, const struct pres
 {
     int64_t begun_ns = clock_boot_ns(), until_ns = begun_ns + BASE_MS * NS_PER_MS;
     double first = 0, last = 0;
-    enum status status = pressure_gauge_once(point->measure, group, &first, err);
 
+    TRY(pressure_gauge_once(point->measure, group, &first, err));
     *ret_value = first;
-    if (status != STATUS_OK || point->law == PRESSURE_LEVEL)
-        return status;
+    if (point->law == PRESSURE_LEVEL)
+        return STATUS_OK;
     sleep_until(until_ns); /* the time over which is measured */
     int64_t ended_ns = clock_boot_ns();
-    status = pressure_gauge_once(point->measure, group, &last, err);
+    TRY(pressure_gauge_once(point->measure, group, &last, err));
     *ret_value = (last - first) * (double) NS_PER_SECOND / (double) (ended_ns - begun_ns);
-    return status;
+    return STATUS_OK;
 }
 
 /* "19.8 MiB/s", "10.2 %", "612 MiB" */
@@ -516,8 +516,8 @@ static enum status undo(const struct fault_context *context, const json_t *recor
     struct pressure pressure = {0};
 
     TRY(read_record(record, &pressure, err));
-    TRY(burden_end(pressure.burden, context->deadline_ns,
-                   err)); /* first: without the limit it could grow */
+    /* first: without the limit it could grow */
+    TRY(burden_end(pressure.burden, context->deadline_ns, err));
     return pressure.limits != NULL ? group_settings_restore(pressure.limits, err) : STATUS_OK;
 }
 

@@ -5,11 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/base/array.h"
 #include "lib/base/owned.h"
 #include "lib/kernel/kmsg.h"
 #include "lib/os/cgroup_values.h"
-
-enum { FIRST_ROOM = 8 };
 
 static enum status open_log(int *ret_fd, struct error *err)
 {
@@ -137,20 +136,16 @@ enum status oom_log_read(struct arena *arena, const struct oom_query *query,
     struct kmsg_record record;
     struct oom_kill *kills = NULL, kill;
     enum place *places = NULL, place;
-    size_t count = 0, room = 0, kept = 0;
+    size_t count = 0, kept = 0;
 
     TRY(open_log(&fd, err));
     while (kmsg_next(fd, &record)) {
         if (record.sequence < query->position ||
             !take_line(&reading, record.message, &kill, &place))
             continue;
-        if (count == room) {
-            room = room == 0 ? FIRST_ROOM : 2 * room;
-            kills = arena_grow(arena, kills, count, room, sizeof *kills);
-            places = arena_grow(arena, places, count, room, sizeof *places);
-        }
-        kills[count] = kill;
-        places[count++] = place;
+        places = array_extend(arena, places, count, sizeof place);
+        places[count] = place;
+        ARRAY_APPEND(arena, kills, count, kill);
     }
     int64_t unplaced = count_unplaced(query, places, count);
     for (size_t i = 0; i < count; i++)

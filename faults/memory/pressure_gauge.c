@@ -64,11 +64,6 @@ static const struct place places[] = {
     [MEASURE_HOST_OOM_KILLS] = {NULL, {"/proc/vmstat"}, {"oom_kill"}},
 };
 
-static size_t version_index(const struct place *place)
-{
-    return place->controller != NULL && cgroup_version() == CGROUP_V2;
-}
-
 static bool is_stall(enum pressure_measure measure)
 {
     return measure == MEASURE_PSI_SOME || measure == MEASURE_PSI_FULL;
@@ -107,7 +102,7 @@ enum status pressure_gauge_open(struct pressure_gauge *gauge, enum pressure_meas
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const struct place *place = &places[measure];
-    size_t version = version_index(place);
+    size_t version = place->controller != NULL && cgroup_version() == CGROUP_V2;
     double ignored;
 
     *gauge = (struct pressure_gauge){

@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "faults/memory/pressure_process.h"
 
-#include <errno.h>
 #include <sys/param.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "faults/memory/oom_log.h"

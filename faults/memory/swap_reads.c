@@ -1,12 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "faults/memory/swap_reads.h"
 
-#include <inttypes.h>
-#include <limits.h>
-#include <stdbool.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
@@ -35,13 +30,11 @@ static enum status add_hidden(const char *sysfs, const char *area, json_t *disks
     return status;
 }
 
-static enum status add_area(const char *sysfs, char *line, json_t *disks, struct error *err)
+static enum status add_area(const char *sysfs, const char *area, json_t *disks, struct error *err)
 {
     char device[DEVICE_SIZE];
     struct stat info;
 
-    line[strcspn(line, " \t")] = '\0';
-    const char *area = disk_unescape(line);
     if (stat(area, &info) != 0)
         return add_hidden(sysfs, area, disks, err);
     dev_t number = S_ISBLK(info.st_mode) ? info.st_rdev : info.st_dev;
@@ -50,31 +43,22 @@ static enum status add_area(const char *sysfs, char *line, json_t *disks, struct
     return STATUS_OK;
 }
 
-/* Each disk once, however many areas it has. */
-static enum status find_disks(const char *sysfs, json_t *disks, struct error *err)
-{
-    OWNED_FILE FILE *areas = fopen("/proc/swaps", "re");
-    OWNED_MEMORY char *line = NULL;
-    size_t size = 0, count = 0;
-
-    while (areas != NULL && getline(&line, &size, areas) > 0)
-        if (count++ > 0) /* after the heading */
-            TRY(add_area(sysfs, line, disks, err));
-    if (json_object_size(disks) > 0)
-        return STATUS_OK;
-    error_set(err, STATUS_UNSUPPORTED,
-              count > 1 ? "swap is not on a disk whose reads can be limited"
-                        : "this node has no swap");
-    error_hint(err, "Add a swap partition or a swap file on ext4 or XFS, or omit swap-reads.");
-    return STATUS_UNSUPPORTED;
-}
-
 enum status swap_reads_record(const char *group, const char *sysfs, int64_t per_second,
                               json_t **ret_json, struct error *err)
 {
-    OWNED_JSON json_t *disks = json_object();
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_JSON json_t *disks = json_object(); /* each disk once, however many areas it has */
+    struct swap_area *areas = NULL;
+    size_t count = swaps_read(arena, &areas);
 
-    TRY(find_disks(sysfs != NULL ? sysfs : "/sys", disks, err));
-    return disk_limits_record(group, disks, (const int64_t[DISK_LIMITS]){per_second}, ret_json,
-                              err);
+    for (size_t i = 0; i < count; i++)
+        TRY(add_area(sysfs != NULL ? sysfs : "/sys", areas[i].path, disks, err));
+    if (json_object_size(disks) > 0)
+        return disk_limits_record(group, disks, (const int64_t[DISK_LIMITS]){per_second}, ret_json,
+                                  err);
+    error_set(err, STATUS_UNSUPPORTED,
+              count > 0 ? "swap is not on a disk whose reads can be limited"
+                        : "this node has no swap");
+    error_hint(err, "Add a swap partition or a swap file on ext4 or XFS, or omit swap-reads.");
+    return STATUS_UNSUPPORTED;
 }

@@ -2,7 +2,6 @@
 #include "faults/network/impairment.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 
 #include "faults/common/tcp_probe.h"
 #include "faults/network/netem.h"
@@ -297,7 +296,9 @@ enum status impairment_observe(const struct fault_context *context, const json_t
     bool selects = false;
     int64_t missed = 0;
 
-    TRY(backend == NULL ? STATUS_INVALID : find_table(&impairment, &selects, &missed, err));
+    if (backend == NULL)
+        return STATUS_INVALID;
+    TRY(find_table(&impairment, &selects, &missed, err));
     TRY(backend->count(&impairment, &counts, err));
     if (missed > 0)
         observation_set(ret_observation, EFFECT_PARTIAL, NULL,

@@ -116,31 +116,7 @@ static enum status add_qdisc(struct arena *arena, const struct impairment *impai
                  impairment->deadline_ns, err);
 }
 
-/* Without addresses, they send nothing of their own that netem would count. */
-static enum status add_devices(struct arena *arena, const struct netem *netem, struct error *err)
-{
-    const char *commands = arena_printf(
-        arena,
-        "link add name %s mtu 65535 gso_max_segs 1 type veth peer name %s mtu 65535\n"
-        "link set dev %s arp off multicast off addrgenmode none\n"
-        "link set dev %s arp off multicast off addrgenmode none\n"
-        "link set dev %s up\nlink set dev %s up\n",
-        netem->entry, netem->shaper, netem->entry, netem->shaper, netem->entry, netem->shaper);
-
-    return batch("ip", commands, netem->impairment->deadline_ns, err);
-}
-
 /* --- the table of the family netdev ---------------------------------------------------------- */
-
-static void write_removal(const char *table, struct buffer *script)
-{
-    buffer_printf(script, "table netdev %s\ndelete table netdev %s\n", table, table);
-}
-
-static const char *family_word(const char *address)
-{
-    return tcp_address_family(address) == AF_INET6 ? "ip6" : "ip";
-}
 
 /* A veth resets the priority, by which the host's qdisc may classify: a map keeps it by flow. */
 static void write_egress(const struct netem *netem, size_t index, const char *address,
@@ -150,7 +126,7 @@ static void write_egress(const struct netem *netem, size_t index, const char *ad
                   "chain out_%zu {\ntype filter hook egress device \"%s\" priority %d;\n"
                   "meta mark & %#x != 0 %s daddr %s goto divert\n}\n",
                   index, device, EGRESS_PRIORITY + (int) netem->impairment->kind, netem->mark,
-                  family_word(address), address);
+                  nft_family(address), address);
 }
 
 static void write_detour(const struct netem *netem, struct buffer *script)
@@ -178,7 +154,7 @@ static enum status add_table(const struct netem *netem, struct error *err)
     buffer_printf(&script, "table netdev %s {\n", netem->impairment->table);
     write_detour(netem, &script);
     json_object_foreach(routes, address, device)
-        buffer_printf(&script, "%s daddr %s fwd to \"%s\"\n", family_word(address), address,
+        buffer_printf(&script, "%s daddr %s fwd to \"%s\"\n", nft_family(address), address,
                       json_string_value(device));
     buffer_puts(&script, "}\n");
     json_object_foreach(routes, address, device)
@@ -190,7 +166,15 @@ static enum status add_table(const struct netem *netem, struct error *err)
 /* Everything but the selection, so no packet takes the detour yet. */
 static enum status add_detour(struct arena *arena, const struct netem *netem, struct error *err)
 {
-    TRY(add_devices(arena, netem, err));
+    /* Without addresses, the devices send nothing of their own that netem would count. */
+    const char *commands = arena_printf(
+        arena,
+        "link add name %s mtu 65535 gso_max_segs 1 type veth peer name %s mtu 65535\n"
+        "link set dev %s arp off multicast off addrgenmode none\n"
+        "link set dev %s arp off multicast off addrgenmode none\n"
+        "link set dev %s up\nlink set dev %s up\n",
+        netem->entry, netem->shaper, netem->entry, netem->shaper, netem->entry, netem->shaper);
+    TRY(batch("ip", commands, netem->impairment->deadline_ns, err));
     TRY(add_qdisc(arena, netem->impairment, netem->shaper, err));
     return add_table(netem, err);
 }
@@ -282,7 +266,7 @@ static void write_marking(const struct netem *netem, struct buffer *rules)
 
     json_object_foreach(routes, address, device)
         buffer_printf(rules, "%s daddr %s oif \"%s\" meta mark set meta mark | %#x accept\n",
-                      family_word(address), address, json_string_value(device), netem->mark);
+                      nft_family(address), address, json_string_value(device), netem->mark);
     buffer_puts(rules, "counter name \"" IMPAIRMENT_MISSED "\"\n");
 }
 
@@ -342,7 +326,8 @@ static enum status remove_detour(struct arena *arena, const struct netem *netem,
     OWNED_BUFFER struct buffer script = BUFFER(SCRIPT_MAX);
     int64_t deadline_ns = netem->impairment->deadline_ns;
 
-    write_removal(netem->impairment->table, &script);
+    buffer_printf(&script, "table netdev %s\ndelete table netdev %s\n", netem->impairment->table,
+                  netem->impairment->table);
     TRY(nft_apply(buffer_text(&script), deadline_ns, err));
     if (if_nametoindex(netem->entry) == 0)
         return STATUS_OK;

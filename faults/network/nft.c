@@ -4,7 +4,9 @@
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
 
+#include "faults/common/tcp_probe.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
@@ -120,4 +122,9 @@ size_t nft_count(const json_t *objects, const char *kind)
     for (size_t i = 0; i < json_array_size(objects); i++)
         count += json_object_get(json_array_get(objects, i), kind) != NULL;
     return count;
+}
+
+const char *nft_family(const char *address)
+{
+    return tcp_address_family(address) == AF_INET6 ? "ip6" : "ip";
 }

@@ -36,5 +36,7 @@ MUST_CHECK enum status nft_list(const char *table, int64_t deadline_ns, json_t *
 /* Packets of a named counter; -1 when the list has none of that name. */
 int64_t nft_packets(const json_t *objects, const char *counter);
 size_t nft_count(const json_t *objects, const char *kind); /* "rule", "chain" */
+/* "ip" or "ip6", for a numeric address. */
+const char *nft_family(const char *address);
 
 #endif

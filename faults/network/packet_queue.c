@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "faults/network/packet_queue.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <signal.h>
@@ -129,13 +128,13 @@ static enum status start_reader(struct arena *arena, const struct impairment *im
     return await_reader(impairment, err);
 }
 
-/* The nft command cannot write a rule with an xtables target, so ordeal-queue adds that one. */
-static enum status add_rules(struct arena *arena, const struct impairment *impairment,
-                             struct error *err)
+static enum status start(const struct impairment *impairment, struct error *err)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    TRY(start_reader(arena, impairment, err));
     const char *number = number_of(arena, plan_of(impairment)), *rules = "";
     bool xt = json_flag(plan_of(impairment), "xt", false);
-
     if (impairment->kind == IMPAIR_DELAY)
         rules = arena_printf(arena, "meta skgid %d accept\n", QUEUE_GROUP);
     if (!xt)
@@ -143,15 +142,8 @@ static enum status add_rules(struct arena *arena, const struct impairment *impai
     TRY(impairment_select(impairment, "output", PRIORITY, rules, err));
     if (!xt)
         return STATUS_OK;
+    /* The nft command cannot write a rule with an xtables target, so ordeal-queue adds that one. */
     return run_program("add-xt", number, impairment->table, impairment->deadline_ns, err);
-}
-
-static enum status start(const struct impairment *impairment, struct error *err)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-
-    TRY(start_reader(arena, impairment, err));
-    return add_rules(arena, impairment, err);
 }
 
 /* --- count and stop -------------------------------------------------------------------------- */

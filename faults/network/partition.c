@@ -3,7 +3,6 @@
 
 #include <linux/capability.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 
@@ -125,11 +124,6 @@ static enum status read_record(struct arena *arena, const json_t *record,
 
 /* --- the ruleset ----------------------------------------------------------------------------- */
 
-static const char *family_word(const char *address)
-{
-    return tcp_address_family(address) == AF_INET6 ? "ip6" : "ip";
-}
-
 static void write_verdict(const struct partition *partition, const char *match, const char *counter,
                           struct buffer *script)
 {
@@ -154,7 +148,7 @@ static void write_peer(const struct partition *partition, const struct peer *pee
     if (peer->kind == PEER_LOCAL)
         snprintf(host, sizeof host, "%s \"lo\"", input ? "iif" : "oif");
     else
-        snprintf(host, sizeof host, "%s %s %s", family_word(peer->address),
+        snprintf(host, sizeof host, "%s %s %s", nft_family(peer->address),
                  input ? "saddr" : "daddr", peer->address);
     if (partition->port == 0) {
         write_verdict(partition, host, counter, script);
@@ -174,7 +168,7 @@ static void write_chain(const struct partition *partition, bool input, struct bu
     buffer_printf(script, "chain %s {\ntype filter hook %s priority %d; policy accept;\n", word,
                   input ? "input" : partition->hook, partition->priority);
     buffer_printf(script, "%s %s %s tcp %s %d counter name \"control_%s\" accept\n",
-                  family_word(partition->control_address), side, partition->control_address,
+                  nft_family(partition->control_address), side, partition->control_address,
                   input ? "dport" : "sport", partition->control_port, word);
     ssh_hops_write(partition->hops, script);
     /* as ARP is not touched, so its sister: the exempted connection may need it */
@@ -228,27 +222,21 @@ static void write_objects(const struct partition *partition, struct buffer *scri
         write_chain(partition, false, script);
 }
 
-static enum status write_ruleset(const struct partition *partition, struct buffer *script,
-                                 struct error *err)
-{
-    nft_write_removal(partition->table, script);
-    buffer_printf(script, "table inet %s {\n", partition->table);
-    write_objects(partition, script);
-    buffer_puts(script, "}\n");
-    virtual_ip_write(partition->table, partition->virtual_ip, script);
-    if (script->overflow)
-        return error_set(err, STATUS_INVALID, "too many peers: the ruleset exceeds %d bytes",
-                         SCRIPT_MAX);
-    return STATUS_OK;
-}
-
 static enum status write_script(const json_t *record, struct buffer *script, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct partition partition;
 
     TRY(read_record(arena, record, &partition, err));
-    return write_ruleset(&partition, script, err);
+    nft_write_removal(partition.table, script);
+    buffer_printf(script, "table inet %s {\n", partition.table);
+    write_objects(&partition, script);
+    buffer_puts(script, "}\n");
+    virtual_ip_write(partition.table, partition.virtual_ip, script);
+    if (script->overflow)
+        return error_set(err, STATUS_INVALID, "too many peers: the ruleset exceeds %d bytes",
+                         SCRIPT_MAX);
+    return STATUS_OK;
 }
 
 enum status partition_write_selection(const json_t *record, const struct partition_chain *chain,
@@ -339,17 +327,6 @@ static enum status add_peers(const struct fault_context *context,
     return error_set(err, STATUS_INVALID, "peers: the only peer is %s itself", context->node);
 }
 
-static enum status add_ssh(const struct fault_context *context, json_t *record, struct error *err)
-{
-    int ssh_port = context_ssh_port(context, context->node);
-
-    if (ssh_port > 0)
-        json_object_set_new(
-            record, "witness_port",
-            json_integer(context->data_directory != NULL ? context->database_port : ssh_port));
-    return ssh_hops_record(context, record, err);
-}
-
 static bool reaches_no_node(const struct fault_context *context,
                             const struct partition_order *order, const json_t *peers)
 {
@@ -397,7 +374,12 @@ enum status partition_record(const struct fault_context *context,
     }
     if (order->dcs_only)
         TRY(dcs_link_record(context, record, err));
-    TRY(add_ssh(context, record, err));
+    int ssh_port = context_ssh_port(context, context->node);
+    if (ssh_port > 0)
+        json_object_set_new(
+            record, "witness_port",
+            json_integer(context->data_directory != NULL ? context->database_port : ssh_port));
+    TRY(ssh_hops_record(context, record, err));
     *ret_record = json_incref(record);
     return STATUS_OK;
 }
@@ -479,11 +461,6 @@ static enum status probe_peers(struct arena *arena, const struct partition *part
     return tcp_probe_all(probes, partition->count, PROBE_MS, err);
 }
 
-static bool has_answered(enum tcp_outcome outcome)
-{
-    return outcome == TCP_CONNECTED || outcome == TCP_REFUSED;
-}
-
 /* The database's port comes first, because sshd logs a connection without a login. */
 static enum status find_other_port(const struct fault_context *context,
                                    const struct partition *partition, const struct peer *peer,
@@ -491,17 +468,16 @@ static enum status find_other_port(const struct fault_context *context,
 {
     const int ports[] = {partition->database_port, context_ssh_port(context, peer->name)};
     enum tcp_outcome outcome = TCP_SILENT;
-    enum status status = STATUS_OK;
 
-    for (size_t i = 0; i < 2 && status == STATUS_OK && !has_answered(outcome); i++) {
+    for (size_t i = 0; i < 2 && !tcp_answered(outcome); i++) {
         if (ports[i] == 0 ||
             ssh_hops_include(partition->hops, partition->address, peer->address, ports[i]))
             continue;
-        status = tcp_probe(peer->address, ports[i], PROBE_MS, &outcome, err);
-        if (has_answered(outcome))
+        TRY(tcp_probe(peer->address, ports[i], PROBE_MS, &outcome, err));
+        if (tcp_answered(outcome))
             json_object_set_new(item, "probe_port", json_integer(ports[i]));
     }
-    return status;
+    return STATUS_OK;
 }
 
 /* If only incoming packets are cut, a probe moves a counter only when the peer answers it. */
@@ -513,7 +489,7 @@ static enum status choose_probe_ports(struct arena *arena, const struct fault_co
 
     TRY(probe_peers(arena, partition, &probes, err));
     for (size_t i = 0; i < partition->count; i++)
-        if (partition->peers[i].kind == PEER_NODE && !has_answered(probes[i].outcome))
+        if (partition->peers[i].kind == PEER_NODE && !tcp_answered(probes[i].outcome))
             TRY(find_other_port(context, partition, &partition->peers[i], json_array_get(peers, i),
                                 err));
     return STATUS_OK;

@@ -7,6 +7,7 @@
 
 #include "faults/common/needs.h"
 #include "faults/common/tcp_probe.h"
+#include "faults/network/nft.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/os/host_lookup.h"
@@ -44,16 +45,11 @@ void virtual_ip_record(const struct fault_context *context, json_t *record)
         json_object_set_new(record, "virtual_ip", json_string(address));
 }
 
-static const char *family_of(const char *address)
-{
-    return tcp_address_family(address) == AF_INET6 ? "ip6" : "ip";
-}
-
 void virtual_ip_write(const char *table, const char *address, struct buffer *script)
 {
     if (address == NULL)
         return;
-    const char *family = family_of(address);
+    const char *family = nft_family(address);
     virtual_ip_write_removal(table, address, script);
     buffer_printf(script,
                   "table %s %s {\n"
@@ -76,8 +72,8 @@ void virtual_ip_write_removal(const char *table, const char *address, struct buf
 {
     if (address == NULL)
         return;
-    buffer_printf(script, "table %s %s\ndelete table %s %s\n", family_of(address), table,
-                  family_of(address), table);
+    buffer_printf(script, "table %s %s\ndelete table %s %s\n", nft_family(address), table,
+                  nft_family(address), table);
     if (tcp_address_family(address) != AF_INET6)
         buffer_printf(script, "table arp %s\ndelete table arp %s\n", table, table);
 }

@@ -260,8 +260,9 @@ static enum status observe(const struct fault_context *context, const json_t *re
     struct disk_mount mount;
 
     (void) context;
-    TRY(*before != '\0' ? disk_remount_observe(record, ret_observation, err)
-                        : error_set(err, STATUS_INVALID, "record: no volume UUID"));
+    if (*before == '\0')
+        return error_set(err, STATUS_INVALID, "record: no volume UUID");
+    TRY(disk_remount_observe(record, ret_observation, err));
     if (ret_observation->effect != EFFECT_ABSENT) { /* dead, hanging or not mounted: half-way */
         ret_observation->effect = EFFECT_PARTIAL;
         return STATUS_OK;

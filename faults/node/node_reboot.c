@@ -94,14 +94,6 @@ static enum status restart_by_call(const struct fault_context *context, struct e
     return errno == 0 ? STATUS_OK : error_system(err, "could not reboot the node");
 }
 
-static enum status restart_by_sysrq(const struct fault_context *context, struct error *err)
-{
-    OWNED_FD int trigger = -1;
-
-    TRY(sysrq_open(context->sysrq, &trigger, err));
-    return sysrq_restart(trigger, err);
-}
-
 static enum status inject(const struct fault_context *context, const json_t *record,
                           struct error *err)
 {
@@ -109,7 +101,13 @@ static enum status inject(const struct fault_context *context, const json_t *rec
 
     TRY(read_record(record, &boot_id, err));
     KILL_POINT("inside-inject");
-    TRY(by_sysrq(record) ? restart_by_sysrq(context, err) : restart_by_call(context, err));
+    if (by_sysrq(record)) {
+        OWNED_FD int trigger = -1;
+        TRY(sysrq_open(context->sysrq, &trigger, err));
+        TRY(sysrq_restart(trigger, err));
+    } else {
+        TRY(restart_by_call(context, err));
+    }
     sleep_ms(deadline_left_ms(context->deadline_ns)); /* for our own end */
     return error_set(err, STATUS_TIMEOUT,
                      "the kernel accepted the reboot request but did not reboot");

@@ -90,13 +90,8 @@ static enum status call_node(const struct loss *loss, enum tcp_outcome *ret_outc
                                  {.address = loss->address, .port = loss->database_port}};
 
     TRY(tcp_probe_all(probes, loss->database_port > 0 ? 2 : 1, PROBE_MS, err));
-    *ret_outcome = probes[0].outcome > probes[1].outcome ? probes[0].outcome : probes[1].outcome;
+    *ret_outcome = MAX(probes[0].outcome, probes[1].outcome);
     return STATUS_OK;
-}
-
-static bool is_alive(enum tcp_outcome outcome)
-{
-    return outcome == TCP_CONNECTED || outcome == TCP_REFUSED;
 }
 
 /* A node that is silent already would count as taken away, and the undo would switch it on. */
@@ -105,7 +100,7 @@ static enum status must_be_alive(const struct loss *loss, struct error *err)
     enum tcp_outcome outcome = TCP_SILENT;
 
     TRY(call_node(loss, &outcome, err));
-    if (!is_alive(outcome))
+    if (!tcp_answered(outcome))
         return error_set(err, STATUS_REFUSED,
                          "node %s does not answer at %s (%s): it is already down", loss->node,
                          loss->address, tcp_outcome_name(outcome));
@@ -116,9 +111,9 @@ enum status power_off_prepare(const struct fault_context *context, const json_t 
                               const char *word, json_t **ret_record, struct error *err)
 {
     const char *node = json_text(values, "node", NULL);
+    struct loss loss;
 
     TRY(power_off_supported(context, values, err));
-    struct loss loss;
     if (node == NULL)
         return error_set(err, STATUS_INVALID, "parameter node is required");
     const char *address = context_address(context, node);
@@ -168,7 +163,7 @@ enum status power_off_undo(const struct fault_context *context, const json_t *re
     KILL_POINT("inside-undo");
     if (status == STATUS_OK)
         status = call_node(&loss, &outcome, err);
-    while (status == STATUS_OK && !is_alive(outcome)) {
+    while (status == STATUS_OK && !tcp_answered(outcome)) {
         if (deadline_passed(context->deadline_ns))
             return error_set(err, STATUS_TIMEOUT, "node %s " POWER_OFF_SILENT " at %s (%s)",
                              loss.node, loss.address, tcp_outcome_name(outcome));
@@ -186,7 +181,7 @@ enum status power_off_observe(const struct fault_context *context, const json_t 
 
     TRY(read_record(record, &loss, err));
     TRY(call_node(&loss, &outcome, err));
-    observation_set(ret_observation, is_alive(outcome) ? EFFECT_ABSENT : EFFECT_ACTIVE,
+    observation_set(ret_observation, tcp_answered(outcome) ? EFFECT_ABSENT : EFFECT_ACTIVE,
                     json_pack("{s:s}", "connect", tcp_outcome_name(outcome)),
                     "connection to node %s from %s at %s: %s", loss.node, context->node,
                     loss.address, tcp_outcome_name(outcome));

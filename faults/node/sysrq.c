@@ -40,10 +40,10 @@ static enum status must_be_machine(struct error *err)
 
 enum status sysrq_open(const char *trigger, int *ret_fd, struct error *err)
 {
-    if (trigger == NULL)
+    if (trigger == NULL) {
         TRY(must_be_machine(err));
-    if (trigger == NULL)
         trigger = own_trigger;
+    }
     *ret_fd = open(trigger, O_WRONLY | O_CLOEXEC);
     if (*ret_fd >= 0)
         return STATUS_OK;

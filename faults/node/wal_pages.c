@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
+#include "lib/kernel/proc.h"
 #include "lib/os/process.h"
 #include "lib/pg/pg_processes.h"
 
@@ -16,16 +17,13 @@
 enum status wal_programs(struct arena *arena, const char *data_directory, const char **ret_folder,
                          struct error *err)
 {
-    char link[64], path[PATH_MAX];
+    char path[PATH_MAX];
     pid_t pid = pg_postmaster(data_directory);
 
     if (pid == 0)
         return error_set(err, STATUS_NOT_FOUND, "no server is running in %s", data_directory);
-    snprintf(link, sizeof link, "/proc/%d/exe", (int) pid);
-    ssize_t length = readlink(link, path, sizeof path - 1);
-    if (length < 0)
-        return error_system(err, "could not read %s", link);
-    path[length] = '\0';
+    if (!proc_link(pid, "exe", path))
+        return error_system(err, "could not read /proc/%d/exe", (int) pid);
     *ret_folder = arena_strndup(arena, path, (size_t) (strrchr(path, '/') - path));
     return STATUS_OK;
 }

@@ -3,7 +3,6 @@
  * postgres.logical-lag: a subscriber that stays so far behind. The server decodes for it, keeps the
  * WAL from there on, and old rows of the catalog.
  */
-#include <inttypes.h>
 #include <signal.h>
 
 #include "faults/common/burden.h"

@@ -159,14 +159,6 @@ static enum status supported(const struct fault_context *context, const json_t *
     return needs_local_server(context, err);
 }
 
-static enum status nobody_matches(const json_t *values, struct error *err)
-{
-    error_set(err, STATUS_NOT_FOUND, "no PostgreSQL session matches the parameters");
-    if (!json_flag(values, "workload", false))
-        error_hint(err, "Ordeal's own workload is excluded. Set workload=yes to include it.");
-    return STATUS_NOT_FOUND;
-}
-
 static enum status prepare(const struct fault_context *context, const json_t *values,
                            json_t **ret_record, struct error *err)
 {
@@ -179,8 +171,12 @@ static enum status prepare(const struct fault_context *context, const json_t *va
     read_rule(values, &rule);
     TRY(local_server_json_query(connection, choose, RULE_VALUES, rule.values, context->deadline_ns,
                                 &chosen, err));
-    if (json_array_size(json_object_get(chosen, "sessions")) == 0)
-        return nobody_matches(values, err);
+    if (json_array_size(json_object_get(chosen, "sessions")) == 0) {
+        error_set(err, STATUS_NOT_FOUND, "no PostgreSQL session matches the parameters");
+        if (!json_flag(values, "workload", false))
+            error_hint(err, "Ordeal's own workload is excluded. Set workload=yes to include it.");
+        return STATUS_NOT_FOUND;
+    }
     *ret_record =
         json_pack("{s:O, s:s, s:s, s:O, s:O, s:O}", "server", server, "data_directory",
                   context->data_directory, "action", json_text(values, "action", "terminate"),

@@ -17,6 +17,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/kernel/proc.h"
 #include "lib/os/cgroup.h"
 
 enum { WITNESS_MS = 500 };
@@ -56,18 +57,13 @@ static enum status supported(const struct fault_context *context, const json_t *
     return STATUS_OK;
 }
 
-/* PF_EXITING in the flags, field 9 of proc_pid_stat(5); also true when it has exited. */
-static bool is_exiting(struct arena *arena, pid_t pid)
+/* Also true when it has exited. */
+static bool is_exiting(pid_t pid)
 {
-    enum { FLAGS_AFTER_NAME = 7, PF_EXITING = 0x4 };
-    OWNED_FILE FILE *file = fopen(arena_printf(arena, "/proc/%d/stat", (int) pid), "re");
-    char line[1024];
-    const char *field =
-        file != NULL && fgets(line, sizeof line, file) != NULL ? strrchr(line, ')') : NULL;
+    enum { PF_EXITING = 0x4 };
+    struct proc_stat process;
 
-    for (int i = 0; i < FLAGS_AFTER_NAME && field != NULL; i++)
-        field = strchr(field + 1, ' ');
-    return field == NULL || (strtoul(field, NULL, 10) & PF_EXITING) != 0;
+    return !proc_stat(pid, &process) || (process.flags & PF_EXITING) != 0;
 }
 
 /* One group in which all of them are: what undo brings them back to. */
@@ -79,7 +75,7 @@ static enum status find_home(struct arena *arena, const struct pg_processes *set
     for (size_t i = 0; i < set->count; i++) {
         enum status status = cgroup_of(arena, set->items[i].id.pid, &other, err);
         /* cgroup v1 shows a process that is exiting in the root group */
-        if (status == STATUS_NOT_FOUND || is_exiting(arena, set->items[i].id.pid))
+        if (status == STATUS_NOT_FOUND || is_exiting(set->items[i].id.pid))
             continue;
         if (status != STATUS_OK)
             return status;

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "lib/data/param.h"
 
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/param.h>
@@ -168,19 +167,17 @@ static enum status parse_whole(const struct param *param, const char *text, json
                                struct error *err)
 {
     int64_t value = 0;
-    enum status status;
 
     if (param->type == PARAM_DURATION)
-        status = units_duration(text, &value, err);
+        TRY(units_duration(text, &value, err));
     else if (param->type == PARAM_SIZE)
-        status = units_size(text, &value, err);
+        TRY(units_size(text, &value, err));
     else if (param->type == PARAM_THROUGHPUT)
-        status = units_throughput(text, &value, err);
+        TRY(units_throughput(text, &value, err));
     else
-        status = units_integer(text, &value, err);
-    if (status == STATUS_OK)
-        *ret_value = json_integer(value);
-    return status;
+        TRY(units_integer(text, &value, err));
+    *ret_value = json_integer(value);
+    return STATUS_OK;
 }
 
 static enum status parse_real(const struct param *param, const char *text, json_t **ret_value,
@@ -258,18 +255,6 @@ static enum status check_nodes(const struct param *param, const json_t *value, s
     return STATUS_OK;
 }
 
-static enum status check_range(const struct param *param, const json_t *value, struct error *err)
-{
-    if ((param->minimum == 0 && param->maximum == 0) || !json_is_number(value))
-        return STATUS_OK;
-    double number = json_number_value(value);
-    if (number < (double) param->minimum || number > (double) param->maximum)
-        return error_set(err, STATUS_INVALID, "parameter %s: %g is not between %lld and %lld",
-                         param->name, number, (long long) param->minimum,
-                         (long long) param->maximum);
-    return STATUS_OK;
-}
-
 static enum status check_value(const struct param *param, const json_t *value, struct error *err)
 {
     if (!has_type(param, value))
@@ -280,7 +265,14 @@ static enum status check_value(const struct param *param, const json_t *value, s
                          json_string_value(value), param->choices);
     if (param->type == PARAM_NODES)
         return check_nodes(param, value, err);
-    return check_range(param, value, err);
+    if ((param->minimum == 0 && param->maximum == 0) || !json_is_number(value))
+        return STATUS_OK;
+    double number = json_number_value(value);
+    if (number < (double) param->minimum || number > (double) param->maximum)
+        return error_set(err, STATUS_INVALID, "parameter %s: %g is not between %lld and %lld",
+                         param->name, number, (long long) param->minimum,
+                         (long long) param->maximum);
+    return STATUS_OK;
 }
 
 enum status param_parse(const struct param *param, const char *text, json_t **ret_value,
@@ -323,9 +315,7 @@ enum status param_complete(const struct param *params, json_t *values, struct er
         const struct param *param = param_find(params, name);
         if (param == NULL)
             return unknown(params, name, err);
-        enum status status = check_value(param, value, err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(check_value(param, value, err));
     }
     for (const struct param *param = params; param != NULL && param->type != PARAM_END; param++) {
         if (json_object_get(values, param->name) != NULL)
@@ -335,9 +325,7 @@ enum status param_complete(const struct param *params, json_t *values, struct er
         if (param->fallback == NULL)
             continue;
         json_t *fallback = NULL;
-        enum status status = param_parse(param, param->fallback, &fallback, err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(param_parse(param, param->fallback, &fallback, err));
         json_object_set_new(values, param->name, fallback);
     }
     return STATUS_OK;

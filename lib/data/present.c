@@ -3,6 +3,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "lib/base/array.h"
 #include "lib/base/owned.h"
 #include "lib/data/ledger.h"
 
@@ -19,7 +20,6 @@ struct parser {
     struct present present;
     struct present_range *ranges;
     struct present_odd *odd;
-    size_t range_room, odd_room;
     uint64_t tokens;
     bool started, ended;
 };
@@ -143,13 +143,7 @@ static void read_range(struct parser *parser)
         if (!behind(range.client, range.first, last->client, last->last))
             fail(parser, "the ranges are out of order");
     }
-    if (present->range_count == parser->range_room) {
-        size_t room = parser->range_room == 0 ? 256 : parser->range_room * 2;
-        parser->ranges = arena_grow(parser->arena, parser->ranges, parser->range_room, room,
-                                    sizeof(*parser->ranges));
-        parser->range_room = room;
-    }
-    parser->ranges[present->range_count++] = range;
+    ARRAY_APPEND(parser->arena, parser->ranges, present->range_count, range);
     parser->tokens += range.last - range.first + 1;
 }
 
@@ -170,13 +164,7 @@ static void read_odd(struct parser *parser)
         if (!behind(odd.client, odd.seq, last->client, last->seq))
             fail(parser, "the \"odd\" lines are out of order");
     }
-    if (present->odd_count == parser->odd_room) {
-        size_t room = parser->odd_room == 0 ? 64 : parser->odd_room * 2;
-        parser->odd =
-            arena_grow(parser->arena, parser->odd, parser->odd_room, room, sizeof(*parser->odd));
-        parser->odd_room = room;
-    }
-    parser->odd[present->odd_count++] = odd;
+    ARRAY_APPEND(parser->arena, parser->odd, present->odd_count, odd);
     parser->tokens++;
 }
 

@@ -3,16 +3,10 @@
 
 #include <string.h>
 
-static size_t last_line_length(const struct buffer *text)
-{
-    const char *newline = strrchr(buffer_text(text), '\n');
-
-    return newline != NULL ? strlen(newline + 1) : text->length;
-}
-
 void wrap_text(struct buffer *text, const char *words, size_t indent, size_t width)
 {
-    size_t column = last_line_length(text);
+    const char *newline = strrchr(buffer_text(text), '\n');
+    size_t column = newline != NULL ? strlen(newline + 1) : text->length;
 
     while (*words != '\0') {
         size_t spaces = strspn(words, " "), length = strcspn(words + spaces, " \n");

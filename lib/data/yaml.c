@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/base/array.h"
 #include "lib/base/buffer.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
@@ -17,12 +18,7 @@ enum { TEXT_MAX = 2048, SETTINGS_BYTES_MAX = 64 * 1024 };
 
 static void add_error(struct yaml_errors *errors, char *text)
 {
-    size_t count = errors->count++;
-
-    if ((count & (count - 1)) == 0)
-        errors->texts = arena_grow(errors->arena, errors->texts, count, count == 0 ? 1 : 2 * count,
-                                   sizeof errors->texts[0]);
-    errors->texts[count] = text;
+    ARRAY_APPEND(errors->arena, errors->texts, errors->count, text);
 }
 
 void yaml_complain(struct yaml_errors *errors, const struct yaml_node *at, const char *format, ...)

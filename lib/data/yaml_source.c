@@ -213,11 +213,6 @@ static const char *likely_cause(struct arena *arena, const char *line, const yam
     return "";
 }
 
-static struct yaml_node place_at(yaml_mark_t mark)
-{
-    return (struct yaml_node){.line = (int) mark.line + 1, .column = (int) mark.column + 1};
-}
-
 static void complain_syntax(const char *text, const yaml_parser_t *parser,
                             struct yaml_errors *errors)
 {
@@ -227,7 +222,7 @@ static void complain_syntax(const char *text, const yaml_parser_t *parser,
     /* these two are noticed on a later line than the one to correct */
     yaml_mark_t mark = unclosed || strstr(context, "simple key") != NULL ? parser->context_mark
                                                                          : parser->problem_mark;
-    struct yaml_node place = place_at(mark);
+    struct yaml_node place = {.line = (int) mark.line + 1, .column = (int) mark.column + 1};
 
     if (unclosed)
         yaml_complain(errors, &place, "the closing quote is missing");

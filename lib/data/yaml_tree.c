@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "lib/base/array.h"
 #include "lib/base/owned.h"
 #include "lib/data/yaml_source.h"
 
@@ -65,14 +66,6 @@ static bool next_event(struct reader *reader, yaml_event_t *event)
     return !reader->failed;
 }
 
-/* One more slot; capacities are powers of two, so that growing stays cheap. */
-static void *room(struct arena *arena, void *list, size_t count, size_t size)
-{
-    if ((count & (count - 1)) != 0)
-        return list;
-    return arena_grow(arena, list, count, count == 0 ? 1 : count * 2, size);
-}
-
 static void add_item(struct reader *reader, struct yaml_node *node, struct yaml_node *key,
                      struct yaml_node *value)
 {
@@ -81,10 +74,11 @@ static void add_item(struct reader *reader, struct yaml_node *node, struct yaml_
             FAIL(reader, node, "too many entries: a list or mapping may have %d", ITEMS_MAX);
         return;
     }
-    node->items = room(reader->arena, node->items, node->count, sizeof(struct yaml_node *));
+    node->items = array_extend(reader->arena, node->items, node->count, sizeof(struct yaml_node *));
     node->items[node->count] = value;
     if (node->kind == YAML_MAPPING) {
-        node->keys = room(reader->arena, node->keys, node->count, sizeof(struct yaml_node *));
+        node->keys =
+            array_extend(reader->arena, node->keys, node->count, sizeof(struct yaml_node *));
         node->keys[node->count] = key;
     }
     node->count++;
@@ -297,7 +291,7 @@ static void add_anchor(struct reader *reader, const char *name, struct yaml_node
 {
     node->anchored = true;
     reader->anchors =
-        room(reader->arena, reader->anchors, reader->anchor_count, sizeof *reader->anchors);
+        array_extend(reader->arena, reader->anchors, reader->anchor_count, sizeof *reader->anchors);
     reader->anchors[reader->anchor_count] = (struct anchor){node, extent};
     json_object_set_new_nocheck(reader->anchor_index, name,
                                 json_integer((json_int_t) reader->anchor_count++));

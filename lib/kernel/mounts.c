@@ -4,11 +4,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/base/array.h"
 #include "lib/base/owned.h"
 
 enum { MOUNT_FIELDS_BEFORE = 6 };
 
-const char *disk_unescape(char *text)
+/* In place. White space and backslashes in paths are written in octal, as in "\040". */
+static const char *unescape(char *text)
 {
     char *to = text;
 
@@ -42,11 +44,11 @@ static bool parse_mount(char *line, struct disk_mount *mount)
     if (before[MOUNT_FIELDS_BEFORE - 1] == NULL || source == NULL || rest == NULL)
         return false;
     *mount = (struct disk_mount){.device = before[2],
-                                 .root = disk_unescape(before[3]),
-                                 .point = disk_unescape(before[4]),
+                                 .root = unescape(before[3]),
+                                 .point = unescape(before[4]),
                                  .options = before[5],
                                  .type = type,
-                                 .source = disk_unescape(source),
+                                 .source = unescape(source),
                                  .super = rest};
     return true;
 }
@@ -57,20 +59,36 @@ enum status disk_read_mounts(struct arena *arena, struct disk_mount **ret_mounts
     OWNED_FILE FILE *file = fopen("/proc/self/mountinfo", "re");
     OWNED_MEMORY char *line = NULL;
     struct disk_mount *mounts = NULL, mount;
-    size_t capacity = 0, room = 0, count = 0;
+    size_t capacity = 0, count = 0;
 
     if (file == NULL)
         return error_system(err, "could not open /proc/self/mountinfo");
-    while (getline(&line, &capacity, file) > 0) {
-        if (!parse_mount(arena_strdup(arena, line), &mount))
-            continue;
-        if (count == room) {
-            room = room == 0 ? 64 : 2 * room;
-            mounts = arena_grow(arena, mounts, count, room, sizeof *mounts);
-        }
-        mounts[count++] = mount;
-    }
+    while (getline(&line, &capacity, file) > 0)
+        if (parse_mount(arena_strdup(arena, line), &mount))
+            ARRAY_APPEND(arena, mounts, count, mount);
     *ret_mounts = mounts;
     *ret_count = count;
     return STATUS_OK;
+}
+
+/* After a heading: "/swapfile file 1048572 0 -2". The fourth word is the current use. */
+size_t swaps_read(struct arena *arena, struct swap_area **ret_areas)
+{
+    OWNED_FILE FILE *file = fopen("/proc/swaps", "re");
+    OWNED_MEMORY char *line = NULL;
+    size_t capacity = 0, count = 0;
+
+    *ret_areas = NULL;
+    for (bool heading = true; file != NULL && getline(&line, &capacity, file) > 0;
+         heading = false) {
+        char *words[5], *copy = arena_strdup(arena, line), *rest = NULL;
+
+        for (size_t i = 0; i < 5; i++)
+            words[i] = strtok_r(i == 0 ? copy : NULL, " \t\n", &rest);
+        if (heading || words[4] == NULL)
+            continue;
+        struct swap_area area = {unescape(words[0]), words[1], words[2], words[4]};
+        ARRAY_APPEND(arena, *ret_areas, count, area);
+    }
+    return count;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The mount table of this process. */
+/* The mount table of this process, and the swap areas of the host. */
 #ifndef ORDEAL_LIB_KERNEL_MOUNTS_H
 #define ORDEAL_LIB_KERNEL_MOUNTS_H
 
@@ -15,7 +15,13 @@ struct disk_mount {
 /* All mounts, in the order of mounting. */
 MUST_CHECK enum status disk_read_mounts(struct arena *arena, struct disk_mount **ret_mounts,
                                         size_t *ret_count, struct error *err);
-/* Decodes a path of mountinfo or /proc/swaps in place: "\040" is a space. */
-const char *disk_unescape(char *text);
+
+/* One line of /proc/swaps. */
+struct swap_area {
+    const char *path, *type, *size_kib, *priority;
+};
+
+/* Returns their number, which is 0 if the kernel does not support swap. */
+size_t swaps_read(struct arena *arena, struct swap_area **ret_areas);
 
 #endif

@@ -63,9 +63,9 @@ bool proc_stat(pid_t pid, struct proc_stat *ret_stat)
     const char *before = strchr(text, '('), *after = strrchr(text, ')');
     if (before == NULL || after == NULL ||
         sscanf(after + 1,
-               " %c %d %*d %*d %*d %*d %*u %*u %*u %*u %*u %*u %*u %*d %*d %*d %*d %*d %*d"
+               " %c %d %*d %*d %*d %*d %u %*u %*u %*u %*u %*u %*u %*d %*d %*d %*d %*d %*d"
                " %" SCNu64,
-               &found.state, &found.parent, &found.start_ticks) != 3)
+               &found.state, &found.parent, &found.flags, &found.start_ticks) != 4)
         return false;
     snprintf(found.name, sizeof found.name, "%.*s", (int) (after - before - 1), before + 1);
     *ret_stat = found;

@@ -30,6 +30,7 @@ bool proc_link(pid_t pid, const char *name, char target[PATH_MAX]);
 struct proc_stat {
     pid_t pid, parent;
     char state, name[64];
+    unsigned flags;       /* the kernel's PF_* bits */
     uint64_t start_ticks; /* clock ticks since boot */
 };
 

@@ -55,17 +55,11 @@ struct hierarchies hierarchies_find(void)
     return found;
 }
 
-static enum status check_path(const char *path, struct error *err)
+enum status hierarchies_for(const char *path, struct hierarchies *ret_found, struct error *err)
 {
     if (path[0] == '\0' || path[0] == '/' || strstr(path, "..") != NULL ||
         strlen(path) > HIERARCHY_PATH / 2)
         return error_set(err, STATUS_INVALID, "\"%s\" is not a valid cgroup path", path);
-    return STATUS_OK;
-}
-
-enum status hierarchies_for(const char *path, struct hierarchies *ret_found, struct error *err)
-{
-    TRY(check_path(path, err));
     *ret_found = hierarchies_find();
     if (ret_found->version == CGROUP_NONE) {
         error_set(err, STATUS_UNSUPPORTED, "no cgroup hierarchy is mounted");

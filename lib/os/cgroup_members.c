@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 
+#include "lib/base/array.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/os/cgroup.h"
@@ -110,7 +111,7 @@ enum status cgroup_members_in(struct arena *arena, const char *controller, const
     struct hierarchies found;
     char name[HIERARCHY_PATH * 2];
     pid_t *pids = NULL;
-    size_t count = 0, capacity = 0;
+    size_t count = 0;
     int pid = 0;
 
     TRY(begin_in(controller, path, &found, err));
@@ -120,13 +121,8 @@ enum status cgroup_members_in(struct arena *arena, const char *controller, const
         return error_set(err, STATUS_NOT_FOUND, "cgroup %s does not exist", name);
     if (members == NULL)
         return error_system(err, "could not open %s", name);
-    while (fscanf(members, "%d", &pid) == 1) {
-        if (count == capacity) {
-            capacity = capacity == 0 ? 32 : capacity * 2;
-            pids = arena_grow(arena, pids, count, capacity, sizeof(*pids));
-        }
-        pids[count++] = pid;
-    }
+    while (fscanf(members, "%d", &pid) == 1)
+        ARRAY_APPEND(arena, pids, count, pid);
     *ret_pids = pids;
     *ret_count = count;
     return STATUS_OK;
@@ -211,7 +207,7 @@ enum status cgroup_kill(const char *path, int64_t deadline_ns, struct error *err
 
         TRY(walk(main_root(&found), path, kill_members, &killing, err));
         if (killing.alive == 0)
-            break;
+            return STATUS_OK;
         if (killing.foreign == killing.alive)
             return error_set(err, STATUS_REFUSED,
                              "cgroup %s contains only processes of another PID namespace", path);
@@ -219,7 +215,6 @@ enum status cgroup_kill(const char *path, int64_t deadline_ns, struct error *err
             return error_set(err, STATUS_TIMEOUT, "%zu processes are left in cgroup %s",
                              killing.alive, path);
     }
-    return STATUS_OK;
 }
 
 static enum status remove_one(const char *root, const char *path, void *argument, struct error *err)
@@ -229,10 +224,9 @@ static enum status remove_one(const char *root, const char *path, void *argument
 
     hierarchy_file(name, root, path, "");
     /* EBUSY: the last processes are exiting still. */
-    while (rmdir(name) < 0 && errno != ENOENT) {
+    while (rmdir(name) < 0 && errno != ENOENT)
         if (errno != EBUSY || !wait_more(*deadline_ns, POLL_MS))
             return error_system(err, "could not remove cgroup %s", name);
-    }
     return STATUS_OK;
 }
 

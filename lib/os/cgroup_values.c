@@ -2,7 +2,6 @@
 #include "lib/os/cgroup_values.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -64,12 +63,10 @@ enum status cgroup_set(const char *controller, const char *path, const char *fil
 {
     struct hierarchies found;
     struct error cause = {0};
-    enum status status = begin_in(controller, path, &found, err);
 
-    if (status == STATUS_OK)
-        status = hierarchy_write(hierarchy_root(&found, controller), path, file, text, &cause);
-    else
-        return status;
+    TRY(begin_in(controller, path, &found, err));
+    enum status status =
+        hierarchy_write(hierarchy_root(&found, controller), path, file, text, &cause);
     if (status != STATUS_OK && cause.errnum == ENOENT)
         return error_set(err, STATUS_NOT_FOUND, "cgroup %s has no %s", path, file);
     if (status != STATUS_OK && err != NULL)

@@ -213,9 +213,9 @@ static enum status start_child(struct child_plan *plan, struct process *ret_proc
                                struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
+    int ends[2];
 
     TRY(look_up_user(plan, err));
-    int ends[2];
     build_environment(plan, arena);
     if (pipe2(ends, O_CLOEXEC) != 0)
         return error_system(err, "could not create a pipe");
@@ -406,11 +406,6 @@ static enum status make_pipes(int input[2], int output[2], int errors[2], struct
     return STATUS_OK;
 }
 
-static int64_t run_deadline(const struct process_spec *spec)
-{
-    return spec->timeout_ms > 0 ? deadline_in_ms(spec->timeout_ms) : INT64_MAX;
-}
-
 static enum status run_captured(const struct process_spec *spec, struct process_result *result,
                                 struct error *err)
 {
@@ -426,7 +421,8 @@ static enum status run_captured(const struct process_spec *spec, struct process_
                       .output = output[0],
                       .errors = errors[0],
                       .input_left = spec->input != NULL ? spec->input : "",
-                      .deadline_ns = run_deadline(spec)};
+                      .deadline_ns =
+                          spec->timeout_ms > 0 ? deadline_in_ms(spec->timeout_ms) : INT64_MAX};
     enum status status = start_child(&plan, &run.process, err);
     close(input[0]), close(output[1]), close(errors[1]);
     if (status == STATUS_OK) {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Processes of anybody's: identity by pid and start time, signals through pidfds. */
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -12,6 +13,7 @@
 #include "lib/base/owned.h"
 #include "lib/kernel/proc.h"
 #include "lib/os/process.h"
+#include "lib/os/process_mark.h"
 
 static bool is_dead(char state)
 {
@@ -167,4 +169,31 @@ enum status process_wait_gone(struct process_id id, int64_t deadline_ns, struct 
             return error_set(err, STATUS_TIMEOUT, "process %d is still running, in state %c",
                              (int) id.pid, process_state(id));
     }
+}
+
+static bool is_marked(pid_t pid, const char *mark)
+{
+    enum { ENVIRONMENT_MAX = 256 * 1024 };
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_FD int fd =
+        open(arena_printf(arena, "/proc/%d/environ", (int) pid), O_RDONLY | O_CLOEXEC);
+    char *text = arena_alloc(arena, ENVIRONMENT_MAX);
+    ssize_t length = 0, got = 0;
+
+    while (fd >= 0 && length < ENVIRONMENT_MAX &&
+           (got = read(fd, text + length, (size_t) (ENVIRONMENT_MAX - length))) > 0)
+        length += got;
+    return length > 0 && memmem(text, (size_t) length, mark, strlen(mark) + 1) != NULL;
+}
+
+size_t process_kill_marked(const char *mark)
+{
+    OWNED_DIR DIR *proc = proc_open();
+    struct process_id id;
+    size_t count = 0;
+
+    for (pid_t pid; (pid = proc_next(proc)) != 0;)
+        count += process_identify(pid, &id, NULL) == STATUS_OK && is_marked(pid, mark) &&
+                 process_signal(id, SIGKILL, NULL) == STATUS_OK;
+    return count;
 }

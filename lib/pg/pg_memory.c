@@ -1,23 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 #include "lib/pg/pg_memory.h"
 
-#include <fcntl.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/base/file.h"
 #include "lib/base/owned.h"
+#include "lib/kernel/proc.h"
 
 enum { TEXT_SIZE = 4096 };
-
-static bool read_text(pid_t pid, const char *name, char text[TEXT_SIZE])
-{
-    char path[64];
-
-    snprintf(path, sizeof path, "/proc/%d/%s", (int) pid, name);
-    return file_read_text(path, text, TEXT_SIZE) > 0;
-}
 
 /* Of a line "NAME:   123 kB", given as "\nNAME:"; -1 when there is none. */
 static int64_t kib_of(const char *text, const char *mark)
@@ -31,7 +21,8 @@ bool pg_memory_read(pid_t pid, struct pg_memory *ret_memory)
 {
     char pages[TEXT_SIZE], status[TEXT_SIZE];
 
-    if (!read_text(pid, "smaps_rollup", pages) || !read_text(pid, "status", status))
+    if (proc_read(pid, "smaps_rollup", pages, sizeof pages) <= 0 ||
+        proc_read(pid, "status", status, sizeof status) <= 0)
         return false;
     const struct pg_memory memory = {.own_kib = kib_of(pages, "\nPss_Anon:"),
                                      .swapped_kib = kib_of(pages, "\nSwapPss:"),

@@ -14,6 +14,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "lib/base/array.h"
 #include "lib/base/file.h"
 #include "lib/base/owned.h"
 #include "lib/kernel/proc.h"
@@ -134,7 +135,6 @@ struct search {
     bool directory_exists;
     bool unreadable;  /* its file system answers nothing: its name must do */
     pid_t postmaster; /* as postmaster.pid says, 0 when it does not */
-    size_t capacity;
     struct pg_processes found;
 };
 
@@ -159,18 +159,6 @@ static bool resolve(const char *path, char target[PATH_MAX])
     return fd >= 0 && proc_link(PROC_SELF, link, target);
 }
 
-/* An erased folder is still known to the kernel, as "/path (deleted)". */
-static bool has_name(const struct search *search, pid_t pid)
-{
-    char target[PATH_MAX];
-    size_t known = strlen(search->data_directory);
-
-    if (!proc_link(pid, "cwd", target) || strncmp(target, search->data_directory, known) != 0)
-        return false;
-    return strcmp(target + known, " (deleted)") == 0 ||
-           (search->unreadable && target[known] == '\0');
-}
-
 static bool runs_in_directory(const struct search *search, pid_t pid)
 {
     char link[64];
@@ -181,7 +169,13 @@ static bool runs_in_directory(const struct search *search, pid_t pid)
         directory.st_dev == search->directory.st_dev &&
         directory.st_ino == search->directory.st_ino)
         return true;
-    return has_name(search, pid);
+    /* An erased directory is still known to the kernel, as "/path (deleted)". */
+    char target[PATH_MAX];
+    size_t known = strlen(search->data_directory);
+    if (!proc_link(pid, "cwd", target) || strncmp(target, search->data_directory, known) != 0)
+        return false;
+    return strcmp(target + known, " (deleted)") == 0 ||
+           (search->unreadable && target[known] == '\0');
 }
 
 /* The command line with blanks between its words; PostgreSQL writes its title over it. */
@@ -230,13 +224,7 @@ static void keep(struct search *search, struct pg_process process)
 {
     struct pg_processes *found = &search->found;
 
-    if (found->count == search->capacity) {
-        size_t capacity = search->capacity == 0 ? 32 : search->capacity * 2;
-        found->items =
-            arena_grow(search->arena, found->items, found->count, capacity, sizeof *found->items);
-        search->capacity = capacity;
-    }
-    found->items[found->count++] = process;
+    ARRAY_APPEND(search->arena, found->items, found->count, process);
     if (process.class == PG_POSTMASTER) {
         found->items[found->count - 1] = found->items[0];
         found->items[0] = process;

@@ -155,11 +155,6 @@ void wire_tls_free(struct wire_tls *tls)
     free(tls);
 }
 
-bool wire_tls_checks(const struct wire_tls *tls)
-{
-    return tls->checks;
-}
-
 SSL *wire_tls_start(struct wire_tls *tls, int fd, struct wire_peer *peer)
 {
     SSL *ssl = SSL_new(tls->context);

@@ -29,8 +29,6 @@ struct wire_peer {
 MUST_CHECK enum status wire_tls_new(const char *ssl_root, struct wire_tls **ret_tls,
                                     struct error *err);
 void wire_tls_free(struct wire_tls *tls); /* NULL is allowed */
-/* Are certificates checked? */
-bool wire_tls_checks(const struct wire_tls *tls);
 /*
  * A client on a connected socket; SSL_connect() it. `peer` is filled by then, and must live until
  * then. NULL: no memory.

@@ -137,9 +137,7 @@ static enum status request(struct action *action, const char *url, const char *b
         .method = body != NULL ? "POST" : "GET",
         .url = url,
         .tls = true, /* the request carries a password */
-        .timeout_ms = left_ms < 1            ? 1
-                      : left_ms < REQUEST_MS ? left_ms
-                                             : REQUEST_MS,
+        .timeout_ms = MAX(1, MIN(left_ms, REQUEST_MS)),
         .ca = redfish->ca,
         .pinned_key = action->pinned_key,
         .user = redfish->user,

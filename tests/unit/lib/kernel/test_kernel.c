@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
 #include <errno.h>
-#include <mntent.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
@@ -34,6 +33,7 @@ START_TEST(a_name_may_look_like_the_fields_after_it)
     ck_assert_str_eq(own.name, "a) Z 1 (b");
     ck_assert_int_eq(own.state, 'R');
     ck_assert_int_eq(own.parent, parent.pid);
+    ck_assert_uint_eq(own.flags & 0x44, 0x40); /* PF_FORKNOEXEC, and not PF_EXITING */
     ck_assert_uint_gt(parent.start_ticks, 0);
     ck_assert_uint_ge(own.start_ticks, parent.start_ticks);
 }
@@ -54,36 +54,52 @@ START_TEST(links_are_read_and_a_missing_process_fails)
 }
 END_TEST
 
-START_TEST(the_mount_table_agrees_with_the_c_library)
+static char mountinfo[] =
+    "22 1 259:1 / / rw,relatime shared:1 master:2 - ext4 /dev/nvme0n1p1 rw,errors=remount-ro\n"
+    "a damaged line\n"
+    "31 22 0:27 /a\\134b /my\\040groups rw - cgroup  rw,cpu,cpuacct\n";
+static char swaps[] = "Filename\t\tType\t\tSize\t\tUsed\t\tPriority\n"
+                      "/swap\\040file      file\t\t1048572\t\t12\t\t-2\n"
+                      "/dev/sda2         partition\t4096\t\t0\t\t5\n";
+
+/* Replaces the C library's function in this program. */
+FILE *fopen(const char *path, const char *mode)
+{
+    char *text = strcmp(path, "/proc/swaps") == 0            ? swaps
+                 : strcmp(path, "/proc/self/mountinfo") == 0 ? mountinfo
+                                                             : NULL;
+
+    return text != NULL ? fmemopen(text, strlen(text), "r") : fopen64(path, mode);
+}
+
+START_TEST(mounts_are_read_with_any_tags_and_escapes)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct disk_mount *mounts = NULL;
-    size_t count = 0, compared = 0;
-    FILE *table = setmntent("/proc/self/mounts", "re");
+    size_t count = 0;
 
     ck_assert_int_eq(disk_read_mounts(arena, &mounts, &count, NULL), STATUS_OK);
-    /* Only these: other mounts come and go while tests run. */
-    for (const struct mntent *entry; (entry = getmntent(table)) != NULL;) {
-        bool listed = false;
-
-        if (strcmp(entry->mnt_dir, "/proc") != 0 && strncmp(entry->mnt_dir, "/sys", 4) != 0)
-            continue;
-        for (size_t i = 0; i < count; i++)
-            listed = listed || (strcmp(mounts[i].point, entry->mnt_dir) == 0 &&
-                                strcmp(mounts[i].type, entry->mnt_type) == 0);
-        ck_assert_msg(listed, "%s is missing", entry->mnt_dir);
-        compared++;
-    }
-    endmntent(table);
-    ck_assert_uint_gt(compared, 0);
+    ck_assert_uint_eq(count, 2);
+    ck_assert_str_eq(mounts[0].device, "259:1");
+    ck_assert_str_eq(mounts[0].options, "rw,relatime");
+    ck_assert_str_eq(mounts[0].source, "/dev/nvme0n1p1");
+    ck_assert_str_eq(mounts[1].root, "/a\\b");
+    ck_assert_str_eq(mounts[1].point, "/my groups");
+    ck_assert_str_eq(mounts[1].type, "cgroup");
+    ck_assert_str_eq(mounts[1].super, "rw,cpu,cpuacct");
 }
 END_TEST
 
-START_TEST(escapes_in_paths_are_decoded)
+START_TEST(swap_areas_are_read_without_the_heading)
 {
-    char path[] = "/a\\040b\\134c";
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct swap_area *areas = NULL;
 
-    ck_assert_str_eq(disk_unescape(path), "/a b\\c");
+    ck_assert_uint_eq(swaps_read(arena, &areas), 2);
+    ck_assert_str_eq(areas[0].path, "/swap file");
+    ck_assert_str_eq(areas[0].size_kib, "1048572");
+    ck_assert_str_eq(areas[0].priority, "-2");
+    ck_assert_str_eq(areas[1].type, "partition");
 }
 END_TEST
 
@@ -111,5 +127,5 @@ END_TEST
 
 TEST_MAIN("kernel", 10, NULL, NULL, the_walk_finds_this_process_once,
           a_name_may_look_like_the_fields_after_it, links_are_read_and_a_missing_process_fails,
-          the_mount_table_agrees_with_the_c_library, escapes_in_paths_are_decoded,
+          mounts_are_read_with_any_tags_and_escapes, swap_areas_are_read_without_the_heading,
           log_records_are_split_and_malformed_ones_skipped)
