@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
-#include "lib/base/random.h"
 #include "lib/data/ledger.h"
+#include "lib/data/random.h"
 #include "lib/pg/pg_session.h"
 
 enum { FIXED_SIZE = 2048, ROW_SIZE = 128 }; /* without payload: six numbers and punctuation */

@@ -5,9 +5,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "lib/base/array.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
+#include "lib/data/array.h"
 #include "lib/data/json.h"
 #include "lib/kernel/proc.h"
 #include "lib/pg/pg_processes.h"

@@ -8,8 +8,8 @@
 #include "faults/common/daemons.h"
 #include "faults/common/needs.h"
 #include "faults/common/tcp_probe.h"
-#include "lib/base/random.h"
 #include "lib/data/json.h"
+#include "lib/data/random.h"
 
 enum { WITNESS_MS = 500, WRITTEN_IN_FULL = 100 };
 

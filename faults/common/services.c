@@ -5,8 +5,8 @@
 
 #include "faults/common/daemons.h"
 #include "faults/common/process_set.h"
-#include "lib/base/array.h"
 #include "lib/base/owned.h"
+#include "lib/data/array.h"
 #include "lib/os/cgroup.h"
 
 static enum status add_service(struct arena *arena, const char *program, pid_t pid,

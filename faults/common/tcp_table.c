@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "faults/common/tcp_probe.h"
-#include "lib/base/array.h"
 #include "lib/base/owned.h"
+#include "lib/data/array.h"
 
 enum { LOCAL = 1, REMOTE = 2, STATE = 3, UID = 7, INODE = 9, FIELDS, WORD_DIGITS = 8 };
 

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/base/array.h"
 #include "lib/base/owned.h"
+#include "lib/data/array.h"
 #include "lib/kernel/kmsg.h"
 #include "lib/os/cgroup_values.h"
 

@@ -6,11 +6,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/base/array.h"
 #include "lib/base/buffer.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 #include "lib/base/units.h"
+#include "lib/data/array.h"
 
 enum { TEXT_MAX = 2048, SETTINGS_BYTES_MAX = 64 * 1024 };
 

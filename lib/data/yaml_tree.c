@@ -6,8 +6,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "lib/base/array.h"
 #include "lib/base/owned.h"
+#include "lib/data/array.h"
 #include "lib/data/yaml_source.h"
 
 enum { DEPTH_MAX = 32, ITEMS_MAX = 10000, VALUES_MAX = 100000, BYTES_MAX = 4 * 1024 * 1024 };

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/base/array.h"
 #include "lib/base/owned.h"
+#include "lib/data/array.h"
 
 enum { MOUNT_FIELDS_BEFORE = 6 };
 

@@ -7,9 +7,9 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 
-#include "lib/base/array.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/data/array.h"
 #include "lib/os/cgroup.h"
 #include "lib/os/cgroup_hierarchy.h"
 

@@ -14,9 +14,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "lib/base/array.h"
 #include "lib/base/file.h"
 #include "lib/base/owned.h"
+#include "lib/data/array.h"
 #include "lib/kernel/proc.h"
 
 enum { TITLE_SIZE = 1024 };

@@ -16,8 +16,8 @@
 #include <jansson.h>
 #include <stdint.h>
 
-#include "lib/base/random.h"
 #include "lib/data/param.h"
+#include "lib/data/random.h"
 #include "lib/data/yaml.h"
 #include "topologies/ha/ha.h"
 #include "topologies/topology.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
-#include "lib/base/array.h"
 #include "lib/base/owned.h"
+#include "lib/data/array.h"
 #include "tests/support/suite.h"
 
 START_TEST(arrays_that_grow_side_by_side_keep_their_items)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
-#include "lib/base/random.h"
+#include "lib/data/random.h"
 #include "tests/support/suite.h"
 
 START_TEST(the_sequence_is_that_of_splitmix64)

@@ -3,8 +3,8 @@
  * splitmix64 (Steele, Lea and Flood, 2014): a seed gives the same sequence on every machine.
  * Recorded runs depend on that sequence. Not for secrets.
  */
-#ifndef ORDEAL_LIB_BASE_RANDOM_H
-#define ORDEAL_LIB_BASE_RANDOM_H
+#ifndef ORDEAL_LIB_DATA_RANDOM_H
+#define ORDEAL_LIB_DATA_RANDOM_H
 
 #include <stdint.h>
 

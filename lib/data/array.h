@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Arrays that grow in an arena. They start as NULL and 0; their capacity is a power of two. */
-#ifndef ORDEAL_LIB_BASE_ARRAY_H
-#define ORDEAL_LIB_BASE_ARRAY_H
+#ifndef ORDEAL_LIB_DATA_ARRAY_H
+#define ORDEAL_LIB_DATA_ARRAY_H
 
 #include "lib/base/arena.h"
 
