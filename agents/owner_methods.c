@@ -1,16 +1,21 @@
 /* SPDX-License-Identifier: MIT */
-/* What the owner of the node says: node.permits asks, node.halt and node.resume move the lever. */
+/* What the node's owner controls: its policy, the emergency stop, and undoing all faults. */
+#include <stdio.h>
 #include <string.h>
 
+#include "agents/core/agent.h"
 #include "agents/core/halt_file.h"
-#include "agents/core/method.h"
 #include "agents/core/permission.h"
 #include "agents/fault/fault_record.h"
-#include "agents/fault/fault_recover.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 
-enum { ASK_MS = 10000, HALT_MS = 70000 /* as `recover` */ };
+enum {
+    ASK_MS = 10000,
+    UNDO_MS = 70000, /* one attempt of the guardian takes at most a minute */
+    OPEN_MAX = 64,
+    LINES_MAX = 256 * 1024
+};
 
 /* --- node.permits ---------------------------------------------------------------------------- */
 
@@ -24,111 +29,177 @@ static void add_refusal(json_t *refusals, int64_t index, const struct error *err
     json_array_append_new(refusals, refusal);
 }
 
-/* A fault that this agent does not know will be refused when its time comes. */
-static void ask_fault(const struct method_call *call, const struct fault_context *context,
-                      size_t index, json_t *refusals)
-{
-    const json_t *wanted = json_array_get(json_object_get(call->params, "faults"), index);
-    const char *name = json_text(wanted, "fault", "");
-    const struct fault *fault = fault_find(name);
-    struct error err = {0};
-    enum status status = fault == NULL
-                             ? error_set(&err, STATUS_NOT_FOUND, "unknown fault '%.64s'", name)
-                             : permission_of_fault(call->state_folder, fault, context,
-                                                   json_object_get(wanted, "params"),
-                                                   json_number(wanted, "hold_ms", 0), true, &err);
-
-    if (status != STATUS_OK)
-        add_refusal(refusals, (int64_t) index, &err);
-}
-
-/* One refusal of the node as a whole says it all. */
 static enum status node_permits(const struct method_call *call, json_t **ret_result,
                                 struct error *err)
 {
+    const struct node_permits_request *request = call->request;
     OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_JSON json_t *refusals = json_array();
-    OWNED_JSON json_t *context_json = fault_context_json(call->session);
-    const json_t *faults = json_object_get(call->params, "faults");
-    bool change = json_flag(call->params, "change", false) || json_array_size(faults) > 0;
+    enum permission_use use = request->change || request->faults.count > 0 ? USE_CHANGE : USE_SERVE;
     struct fault_context context;
     struct power power;
     struct error refusal = {0};
-    enum status status = fault_context_read(arena, context_json, "permits", call->deadline_ns,
-                                            &power, &context, err);
 
-    if (status != STATUS_OK)
-        return status;
-    if (permission_of_run(call->state_folder, call->session, change ? USE_CHANGE : USE_SERVE,
-                          &refusal) != STATUS_OK ||
+    TRY(fault_context_now(arena, call, "permits", &power, &context, err));
+    json_t *refusals = json_array();
+    *ret_result = json_pack("{s:o}", "refusals", refusals);
+    if (permission_of_run(call->state_folder, call->session, use, &refusal) != STATUS_OK ||
         permission_of_entries(call->state_folder, call->session, "node.permits", call->params,
-                              &refusal) != STATUS_OK)
+                              &refusal) != STATUS_OK) {
         add_refusal(refusals, -1, &refusal);
-    else
-        for (size_t i = 0; i < json_array_size(faults); i++)
-            ask_fault(call, &context, i, refusals);
-    *ret_result = json_pack("{s:O}", "refusals", refusals);
+        return STATUS_OK;
+    }
+    EACH (planned, request->faults) {
+        const struct fault *fault = fault_find(planned->fault);
+        enum status status =
+            fault == NULL
+                ? error_set(&refusal, STATUS_NOT_FOUND, "unknown fault '%.64s'", planned->fault)
+                : permission_of_fault(call->state_folder, fault, &context, planned->params.json,
+                                      planned->hold_ms.value, true, &refusal);
+
+        if (status != STATUS_OK)
+            add_refusal(refusals, planned - request->faults.items, &refusal);
+    }
     return STATUS_OK;
 }
 
-/* --- the lever ------------------------------------------------------------------------------- */
+/* --- recover --------------------------------------------------------------------------------- */
 
-/* What is active is undone also when the file could not be written. */
+struct open_faults {
+    struct guardian_record records[OPEN_MAX];
+    size_t count;
+};
+
+struct recovery {
+    const struct method_call *call;
+    const char *run; /* NULL: of all runs */
+    struct guardian_connection *guardian;
+    struct open_faults before;
+};
+
+static enum status list_open(const struct recovery *recovery, struct open_faults *ret_open,
+                             struct error *err)
+{
+    OWNED_BUFFER struct buffer lines = BUFFER(LINES_MAX);
+
+    ret_open->count = 0;
+    TRY(guardian_ask(recovery->guardian, "list", NULL, recovery->call->deadline_ns, &lines, err));
+    for (char *rest = lines.data, *line; (line = strsep(&rest, "\n")) != NULL;) {
+        struct guardian_record *record = &ret_open->records[ret_open->count];
+        if (ret_open->count < OPEN_MAX && guardian_record_parse(line, record) &&
+            (recovery->run == NULL || strcmp(record->run, recovery->run) == 0))
+            ret_open->count++;
+    }
+    return STATUS_OK;
+}
+
+static const struct guardian_record *still_open(const struct open_faults *open, const char *uid)
+{
+    for (size_t i = 0; i < open->count; i++)
+        if (strcmp(open->records[i].uid, uid) == 0)
+            return &open->records[i];
+    return NULL;
+}
+
+static enum status recovery_begin(struct recovery *recovery, struct error *err)
+{
+    const struct method_call *call = recovery->call;
+
+    TRY(guardian_connect(call->state_folder, call->deadline_ns, recovery->guardian, err));
+    return list_open(recovery, &recovery->before, err);
+}
+
+/* Undoes all, and says what has become of the faults that were open at the beginning. */
+static enum status recovery_end(const struct recovery *recovery, json_t **ret_result,
+                                struct error *err)
+{
+    struct open_faults after;
+    char request[128];
+
+    snprintf(request, sizeof request, "undo-all %.64s",
+             recovery->run != NULL ? recovery->run : "*");
+    enum status status =
+        guardian_ask(recovery->guardian, request, NULL, recovery->call->deadline_ns, NULL, err);
+    if (status != STATUS_OK && status != STATUS_FAILED) /* the list shows what has failed */
+        return status;
+    TRY(list_open(recovery, &after, err));
+    json_t *undone = json_array(), *failed = json_array();
+    for (size_t i = 0; i < recovery->before.count; i++) {
+        const char *uid = recovery->before.records[i].uid;
+        const struct guardian_record *left = still_open(&after, uid);
+        if (left == NULL)
+            json_array_append_new(undone, json_string(uid));
+        else
+            json_array_append_new(
+                failed,
+                json_pack("{s:s, s:o}", "uid", uid, "message",
+                          json_lossy_string(left->text[0] != '\0' ? left->text : left->state)));
+    }
+    *ret_result = json_pack("{s:o, s:o}", "undone", undone, "failed", failed);
+    return STATUS_OK;
+}
+
+/* An injection that is still being prepared has no record that the undo would find. */
+static void call_off_injections(const struct method_call *call)
+{
+    const struct recover_request *request = call->request;
+
+    if (call->session != NULL &&
+        (request->run == NULL || strcmp(request->run, call->session->run) == 0))
+        jobs_call_off(call->agent, "fault.inject", NULL);
+}
+
+static enum status recover(const struct method_call *call, json_t **ret_result, struct error *err)
+{
+    const struct recover_request *request = call->request;
+    OWNED_GUARDIAN struct guardian_connection guardian = {.fd = -1};
+    struct recovery recovery = {.call = call, .run = request->run, .guardian = &guardian};
+
+    TRY(recovery_begin(&recovery, err));
+    return recovery_end(&recovery, ret_result, err);
+}
+
+/* --- the emergency stop ---------------------------------------------------------------------- */
+
+/* The faults are undone also when the file could not be written. */
 static enum status node_halt(const struct method_call *call, json_t **ret_result, struct error *err)
 {
-    OWNED_RECOVERY struct recovery recovery = {0};
+    const struct node_halt_request *request = call->request;
     OWNED_JSON json_t *result = NULL;
+    OWNED_GUARDIAN struct guardian_connection guardian = {.fd = -1};
+    struct recovery recovery = {.call = call, .guardian = &guardian};
     struct error unwritten = {0};
-    enum status status =
-        recovery_begin(&recovery, call->state_folder, NULL, call->deadline_ns, err);
-    enum status written = halt_write(call->state_folder, json_text(call->params, "reason", ""),
-                                     json_text(call->params, "by", "an orchestrator"), &unwritten);
+    enum status status = recovery_begin(&recovery, err);
+    enum status written =
+        halt_write(call->state_folder, request->reason != NULL ? request->reason : "",
+                   request->by != NULL ? request->by : "an orchestrator", &unwritten);
 
     if (status == STATUS_OK)
         status = recovery_end(&recovery, &result, err);
-    if (written != STATUS_OK) {
-        if (err != NULL)
-            *err = unwritten;
-        error_detail(err, status == STATUS_OK ? "the active faults were undone"
-                                              : "the active faults could not be undone either");
-        return written;
-    }
-    if (status == STATUS_OK)
+    if (written == STATUS_OK) {
         *ret_result = json_incref(result);
-    return status;
+        return status;
+    }
+    *err = unwritten;
+    error_detail(err, status == STATUS_OK ? "the active faults were undone"
+                                          : "the active faults could not be undone either");
+    return written;
 }
 
 static enum status node_resume(const struct method_call *call, json_t **ret_result,
                                struct error *err)
 {
     struct halt halt;
-    json_t *was = halt_read(call->state_folder, &halt) ? halt_json(&halt) : json_null();
-    enum status status = halt_remove(call->state_folder, err);
+    bool halted = halt_read(call->state_folder, &halt);
 
-    if (status == STATUS_OK)
-        *ret_result = json_pack("{s:O}", "was", was);
-    json_decref(was);
-    return status;
+    TRY(halt_remove(call->state_folder, err));
+    *ret_result = json_pack("{s:o?}", "was", halted ? halt_json(&halt) : NULL);
+    return STATUS_OK;
 }
 
 const struct method owner_methods[] = {
-    {.name = "node.permits",
-     .job = true,
-     .timeout_ms = ASK_MS,
-     .params =
-         (const struct method_param[]){
-             {"run", 's', true}, {"change", 'b', false}, {"faults", 'a', false}, {0}},
-     .call = node_permits},
-    {.name = "node.halt",
-     .job = true,
-     .no_session = true,
-     .timeout_ms = HALT_MS,
-     .params = (const struct method_param[]){{"reason", 's', false}, {"by", 's', false}, {0}},
-     .call = node_halt},
-    {.name = "node.resume",
-     .job = true,
-     .no_session = true,
-     .timeout_ms = ASK_MS,
-     .call = node_resume},
+    {.name = "node.permits", .timeout_ms = ASK_MS, .call = node_permits},
+    {.name = "recover", .timeout_ms = UNDO_MS, .call = recover, .before = call_off_injections},
+    {.name = "node.halt", .timeout_ms = UNDO_MS, .call = node_halt},
+    {.name = "node.resume", .timeout_ms = ASK_MS, .call = node_resume},
     {0},
 };

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "agents/fault/fault_record.h"
 
-#include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "agents/core/fault_cluster.h"
@@ -15,7 +14,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 
-enum { RECORD_VERSION = 1, LOOK_FIRST_MS = 2, LOOK_MAX_MS = 50 };
+enum { RECORD_VERSION = 1, POLL_FIRST_MS = 2, POLL_MAX_MS = 50 };
 
 /* --- the context ----------------------------------------------------------------------------- */
 
@@ -73,28 +72,7 @@ json_t *fault_context_json(const struct session *session)
 
 static const char *const *read_argv(struct arena *arena, const json_t *json)
 {
-    size_t count = json_array_size(json);
-
-    if (count == 0)
-        return NULL;
-    const char **argv = arena_array(arena, count + 1, sizeof *argv);
-    for (size_t i = 0; i < count; i++) {
-        const char *word = json_string_value(json_array_get(json, i));
-        argv[i] = word != NULL ? word : "";
-    }
-    return argv;
-}
-
-static enum status read_peers(struct arena *arena, const json_t *json,
-                              struct fault_context *context, struct error *err)
-{
-    struct fault_peer *peers = arena_array(arena, context->peer_count, sizeof *peers);
-    enum status status = STATUS_OK;
-
-    for (size_t i = 0; i < context->peer_count && status == STATUS_OK; i++)
-        status = fault_peer_read(json_array_get(json, i), &peers[i], err);
-    context->peers = peers;
-    return status;
+    return json_array_size(json) > 0 ? json_argv(arena, json) : NULL;
 }
 
 static const struct fault_volume *read_volumes(struct arena *arena, const json_t *json)
@@ -152,11 +130,11 @@ enum status fault_context_read(struct arena *arena, const json_t *json, const ch
 
     if (context.node == NULL || context.control_address == NULL)
         return error_set(err, STATUS_INVALID, "the fault record has no node or control_address");
-    enum status status = read_peers(arena, peers, &context, err);
-    if (status == STATUS_OK)
-        status = fault_ha_read(arena, json_object_get(json, "ha"), &context.ha, err);
-    if (status != STATUS_OK)
-        return status;
+    struct fault_peer *items = arena_array(arena, context.peer_count, sizeof *items);
+    for (size_t i = 0; i < context.peer_count; i++)
+        TRY(fault_peer_read(json_array_get(peers, i), &items[i], err));
+    context.peers = items;
+    TRY(fault_ha_read(arena, json_object_get(json, "ha"), &context.ha, err));
     context.volumes = read_volumes(arena, volumes);
     fault_restart_read(arena, json_object_get(json, "restart"), &context);
     *power = (struct power){.off = read_argv(arena, json_object_get(programs, "off")),
@@ -171,6 +149,14 @@ enum status fault_context_read(struct arena *arena, const json_t *json, const ch
     }
     *ret_context = context;
     return STATUS_OK;
+}
+
+enum status fault_context_now(struct arena *arena, const struct method_call *call, const char *uid,
+                              struct power *power, struct fault_context *ret_context,
+                              struct error *err)
+{
+    return fault_context_read(arena, json_own(arena, fault_context_json(call->session)), uid,
+                              call->deadline_ns, power, ret_context, err);
 }
 
 /* --- the record ------------------------------------------------------------------------------ */
@@ -200,13 +186,10 @@ enum status fault_record_read(struct arena *arena, const json_t *json, int64_t d
     const char *name = NULL;
     const json_t *context = NULL;
     int version = 0;
-    enum status status =
-        json_read(json, "record", err, "{s:s, s:s, s:s, s:i, s:o, s:o, s:o}", "uid", &record.uid,
-                  "run", &record.run, "fault", &name, "version", &version, "context", &context,
-                  "params", &record.params, "record", &record.record);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(json_read(json, "record", err, "{s:s, s:s, s:s, s:i, s:o, s:o, s:o}", "uid", &record.uid,
+                  "run", &record.run, "fault", &name, "version", &version, "context", &context,
+                  "params", &record.params, "record", &record.record));
     if (version != RECORD_VERSION)
         return error_set(err, STATUS_INVALID, "fault record %s: unknown version %d", record.uid,
                          version);
@@ -223,48 +206,41 @@ enum status fault_record_read(struct arena *arena, const json_t *json, int64_t d
 /* --- the journal ----------------------------------------------------------------------------- */
 
 struct search {
+    struct arena *arena;
     const char *uid;
-    struct fault_history history;
+    struct fault_history *history;
 };
 
-static void look_at(void *argument, const struct journal_line *line)
+static void match_line(void *argument, const struct journal_line *line)
 {
-    struct search *search = argument;
-    struct fault_history *history = &search->history;
+    const struct search *search = argument;
+    struct fault_history *history = search->history;
+    json_t *json = NULL;
 
     if (strcmp(line->uid, search->uid) != 0)
         return;
-    if (line->kind == JOURNAL_OPEN) {
-        json_decref(history->json);
-        history->json = NULL;
-        if (json_parse_text(line->record, line->record_length, &history->json, NULL) != STATUS_OK)
-            history->json = NULL;
-        history->closed = false;
-        return;
+    if (line->kind != JOURNAL_OPEN) {
+        history->closed_ns = line->at_ns;
+        memcpy(history->by, line->who, sizeof history->by);
+    } else {
+        bool parsed = json_parse_text(line->record, line->record_length, &json, NULL) == STATUS_OK;
+        history->json = parsed ? json_own(search->arena, json) : NULL;
     }
-    history->closed = true;
-    history->closed_ns = line->at_ns;
-    memcpy(history->by, line->who, sizeof history->by);
-    memcpy(history->state, line->state, sizeof history->state);
 }
 
-enum status fault_history_find(const char *state_folder, const char *uid,
+enum status fault_history_find(struct arena *arena, const char *state_folder, const char *uid,
                                struct fault_history *ret_history, struct error *err)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
     const char *path = arena_printf(arena, "%s/journal", state_folder);
     OWNED_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
-    struct search search = {.uid = uid};
     struct journal_damage damage;
 
+    *ret_history = (struct fault_history){0};
     if (fd < 0)
         return error_system(err, "could not open %s", path);
-    enum status status = journal_read(fd, look_at, &search, &damage, err);
-    if (status != STATUS_OK)
-        return status;
-    if (search.history.json == NULL)
+    TRY(journal_read(fd, match_line, &(struct search){arena, uid, ret_history}, &damage, err));
+    if (ret_history->json == NULL)
         return error_set(err, STATUS_NOT_FOUND, "no fault %s on this node", uid);
-    *ret_history = search.history;
     return STATUS_OK;
 }
 
@@ -274,31 +250,23 @@ enum status fault_observe_until(const struct fault_record *record, enum effect w
                                 int64_t deadline_ns, int64_t *ret_seen_ns,
                                 struct observation *ret_observation, struct error *err)
 {
-    struct observation seen = {0};
     int64_t first_ns = 0;
-    int pause_ms = LOOK_FIRST_MS;
 
-    for (;;) {
-        struct observation now = {0};
-        enum status status = record->fault->observe(&record->context, record->record, &now, err);
-        if (status != STATUS_OK) {
-            json_decref(seen.numbers);
+    for (int pause_ms = POLL_FIRST_MS;; pause_ms = MIN(2 * pause_ms, POLL_MAX_MS)) {
+        struct observation seen = {0};
+
+        if (record->fault->observe(&record->context, record->record, &seen, err) != STATUS_OK)
             return error_context(err, "could not observe %s", record->fault->name);
+        if (first_ns == 0 && (seen.effect == EFFECT_ACTIVE || seen.effect == EFFECT_PARTIAL))
+            first_ns = clock_boot_ns();
+        if (seen.effect == wanted || !wait_more(deadline_ns, pause_ms)) {
+            if (ret_seen_ns != NULL)
+                *ret_seen_ns = first_ns;
+            *ret_observation = seen;
+            return STATUS_OK;
         }
         json_decref(seen.numbers);
-        seen = now;
-        bool effect = seen.effect == EFFECT_ACTIVE || seen.effect == EFFECT_PARTIAL;
-        if (effect && first_ns == 0)
-            first_ns = clock_boot_ns();
-        if (seen.effect == wanted || deadline_passed(deadline_ns))
-            break;
-        poll(NULL, 0, pause_ms); /* the pace of looking */
-        pause_ms = 2 * pause_ms < LOOK_MAX_MS ? 2 * pause_ms : LOOK_MAX_MS;
     }
-    if (ret_seen_ns != NULL)
-        *ret_seen_ns = first_ns;
-    *ret_observation = seen;
-    return STATUS_OK;
 }
 
 json_t *observation_json(struct observation *observation)

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * The record of a fault as it stands in the journal: all that a fresh process needs to observe and
- * undo it (docs/protocol.md).
+ * undo it (docs/protocol.md). Earlier releases wrote such records too, and an undo must not fail
+ * for a member that it does not need, so the context is read leniently.
  */
 #ifndef ORDEAL_AGENTS_FAULT_RECORD_H
 #define ORDEAL_AGENTS_FAULT_RECORD_H
 
+#include "agents/core/method.h"
 #include "agents/core/power.h"
-#include "agents/core/session.h"
 #include "faults/fault.h"
 
 /* What a fault may know of this node, as JSON. */
@@ -16,6 +17,10 @@ json_t *fault_context_json(const struct session *session);
 MUST_CHECK enum status fault_context_read(struct arena *arena, const json_t *json, const char *uid,
                                           int64_t deadline_ns, struct power *power,
                                           struct fault_context *ret_context, struct error *err);
+/* The same for the call's session, as it is now. */
+MUST_CHECK enum status fault_context_now(struct arena *arena, const struct method_call *call,
+                                         const char *uid, struct power *power,
+                                         struct fault_context *ret_context, struct error *err);
 
 struct fault_record {
     const char *uid, *run;
@@ -35,15 +40,15 @@ MUST_CHECK enum status fault_record_read(struct arena *arena, const json_t *json
 
 /* What the journal says of a fault. */
 struct fault_history {
-    json_t *json; /* the record; the caller owns it */
-    bool closed;
+    json_t *json; /* the record; the arena owns it */
     int64_t closed_ns;
-    char by[16], state[16];
+    char by[16];
 };
 
 /* STATUS_NOT_FOUND when the journal does not know it. */
-MUST_CHECK enum status fault_history_find(const char *state_folder, const char *uid,
-                                          struct fault_history *ret_history, struct error *err);
+MUST_CHECK enum status fault_history_find(struct arena *arena, const char *state_folder,
+                                          const char *uid, struct fault_history *ret_history,
+                                          struct error *err);
 
 /*
  * Observe again and again until the effect is `wanted` or the deadline passes. The last observation

@@ -31,48 +31,30 @@ static enum status read_input(struct buffer *input, struct error *err)
                            : STATUS_OK;
 }
 
-/* What cannot be undone cannot be observed gone either. */
-static bool must_be_gone(const struct fault *fault)
-{
-    return fault->holds || fault->reversible;
-}
-
-static enum status undo(const struct fault_record *record, struct observation *ret_observation,
-                        struct error *err)
-{
-    enum effect wanted = must_be_gone(record->fault) ? EFFECT_ABSENT : EFFECT_UNKNOWN;
-
-    KILL_POINT("before-undo");
-    enum status status = record->fault->undo(&record->context, record->record, err);
-
-    if (status != STATUS_OK)
-        return error_context(err, "could not undo %s", record->fault->name);
-    int64_t deadline_ns = must_be_gone(record->fault) ? deadline_in_ms(GONE_MS) : clock_boot_ns();
-    struct fault_record after = *record;
-    after.context.undone = true;
-    status = fault_observe_until(&after, wanted, deadline_ns, NULL, ret_observation, err);
-    if (status != STATUS_OK || !must_be_gone(record->fault) ||
-        ret_observation->effect == EFFECT_ABSENT)
-        return status;
-    json_decref(ret_observation->numbers);
-    return error_set(err, STATUS_FAILED, "%s was undone, but its effect is still %s: %s",
-                     record->fault->name, effect_name(ret_observation->effect),
-                     ret_observation->text);
-}
-
-static enum status undo_input(struct observation *ret_observation, struct error *err)
+static enum status undo(struct observation *ret_observation, struct error *err)
 {
     OWNED_BUFFER struct buffer input = BUFFER(INPUT_MAX);
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *json = NULL;
     struct fault_record record;
-    enum status status = read_input(&input, err);
 
-    if (status == STATUS_OK)
-        status = json_parse_text(buffer_text(&input), input.length, &json, err);
-    if (status == STATUS_OK)
-        status = fault_record_read(arena, json, deadline_in_ms(UNDO_MS), &record, err);
-    return status == STATUS_OK ? undo(&record, ret_observation, err) : status;
+    TRY(read_input(&input, err));
+    TRY(json_parse_text(buffer_text(&input), input.length, &json, err));
+    TRY(fault_record_read(arena, json, deadline_in_ms(UNDO_MS), &record, err));
+    const struct fault *fault = record.fault;
+    KILL_POINT("before-undo");
+    if (fault->undo(&record.context, record.record, err) != STATUS_OK)
+        return error_context(err, "could not undo %s", fault->name);
+    record.context.undone = true;
+    /* The effect of a fault that cannot be undone stays. */
+    bool must_go = fault->holds || fault->reversible;
+    TRY(fault_observe_until(&record, EFFECT_ABSENT, deadline_in_ms(must_go ? GONE_MS : 0), NULL,
+                            ret_observation, err));
+    json_decref(ret_observation->numbers);
+    if (must_go && ret_observation->effect != EFFECT_ABSENT)
+        return error_set(err, STATUS_FAILED, "%s was undone, but its effect is still %s: %s",
+                         fault->name, effect_name(ret_observation->effect), ret_observation->text);
+    return STATUS_OK;
 }
 
 int fault_undo_main(void)
@@ -81,11 +63,10 @@ int fault_undo_main(void)
     struct error err = {0};
 
     log_init("ordeald undo", LOG_INFO);
-    if (undo_input(&observation, &err) != STATUS_OK) {
+    if (undo(&observation, &err) != STATUS_OK) {
         printf("%s\n", err.message);
         return 1;
     }
     printf("%s\n", effect_name(observation.effect));
-    json_decref(observation.numbers);
     return 0;
 }

@@ -1,15 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /* Where a DCS member on this host keeps its data: by its open files, however it is configured. */
-#include <fcntl.h>
 #include <fnmatch.h>
-#include <limits.h>
-#include <string.h>
 #include <sys/stat.h>
 
 #include "agents/host/host_facts.h"
 #include "faults/common/daemons.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/schema/values.h"
 
 static const struct store {
     const char *name, *program, *files;
@@ -27,31 +25,24 @@ struct search {
 };
 
 /* Device numbers also match across mount namespaces, as with a member in a container. */
-static void compare_devices(struct search *search, const struct stat *file)
+static void examine_files(struct search *search, const struct store *store,
+                          struct process_id *process)
 {
-    for (size_t i = 0; i < search->count; i++) {
-        struct stat mount;
+    struct values files = {
+        daemon_open_files(search->arena, &(struct daemon_processes){1, process})};
+    struct stat file, mount;
 
-        if (stat(search->mounts[i].point, &mount) == 0 && mount.st_dev == file->st_dev)
-            search->shared_mount = search->mounts[i].point;
-    }
-}
-
-static void examine_files(struct search *search, const struct store *store, pid_t pid)
-{
-    OWNED_DIR DIR *files = opendir(arena_printf(search->arena, "/proc/%d/fd", pid));
-
-    for (const struct dirent *entry; files != NULL && (entry = readdir(files)) != NULL;) {
-        char path[PATH_MAX];
-        struct stat file;
-        ssize_t length = readlinkat(dirfd(files), entry->d_name, path, sizeof path - 1);
-
-        path[length < 0 ? 0 : length] = '\0';
-        if (fnmatch(store->files, path, FNM_EXTMATCH) != 0 ||
-            fstatat(dirfd(files), entry->d_name, &file, 0) != 0)
+    for (const char *path = NULL; (path = values_next_key(files, path)) != NULL;) {
+        if (fnmatch(store->files, path, FNM_EXTMATCH) != 0)
+            continue;
+        /* After a chroot in our own mount namespace, the path is one of ours. */
+        if (stat(arena_printf(search->arena, "/proc/%d/root%s", process->pid, path), &file) != 0 &&
+            stat(path, &file) != 0)
             continue;
         search->name = store->name;
-        compare_devices(search, &file);
+        for (size_t i = 0; i < search->count; i++)
+            if (stat(search->mounts[i].point, &mount) == 0 && mount.st_dev == file.st_dev)
+                search->shared_mount = search->mounts[i].point;
     }
 }
 
@@ -62,12 +53,11 @@ json_t *host_dcs_facts(const struct disk_mount *mounts, size_t count)
 
     for (size_t i = 0; search.shared_mount == NULL && i < sizeof stores / sizeof stores[0]; i++) {
         struct daemon_processes found = {0};
-        struct error ignored = {0};
 
-        if (daemon_find(arena, stores[i].program, &found, &ignored) != STATUS_OK)
+        if (daemon_find(arena, stores[i].program, &found, NULL) != STATUS_OK)
             continue;
         for (size_t j = 0; j < found.count; j++)
-            examine_files(&search, &stores[i], found.items[j].pid);
+            examine_files(&search, &stores[i], &found.items[j]);
     }
     if (search.name == NULL)
         return json_null();

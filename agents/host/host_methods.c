@@ -1,28 +1,18 @@
 /* SPDX-License-Identifier: MIT */
-/* node.facts: what the audit needs to know of this host. The orchestrator judges it. */
+/* node.facts and node.connections: what this host is like, and what its daemons talk to. */
 #include <string.h>
 #include <sys/utsname.h>
 
 #include "agents/core/method.h"
 #include "agents/host/host_facts.h"
 #include "agents/host/host_units.h"
+#include "faults/common/daemons.h"
+#include "faults/common/tcp_probe.h"
+#include "faults/common/tcp_table.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 
 enum { FACTS_MS = 10000 };
-
-/* The file systems of the data directory and of the WAL, which may be the same. */
-static enum status find_mounts(struct arena *arena, const char *data, struct disk_mount mounts[2],
-                               size_t *ret_count, struct error *err)
-{
-    enum status status = disk_find_mount(arena, data, &mounts[0], err);
-
-    if (status == STATUS_OK)
-        status = disk_find_mount(arena, arena_printf(arena, "%s/pg_wal", data), &mounts[1], err);
-    if (status == STATUS_OK)
-        *ret_count = strcmp(mounts[0].point, mounts[1].point) == 0 ? 1 : 2;
-    return status;
-}
 
 /* "Linux 6.1.0-18-amd64 x86_64" */
 static json_t *kernel_facts(struct arena *arena)
@@ -39,14 +29,16 @@ static enum status node_facts(const struct method_call *call, json_t **ret_resul
                               struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    struct disk_mount mounts[2] = {0};
+    const char *data = call->session->database.data;
+    struct disk_mount mounts[2] = {
+        0}; /* of the data directory and the WAL, which may be the same */
     size_t count = 0;
-    enum status status = call->session->is_database
-                             ? find_mounts(arena, call->session->database.data, mounts, &count, err)
-                             : STATUS_OK;
 
-    if (status != STATUS_OK)
-        return status;
+    if (call->session->is_database) {
+        TRY(disk_find_mount(arena, data, &mounts[0], err));
+        TRY(disk_find_mount(arena, arena_printf(arena, "%s/pg_wal", data), &mounts[1], err));
+        count = strcmp(mounts[0].point, mounts[1].point) == 0 ? 1 : 2;
+    }
     json_t *facts = json_array();
     for (size_t i = 0; i < count; i++)
         json_array_append_new(facts, host_mount_facts("", &mounts[i]));
@@ -57,8 +49,71 @@ static enum status node_facts(const struct method_call *call, json_t **ret_resul
     return STATUS_OK;
 }
 
+struct sockets {
+    struct arena *arena;
+    const char *node;
+    struct tcp_table table;
+    bool *listens; /* by port */
+};
+
+/* A connection is known by its server's end. The node's name stands for a loopback address. */
+static void count_socket(const struct sockets *sockets, const struct tcp_socket *socket,
+                         bool accepted, json_t *ends)
+{
+    char address[INET6_ADDRSTRLEN];
+
+    (accepted ? tcp_socket_local_text : tcp_socket_remote_text)(socket, address);
+    const char *end = arena_printf(sockets->arena, "%s %d",
+                                   tcp_address_is_loopback(address) ? sockets->node : address,
+                                   accepted ? socket->local_port : socket->remote_port);
+    json_object_set_new(ends, end, json_integer(values_int((struct values){ends}, end).value + 1));
+}
+
+/* `files` NULL: of all processes. */
+static json_t *describe(const struct sockets *sockets, const json_t *files)
+{
+    json_t *accepted = json_object(), *opened = json_object();
+
+    EACH (socket, sockets->table) {
+        bool inbound = sockets->listens[socket->local_port];
+
+        if (!socket->listening && (files == NULL || tcp_socket_is_among(socket, files)))
+            count_socket(sockets, socket, inbound, inbound ? accepted : opened);
+    }
+    return json_pack("{s:o, s:o}", "accepted", accepted, "opened", opened);
+}
+
+static void add_daemon(const struct sockets *sockets, const char *key, const char *program,
+                       json_t *result)
+{
+    struct daemon_processes found = {0};
+
+    if (program != NULL && daemon_find(sockets->arena, program, &found, NULL) == STATUS_OK)
+        json_object_set_new(result, key,
+                            describe(sockets, daemon_open_files(sockets->arena, &found)));
+}
+
+static enum status node_connections(const struct method_call *call, json_t **ret_result,
+                                    struct error *err)
+{
+    static const char *const relays[] = {"etcd", "consul", "haproxy", "pgbouncer"};
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct sockets sockets = {.arena = arena,
+                              .node = call->session->node,
+                              .listens = arena_array(arena, UINT16_MAX + 1, sizeof(bool))};
+
+    TRY(tcp_table_read(arena, &sockets.table, err));
+    EACH (socket, sockets.table)
+        sockets.listens[socket->local_port] |= socket->listening;
+    *ret_result = json_pack("{s:o}", "all", describe(&sockets, NULL));
+    add_daemon(&sockets, "manager", call->session->ha.process, *ret_result);
+    for (size_t i = 0; i < sizeof relays / sizeof relays[0]; i++)
+        add_daemon(&sockets, relays[i], relays[i], *ret_result);
+    return STATUS_OK;
+}
+
 const struct method host_methods[] = {
-    {.name = "node.facts", .job = true, .timeout_ms = FACTS_MS, .call = node_facts},
-    {.name = "node.connections", .job = true, .timeout_ms = FACTS_MS, .call = host_connections},
+    {.name = "node.facts", .timeout_ms = FACTS_MS, .call = node_facts},
+    {.name = "node.connections", .timeout_ms = FACTS_MS, .call = node_connections},
     {0},
 };

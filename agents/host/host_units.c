@@ -6,7 +6,6 @@
 #include "agents/host/host_units.h"
 
 #include <fcntl.h>
-#include <poll.h>
 #include <string.h>
 #include <sys/file.h>
 
@@ -63,23 +62,31 @@ json_t *host_unit_facts(const struct session *session)
 static enum status units_watch(const struct method_call *call, json_t **ret_result,
                                struct error *err)
 {
+    const struct units_watch_request *request = call->request;
     OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_JSON json_t *state = json_pack("{s:[], s:[]}", "units", "started");
-    json_t *units = json_object_get(state, "units");
+    const char *path = path_of(arena, call->session);
+    json_t *units = json_array();
+    OWNED_JSON json_t *state = json_pack("{s:o, s:[]}", "units", units, "started");
 
-    if (access(path_of(arena, call->session), F_OK) == 0) /* the run is being resumed */
-        return json_read_file(path_of(arena, call->session), ret_result, err);
-    enum status status =
-        list_units(call->session, json_flag(call->params, "postgres", false), units, err);
-
-    if (status == STATUS_OK && json_array_size(units) > 0)
-        status = json_write_file(path_of(arena, call->session), state, err);
-    if (status == STATUS_OK)
-        *ret_result = json_incref(state);
-    return status;
+    if (access(path, F_OK) == 0) /* the run is being resumed */
+        return json_read_file(path, ret_result, err);
+    TRY(list_units(call->session, request->postgres, units, err));
+    if (json_array_size(units) > 0)
+        TRY(json_write_file(path, state, err));
+    *ret_result = json_incref(state);
+    return STATUS_OK;
 }
 
 /* --- starting -------------------------------------------------------------------------------- */
+
+/* The file has the form of the reply. The arena owns `ret_json`. */
+static enum status read_state(struct arena *arena, const char *path, json_t **ret_json,
+                              struct units_start_reply *ret_state, struct error *err)
+{
+    TRY(json_read_file(path, ret_json, err));
+    return schema_load(arena, units_start_reply_schema(), json_own(arena, *ret_json), path, false,
+                       ret_state, err);
+}
 
 struct starting {
     struct arena *arena;
@@ -88,15 +95,14 @@ struct starting {
     bool faulted; /* else a unit that was stopped in good order was not stopped by the run */
 };
 
-static bool is_due(const struct starting *starting, const json_t *watched)
+static bool is_due(const struct starting *starting, const struct host_unit *watched)
 {
     const char *data = starting->data_directory;
 
-    if (strcmp(json_text(watched, "program", ""), SERVICE_POSTGRES) == 0) /* never a primary */
+    if (strcmp(watched->program, SERVICE_POSTGRES) == 0) /* never a primary */
         return starting->all && data != NULL &&
                access(arena_printf(starting->arena, "%s/standby.signal", data), F_OK) == 0;
-    return starting->all ||
-           (json_flag(watched, "has_postgres", false) && data != NULL && pg_postmaster(data) != 0);
+    return starting->all || (watched->has_postgres && data != NULL && pg_postmaster(data) != 0);
 }
 
 /* What would have made systemd start it. */
@@ -116,31 +122,29 @@ static const char *remedy_for(struct arena *arena, const struct unit *unit)
 }
 
 /* One that fails at once is not started at every poll. */
-static bool was_just_started(const json_t *watched)
+static bool was_just_started(const struct host_unit *watched)
 {
-    int64_t age_ns = clock_boot_ns() - json_number(watched, "started_ns", INT64_MIN / 2);
+    int64_t age_ns = clock_boot_ns() - watched->started_ns.value;
 
-    return age_ns >= 0 && age_ns < AGAIN_MS * NS_PER_MS;
+    return watched->started_ns.known && age_ns >= 0 && age_ns < AGAIN_MS * NS_PER_MS;
 }
 
-static enum status start_one(const struct starting *starting, json_t *watched, json_t *started,
-                             struct error *err)
+/* `entry` is `watched` in the file. */
+static enum status start_one(const struct starting *starting, const struct host_unit *watched,
+                             json_t *entry, json_t *started, struct error *err)
 {
-    const char *name = json_text(watched, "name", "");
+    const char *name = watched->name;
     struct unit unit;
 
     if (unit_surely_runs(name) || !is_due(starting, watched))
         return STATUS_OK;
-    enum status status = unit_show(starting->arena, name, &unit, err);
-    if (status != STATUS_OK || !unit_stays_down(&unit) ||
-        (!starting->faulted && strcmp(unit.result, "success") == 0) ||
+    TRY(unit_show(starting->arena, name, &unit, err));
+    if (!unit_stays_down(&unit) || (!starting->faulted && strcmp(unit.result, "success") == 0) ||
         (strcmp(unit.result, "exit-code") == 0 && was_just_started(watched)))
-        return status;
+        return STATUS_OK;
     log_line(LOG_WARNING, "starting %s, which systemd has not restarted", name);
-    status = unit_start(name, err);
-    if (status != STATUS_OK)
-        return status;
-    json_object_set_new(watched, "started_ns", json_integer(clock_boot_ns()));
+    TRY(unit_start(name, err));
+    json_object_set_new(entry, "started_ns", json_integer(clock_boot_ns()));
     json_array_append_new(
         started,
         json_pack("{s:s, s:o}", "unit", name, "why",
@@ -156,7 +160,9 @@ static enum status start_units(const struct session *session, bool all, bool fau
     const struct starting starting = {arena, data_of(session), all, faulted};
     const char *path = path_of(arena, session);
     OWNED_FD int lock = open(session->spool, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    OWNED_JSON json_t *state = NULL;
+    struct units_start_reply state;
+    json_t *json = NULL;
+    enum status status = STATUS_OK;
 
     if (lock < 0 || access(path, F_OK) != 0) {
         *ret_state = json_pack("{s:[], s:[]}", "units", "started");
@@ -164,18 +170,18 @@ static enum status start_units(const struct session *session, bool all, bool fau
     }
     if (flock(lock, LOCK_EX) != 0)
         return error_system(err, "could not lock %s", session->spool);
-    enum status status = json_read_file(path, &state, err);
-    json_t *units = json_object_get(state, "units"), *started = json_object_get(state, "started");
-    size_t before = json_array_size(started);
-    for (size_t i = 0; i < json_array_size(units); i++) { /* one that fails holds up no other */
-        enum status its = start_one(&starting, json_array_get(units, i), started, err);
+    TRY(read_state(arena, path, &json, &state, err));
+    json_t *units = json_object_get(json, "units"), *started = json_object_get(json, "started");
+    for (size_t i = 0; i < state.units.count; i++) { /* one that fails holds up no other */
+        enum status its =
+            start_one(&starting, &state.units.items[i], json_array_get(units, i), started, err);
 
         status = its != STATUS_OK ? its : status;
     }
-    if (json_array_size(started) > before && json_write_file(path, state, err) != STATUS_OK)
-        return STATUS_SYSTEM;
+    if (json_array_size(started) > state.started.count)
+        TRY(json_write_file(path, json, err));
     if (status == STATUS_OK)
-        *ret_state = json_incref(state);
+        *ret_state = json_incref(json);
     return status;
 }
 
@@ -195,23 +201,23 @@ static bool is_decided(const char *name)
 static void await_decided(const struct session *session, int64_t deadline_ns)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    OWNED_JSON json_t *state = NULL;
+    struct units_start_reply state;
+    json_t *json = NULL;
 
-    if (json_read_file(path_of(arena, session), &state, NULL) != STATUS_OK)
+    if (read_state(arena, path_of(arena, session), &json, &state, NULL) != STATUS_OK)
         return;
-    const json_t *units = json_object_get(state, "units");
-    for (size_t i = 0; i < json_array_size(units); i++)
-        while (!deadline_passed(deadline_ns) &&
-               !is_decided(json_text(json_array_get(units, i), "name", "")))
-            poll(NULL, 0, POLL_MS);
+    EACH (unit, state.units)
+        while (!deadline_passed(deadline_ns) && !is_decided(unit->name))
+            sleep_ms(POLL_MS);
 }
 
 static enum status units_start(const struct method_call *call, json_t **ret_result,
                                struct error *err)
 {
-    await_decided(call->session, deadline_in_ms(json_number(call->params, "wait_ms", 0)));
-    return start_units(call->session, json_flag(call->params, "all", false),
-                       json_flag(call->params, "faulted", false), ret_result, err);
+    const struct units_start_request *request = call->request;
+
+    await_decided(call->session, deadline_in_ms(request->wait_ms.value));
+    return start_units(call->session, request->all, request->faulted, ret_result, err);
 }
 
 void host_units_keep_managed(const struct session *session)
@@ -225,19 +231,7 @@ void host_units_keep_managed(const struct session *session)
 }
 
 const struct method unit_methods[] = {
-    {.name = "units.watch",
-     .job = true,
-     .timeout_ms = UNITS_MS,
-     .params = (const struct method_param[]){{"run", 's', true}, {"postgres", 'b', true}, {0}},
-     .call = units_watch},
-    {.name = "units.start",
-     .job = true,
-     .timeout_ms = UNITS_MS,
-     .params = (const struct method_param[]){{"run", 's', true},
-                                             {"all", 'b', true},
-                                             {"faulted", 'b', true},
-                                             {"wait_ms", 'i', false},
-                                             {0}},
-     .call = units_start},
+    {.name = "units.watch", .timeout_ms = UNITS_MS, .call = units_watch},
+    {.name = "units.start", .timeout_ms = UNITS_MS, .call = units_start},
     {0},
 };

@@ -5,7 +5,7 @@
 
 #include "agents/core/method.h"
 
-/* "units" of node.facts: [{name, program, restart, oom_policy, ..., advice}], or null. */
+/* "units" of node.facts; null if they cannot be listed. */
 json_t *host_unit_facts(const struct session *session);
 /*
  * After a fault that has ended the HA manager: waits until systemd has decided, and starts a unit

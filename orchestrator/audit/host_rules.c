@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "lib/data/json.h"
 #include "lib/os/unit.h"
 #include "orchestrator/audit/audit.h"
 
@@ -58,6 +57,11 @@ static void clock_offset(const struct audit *audit)
 
 /* ---- storage ---- */
 
+static const struct node_facts_reply *host_of(const struct audit *audit)
+{
+    return REPLY_OF(audit->facts->arena, node_facts, audit->fact->json);
+}
+
 static bool has_option(const char *options, const char *option)
 {
     size_t length = strlen(option);
@@ -68,22 +72,15 @@ static bool has_option(const char *options, const char *option)
     return false;
 }
 
-static const char *option_without_flushes(const json_t *mount)
+static void check_drive(const struct audit *audit, const struct host_mount *mount,
+                        const struct host_drive *drive)
 {
-    const char *options = json_text(mount, "options", "");
+    const char *name = drive->name, *point = mount->point, *queue = drive->write_through;
+    const char *option = has_option(mount->options, "nobarrier")   ? "nobarrier"
+                         : has_option(mount->options, "barrier=0") ? "barrier=0"
+                                                                   : NULL;
 
-    return has_option(options, "nobarrier")   ? "nobarrier"
-           : has_option(options, "barrier=0") ? "barrier=0"
-                                              : NULL;
-}
-
-static void check_drive(const struct audit *audit, const json_t *mount, const json_t *drive)
-{
-    const char *name = json_text(drive, "name", "?"), *point = json_text(mount, "point", "?");
-    const char *option = option_without_flushes(mount);
-    const char *queue = json_text(drive, "write_through", NULL);
-
-    if (!json_flag(drive, "volatile_cache", false))
+    if (!drive->volatile_cache)
         return;
     if (option != NULL)
         audit_found_with(audit, NULL, "Remove that mount option, also from /etc/fstab.",
@@ -102,28 +99,25 @@ static void check_drive(const struct audit *audit, const json_t *mount, const js
 
 static void write_cache(const struct audit *audit)
 {
-    const json_t *mounts = json_object_get(audit->fact->json, "mounts");
+    const struct node_facts_reply *host = host_of(audit);
 
-    for (size_t i = 0; i < json_array_size(mounts); i++) {
-        const json_t *mount = json_array_get(mounts, i), *drives = json_object_get(mount, "drives");
-        const char *unknown = json_text(mount, "unknown", NULL);
-
-        if (unknown != NULL)
-            audit_unchecked(audit, "%s", unknown);
-        for (size_t j = 0; j < json_array_size(drives); j++)
-            check_drive(audit, mount, json_array_get(drives, j));
+    EACH (mount, host->mounts) {
+        if (mount->unknown != NULL)
+            audit_unchecked(audit, "%s", mount->unknown);
+        EACH (drive, mount->drives)
+            check_drive(audit, mount, drive);
     }
 }
 
 static void dcs_volume(const struct audit *audit)
 {
-    const json_t *dcs = json_object_get(audit->fact->json, "dcs");
+    const struct host_dcs *dcs = host_of(audit)->dcs;
     const unsigned both = ROLE_DATABASE | ROLE_DCS;
 
-    if (json_text(dcs, "shared_mount", NULL) != NULL)
+    if (dcs != NULL && dcs->shared_mount != NULL)
         audit_found(audit, "%s keeps its data on %s, the file system of PostgreSQL's data or WAL",
-                    json_text(dcs, "program", "the DCS"), json_text(dcs, "shared_mount", ""));
-    else if (!json_is_object(dcs) && (audit->node->roles & both) == both)
+                    dcs->program, dcs->shared_mount);
+    else if (dcs == NULL && (audit->node->roles & both) == both)
         audit_unchecked(audit, "the agent found no data files of etcd, Consul or ZooKeeper");
 }
 
@@ -136,57 +130,49 @@ static bool uses_dcs(const struct facts *facts)
 
 static void agent_at_boot(const struct audit *audit)
 {
-    const json_t *boot = json_object_get(audit->fact->json, "boot");
-    const json_t *starts = json_object_get(boot, "starts");
-    const char *reason = json_text(boot, "reason", "the agent did not report it");
+    const struct node_facts_reply *host = host_of(audit);
 
-    if (json_is_false(starts))
-        audit_found(audit, "the agent will not start after a reboot: %s", reason);
-    else if (!json_is_true(starts))
-        audit_unchecked(audit, "%s", reason);
+    if (!values_real(host->source, "boot.starts").known) /* the struct has false for null */
+        audit_unchecked(audit, "%s", host->boot.reason);
+    else if (!host->boot.starts)
+        audit_found(audit, "the agent will not start after a reboot: %s", host->boot.reason);
 }
 
 /* ---- systemd ---- */
 
-static const char *consequence_of(struct arena *arena, const json_t *unit)
+static const char *consequence_of(struct arena *arena, const struct host_unit *unit)
 {
-    const char *advice = json_text(unit, "advice", ""), *program = json_text(unit, "program", "?");
-    const char *killed =
-        arena_printf(arena, "stays down after %s is killed (Restart=%s)%s", program,
-                     json_text(unit, "restart", "?"),
-                     json_flag(unit, "has_postgres", false) &&
-                             strcmp(json_text(unit, "kill_mode", ""), "process") == 0
-                         ? ", while PostgreSQL runs on (KillMode=process)"
-                         : "");
+    const char *killed = arena_printf(arena, "stays down after %s is killed (Restart=%s)%s",
+                                      unit->program, unit->restart,
+                                      unit->has_postgres && strcmp(unit->kill_mode, "process") == 0
+                                          ? ", while PostgreSQL runs on (KillMode=process)"
+                                          : "");
     const char *oom =
         arena_printf(arena, "is stopped by an OOM kill of any of its processes (OOMPolicy=%s)",
-                     json_text(unit, "oom_policy", "?"));
+                     unit->oom_policy);
 
-    if (strstr(advice, "OOMPolicy=") == NULL)
+    if (strstr(unit->advice, "OOMPolicy=") == NULL)
         return killed;
-    return strstr(advice, "Restart=") == NULL ? oom
-                                              : arena_printf(arena, "%s, and %s", oom, killed);
+    return strstr(unit->advice, "Restart=") == NULL
+               ? oom
+               : arena_printf(arena, "%s, and %s", oom, killed);
 }
 
 static void systemd_unit(const struct audit *audit)
 {
-    const json_t *units = json_object_get(audit->fact->json, "units");
+    const struct node_facts_reply *host = host_of(audit);
     struct arena *arena = audit->facts->arena;
 
-    if (units == NULL || json_is_null(units))
+    if (values_in(host->source, "units").json == NULL)
         audit_unchecked(audit, "the agent did not report the units");
-    for (size_t i = 0; i < json_array_size(units); i++) {
-        const json_t *unit = json_array_get(units, i);
-        const char *name = json_text(unit, "name", "?"), *advice = json_text(unit, "advice", "");
-
-        if (advice[0] != '\0')
+    EACH (unit, host->units)
+        if (unit->advice[0] != '\0')
             audit_found_with(audit, NULL,
                              arena_printf(arena,
                                           "Add this to " UNIT_DROP_IN
                                           ", and run `systemctl daemon-reload`:\n[Service]\n%.*s",
-                                          name, (int) strlen(advice) - 1, advice),
-                             "%s %s", name, consequence_of(arena, unit));
-    }
+                                          unit->name, (int) strlen(unit->advice) - 1, unit->advice),
+                             "%s %s", unit->name, consequence_of(arena, unit));
 }
 
 const struct audit_rule host_rules[] = {

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * `ordeal halt` and `ordeal resume`: the lever of every node. Each node is told the moment that it
- * answers, whatever the others do; one that a fault took away is told when it is back.
+ * `ordeal halt` and `ordeal resume`: the emergency stop of every node. Each node is told the moment
+ * that it answers, whatever the others do; one that a fault took away is told when it is back.
  */
-#include <inttypes.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,22 +11,19 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "orchestrator/cli/files.h"
 #include "orchestrator/scenario/owners.h"
 
 enum { PATIENCE_MS = 15000, CALL_MS = 70000 };
 
-struct lever;
-
 struct told {
-    struct lever *lever;
+    struct broadcast *broadcast;
     const char *node;
     bool asked, answered, done;
     struct error error; /* why it is not done */
 };
 
-struct lever {
+struct broadcast {
     struct arena *arena;
     const char *method;
     const json_t *params;
@@ -41,28 +37,26 @@ struct lever {
 
 static const char *halt_words(struct arena *arena, const json_t *result, bool *ret_done)
 {
-    size_t undone = json_array_size(json_object_get(result, "undone"));
-    const json_t *failed = json_object_get(result, "failed");
+    const struct node_halt_reply *reply = REPLY_OF(arena, node_halt, result);
+    size_t undone = reply->undone.count;
     const char *words = undone == 0 ? "halted"
                                     : arena_printf(arena, "halted, %zu fault%s undone", undone,
                                                    undone == 1 ? "" : "s");
 
-    *ret_done = json_array_size(failed) == 0;
-    for (size_t i = 0; i < json_array_size(failed); i++)
-        words = arena_printf(arena, "%s; NOT undone yet: %s: %s", words,
-                             json_text(json_array_get(failed, i), "uid", "?"),
-                             json_text(json_array_get(failed, i), "message", "?"));
+    *ret_done = reply->failed.count == 0;
+    EACH (failure, reply->failed)
+        words = arena_printf(arena, "%s; NOT undone yet: %s: %s", words, failure->uid,
+                             failure->message);
     return words;
 }
 
 static const char *resume_words(struct arena *arena, const json_t *result, bool *ret_done)
 {
-    const json_t *was = json_object_get(result, "was");
+    const struct emergency_stop *was = REPLY_OF(arena, node_resume, result)->was;
 
     *ret_done = true;
-    return json_is_object(was)
-               ? arena_printf(arena, "released; it was %s", owners_halt_text(arena, was))
-               : "was not halted";
+    return was != NULL ? arena_printf(arena, "released; it was %s", owners_halt_text(arena, was))
+                       : "was not halted";
 }
 
 /* ---- telling ---- */
@@ -71,73 +65,69 @@ static void on_answer(void *argument, enum status status, const json_t *result,
                       const struct error *error)
 {
     struct told *told = argument;
-    struct lever *lever = told->lever;
+    struct broadcast *broadcast = told->broadcast;
 
     told->asked = false;
-    if (status == STATUS_UNREACHABLE) { /* told again when it is back */
-        told->error = *error;
-        return;
-    }
-    told->answered = true;
+    told->answered = status != STATUS_UNREACHABLE; /* else it is told again when it is back */
     if (status != STATUS_OK) {
         told->error = *error;
         return;
     }
-    printf("%-12s %s\n", told->node, lever->words(lever->arena, result, &told->done));
+    printf("%-12s %s\n", told->node, broadcast->words(broadcast->arena, result, &told->done));
     fflush(stdout);
 }
 
 static void on_connection(void *argument, const struct topology_node *node, bool connected,
                           const struct error *reason)
 {
-    struct lever *lever = argument;
+    struct broadcast *broadcast = argument;
 
     (void) reason;
-    for (size_t i = 0; connected && i < lever->count; i++) {
-        struct told *told = &lever->nodes[i];
+    for (size_t i = 0; connected && i < broadcast->count; i++) {
+        struct told *told = &broadcast->nodes[i];
 
         if (strcmp(told->node, node->name) != 0 || told->asked || told->answered)
             continue;
         told->asked = true;
-        cluster_post(lever->cluster, node->name, lever->method, json_deep_copy(lever->params),
-                     CALL_MS, on_answer, told);
+        cluster_post(broadcast->cluster, node->name, broadcast->method,
+                     json_deep_copy(broadcast->params), CALL_MS, on_answer, told);
     }
 }
 
 static bool all_answered(void *argument)
 {
-    const struct lever *lever = argument;
+    const struct broadcast *broadcast = argument;
 
-    for (size_t i = 0; i < lever->count; i++)
-        if (!lever->nodes[i].answered)
+    for (size_t i = 0; i < broadcast->count; i++)
+        if (!broadcast->nodes[i].answered)
             return false;
     return true;
 }
 
 /* One that has been asked is waited for as long as its undoing may take. */
-static enum status tell_all(struct lever *lever, struct error *err)
+static enum status tell_all(struct broadcast *broadcast, struct error *err)
 {
     int64_t deadline_ns = deadline_in_ms(PATIENCE_MS);
     bool asked = true;
     enum status status = STATUS_TIMEOUT;
 
     while (status == STATUS_TIMEOUT && asked) {
-        status = cluster_wait(lever->cluster, all_answered, lever, deadline_ns, err);
+        status = cluster_wait(broadcast->cluster, all_answered, broadcast, deadline_ns, err);
         asked = false;
-        for (size_t i = 0; i < lever->count; i++)
-            asked = asked || lever->nodes[i].asked;
+        for (size_t i = 0; i < broadcast->count; i++)
+            asked = asked || broadcast->nodes[i].asked;
         deadline_ns = deadline_in_ms(PATIENCE_MS);
     }
     return status == STATUS_TIMEOUT ? STATUS_OK : status;
 }
 
-static size_t report(const struct lever *lever)
+static size_t report(const struct broadcast *broadcast)
 {
     size_t done = 0;
 
-    for (size_t i = 0; i < lever->count; i++) {
-        const struct told *told = &lever->nodes[i];
-        const struct error *ssh = cluster_ssh_failure(lever->cluster, told->node);
+    for (size_t i = 0; i < broadcast->count; i++) {
+        const struct told *told = &broadcast->nodes[i];
+        const struct error *ssh = cluster_ssh_failure(broadcast->cluster, told->node);
 
         done += told->done;
         if (!told->answered && ssh != NULL)
@@ -150,42 +140,40 @@ static size_t report(const struct lever *lever)
     return done;
 }
 
-static enum status move(struct lever *lever, const struct invocation *invocation, size_t *ret_done,
-                        struct error *err)
+static enum status move(struct broadcast *broadcast, const struct invocation *invocation,
+                        size_t *ret_done, struct error *err)
 {
     struct topology *topology = NULL;
     const struct cluster_options options = {.run = "lever",
                                             .no_session = true,
                                             .events = {.connection = on_connection},
-                                            .argument = lever};
-    enum status status = files_topology(lever->arena, invocation, &topology, err);
+                                            .argument = broadcast};
 
-    if (status != STATUS_OK)
-        return status;
-    lever->count = topology->node_count;
-    lever->nodes = arena_array(lever->arena, lever->count, sizeof *lever->nodes);
-    for (size_t i = 0; i < lever->count; i++)
-        lever->nodes[i] = (struct told){.lever = lever, .node = topology->nodes[i].name};
-    status = cluster_new(topology, &options, &lever->cluster, err);
+    TRY(files_topology(broadcast->arena, invocation, &topology, err));
+    broadcast->count = topology->node_count;
+    broadcast->nodes = arena_array(broadcast->arena, broadcast->count, sizeof *broadcast->nodes);
+    for (size_t i = 0; i < broadcast->count; i++)
+        broadcast->nodes[i] =
+            (struct told){.broadcast = broadcast, .node = topology->nodes[i].name};
+    TRY(cluster_new(topology, &options, &broadcast->cluster, err));
+    enum status status = tell_all(broadcast, err);
     if (status == STATUS_OK)
-        status = tell_all(lever, err);
-    if (status == STATUS_OK)
-        *ret_done = report(lever);
-    cluster_free(lever->cluster);
+        *ret_done = report(broadcast);
+    cluster_free(broadcast->cluster);
     return status;
 }
 
-static int run(struct lever *lever, const struct invocation *invocation, const char *what)
+static int run(struct broadcast *broadcast, const struct invocation *invocation, const char *what)
 {
     int64_t began_ns = clock_boot_ns();
     size_t done = 0;
     struct error err = {0};
 
-    if (move(lever, invocation, &done, &err) != STATUS_OK)
+    if (move(broadcast, invocation, &done, &err) != STATUS_OK)
         return command_fail(&err);
-    printf("%zu of %zu nodes are %s after %.3f s\n", done, lever->count, what,
+    printf("%zu of %zu nodes are %s after %.3f s\n", done, broadcast->count, what,
            (double) (clock_boot_ns() - began_ns) / NS_PER_SECOND);
-    return done == lever->count ? EXIT_PASS : EXIT_NOT_RECOVERED;
+    return done == broadcast->count ? EXIT_PASS : EXIT_NOT_RECOVERED;
 }
 
 /* ---- the commands ---- */
@@ -211,20 +199,20 @@ static int run_halt(const struct invocation *invocation)
     const char *reason = invocation_option(invocation, "reason");
     OWNED_JSON json_t *params =
         json_pack("{s:s, s:s}", "reason", reason != NULL ? reason : "", "by", who_am_i(arena));
-    struct lever lever = {
+    struct broadcast broadcast = {
         .arena = arena, .method = "node.halt", .params = params, .words = halt_words};
 
-    return run(&lever, invocation, "halted");
+    return run(&broadcast, invocation, "halted");
 }
 
 static int run_resume(const struct invocation *invocation)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *params = json_object();
-    struct lever lever = {
+    struct broadcast broadcast = {
         .arena = arena, .method = "node.resume", .params = params, .words = resume_words};
 
-    return run(&lever, invocation, "released");
+    return run(&broadcast, invocation, "released");
 }
 
 static const struct command_option halt_options[] = {

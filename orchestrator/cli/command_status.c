@@ -6,7 +6,6 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "lib/pg/pg.h"
 #include "orchestrator/cli/files.h"
 #include "orchestrator/scenario/owners.h"
@@ -42,10 +41,9 @@ static const char *agent_text(struct arena *arena, const struct cluster *cluster
     return "agent does not answer";
 }
 
-static void print_others(const struct topology *topology, const struct cluster *cluster)
+static void print_others(struct arena *arena, const struct topology *topology,
+                         const struct cluster *cluster)
 {
-    OWNED_ARENA struct arena *arena = arena_new();
-
     for (size_t i = 0; i < topology->node_count; i++) {
         const struct topology_node *node = &topology->nodes[i];
 
@@ -54,37 +52,25 @@ static void print_others(const struct topology *topology, const struct cluster *
     }
 }
 
-static void print_halted(const char *name, const json_t *halted)
-{
-    OWNED_ARENA struct arena *arena = arena_new();
-
-    if (json_is_object(halted))
-        printf("%-12s %s\n", name, owners_halt_text(arena, halted));
-}
-
-static void print_faults(const struct topology *topology, struct cluster *cluster)
+static void print_faults(struct arena *arena, const struct topology *topology,
+                         struct cluster *cluster)
 {
     size_t total = 0, asked = 0;
 
     for (size_t i = 0; i < topology->node_count; i++) {
         const char *name = topology->nodes[i].name;
-        OWNED_JSON json_t *result = NULL;
-        struct error error = {0};
+        const struct fault_list_reply *list = NULL;
 
         if (!cluster_connected(cluster, name) ||
-            cluster_call(cluster, name, "fault.list", NULL, LIST_MS, &result, &error) != STATUS_OK)
+            CLUSTER_CALL(arena, cluster, name, fault_list, NULL, LIST_MS, &list, NULL) != STATUS_OK)
             continue;
         asked++;
-        print_halted(name, json_object_get(result, "halted"));
-        const json_t *faults = json_object_get(result, "faults");
-        for (size_t j = 0; j < json_array_size(faults); j++) {
-            const json_t *fault = json_array_get(faults, j);
-
-            printf("%-12s active: %s %s (run %s, %s)\n", name, json_text(fault, "fault", "?"),
-                   json_text(fault, "uid", "?"), json_text(fault, "run", "?"),
-                   json_text(fault, "state", "?"));
-            total++;
-        }
+        total += list->faults.count;
+        if (list->halted != NULL)
+            printf("%-12s %s\n", name, owners_halt_text(arena, list->halted));
+        EACH (fault, list->faults)
+            printf("%-12s active: %s %s (run %s, %s)\n", name, fault->fault, fault->uid, fault->run,
+                   fault->state);
     }
     if (asked < topology->node_count)
         printf("%zu of %zu nodes reported their faults; the other agents do not answer\n", asked,
@@ -98,11 +84,9 @@ static enum status show_members(struct arena *arena, const struct topology *topo
 {
     struct cluster *cluster = NULL;
     struct ha_state state = {0};
-    enum status status = files_connect(arena, topology, "status", false, &cluster, err);
 
-    if (status != STATUS_OK)
-        return status;
-    status = files_members(arena, topology, cluster, &state, err);
+    TRY(files_connect(arena, topology, "status", false, &cluster, err));
+    enum status status = files_members(arena, topology, cluster, &state, err);
     for (size_t i = 0; status == STATUS_OK && i < state.count; i++)
         print_member(&state.members[i]);
     struct error why = {0};
@@ -117,24 +101,21 @@ static enum status show(struct arena *arena, const struct invocation *invocation
     struct topology *topology = NULL;
     struct cluster *look = NULL;
     const char *run = NULL;
-    enum status status = files_topology(arena, invocation, &topology, err);
 
-    if (status == STATUS_OK)
-        status = files_look(arena, topology, "status", &look, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(files_topology(arena, invocation, &topology, err));
+    TRY(files_look(arena, topology, "status", &look, err));
     /* what PostgreSQL says is told to the run that has the session only */
-    status = files_find_run(look, topology, arena, &run, err);
+    enum status status = files_find_run(look, topology, arena, &run, err);
     if (status == STATUS_OK) {
-        print_others(topology, look);
-        print_faults(topology, look);
+        print_others(arena, topology, look);
+        print_faults(arena, topology, look);
     }
     cluster_free(look);
-    if (status == STATUS_OK && run != NULL)
-        printf("run %s is in progress\n", run);
-    else if (status == STATUS_OK)
-        status = show_members(arena, topology, err);
-    return status;
+    TRY(status);
+    if (run == NULL)
+        return show_members(arena, topology, err);
+    printf("run %s is in progress\n", run);
+    return STATUS_OK;
 }
 
 static int run_status(const struct invocation *invocation)

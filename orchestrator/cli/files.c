@@ -13,7 +13,6 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
-#include "lib/data/json.h"
 #include "orchestrator/deploy/certificates.h"
 #include "topologies/lab/lab.h"
 
@@ -103,15 +102,12 @@ static enum status connect_as(struct arena *arena, const struct topology *topolo
                               struct cluster **ret_cluster, struct error *err)
 {
     struct cluster *cluster = NULL;
-    enum status status =
-        options.run != NULL ? STATUS_OK : files_run_id(arena, what, &options.run, err);
 
-    if (status == STATUS_OK)
-        status = cluster_new(topology, &options, &cluster, err);
-    if (status != STATUS_OK)
-        return status;
-    status = cluster_wait_connected(cluster, NULL,
-                                    deadline_in_ms(all ? CONNECT_MS : CONNECT_SOME_MS), err);
+    if (options.run == NULL)
+        TRY(files_run_id(arena, what, &options.run, err));
+    TRY(cluster_new(topology, &options, &cluster, err));
+    enum status status = cluster_wait_connected(
+        cluster, NULL, deadline_in_ms(all ? CONNECT_MS : CONNECT_SOME_MS), err);
     if (status != STATUS_OK && all) {
         cluster_free(cluster);
         return status;
@@ -145,16 +141,13 @@ enum status files_find_run(struct cluster *look, const struct topology *topology
 {
     for (size_t i = 0; i < topology->node_count && *ret_run == NULL; i++) {
         const char *name = topology->nodes[i].name;
-        OWNED_JSON json_t *result = NULL;
-        enum status status =
-            cluster_connected(look, name)
-                ? cluster_call(look, name, "fault.list", NULL, LIST_MS, &result, err)
-                : STATUS_OK;
+        const struct fault_list_reply *list = NULL;
 
-        if (status != STATUS_OK)
+        if (!cluster_connected(look, name))
+            continue;
+        if (CLUSTER_CALL(arena, look, name, fault_list, NULL, LIST_MS, &list, err) != STATUS_OK)
             return error_context(err, "could not query %s", name);
-        const char *run = json_text(result, "run", NULL);
-        *ret_run = run != NULL ? arena_strdup(arena, run) : NULL;
+        *ret_run = list->run;
     }
     return STATUS_OK;
 }
@@ -164,10 +157,9 @@ enum status files_require_idle(struct arena *arena, const struct topology *topol
 {
     struct cluster *look = NULL;
     const char *serving = NULL;
-    enum status status = files_look(arena, topology, "recover", &look, err);
 
-    if (status == STATUS_OK)
-        status = files_find_run(look, topology, arena, &serving, err);
+    TRY(files_look(arena, topology, "recover", &look, err));
+    enum status status = files_find_run(look, topology, arena, &serving, err);
     cluster_free(look);
     if (status != STATUS_OK || serving == NULL)
         return status;

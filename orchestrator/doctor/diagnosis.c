@@ -81,12 +81,14 @@ static json_t *nodes_json(const struct diagnosis *diagnosis)
 
     for (size_t i = 0; i < diagnosis->facts->topology->node_count; i++) {
         const struct node_facts *node = &diagnosis->facts->nodes[i];
+        const struct hello_reply *hello =
+            REPLY_OF(diagnosis->facts->arena, hello, node->facts[FACT_GREETING].json);
 
         json_array_append_new(nodes,
                               json_pack("{s:s, s:o, s:s?, s:o}", "name", node->node->name, "roles",
                                         topology_role_names(node->node->roles), "agent_version",
-                                        json_text(node->facts[FACT_GREETING].json, "version", NULL),
-                                        "faults", faults_json(diagnosis, i)));
+                                        hello != NULL ? hello->version : NULL, "faults",
+                                        faults_json(diagnosis, i)));
     }
     return nodes;
 }
@@ -104,27 +106,20 @@ static json_t *finding_json(const struct audit_finding *finding)
                      text_or_null(finding->fix), "lines", finding->lines);
 }
 
-static const char *list_for(const struct audit_finding *finding)
-{
-    if (!finding->checked)
-        return "not_checked";
-    return finding->rule->severity == AUDIT_NOTE ? "notes" : "findings";
-}
-
 json_t *diagnosis_json(const struct diagnosis *diagnosis)
 {
     int64_t rpo_ms = facts_archive_rpo_ms(diagnosis->facts);
-    json_t *json =
-        json_pack("{s:s, s:s, s:s, s:b, s:[], s:[], s:[], s:o, s:o}", "schema", "ordeal/doctor-1",
-                  "version", ORDEAL_VERSION, "topology", diagnosis->facts->topology->name, "ok",
-                  diagnosis_count(diagnosis).errors == 0, "findings", "notes", "not_checked",
-                  "archive_rpo_ms", rpo_ms > 0 ? json_integer(rpo_ms) : json_null(), "nodes",
-                  nodes_json(diagnosis));
+    json_t *findings = json_array(), *notes = json_array(), *not_checked = json_array();
 
-    for (size_t i = 0; i < diagnosis->findings.count; i++) {
-        const struct audit_finding *finding = &diagnosis->findings.items[i];
-
-        json_array_append_new(json_object_get(json, list_for(finding)), finding_json(finding));
-    }
-    return json;
+    EACH (finding, diagnosis->findings)
+        json_array_append_new(!finding->checked                       ? not_checked
+                              : finding->rule->severity == AUDIT_NOTE ? notes
+                                                                      : findings,
+                              finding_json(finding));
+    return json_pack("{s:s, s:s, s:s, s:b, s:o, s:o, s:o, s:o, s:o}", "schema", "ordeal/doctor-1",
+                     "version", ORDEAL_VERSION, "topology", diagnosis->facts->topology->name, "ok",
+                     diagnosis_count(diagnosis).errors == 0, "findings", findings, "notes", notes,
+                     "not_checked", not_checked, "archive_rpo_ms",
+                     rpo_ms > 0 ? json_integer(rpo_ms) : json_null(), "nodes",
+                     nodes_json(diagnosis));
 }

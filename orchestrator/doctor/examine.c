@@ -4,7 +4,6 @@
  * run whose connection to it is down for a moment.
  */
 #include "lib/base/clock.h"
-#include "lib/data/json.h"
 #include "lib/rpc/tls.h"
 #include "orchestrator/doctor/doctor.h"
 #include "orchestrator/scenario/owners.h"
@@ -112,11 +111,12 @@ static const char *why_no_sessions(const struct facts *facts)
     const char *why = "no agent answers";
 
     for (size_t i = 0; i < facts->topology->node_count; i++) {
-        const struct fact *faults = &facts->nodes[i].facts[FACT_FAULTS];
+        const struct fault_list_reply *list =
+            REPLY_OF(facts->arena, fault_list, facts->nodes[i].facts[FACT_FAULTS].json);
 
-        if (json_text(faults->json, "run", NULL) != NULL)
+        if (list != NULL && list->run != NULL)
             return "a run is in progress";
-        if (faults->state == FACT_KNOWN)
+        if (list != NULL)
             why = NULL;
     }
     return why;
@@ -178,14 +178,15 @@ static void read_clocks(struct facts *facts)
 {
     for (size_t i = 0; i < facts->topology->node_count; i++) {
         struct node_facts *node = &facts->nodes[i];
-        const json_t *hello = node->facts[FACT_GREETING].json;
+        const struct hello_reply *hello =
+            REPLY_OF(facts->arena, hello, node->facts[FACT_GREETING].json);
 
         node->clock.known =
             hello != NULL &&
             cluster_clock(facts->ha->cluster, node->node->name, &node->clock.offset_ns,
                           &node->clock.error_ns, NULL) == STATUS_OK;
-        node->clock.offset_ns +=
-            json_number(hello, "wall_ns", 0) - json_number(hello, "boot_ns", 0);
+        if (node->clock.known)
+            node->clock.offset_ns += hello->wall_ns - hello->boot_ns;
     }
     facts->facts[FACT_CLOCKS].state = FACT_KNOWN;
 }

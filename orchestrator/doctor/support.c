@@ -7,7 +7,6 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "orchestrator/doctor/doctor.h"
 #include "orchestrator/scenario/owners.h"
 
@@ -30,7 +29,7 @@ static void replace(const struct fault *fault, json_t *params, const char *name,
     struct error ignored = {0};
     json_t *value = NULL;
 
-    if (param != NULL && json_object_get(params, name) != NULL &&
+    if (param != NULL && values_has((struct values){params}, name) &&
         param_parse(param, text, &value, &ignored) == STATUS_OK)
         json_object_set_new(params, name, value);
 }
@@ -46,7 +45,9 @@ static bool has_volume(const struct topology_node *node, const char *name)
 /* The examples name the lab's volumes and PostgreSQL's processes. */
 static void adapt(const struct fault *fault, const struct topology_node *node, json_t *params)
 {
-    if (node->volume_count > 0 && !has_volume(node, json_text(params, "volume", "")))
+    const char *volume = values_text((struct values){params}, "volume");
+
+    if (node->volume_count > 0 && volume != NULL && !has_volume(node, volume))
         replace(fault, params, "volume", node->volumes[0].name);
     if ((node->roles & ROLE_DATABASE) == 0 && (node->roles & (ROLE_DCS | ROLE_PROXY)) != 0)
         replace(fault, params, "process", (node->roles & ROLE_DCS) != 0 ? "etcd" : "haproxy");
@@ -92,9 +93,9 @@ static void on_answer(void *argument, enum status status, const json_t *result,
     if (status != STATUS_OK)
         settle(question, silent ? SUPPORT_NOT_CHECKED : SUPPORT_UNAVAILABLE,
                without_context(question, error->message), error->hint);
-    else if (owners_answer(result, &refusal) != STATUS_OK ||
-             (strcmp(question->method, "fault.supported") == 0 &&
-              fault_check_answer(question->fault, result, &refusal) != STATUS_OK))
+    else if ((strcmp(question->method, "node.permits") == 0
+                  ? owners_answer(result, &refusal)
+                  : fault_check_answer(question->fault, result, &refusal)) != STATUS_OK)
         settle(question, SUPPORT_UNAVAILABLE, refusal.message, refusal.hint);
 }
 

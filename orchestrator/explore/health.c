@@ -3,20 +3,8 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 
 enum { FACTS_MS = 15000 };
-
-static enum status ask_dcs(const struct ha *ha, const struct topology_node *node, bool *ret_runs,
-                           struct error *err)
-{
-    OWNED_JSON json_t *facts = NULL;
-    enum status status =
-        cluster_call(ha->cluster, node->name, "node.facts", NULL, FACTS_MS, &facts, err);
-
-    *ret_runs = json_is_object(json_object_get(facts, "dcs"));
-    return status;
-}
 
 /*
  * The HA manager does not miss one member, but the next schedule would count on it. If no node has
@@ -24,18 +12,19 @@ static enum status ask_dcs(const struct ha *ha, const struct topology_node *node
  */
 static enum status look_at_dcs(const struct ha *ha, struct error *err)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     const struct topology *topology = ha->topology;
     const struct topology_node *lost = NULL;
-    bool known = false, runs = false;
+    const struct node_facts_reply *facts = NULL;
+    bool known = false;
 
     for (const struct topology_node *node = topology->nodes;
          node < topology->nodes + topology->node_count; node++) {
         if ((node->roles & ROLE_DCS) == 0)
             continue;
-        if (ask_dcs(ha, node, &runs, err) != STATUS_OK)
-            return err->code;
-        known = known || runs;
-        lost = runs ? lost : node;
+        TRY(CLUSTER_CALL(arena, ha->cluster, node->name, node_facts, NULL, FACTS_MS, &facts, err));
+        known = known || facts->dcs != NULL;
+        lost = facts->dcs != NULL ? lost : node;
     }
     return known && lost != NULL
                ? error_set(err, STATUS_FAILED, "the DCS member on %s is not running", lost->name)
@@ -46,11 +35,9 @@ static enum status look(const struct exploration *self, struct arena *arena,
                         struct ha_state *ret_state, struct error *err)
 {
     struct ha ha = *self->catalog->ha;
-    enum status status = self->options->connect(self->options, &ha.cluster, err);
 
-    if (status != STATUS_OK)
-        return status;
-    status = ha.driver->state(&ha, arena, ret_state, err);
+    TRY(self->options->connect(self->options, &ha.cluster, err));
+    enum status status = ha.driver->state(&ha, arena, ret_state, err);
     if (status == STATUS_OK)
         status = ha_healthy(ret_state, err) ? look_at_dcs(&ha, err) : STATUS_FAILED;
     cluster_free(ha.cluster);

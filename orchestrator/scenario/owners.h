@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/*
- * What the owners of the nodes say to a run: asked before anything is changed, heard when somebody
- * pulls the lever of a node in the middle.
- */
+/* The refusals of the nodes' policies before a run, and their emergency stops during it. */
 #ifndef ORDEAL_ORCHESTRATOR_OWNERS_H
 #define ORDEAL_ORCHESTRATOR_OWNERS_H
 
@@ -24,11 +21,11 @@ void owners_ask(struct arena *arena, struct cluster *cluster, const struct topol
                 const struct scenario *scenario,
                 void (*refused)(void *argument, const struct owner_refusal *refusal),
                 void *argument);
-/* The first refusal in a result of node.permits; STATUS_OK: there is none. */
+/* The first refusal in a reply to node.permits; STATUS_OK: there is none. */
 MUST_CHECK enum status owners_answer(const json_t *result, struct error *err);
 /* "halted by jane@ops1 since 2026-11-30T13:33:19.123Z: disk alarm" */
-const char *owners_halt_text(struct arena *arena, const json_t *halted);
-/* Why a run ends when a node is halted: STATUS_ABORTED. */
+const char *owners_halt_text(struct arena *arena, const struct emergency_stop *stop);
+/* Why a run ends on the notification node.halted: STATUS_ABORTED. */
 enum status owners_halt_reason(const char *node, const json_t *halted, struct error *err);
 
 #endif

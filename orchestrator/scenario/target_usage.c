@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Follows the TCP connections from the clients or from Patroni to the daemons that they use. */
+/* Follows the TCP connections from the clients or the HA manager to the daemons that they use. */
 #include "orchestrator/scenario/target.h"
 
 #include <inttypes.h>
@@ -66,23 +66,22 @@ json_t *usage_ask(struct arena *arena, struct cluster *cluster, const struct top
 const char *usage_process(const struct target *target, const json_t *connections,
                           const struct topology_node *node)
 {
-    const json_t *daemons = json_object_get(connections, node->name);
+    struct values daemons = values_in((struct values){connections}, node->name);
 
     return process_of(target) != NULL && target_has_role(target, "dcs") && means_dcs(target) &&
-                   json_object_get(daemons, "etcd") == NULL &&
-                   json_object_get(daemons, "consul") != NULL
+                   !values_has(daemons, "etcd") && values_has(daemons, "consul")
                ? "consul"
                : process_of(target);
 }
 
 /* ---- the path: a weight for each server's end that the users' connections lead to ---- */
 
-/* `side` is "accepted" or "opened". NULL if the daemon does not run there. */
-static json_t *ends_of(const struct target_scope *scope, const struct topology_node *node,
-                       const char *daemon, const char *side)
+/* `side` is "accepted" or "opened". Empty if the daemon does not run there. */
+static struct values ends_of(const struct target_scope *scope, const struct topology_node *node,
+                             const char *daemon, const char *side)
 {
-    return json_object_get(json_object_get(json_object_get(scope->connections, node->name), daemon),
-                           side);
+    return values_in(values_in(values_in((struct values){scope->connections}, node->name), daemon),
+                     side);
 }
 
 static bool is_primary(const struct target_scope *scope, const struct topology_node *node)
@@ -91,30 +90,21 @@ static bool is_primary(const struct target_scope *scope, const struct topology_n
 }
 
 /* `port` 0: all of them. */
-static void extend(json_t *path, json_t *ends, int64_t port, int64_t factor)
+static void extend(json_t *path, struct values ends, int64_t port, int64_t factor)
 {
-    const char *end;
-    json_t *count;
-
-    json_object_foreach(ends, end, count)
-    {
+    for (const char *end = NULL; (end = values_next_key(ends, end)) != NULL;)
         if (port == 0 || strtol(strchrnul(end, ' '), NULL, 10) == port)
-            json_object_set_new(
-                path, end,
-                json_integer(json_number(path, end, 0) + factor * json_integer_value(count)));
-    }
+            json_object_set_new(path, end,
+                                json_integer(values_int((struct values){path}, end).value +
+                                             factor * values_int(ends, end).value));
 }
 
-static int64_t weight_of(const json_t *path, json_t *accepted)
+static int64_t weight_of(const json_t *path, struct values accepted)
 {
     int64_t weight = 0;
-    const char *end;
-    json_t *count;
 
-    json_object_foreach(accepted, end, count)
-    {
-        weight += json_number(path, end, 0);
-    }
+    for (const char *end = NULL; (end = values_next_key(accepted, end)) != NULL;)
+        weight += values_int((struct values){path}, end).value;
     return weight;
 }
 
@@ -150,7 +140,7 @@ static void begin_at_users(const struct target_scope *scope, bool dcs, json_t *p
 
     EACH_NODE (node, scope)
         if (dcs)
-            extend(path, ends_of(scope, node, "patroni", "opened"), topology->ha.dcs_port,
+            extend(path, ends_of(scope, node, "manager", "opened"), topology->ha.dcs_port,
                    is_primary(scope, node) ? OF_PRIMARY : 1);
         else if ((node->roles & ROLE_CLIENT) != 0)
             extend(path, ends_of(scope, node, "all", "opened"), port, 1);
@@ -186,7 +176,7 @@ static void pass_relays(const struct target_scope *scope, json_t *path)
 
 /*
  * One proxy also leads readers to the poolers of standbys, so the primary's comes first. Its Consul
- * comes last: Patroni can use only the local one, and gives up the lead without it.
+ * comes last: the HA manager can use only the local one, and gives up the lead without it.
  */
 static int64_t preferred(const struct target_scope *scope, const struct topology_node *node,
                          const char *daemon, int64_t weight)
@@ -204,7 +194,7 @@ int64_t usage_of(const struct target *target, const struct target_scope *scope,
 {
     if (!usage_matters(target))
         return USAGE_UNKNOWN;
-    if (json_object_get(scope->connections, node->name) == NULL)
+    if (!values_has((struct values){scope->connections}, node->name))
         return !means_dcs(target) && is_endpoint(scope->topology, node) ? 1 : USAGE_UNKNOWN;
     const char *process = usage_process(target, scope->connections, node);
     const char *const *daemons = means_dcs(target) ? stores : proxies;
@@ -216,9 +206,9 @@ int64_t usage_of(const struct target *target, const struct target_scope *scope,
     for (int hop = 0; hop < HOPS_MAX && (process != NULL || means_dcs(target)); hop++)
         pass_relays(scope, path);
     const char *daemon = process != NULL ? process : "all";
-    json_t *accepted = ends_of(scope, node, daemon, "accepted");
-    return accepted == NULL ? USAGE_NO_DAEMON
-                            : preferred(scope, node, daemon, weight_of(path, accepted));
+    struct values accepted = ends_of(scope, node, daemon, "accepted");
+    return !values_is_object(accepted) ? USAGE_NO_DAEMON
+                                       : preferred(scope, node, daemon, weight_of(path, accepted));
 }
 
 const char *usage_lack(const struct target *target, const struct target_scope *scope,
@@ -237,7 +227,7 @@ const char *usage_lack(const struct target *target, const struct target_scope *s
     if (dcs)
         return most == USAGE_UNKNOWN || 2 * nodes->count >= all
                    ? NULL
-                   : "Patroni was not connected to it, and the DCS kept its quorum";
+                   : "the HA manager was not connected to it, and the DCS kept its quorum";
     if (most == USAGE_IDLE)
         return "no connection of the clients led through it";
     return nodes->count >= all || target->nodes != NULL

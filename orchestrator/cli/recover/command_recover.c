@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "orchestrator/base/hint.h"
 #include "orchestrator/cli/files.h"
 #include "orchestrator/cli/recover/recover_audit.h"
@@ -15,50 +14,37 @@
 
 enum { RECOVER_MS = 120000 };
 
-static enum status undo_faults(struct cluster *cluster, const char *name, json_t **ret_result,
-                               struct error *err)
+static enum status undo_faults(struct arena *arena, struct cluster *cluster, const char *name,
+                               const struct recover_reply **ret_reply, struct error *err)
 {
-    return cluster_call(cluster, name, "recover", json_pack("{s:n}", "run"), RECOVER_MS, ret_result,
-                        err);
+    *ret_reply = NULL;
+    return CLUSTER_CALL(arena, cluster, name, recover, json_pack("{s:n}", "run"), RECOVER_MS,
+                        ret_reply, err);
 }
 
-/* An undo on the power node starts a boot, and succeeds only once the booting kernel answers. */
-static enum status power_on(struct cluster *cluster, const char *name, struct boots *boots,
-                            json_t **ret_result, struct error *err)
+/*
+ * `boots`: only for the power node. An undo there starts a boot, and succeeds only once the booting
+ * kernel answers.
+ */
+static bool recover_node(struct arena *arena, struct cluster *cluster, const char *name,
+                         struct boots *boots)
 {
-    enum status status = undo_faults(cluster, name, ret_result, err);
-    bool open =
-        status == STATUS_TIMEOUT || json_array_size(json_object_get(*ret_result, "failed")) > 0;
-
-    if (open || json_array_size(json_object_get(*ret_result, "undone")) > 0)
-        status = boots_await(boots, NULL, err);
-    if (status != STATUS_OK || !open)
-        return status;
-    json_decref(*ret_result);
-    *ret_result = NULL;
-    return undo_faults(cluster, name, ret_result, err);
-}
-
-/* `boots`: only for the power node. */
-static bool recover_node(struct cluster *cluster, const char *name, struct boots *boots)
-{
-    OWNED_JSON json_t *result = NULL;
+    const struct recover_reply *reply;
     struct error error = {0};
-    enum status status = boots != NULL ? power_on(cluster, name, boots, &result, &error)
-                                       : undo_faults(cluster, name, &result, &error);
+    enum status status = undo_faults(arena, cluster, name, &reply, &error);
+    bool open = status == STATUS_TIMEOUT || (reply != NULL && reply->failed.count > 0);
 
-    if (status != STATUS_OK && result == NULL) {
+    if (boots != NULL && (open || (reply != NULL && reply->undone.count > 0)) &&
+        boots_await(boots, NULL, &error) == STATUS_OK && open)
+        undo_faults(arena, cluster, name, &reply, &error);
+    if (reply == NULL) {
         printf("%-12s NOT recovered: %s\n", name, error.message);
         return false;
     }
-    const json_t *undone = json_object_get(result, "undone");
-    const json_t *failed = json_object_get(result, "failed");
-    printf("%-12s %zu undone, %zu failed\n", name, json_array_size(undone),
-           json_array_size(failed));
-    for (size_t i = 0; i < json_array_size(failed); i++)
-        printf("%-12s   %s: %s\n", name, json_text(json_array_get(failed, i), "uid", "?"),
-               json_text(json_array_get(failed, i), "message", "?"));
-    return json_array_size(failed) == 0;
+    printf("%-12s %zu undone, %zu failed\n", name, reply->undone.count, reply->failed.count);
+    EACH (failure, reply->failed)
+        printf("%-12s   %s: %s\n", name, failure->uid, failure->message);
+    return reply->failed.count == 0;
 }
 
 /* The nodes that answer come first, so that no boot delays their undo. */
@@ -74,51 +60,37 @@ static bool recover_each(struct arena *arena, struct cluster *cluster,
         const struct topology_node *node = &topology->nodes[i];
 
         if (node != power && cluster_connected(cluster, node->name))
-            clean = recover_node(cluster, node->name, NULL) && clean;
+            clean = recover_node(arena, cluster, node->name, NULL) && clean;
         else if (node != power)
             silent[count++] = node->name;
     }
     if (power != NULL)
-        clean =
-            recover_node(cluster, power->name, boots_new(arena, cluster, topology, NULL, NULL)) &&
-            clean;
+        clean = recover_node(arena, cluster, power->name,
+                             boots_new(arena, cluster, topology, NULL, NULL)) &&
+                clean;
     for (size_t i = 0; i < count; i++)
-        clean = recover_node(cluster, silent[i], NULL) && clean;
+        clean = recover_node(arena, cluster, silent[i], NULL) && clean;
     return clean;
 }
 
-/* A node that cannot be compared is not confirmed clean. */
-static void audit(struct arena *arena, const struct recover_target *request, bool *ret_clean)
+/* `finished`: a run whose tables are dropped too, or NULL. Its directory stays as it is. */
+static enum status recover_nodes(struct arena *arena, const struct invocation *invocation,
+                                 const struct topology *topology,
+                                 const struct event_run_start *finished, int *ret_exit_code,
+                                 struct error *err)
 {
-    bool clean = false;
-    struct error error = {0};
-
-    if (recover_audit(arena, request, &clean, &error) != STATUS_OK)
-        printf("could NOT compare the nodes with their earlier state: %s\n", error.message);
-    if (error.hint[0] != '\0')
-        printf("  hint: %s\n", error.hint);
-    *ret_clean = *ret_clean && clean;
-}
-
-static enum status recover_nodes(struct arena *arena, const struct recover_target *request,
-                                 int *ret_exit_code, struct error *err)
-{
-    const struct topology *topology = request->topology;
     struct cluster *cluster = NULL;
     const char *run = NULL;
-    enum status status = files_look(arena, topology, "recover", &cluster, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(files_look(arena, topology, "recover", &cluster, err));
     bool clean = recover_each(arena, cluster, topology);
-    status = files_find_run(cluster, topology, arena, &run, err);
+    enum status status = files_find_run(cluster, topology, arena, &run, err);
     cluster_free(cluster);
-    if (status != STATUS_OK)
-        return status;
+    TRY(status);
     if (run != NULL)
         printf("run %s is in progress; it checks its nodes for leftovers when it ends\n", run);
     else
-        audit(arena, request, &clean);
+        clean &= recover_audit(arena, topology, finished, invocation_flag(invocation, "accept"));
     *ret_exit_code = clean ? EXIT_PASS : EXIT_NOT_RECOVERED;
     return STATUS_OK;
 }
@@ -127,27 +99,18 @@ static enum status recover_topology(struct arena *arena, const struct invocation
                                     int *ret_exit_code, struct error *err)
 {
     struct topology *topology = NULL;
-    enum status status = files_topology(arena, invocation, &topology, err);
-    const struct recover_target request = {.topology = topology,
-                                            .accept = invocation_flag(invocation, "accept")};
 
-    return status == STATUS_OK ? recover_nodes(arena, &request, ret_exit_code, err) : status;
+    TRY(files_topology(arena, invocation, &topology, err));
+    return recover_nodes(arena, invocation, topology, NULL, ret_exit_code, err);
 }
 
-/* The run has its verdict, so its directory stays as it is. */
 static enum status recover_finished(struct arena *arena, const struct invocation *invocation,
                                     const struct topology *topology, const struct record *record,
                                     int *ret_exit_code, struct error *err)
 {
-    const struct recover_target request = {.topology = topology,
-                                            .accept = invocation_flag(invocation, "accept"),
-                                            .finished = record->start};
-    enum status status = engine_check_topology(topology, record, err);
-
-    if (status != STATUS_OK)
-        return status;
+    TRY(engine_check_topology(topology, record, err));
     printf("run %s has finished; removing what it left\n", record->start->run);
-    return recover_nodes(arena, &request, ret_exit_code, err);
+    return recover_nodes(arena, invocation, topology, record->start, ret_exit_code, err);
 }
 
 static enum status recover_died(struct arena *arena, const struct invocation *invocation,
@@ -165,8 +128,8 @@ static enum status recover_died(struct arena *arena, const struct invocation *in
     *ret_exit_code = result.exit_code;
     if (status != STATUS_OK || strcmp(given, directory) == 0)
         return status;
-    status = sequence_load(arena, given, false, &sequence, err);
-    return status == STATUS_OK ? sequence_write_reports(&sequence, err) : status;
+    TRY(sequence_load(arena, given, false, &sequence, err));
+    return sequence_write_reports(&sequence, err);
 }
 
 static bool ended_unclean(const struct record *record)

@@ -5,9 +5,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "orchestrator/cli/files.h"
-#include "orchestrator/cli/recover/recover_standbys.h"
 #include "orchestrator/residue/residue_audit.h"
 
 enum { DROP_MS = 65000 };
@@ -27,33 +25,76 @@ static json_t *kept_before(const struct residue_audit *audit, bool *unread)
     json_t *before = json_object();
 
     for (size_t i = 0; i < audit->topology->node_count; i++) {
-        const json_t *kept = json_object_get(requests[i].result, "kept");
+        OWNED_JSON json_t *result = requests[i].result;
+
         unread[i] = requests[i].status != STATUS_OK;
+        const struct kept_fingerprint *kept =
+            unread[i] ? NULL : REPLY_OF(audit->arena, node_fingerprint, result)->kept;
         if (unread[i])
             print_failure(&requests[i]);
-        if (json_is_object(kept)) {
-            json_object_set(before, requests[i].node, json_object_get(kept, "fingerprint"));
-            printf("%-12s compared with its state before run %s\n", requests[i].node,
-                   json_text(kept, "run", "?"));
-        }
-        json_decref(requests[i].result);
+        if (kept == NULL)
+            continue;
+        json_object_set_new(before, requests[i].node, values_json(kept->fingerprint));
+        printf("%-12s compared with its state before run %s\n", requests[i].node, kept->run);
     }
     return before;
 }
 
-/* The command that is printed for it would take the evidence of a run away. */
-static bool is_evidence(const json_t *difference)
+static void switch_on(const struct residue_audit *audit, const struct topology_node *standby,
+                      const struct topology_node *primary)
 {
-    return strcmp(json_text(difference, "class", ""), "schemas") == 0 &&
-           strstr(json_text(difference, "what", ""), "(ordeal run ") != NULL;
+    struct error error = {0};
+
+    if (primary == NULL)
+        printf("%-12s has no upstream server, and there is no single primary; run `ordeal recover "
+               "RUN` with the directory of the run that died\n",
+               standby->name);
+    else if (ha_follow(audit->cluster, standby, primary, &error) == STATUS_OK)
+        printf("%-12s follows %s again; its replication had been disabled\n", standby->name,
+               primary->name);
+    else
+        printf("%-12s does NOT follow %s: %s\n", standby->name, primary->name, error.message);
 }
 
-static void print_found(const struct residue_audit *audit, const char *node, const json_t *found)
+/*
+ * Before an election, `ha: manual` disables the replication of every standby. If the orchestrator
+ * died right then, commits wait for a quorum that never comes. What stays disabled is a leftover.
+ */
+static void reconnect_standbys(const struct residue_audit *audit)
 {
-    for (size_t i = 0; i < json_array_size(found); i++) {
-        const json_t *difference = json_array_get(found, i);
-        const char *remedy = json_text(difference, "remedy", NULL);
-        printf("%-12s %s\n", node, residue_text(audit->arena, difference));
+    const struct topology *topology = audit->topology;
+    struct cluster_request *requests = residue_ask(audit, "node.fingerprint", NULL, NULL);
+    const struct topology_node *primary = NULL;
+    size_t primaries = 0;
+
+    for (size_t i = 0; i < topology->node_count; i++)
+        if (residue_tells_cluster(requests[i].result))
+            primary = primaries++ == 0 ? &topology->nodes[i] : NULL;
+    for (size_t i = 0; i < topology->node_count; i++) {
+        OWNED_JSON json_t *result = requests[i].result;
+        const struct node_fingerprint_reply *now = REPLY_OF(audit->arena, node_fingerprint, result);
+        struct values before = values_in((struct values){audit->before}, topology->nodes[i].name);
+        struct values receiver = values_in(before, "receiver"); /* empty while it has an upstream */
+
+        if (now != NULL && values_count(now->receiver) > 0 && values_is_object(receiver) &&
+            values_count(receiver) == 0)
+            switch_on(audit, &topology->nodes[i], primary);
+    }
+}
+
+/* The command that is printed for it would take the evidence of a run away. */
+static bool is_evidence(struct values difference)
+{
+    return strcmp(values_text(difference, "class"), "schemas") == 0 &&
+           strstr(values_text(difference, "what"), "(ordeal run ") != NULL;
+}
+
+static void print_found(const struct residue_audit *audit, const char *node, struct values found)
+{
+    for (size_t i = 0; i < values_count(found); i++) {
+        struct values difference = values_at(found, i);
+        const char *remedy = values_text(difference, "remedy");
+        printf("%-12s %s\n", node, residue_text(audit->arena, difference.json));
         if (remedy != NULL)
             printf("%-12s   on %s: %s\n", "", node, remedy);
         if (is_evidence(difference))
@@ -66,7 +107,7 @@ static void print_found(const struct residue_audit *audit, const char *node, con
 
 static bool was_compared(const struct residue_audit *audit, size_t index)
 {
-    return json_object_get(audit->before, audit->topology->nodes[index].name) != NULL;
+    return values_has((struct values){audit->before}, audit->topology->nodes[index].name);
 }
 
 /* A node that nobody looked at before cannot be called clean, only free of what is ours. */
@@ -98,7 +139,7 @@ static bool conclude(const struct residue_audit *audit, bool accept)
         const char *node = audit->topology->nodes[i].name;
         dirty[i] = !audit->clean[i];
         clean = clean && audit->clean[i];
-        print_found(audit, node, found);
+        print_found(audit, node, (struct values){found});
         printf("%-12s %s\n", node, said_of(audit, i, accept));
     }
     struct cluster_request *requests =
@@ -135,19 +176,21 @@ static void drop_tables(const struct residue_audit *audit, const struct event_ru
         printf("could NOT drop the workload's tables: %s\n", error.message);
 }
 
-enum status recover_audit(struct arena *arena, const struct recover_target *request,
-                          bool *ret_clean, struct error *err)
+bool recover_audit(struct arena *arena, const struct topology *topology,
+                   const struct event_run_start *finished, bool accept)
 {
-    const struct topology *topology = request->topology;
-    const struct event_run_start *finished = request->finished;
     /* An agent drops only the tables of the run that its session belongs to. */
     const struct cluster_options options = {.run = finished != NULL ? finished->run : NULL,
                                             .production = finished != NULL && finished->production};
     struct cluster *cluster = NULL;
-    enum status status = files_connect_with(arena, topology, "recover", &options, &cluster, err);
+    struct error error = {0};
 
-    if (status != STATUS_OK)
-        return status;
+    if (files_connect_with(arena, topology, "recover", &options, &cluster, &error) != STATUS_OK) {
+        printf("could NOT compare the nodes with their earlier state: %s\n", error.message);
+        if (error.hint[0] != '\0')
+            printf("  hint: %s\n", error.hint);
+        return false;
+    }
     struct residue_audit audit = {.arena = arena,
                                   .cluster = cluster,
                                   .topology = topology,
@@ -155,13 +198,14 @@ enum status recover_audit(struct arena *arena, const struct recover_target *requ
     bool *unread = arena_array(arena, topology->node_count, sizeof *unread);
     OWNED_JSON json_t *before = kept_before(&audit, unread);
     audit.before = before;
-    recover_standbys(&audit);
+    if (ha_may(audit.manager, HA_REPOINT))
+        reconnect_standbys(&audit);
     if (finished != NULL)
         drop_tables(&audit, finished);
     residue_audit(&audit);
     for (size_t i = 0; i < topology->node_count; i++)
         audit.clean[i] = audit.clean[i] && !unread[i];
-    *ret_clean = conclude(&audit, request->accept);
+    bool clean = conclude(&audit, accept);
     cluster_free(cluster);
-    return STATUS_OK;
+    return clean;
 }

@@ -10,17 +10,12 @@
 #include "orchestrator/record/record.h"
 #include "topologies/topology.h"
 
-struct recover_target {
-    const struct topology *topology;
-    bool accept;
-    const struct event_run_start *finished; /* a run whose tables are dropped first, or NULL */
-};
-
 /*
- * No run may be under way. Prints what is left with the commands that remove it, and forgets the
- * state from before where a node is clean, or, with `accept`, everywhere.
+ * No run may be in progress. Prints what is left with the commands that remove it, and forgets the
+ * state from before where a node is clean, or, with `accept`, everywhere. `finished`: a run whose
+ * tables are dropped first, or NULL. A node that cannot be compared is not clean.
  */
-MUST_CHECK enum status recover_audit(struct arena *arena, const struct recover_target *request,
-                                     bool *ret_clean, struct error *err);
+bool recover_audit(struct arena *arena, const struct topology *topology,
+                   const struct event_run_start *finished, bool accept);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Has the agents start the services that the run has stopped and that systemd leaves down. */
-#include "lib/data/json.h"
+#include "lib/base/owned.h"
 #include "orchestrator/engine/engine_state.h"
 
 enum { POLL_MS = 2000, ASK_MS = 60000 };
@@ -18,21 +18,21 @@ static void on_started(void *argument, enum status status, const json_t *result,
                        const struct error *error)
 {
     struct node_units *units = argument;
-    const json_t *started = json_object_get(result, "started");
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct units_start_reply *reply = REPLY_OF(arena, units_start, result);
 
     units->asking = false;
     if (status != STATUS_OK && cluster_connected(units->engine->cluster, units->node->name))
         journal_note(units->engine->journal, "could not check the systemd units of %s: %s",
                      units->node->name, error->message);
-    for (; units->started < json_array_size(started); units->started++) {
-        const json_t *start = json_array_get(started, units->started);
+    for (; reply != NULL && units->started < reply->started.count; units->started++) {
+        const struct started_unit *start = &reply->started.items[units->started];
 
         journal_event(units->engine->journal, EVENT_unit_started,
-                      json_pack("{s:s, s:s, s:o}", "node", units->node->name, "unit",
-                                json_text(start, "unit", "?"), "text",
-                                json_sprintf("Ordeal had to start %s on %s, %s",
-                                             json_text(start, "unit", "?"), units->node->name,
-                                             json_text(start, "why", "?"))));
+                      json_pack("{s:s, s:s, s:o}", "node", units->node->name, "unit", start->unit,
+                                "text",
+                                json_sprintf("Ordeal had to start %s on %s, %s", start->unit,
+                                             units->node->name, start->why)));
     }
 }
 
@@ -70,11 +70,13 @@ void units_watch(struct engine *engine)
             .timeout_ms = ASK_MS};
     cluster_call_all(engine->cluster, requests, count);
     for (size_t i = 0; i < count; i++) {
+        OWNED_JSON json_t *result = requests[i].result;
+
         engine->units[i] = (struct node_units){
             .engine = engine,
             .node = &engine->topology->nodes[i],
-            .watched = json_array_size(json_object_get(requests[i].result, "units")) > 0};
-        json_decref(requests[i].result);
+            .watched =
+                result != NULL && REPLY_OF(engine->arena, units_watch, result)->units.count > 0};
     }
     engine->units_timer = loop_every(cluster_loop(engine->cluster), POLL_MS, poll_units, engine);
 }

@@ -115,9 +115,9 @@ END_TEST
 
 START_TEST(the_etcd_member_of_the_primary)
 {
-    has("n1", "patroni", "opened", "10.0.0.12 2379");
-    has("n2", "patroni", "opened", "10.0.0.11 2379");
-    has("n3", "patroni", "opened", "10.0.0.11 2379");
+    has("n1", "manager", "opened", "10.0.0.12 2379");
+    has("n2", "manager", "opened", "10.0.0.11 2379");
+    has("n3", "manager", "opened", "10.0.0.11 2379");
     has("e1", "etcd", "accepted", "10.0.0.11 2379");
     has("e2", "etcd", "accepted", "10.0.0.12 2379");
     has("e2", "etcd", "opened", "10.0.0.13 2380");
@@ -129,7 +129,7 @@ END_TEST
 
 START_TEST(the_server_behind_a_consul_agent)
 {
-    has("n1", "patroni", "opened", "n1 2379");
+    has("n1", "manager", "opened", "n1 2379");
     has("n1", "consul", "accepted", "n1 2379");
     has("n1", "consul", "opened", "10.0.0.13 8300");
     has("e1", "consul", "accepted", "10.0.0.11 8300");
