@@ -5,288 +5,170 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "orchestrator/residue/residue.h"
 
-static const char *text_of(const json_t *event, const char *key)
-{
-    return json_text(event, key, "?");
-}
-
-static bool says(const json_t *event, const char *key, const char *value)
-{
-    return strcmp(text_of(event, key), value) == 0;
-}
+/* The event in the scope, as the struct of its kind. */
+#define AS(name) ((const struct event_##name *) event)
+#define LINE(level, ...) (buffer_printf(line, __VA_ARGS__), (level))
 
 /* Milliseconds as seconds, or microseconds as milliseconds. */
-static double thousands(const json_t *event, const char *key)
+static double thousands(int64_t value)
 {
-    return (double) json_number(event, key, 0) / 1000;
+    return (double) value / 1000;
 }
 
-static const char *error_of(const json_t *event)
+static enum event_level write_step(const struct event_step_start *step, struct buffer *line)
 {
-    return json_text(json_object_get(event, "error"), "message", NULL);
-}
-
-/* ---- the run and the cluster ---- */
-
-static enum event_level write_phase(const json_t *event, struct buffer *line)
-{
-    buffer_printf(line, "phase %s", text_of(event, "phase"));
-    return EVENT_MILESTONE;
-}
-
-static enum event_level write_problem(const json_t *event, struct buffer *line)
-{
-    buffer_puts(line, text_of(event, "text"));
-    return EVENT_PROBLEM;
-}
-
-static enum event_level write_member(const json_t *event, struct buffer *line)
-{
-    buffer_printf(line, "%s is %s, timeline %" PRId64 "%s%s", text_of(event, "node"),
-                  text_of(event, "role"), json_number(event, "timeline", 0),
-                  json_flag(event, "streaming", false) ? ", streaming" : "",
-                  json_flag(event, "sync", false) ? ", synchronous" : "");
+    buffer_printf(line, "step %s: %s", step->step, step->fault);
+    EACH (target, step->targets)
+        buffer_printf(line, "%s%s", target == step->targets.items ? " on " : ", ", *target);
     return EVENT_DETAIL;
 }
 
-static enum event_level write_preflight(const json_t *event, struct buffer *line)
+static enum event_level write_effect(const struct event *event, const char *fault,
+                                     const struct run_effect *effect, struct buffer *line)
 {
-    const char *node = json_text(event, "node", NULL);
+    bool again = event->kind == EVENT_fault_observed;
 
-    buffer_puts(line, says(event, "level", "refuse") ? "refused: " : "warning: ");
-    if (node != NULL)
-        buffer_printf(line, "%s: ", node);
-    return write_problem(event, line);
+    return LINE(again ? EVENT_DETAIL : EVENT_MILESTONE, "%s on %s%s: %s, %s", fault, event->node,
+                again ? ", observed again" : "", effect_state_words[effect->state], effect->text);
 }
 
-static enum event_level write_baseline(const json_t *event, struct buffer *line)
+static enum event_level write_undone(const struct event_fault_undone *undone, struct buffer *line)
 {
-    buffer_printf(line, "baseline: %.0f commits/s, p50 %.1f ms, p99 %.1f ms",
-                  json_number_value(json_object_get(event, "rate")), thousands(event, "p50_us"),
-                  thousands(event, "p99_us"));
-    return EVENT_DETAIL;
+    bool routine = strcmp(undone->by, "agent") == 0 && strcmp(undone->state, "absent") == 0;
+
+    return LINE(routine ? EVENT_DETAIL : EVENT_PROBLEM, "%s on %s undone by %s: %s", undone->fault,
+                undone->node, undone->by, undone->state);
 }
-
-static enum event_level write_load_start(const json_t *event, struct buffer *line)
-{
-    buffer_printf(line, "load %s on %s: %s as user %s", text_of(event, "load"),
-                  text_of(event, "node"), text_of(event, "program"), text_of(event, "account"));
-    return EVENT_DETAIL;
-}
-
-static enum event_level write_load_end(const json_t *event, struct buffer *line)
-{
-    const char *problem = json_text(event, "problem", NULL);
-
-    buffer_printf(line, "load %s on %s: %s", text_of(event, "load"), text_of(event, "node"),
-                  problem != NULL ? problem : "stopped");
-    return problem != NULL ? EVENT_PROBLEM : EVENT_DETAIL;
-}
-
-static enum event_level write_settings(const json_t *event, struct buffer *line)
-{
-    buffer_printf(line, "%s: %s", text_of(event, "node"), text_of(event, "text"));
-    return EVENT_DETAIL;
-}
-
-static enum event_level write_limits(const json_t *event, struct buffer *line)
-{
-    buffer_printf(line, "waiting up to %.1f s for a failover and %.1f s for the recovery",
-                  thousands(event, "failover_ms"), thousands(event, "recovery_ms"));
-    return EVENT_DETAIL;
-}
-
-static enum event_level write_prediction(const json_t *event, struct buffer *line)
-{
-    buffer_printf(line, "predicted (%s): writes return after %.1f to %.1f s",
-                  text_of(event, "failure"), thousands(event, "min_ms"),
-                  thousands(event, "max_ms"));
-    return EVENT_DETAIL;
-}
-
-static enum event_level write_recovered(const json_t *event, struct buffer *line)
-{
-    buffer_printf(line, "all members recovered after %.1f s", thousands(event, "ms"));
-    return EVENT_DETAIL;
-}
-
-/* ---- steps and faults ---- */
-
-static enum event_level write_step(const json_t *event, struct buffer *line)
-{
-    const json_t *targets = json_object_get(event, "targets");
-
-    buffer_printf(line, "step %s: %s", text_of(event, "step"), text_of(event, "fault"));
-    for (size_t i = 0; i < json_array_size(targets); i++)
-        buffer_printf(line, "%s%s", i == 0 ? " on " : ", ",
-                      json_string_value(json_array_get(targets, i)));
-    return EVENT_DETAIL;
-}
-
-static enum event_level write_skipped(const json_t *event, struct buffer *line)
-{
-    buffer_printf(line, "step %s skipped: %s", text_of(event, "step"), text_of(event, "reason"));
-    return EVENT_PROBLEM;
-}
-
-static void write_fault(const json_t *event, struct buffer *line)
-{
-    buffer_printf(line, "%s on %s", text_of(event, "fault"), text_of(event, "node"));
-}
-
-static void write_effect(const json_t *event, const char *when, struct buffer *line)
-{
-    const json_t *effect = json_object_get(event, "effect");
-
-    write_fault(event, line);
-    buffer_printf(line, "%s: %s, %s", when, json_text(effect, "state", "unknown"),
-                  json_text(effect, "text", ""));
-}
-
-static enum event_level write_injected(const json_t *event, struct buffer *line)
-{
-    write_effect(event, "", line);
-    return EVENT_MILESTONE;
-}
-
-static enum event_level write_observed(const json_t *event, struct buffer *line)
-{
-    write_effect(event, ", observed again", line);
-    return EVENT_DETAIL;
-}
-
-static enum event_level write_failed(const json_t *event, struct buffer *line)
-{
-    write_fault(event, line);
-    buffer_printf(line, " was not injected: %s",
-                  text_of(json_object_get(event, "error"), "message"));
-    return EVENT_PROBLEM;
-}
-
-static enum event_level write_undone(const json_t *event, struct buffer *line)
-{
-    write_fault(event, line);
-    buffer_printf(line, " undone by %s: %s", text_of(event, "by"), text_of(event, "state"));
-    return says(event, "by", "agent") && says(event, "state", "absent") ? EVENT_DETAIL
-                                                                        : EVENT_PROBLEM;
-}
-
-/* ---- game days ---- */
-
-static enum event_level write_operator_note(const json_t *event, struct buffer *line)
-{
-    buffer_printf(line, "%s: %s", json_flag(event, "comment", false) ? "comment" : "note",
-                  text_of(event, "text"));
-    return EVENT_MILESTONE;
-}
-
-static enum event_level write_decision(const json_t *event, struct buffer *line)
-{
-    const char *step = json_text(event, "step", NULL);
-
-    buffer_printf(line, "decision: %s", text_of(event, "decision"));
-    if (step != NULL)
-        buffer_printf(line, " for step %s", step);
-    return EVENT_MILESTONE;
-}
-
-/* ---- checks ---- */
 
 /* The summary lists all differences, with the commands that remove them. */
-static enum event_level write_residue(const json_t *event, struct buffer *line)
+static enum event_level write_leftovers(const struct event_residue *left, struct buffer *line)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const json_t *differences = json_object_get(event, "differences");
-    size_t count = json_array_size(differences);
-    bool clean = json_flag(event, "clean", false);
+    const struct run_difference *first = left->differences.items;
+    size_t count = left->differences.count;
 
-    buffer_printf(line, "%s is %s", text_of(event, "node"), clean ? "clean" : "NOT clean");
+    buffer_printf(line, "%s is %s", left->node, left->clean ? "clean" : "NOT clean");
     if (count > 0)
         buffer_printf(line, ", %zu difference%s; first: %.200s", count, count == 1 ? "" : "s",
-                      residue_text(arena, json_array_get(differences, 0)));
-    return clean ? EVENT_DETAIL : EVENT_PROBLEM;
+                      residue_describe(arena, first->change, first->what, first->before,
+                                       first->after, first->ours));
+    return left->clean ? EVENT_DETAIL : EVENT_PROBLEM;
 }
 
-static enum event_level write_integrity(const json_t *event, struct buffer *line)
+static enum event_level write_integrity(const struct event_integrity *check, struct buffer *line)
 {
-    const char *skipped = json_text(event, "skipped", NULL);
-    bool ok = json_flag(event, "ok", false);
-
-    buffer_printf(line, "%s on %s: ", text_of(event, "method"), text_of(event, "node"));
-    if (skipped != NULL) {
-        buffer_printf(line, "skipped, %s", skipped);
-        return EVENT_DETAIL;
-    }
-    buffer_printf(line, "%s, %" PRId64 " checked in %.1f s", ok ? "no corruption" : "FAILED",
-                  json_number(event, "examined", 0), thousands(event, "ms"));
-    return ok ? EVENT_DETAIL : EVENT_PROBLEM;
+    buffer_printf(line, "%s on %s: ", integrity_method_words[check->method], check->node);
+    if (check->skipped != NULL)
+        return LINE(EVENT_DETAIL, "skipped, %s", check->skipped);
+    return LINE(check->ok ? EVENT_DETAIL : EVENT_PROBLEM, "%s, %" PRId64 " checked in %.1f s",
+                check->ok ? "no corruption" : "FAILED", check->examined, thousands(check->ms));
 }
 
-static enum event_level write_present(const json_t *event, struct buffer *line)
+/* Any other event is shown if it has an error or is an action of the HA manager. */
+static enum event_level write_other(const struct event *event, struct buffer *line)
 {
-    if (error_of(event) != NULL) {
-        buffer_printf(line, "could not read the workload's commits on %s: %s",
-                      text_of(event, "node"), error_of(event));
-        return EVENT_PROBLEM;
-    }
-    buffer_printf(line, "%s has %" PRId64 " commits of the workload", text_of(event, "node"),
-                  json_number(event, "tokens", 0));
-    return EVENT_DETAIL;
-}
+    const char *name = event_types[event->kind].name;
+    const char *error = values_text(event->source, "error.message");
 
-/* ---- any event ---- */
-
-static const struct {
-    const char *event;
-    enum event_level (*write)(const json_t *event, struct buffer *line);
-} writers[] = {
-    {"phase", write_phase},
-    {"member", write_member},
-    {"preflight", write_preflight},
-    {"baseline", write_baseline},
-    {"load.reduced", write_problem},
-    {"unit.started", write_problem},
-    {"user-load.start", write_load_start},
-    {"user-load.end", write_load_end},
-    {"settings", write_settings},
-    {"limits", write_limits},
-    {"ha.prediction", write_prediction},
-    {"step.start", write_step},
-    {"step.skipped", write_skipped},
-    {"fault.injected", write_injected},
-    {"switchover", write_injected},
-    {"fault.observed", write_observed},
-    {"fault.failed", write_failed},
-    {"fault.undone", write_undone},
-    {"recovered", write_recovered},
-    {"recovery.timeout", write_problem},
-    {"stop-condition", write_problem},
-    {"node.halted", write_problem},
-    {"note", write_problem},
-    {"operator.note", write_operator_note},
-    {"operator.decision", write_decision},
-    {"residue", write_residue},
-    {"integrity", write_integrity},
-    {"present", write_present},
-};
-
-enum event_level event_line(const json_t *event, struct buffer *line)
-{
-    const char *name = text_of(event, "event"), *text = json_text(event, "text", NULL);
-
-    for (size_t i = 0; i < sizeof writers / sizeof writers[0]; i++)
-        if (strcmp(writers[i].event, name) == 0)
-            return writers[i].write(event, line);
-    if (error_of(event) != NULL) {
-        buffer_printf(line, "%s on %s: %s", name, text_of(event, "node"), error_of(event));
-        return EVENT_PROBLEM;
-    }
-    /* An action of the HA manager, such as "promote n2: ...". Its saved state has no text. */
-    if (strncmp(name, "ha.", 3) != 0 || text == NULL)
+    if (error != NULL)
+        return LINE(EVENT_PROBLEM, "%s on %s: %s", name, event->node, error);
+    if (strncmp(name, "ha.", 3) != 0 || event->text[0] == '\0')
         return EVENT_HIDDEN;
-    buffer_printf(line, "%s %s: %s", name + 3, json_text(event, "node", ""), text);
-    return EVENT_DETAIL;
+    return LINE(EVENT_DETAIL, "%s %s: %s", name + 3, event->node, event->text);
+}
+
+static enum event_level write_method(const struct event *event, struct buffer *line)
+{
+    switch (event->kind) {
+    case EVENT_step_start:
+        return write_step(AS(step_start), line);
+    case EVENT_step_skipped:
+        return LINE(EVENT_PROBLEM, "step %s skipped: %s", AS(step_skipped)->step,
+                    AS(step_skipped)->reason);
+    case EVENT_ha_prediction:
+        return LINE(EVENT_DETAIL, "predicted (%s): writes return after %.1f to %.1f s",
+                    AS(ha_prediction)->failure, thousands(AS(ha_prediction)->min_ms),
+                    thousands(AS(ha_prediction)->max_ms));
+    case EVENT_fault_injected:
+        return write_effect(event, AS(fault_injected)->fault, &AS(fault_injected)->effect, line);
+    case EVENT_switchover:
+        return write_effect(event, AS(switchover)->fault, &AS(switchover)->effect, line);
+    case EVENT_fault_observed:
+        return write_effect(event, AS(fault_observed)->fault, &AS(fault_observed)->effect, line);
+    case EVENT_fault_failed:
+        return LINE(EVENT_PROBLEM, "%s on %s was not injected: %s", AS(fault_failed)->fault,
+                    event->node, AS(fault_failed)->error.message);
+    case EVENT_fault_undone:
+        return write_undone(AS(fault_undone), line);
+    case EVENT_operator_note:
+        return LINE(EVENT_MILESTONE, "%s: %s", AS(operator_note)->comment ? "comment" : "note",
+                    event->text);
+    case EVENT_operator_decision:
+        buffer_printf(line, "decision: %s", decision_words[AS(operator_decision)->decision]);
+        if (AS(operator_decision)->step != NULL)
+            buffer_printf(line, " for step %s", AS(operator_decision)->step);
+        return EVENT_MILESTONE;
+    default:
+        return write_other(event, line);
+    }
+}
+
+enum event_level event_line(const struct event *event, struct buffer *line)
+{
+    const char *node = event->node, *text = event->text;
+
+    switch (event->kind) {
+    case EVENT_load_reduced:
+    case EVENT_unit_started:
+    case EVENT_recovery_timeout:
+    case EVENT_stop_condition:
+    case EVENT_node_halted:
+    case EVENT_note:
+        return LINE(EVENT_PROBLEM, "%s", text);
+    case EVENT_phase:
+        return LINE(EVENT_MILESTONE, "phase %s", run_phase_words[AS(phase)->phase]);
+    case EVENT_member:
+        return LINE(EVENT_DETAIL, "%s is %s, timeline %" PRId64 "%s%s", node,
+                    member_role_words[AS(member)->role], AS(member)->timeline,
+                    AS(member)->streaming ? ", streaming" : "",
+                    AS(member)->sync ? ", synchronous" : "");
+    case EVENT_preflight:
+        return LINE(EVENT_PROBLEM, "%s: %s%s%s",
+                    AS(preflight)->level == FINDING_REFUSE ? "refused" : "warning", node,
+                    node[0] != '\0' ? ": " : "", text);
+    case EVENT_settings:
+        return LINE(EVENT_DETAIL, "%s: %s", node, text);
+    case EVENT_limits:
+        return LINE(EVENT_DETAIL, "waiting up to %.1f s for a failover and %.1f s for the recovery",
+                    thousands(AS(limits)->failover_ms), thousands(AS(limits)->recovery_ms));
+    case EVENT_baseline:
+        return LINE(EVENT_DETAIL, "baseline: %.0f commits/s, p50 %.1f ms, p99 %.1f ms",
+                    AS(baseline)->rate, thousands(AS(baseline)->p50_us),
+                    thousands(AS(baseline)->p99_us));
+    case EVENT_user_load_start:
+        return LINE(EVENT_DETAIL, "load %s on %s: %s as user %s", AS(user_load_start)->load, node,
+                    AS(user_load_start)->program, AS(user_load_start)->account);
+    case EVENT_user_load_end:
+        buffer_printf(line, "load %s on %s: ", AS(user_load_end)->load, node);
+        if (AS(user_load_end)->problem != NULL)
+            return LINE(EVENT_PROBLEM, "%s", AS(user_load_end)->problem);
+        return LINE(EVENT_DETAIL, "stopped");
+    case EVENT_recovered:
+        return LINE(EVENT_DETAIL, "all members recovered after %.1f s",
+                    thousands(AS(recovered)->ms));
+    case EVENT_present:
+        if (AS(present)->error != NULL)
+            return LINE(EVENT_PROBLEM, "could not read the workload's commits on %s: %s", node,
+                        AS(present)->error->message);
+        return LINE(EVENT_DETAIL, "%s has %" PRId64 " commits of the workload", node,
+                    AS(present)->tokens);
+    case EVENT_integrity:
+        return write_integrity(AS(integrity), line);
+    case EVENT_residue:
+        return write_leftovers(AS(residue), line);
+    default:
+        return write_method(event, line);
+    }
 }

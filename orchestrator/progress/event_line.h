@@ -3,9 +3,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_PROGRESS_EVENT_LINE_H
 #define ORDEAL_ORCHESTRATOR_PROGRESS_EVENT_LINE_H
 
-#include <jansson.h>
-
-#include "lib/base/buffer.h"
+#include "orchestrator/record/events.h"
 
 enum event_level {
     EVENT_HIDDEN,    /* only in the journal */
@@ -14,7 +12,7 @@ enum event_level {
     EVENT_PROBLEM    /* a warning, refusal, interrupt or error: always shown */
 };
 
-/* Appends the text, without a newline. The event's hint, if any, is not part of it. */
-enum event_level event_line(const json_t *event, struct buffer *line);
+/* Appends the text, without the hint or a newline. The event's `node` and `text` are not NULL. */
+enum event_level event_line(const struct event *event, struct buffer *line);
 
 #endif

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/progress/progress.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/json.h"
 #include "orchestrator/base/terminal.h"
 #include "orchestrator/progress/event_line.h"
 
@@ -59,13 +59,12 @@ struct progress *progress_new(FILE *stream, const struct progress_options *optio
 
 static void write_activity(const struct progress *progress, struct buffer *text)
 {
-    const char *name, *separator = json_object_size(progress->steps) > 1 ? "steps " : "step ";
-    json_t *ignored;
+    const struct values steps = {progress->steps};
+    const char *separator = values_count(steps) > 1 ? "steps " : "step ";
 
-    if (json_object_size(progress->steps) == 0)
+    if (values_count(steps) == 0)
         buffer_puts(text, progress->activity != NULL ? progress->activity : progress->phase);
-    json_object_foreach(progress->steps, name, ignored)
-    {
+    for (const char *name = NULL; (name = values_next_key(steps, name)) != NULL;) {
         buffer_printf(text, "%s%s", separator, name);
         separator = ", ";
     }
@@ -167,18 +166,17 @@ static void print_event(struct progress *progress, const char *text, const char 
 }
 
 /* Returns whether the event changes the phase or the running steps. */
-static bool follow(struct progress *progress, const json_t *event)
+static bool follow(struct progress *progress, const struct event *event)
 {
-    const char *name = json_text(event, "event", ""), *step = json_text(event, "step", "?");
-
-    if (strcmp(name, "phase") == 0) {
-        snprintf(progress->phase, sizeof progress->phase, "%s", json_text(event, "phase", "?"));
+    if (event->kind == EVENT_phase) {
+        snprintf(progress->phase, sizeof progress->phase, "%s",
+                 run_phase_words[EVENT_AS(event, phase)->phase]);
         progress->activity = NULL;
         json_object_clear(progress->steps); /* an aborted run does not end its steps */
-    } else if (strcmp(name, "step.start") == 0) {
-        json_object_set_new(progress->steps, step, json_true());
-    } else if (strcmp(name, "step.end") == 0) {
-        json_object_del(progress->steps, step);
+    } else if (event->kind == EVENT_step_start) {
+        json_object_set_new(progress->steps, EVENT_AS(event, step_start)->step, json_true());
+    } else if (event->kind == EVENT_step_end) {
+        json_object_del(progress->steps, EVENT_AS(event, step_end)->step);
     } else {
         return false;
     }
@@ -211,22 +209,49 @@ void progress_next_is_routine(struct progress *progress)
     progress->routine = true;
 }
 
-void progress_event(void *argument, const json_t *event)
+static void ignore_problem(void *argument, enum schema_problem problem, const char *key,
+                           const char *text)
+{
+    (void) argument, (void) problem, (void) key, (void) text;
+}
+
+/* The journal reports an invalid event. What can be read of it is still shown. */
+static const struct event *read_event(struct arena *arena, const json_t *json)
+{
+    const struct values source = {json};
+    const char *node = values_text(source, "node"), *text = values_text(source, "text");
+    enum event_kind kind = event_kind_of(values_text(source, "event"));
+
+    assert(kind != EVENT_KINDS);
+    struct event *event = arena_alloc(arena, event_types[kind].schema()->size);
+    schema_read(event_types[kind].schema(), json, event,
+                &(struct schema_reader){arena, ignore_problem, NULL});
+    *event = (struct event){.kind = kind,
+                            .node = node != NULL ? node : "",
+                            .text = text != NULL ? text : "",
+                            .source = source};
+    return event;
+}
+
+void progress_event(void *argument, const json_t *json)
 {
     struct progress *progress = argument;
+    OWNED_ARENA struct arena *arena = arena_new();
     OWNED_BUFFER struct buffer line = BUFFER(LINE_BYTES);
+    const struct event *event = read_event(arena, json);
+    struct opt_int t = values_int(event->source, "t");
     enum event_level level = event_line(event, &line);
 
     if (progress->routine && level > EVENT_DETAIL)
         level = EVENT_DETAIL;
     progress->routine = false;
-    progress->now_ns = json_number(event, "t", progress->now_ns);
+    progress->now_ns = t.known ? t.value : progress->now_ns;
     if (!progress->started)
         progress->started_ns = progress->now_ns;
     progress->started = true;
     bool changed = follow(progress, event);
     if (level >= least_level(progress))
-        print_event(progress, buffer_text(&line), json_text(event, "hint", NULL));
+        print_event(progress, buffer_text(&line), values_text(event->source, "hint"));
     if (changed || !progress->drawn)
         draw(progress);
 }

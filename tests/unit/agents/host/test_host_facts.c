@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
 /* The facts of a host, from a directory that stands for its root. */
+#include <signal.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 
 #include "agents/host/host_facts.h"
+#include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/os/process.h"
@@ -178,6 +181,33 @@ START_TEST(the_supervisor_needs_cron)
 }
 END_TEST
 
+/* A copy of `sleep` stands for etcd, with a file of its store as standard input. */
+START_TEST(a_dcs_member_is_found_by_its_open_files)
+{
+    const char *program = place("bin", "etcd");
+    const char *script = "cp /bin/sleep \"$0\" && exec \"$0\" 20 <\"$1\"";
+    const struct disk_mount mounts[] = {{.point = "/proc"}, {.point = root}};
+    int64_t deadline_ns = deadline_in_ms(10000);
+    bool found = false;
+
+    put("member/snap", "db", "");
+    pid_t pid = fork();
+    ck_assert_int_ge(pid, 0);
+    if (pid == 0)
+        _exit(execl("/bin/sh", "sh", "-c", script, program, place("member/snap", "db"), NULL));
+    while (!found && wait_more(deadline_ns, 20))
+        found = strcmp(json_text(json_own(arena, host_dcs_facts(mounts, 2)), "shared_mount", ""),
+                       root) == 0;
+    const json_t *apart = json_own(arena, host_dcs_facts(mounts, 1));
+    kill(pid, SIGKILL);
+    waitpid(pid, NULL, 0);
+    ck_assert(found);
+    ck_assert_str_eq(json_text(apart, "program", ""), "etcd");
+    ck_assert_ptr_null(json_object_get(apart, "shared_mount"));
+}
+END_TEST
+
 TEST_MAIN("host facts", 20, setup, teardown, an_overridden_cache_differs_from_none,
           drives_are_found_below_lvm_and_md, what_sysfs_does_not_show_is_unknown,
-          only_an_enabled_unit_starts_at_boot, the_supervisor_needs_cron)
+          only_an_enabled_unit_starts_at_boot, the_supervisor_needs_cron,
+          a_dcs_member_is_found_by_its_open_files)

@@ -103,7 +103,8 @@ static void add_node(size_t i)
            "{'version': '" ORDEAL_VERSION
            "', 'certificate_days': 800, 'policy': {'allow': [{'ha-process': 'patroni'}]}}");
     answer(i, FACT_HOST,
-           "{'mounts': [], 'dcs': {'program': 'etcd'}, 'boot': {'starts': true}, 'units': []}");
+           "{'mounts': [], 'dcs': {'program': 'etcd'}, 'boot': {'starts': true, 'reason': ''},"
+           "'units': [], 'kernel': null}");
     if (i != CLIENT)
         add_member(i);
 }
@@ -424,8 +425,12 @@ static void archiving_is_off(bool bad)
     "'value': '" value "'}]}"
 #define FREE(bytes) "{'volumes': [{'path': '/data', 'free_bytes': " #bytes ", 'total_bytes': 1000}]"
 #define MOUNT(options, drive)                                                                      \
-    "{'mounts': [{'point': '/data', 'options': '" options                                          \
-    "', 'drives': [{'name': 'nvme0n1', " drive "}]}]}"
+    "{'mounts': [{'point': '/data', 'type': 'ext4', 'options': '" options                          \
+    "', 'drives': [{'name': 'nvme0n1', 'model': '', 'bytes': 1, " drive "}]}]}"
+#define UNIT(advice)                                                                               \
+    "{'units': [{'name': 'patroni.service', 'program': 'patroni', 'has_postgres': true,"           \
+    "'restart': 'always', 'oom_policy': 'stop', 'kill_mode': 'process',"                           \
+    "'start_limit_burst': '5', 'start_limit_interval': '10s', 'advice': '" advice "'}]}"
 
 /* Either a function, or two texts that are merged into an answer. */
 static const struct example {
@@ -540,8 +545,7 @@ static const struct example {
     {"dcs-volume", "etcd keeps its data on /data", NULL, STANDBY, FACT_HOST,
      "{'dcs': {'shared_mount': '/data'}}", "{'dcs': {'program': 'etcd'}}"},
     {"systemd-unit", "patroni.service is stopped by an OOM kill", NULL, STANDBY, FACT_HOST,
-     "{'units': [{'name': 'patroni.service', 'advice': 'OOMPolicy=continue\\n'}]}",
-     "{'units': [{'name': 'patroni.service', 'advice': ''}]}"},
+     UNIT("OOMPolicy=continue\\n"), UNIT("")},
     {"agent-at-boot", "reboot: it is not enabled", NULL, CLIENT, FACT_HOST,
      "{'boot': {'starts': false, 'reason': 'it is not enabled'}}", "{'boot': {'starts': true}}"},
 };
@@ -654,7 +658,8 @@ START_TEST(parts_of_answers_can_be_unknown)
 
     answer(PRIMARY, FACT_SERVER, "{'settings': {'fsync': null}, 'database_error': {}}");
     answer(PRIMARY, FACT_HOST,
-           "{'mounts': [{'unknown': 'ZFS'}], 'dcs': null, 'boot': {'starts': null}}");
+           "{'mounts': [{'point': '/', 'type': 'zfs', 'options': '', 'drives': [],"
+           "'unknown': 'ZFS'}], 'dcs': null, 'boot': {'starts': null}}");
     ha.settings.watchdog_known = false;
     topology.endpoint.address = "proxy";
     facts->nodes[CLIENT].clock.offset_ns = 9 * NS_PER_SECOND;
